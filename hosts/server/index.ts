@@ -151,12 +151,18 @@ export function serve(protocol: AnyProtocol, settings: Settings): SessionService
   return new ProtocolService(contextOf(protocol, settings));
 }
 
+/**
+ * The service that `serve` returns. It wires the HTTP route, client admission and the session
+ * registry together, and passes each method on to them.
+ */
 class ProtocolService implements WorkflowService {
   readonly ready: Promise<void>;
   readonly #context: ServiceContext;
   readonly #sessions: ServedSessions;
+  /** Authenticates clients and admits them to sessions. */
   readonly #reception: Reception;
   readonly #handshakes: Handshakes;
+  /** Removes this service's WebSocket route from the HTTP server. */
   readonly #detach: (() => void) | undefined;
   #closing: Shutdown | undefined;
 
@@ -278,6 +284,10 @@ class ProtocolService implements WorkflowService {
     return this.#closing.wait();
   }
 
+  /**
+   * Loads the session with this public id, and runs `work` on it. Resolves with `undefined` if
+   * there is no such session.
+   */
   async #withSession<Result>(
     id: string,
     work: (session: ServerSession) => Result | Promise<Result | undefined>,
@@ -332,15 +342,18 @@ class ProtocolService implements WorkflowService {
     await store.close();
   }
 
-  /** Waits until no session, action or callback runs, except those that await `close`. */
+  /**
+   * Waits until no session, action or callback runs, or at most until the time `epoch`. A callback
+   * that is itself awaiting `close` is ignored, since waiting for it would deadlock.
+   */
   async #waitUntilIdle(epoch: number): Promise<void> {
     const { resident, changes } = this.#sessions;
-    const isSettled = (): boolean =>
+    const isIdle = (): boolean =>
       [...resident.values()].every(({ callbacks }) => {
         const busy = callbacks.filter(({ running }) => running.size > 0);
         return busy.length > 0 && busy.every((each) => each.awaitsClose());
       });
-    await waitUntil(isSettled, {
+    await waitUntil(isIdle, {
       watch: changes.watch,
       deadline: { time: this.#context.time, epoch },
     });

@@ -16,7 +16,7 @@ import { versionFor } from "../../runtime/session/open/versions.ts";
 import { loggable } from "../../runtime/value/loggable.ts";
 import { restore } from "../../runtime/value/snapshot.ts";
 import { fromWire } from "../../runtime/value/wire.ts";
-import { branchesOf, openAt } from "./state/choices.ts";
+import { branchesOf, withoutExpiredRoutes } from "./state/choices.ts";
 import { vacancies } from "./state/gathering.ts";
 import { decodeParams, scriptHeaderOf } from "../wire/opening.ts";
 import type { OpenSession, ServedSession } from "./options/serve-options.ts";
@@ -182,7 +182,7 @@ export function toServedPrompt(
     role,
     step,
     context: versions ? { ...context, params: versions.paramsFor(params, params) } : context,
-    ...present({ branches: branchesOf(openAt(prompt, time.epoch())) }),
+    ...present({ branches: branchesOf(withoutExpiredRoutes(prompt, time.epoch())) }),
     deadline: deadline === undefined ? undefined : Math.round(deadline * 1000),
     ...(assignee && { user: restore(assignee.user) }),
   };

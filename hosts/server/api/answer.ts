@@ -33,7 +33,13 @@ import { versionGone } from "../state/refusals.ts";
 import { askedSteps } from "../options/asked-steps.ts";
 import type { ServerSession } from "../session/server-session.ts";
 import type { ServedSessions } from "../registry/served-sessions.ts";
-import { branchSteps, branchesOf, lacksRoutes, openAt, routeTo } from "../state/choices.ts";
+import {
+  branchSteps,
+  branchesOf,
+  lacksRoutes,
+  withoutExpiredRoutes,
+  routeTo,
+} from "../state/choices.ts";
 import { assigneeAt, ownParties } from "../state/manifest.ts";
 import type { Slot, StoredPrompt } from "../state/manifest.ts";
 import {
@@ -197,7 +203,7 @@ async function tryAnswer(
   if (typeof target === "string") throw refusalError(target, where);
   const accepted = {
     ...reply,
-    ...(await validateAnswer(protocol, openAt(target, at), request)),
+    ...(await validateAnswer(protocol, withoutExpiredRoutes(target, at), request)),
     at,
   };
   const storing = isLateEffect ? session.answerLate(slot, accepted) : session.answer(accepted);

@@ -13,6 +13,7 @@ import type { Upgrade } from "./upgrade-listeners.ts";
 /** A server of `node:http` or `node:https`, or one of `node:http2` that allows HTTP/1. */
 export type HttpServer = Server | Http2SecureServer | Http2Server;
 
+/** The handler of one served protocol's WebSocket upgrades at one path, or at every path. */
 interface Route {
   readonly upgrade: Upgrade;
   /** True to hide the route's upgrades from the server's other listeners. */
@@ -81,7 +82,7 @@ export function route(
 ): () => void {
   const { routes, listeners } = getOrMake(routers, server, () => {
     const all = new Map<string, Route>();
-    return { routes: all, listeners: dispatcher(server, all) };
+    return { routes: all, listeners: createDispatcher(server, all) };
   });
   const name = `${subprotocol} ${path === undefined ? "" : normalizePath(path)}`;
   if (routes.get(name)?.isClosing() === false)
@@ -102,7 +103,15 @@ function normalizePath(path: string): string {
   return new URL(`http://host${path}`).pathname;
 }
 
-function dispatcher(server: EventEmitter, routes: ReadonlyMap<string, Route>): UpgradeListeners {
+/**
+ * Creates the listener that passes each upgrade with an `aura.` subprotocol to its route,
+ * preferring the route for its exact path. Without a matching route, it answers 404. Other
+ * subprotocols are left to the application's listeners.
+ */
+function createDispatcher(
+  server: EventEmitter,
+  routes: ReadonlyMap<string, Route>,
+): UpgradeListeners {
   const notFound = (stream: Duplex): void => refuseUpgrade(stream, "404 Not Found");
   return new UpgradeListeners(server, {
     take: (request, stream, head) => {

@@ -1,6 +1,7 @@
 /**
- * Finds the schema that each prompt's answer must fit, so that any process can validate an answer
- * without running the role.
+ * Finds the steps that are prompts (their action is `ask`, so they wait for a person), and the
+ * schema that each answer must fit. With these, any process can validate an answer without running
+ * the role.
  */
 import { isPassed } from "../../../dsl/model/contract.ts";
 import { isEventWrite } from "../../../dsl/projection/script.ts";
@@ -22,11 +23,15 @@ type AskedSteps = ReadonlyMap<string, readonly Expected[]>;
 
 const cache = new WeakMap<Script, AskedSteps>();
 
-/** Returns the steps whose action is `ask`, or may be once the script's actions are passed. */
+/**
+ * Returns the steps that may be prompts, with their expected answers. Besides steps whose action is
+ * `ask`, that includes those whose action the application supplies later, since it may supply
+ * `ask`.
+ */
 export function askedSteps(script: Script): AskedSteps {
   return getOrMake(cache, script, () => {
     const steps = new Map<string, Expected[]>();
-    for (const [step, expected] of stepsIn(script, "", mayAsk))
+    for (const [step, expected] of stepsIn(script, "", mayBePrompt))
       getOrMake(steps, step, () => []).push(expected);
     return steps;
   });
@@ -42,17 +47,22 @@ export function askedSecrets(served: Parameters<typeof versionsOf>[0], step: str
 
 const boundCache = new WeakMap<Script, readonly string[]>();
 
-/** Returns the steps whose action is `ask`, in a script whose actions have been bound. */
+/**
+ * Returns the steps that certainly are prompts, in a script into which the application's actions
+ * have been bound.
+ */
 export function promptedSteps(bound: Script): readonly string[] {
-  return getOrMake(boundCache, bound, () => [...new Map(stepsIn(bound, "", asks)).keys()]);
+  return getOrMake(boundCache, bound, () => [...new Map(stepsIn(bound, "", isPrompt)).keys()]);
 }
 
-function asks(node: ScriptNode): boolean {
+function isPrompt(node: ScriptNode): boolean {
   return Object.values(node).some(isAsk);
 }
 
-function mayAsk(node: ScriptNode, script: Script): boolean {
-  return asks(node) || Object.values(node).some(isPassed) || takesOptionalAction(node, [script]);
+function mayBePrompt(node: ScriptNode, script: Script): boolean {
+  return (
+    isPrompt(node) || Object.values(node).some(isPassed) || takesOptionalAction(node, [script])
+  );
 }
 
 /**
@@ -62,7 +72,7 @@ function mayAsk(node: ScriptNode, script: Script): boolean {
 function stepsIn(
   script: Script,
   prefix: string,
-  isWanted: typeof mayAsk,
+  isWanted: typeof mayBePrompt,
 ): readonly (readonly [string, Expected])[] {
   return scriptFacts(script).nodes.flatMap((node) => {
     const step = `${prefix}${node.label}`;

@@ -31,11 +31,11 @@ import { requireHttpServer } from "../http/upgrades.ts";
  */
 const MIN_LEASE_SECONDS = 2;
 /**
- * How long an idle session stays cached. This bounds how long its secrets stay in memory, its spans
- * stay open and the result of `actions` is reused.
+ * How long an idle session stays cached. This bounds how long its secrets stay in memory, its
+ * tracing spans stay open and the result of `actions` is reused.
  */
 const CACHE_SECONDS = 60;
-const KEY = 'a Uint8Array of 32 secret bytes, such as Buffer.from(hex, "hex")';
+const KEY_DESCRIPTION = 'a Uint8Array of 32 secret bytes, such as Buffer.from(hex, "hex")';
 
 /**
  * Validates the options of `serve`, and builds the context that its sessions share.
@@ -52,7 +52,7 @@ export function contextOf(served: AnyProtocol, given: Settings): ServiceContext 
     bound.get(version)?.forEach(requireCode);
   }
   const clientRoles = Object.keys(served.roles).filter((role) => !roles.includes(role));
-  requireReception(settings, clientRoles);
+  requireClientOptions(settings, clientRoles);
   requireOnFailure(settings.onFailure, "store", settings.store !== undefined);
   if (settings.onPrompt !== undefined && typeof settings.onPrompt !== "function")
     throw invalid("onPrompt", "a function");
@@ -77,7 +77,7 @@ export function contextOf(served: AnyProtocol, given: Settings): ServiceContext 
     reporter: new Reporter(settings),
     origins: new Origins(settings.origins),
     unsealed,
-    limits: limitsOf(settings),
+    limits: resolveLimits(settings),
     seconds: durationsInSeconds(settings, time),
     hasEffects: (version) =>
       getOrMake(effects, version, () =>
@@ -95,12 +95,16 @@ export function contextOf(served: AnyProtocol, given: Settings): ServiceContext 
 
 function requireKeys({ secretKey, previousKeys }: Settings): void {
   const previous: unknown = previousKeys ?? [];
-  if (!Array.isArray(previous)) throw invalid("previousKeys", `an array of keys, each ${KEY}`);
+  if (!Array.isArray(previous))
+    throw invalid("previousKeys", `an array of keys, each ${KEY_DESCRIPTION}`);
   if (previousKeys && !secretKey)
-    throw invalid("secretKey", `${KEY}. With previousKeys, the store's own key is not used`);
-  if (!isKey(secretKey ?? new Uint8Array(32))) throw invalid("secretKey", KEY);
+    throw invalid(
+      "secretKey",
+      `${KEY_DESCRIPTION}. With previousKeys, the store's own key is not used`,
+    );
+  if (!isKey(secretKey ?? new Uint8Array(32))) throw invalid("secretKey", KEY_DESCRIPTION);
   const bad = previous.findIndex((key) => !isKey(key));
-  if (bad >= 0) throw invalid(`previousKeys[${bad}]`, KEY);
+  if (bad >= 0) throw invalid(`previousKeys[${bad}]`, KEY_DESCRIPTION);
 }
 
 function isKey(key: unknown): boolean {
@@ -108,15 +112,16 @@ function isKey(key: unknown): boolean {
 }
 
 /**
- * Checks the options for accepting clients. With `invitedOnly` and a store they are optional, since
- * clients may connect to another process.
+ * Checks the options `server` and `authenticate`, which are required if clients play a role. With
+ * `invitedOnly` and a store they are optional, since clients may connect to another process.
  */
-function requireReception(settings: Settings, clientRoles: readonly string[]): void {
+function requireClientOptions(settings: Settings, clientRoles: readonly string[]): void {
   const { server, authenticate, invitedOnly, store } = settings;
   for (const name of ["reauthenticate", "invitedOnly"] as const)
     if (typeof (settings[name] ?? false) !== "boolean") throw invalid(name, "true or false");
-  const isNeeded = clientRoles.length > 0 && (invitedOnly !== true || store === undefined);
-  if (!isNeeded && (server === undefined || (!authenticate && clientRoles.length === 0))) return;
+  const mustAcceptClients = clientRoles.length > 0 && (invitedOnly !== true || store === undefined);
+  if (!mustAcceptClients && (server === undefined || (!authenticate && clientRoles.length === 0)))
+    return;
   if ((server ?? authenticate) === undefined)
     throw new ProtocolError({
       code: "InvalidInput",
@@ -154,7 +159,7 @@ function withoutRole(settings: Settings): Settings {
   return { ...settings, role: [] };
 }
 
-function limitsOf({ limits: given, store }: Settings): ServiceContext["limits"] {
+function resolveLimits({ limits: given, store }: Settings): ServiceContext["limits"] {
   const {
     handshakes = 256,
     sessions = store === undefined ? 1000 : 100_000,
@@ -175,10 +180,10 @@ function limitsOf({ limits: given, store }: Settings): ServiceContext["limits"] 
 function durationsInSeconds(settings: Settings, time: TimeSource): ServiceContext["seconds"] {
   const { handshakeTimeout = 10, closeTimeout = 10, lease = 10 } = settings;
   const { retention = "30d", roomTimeout = "1h" } = settings;
-  const isImmediate = closeTimeout === 0 || closeTimeout === "0s";
+  const closesImmediately = closeTimeout === 0 || closeTimeout === "0s";
   return {
     cache: CACHE_SECONDS,
-    close: isImmediate ? 0 : epochsOf("closeTimeout", closeTimeout, time),
+    close: closesImmediately ? 0 : epochsOf("closeTimeout", closeTimeout, time),
     handshake: epochsOf("handshakeTimeout", handshakeTimeout, time),
     lease: epochsOf("lease", lease, time, { min: MIN_LEASE_SECONDS }),
     retention: epochsOf("retention", retention, time),

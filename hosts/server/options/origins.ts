@@ -7,7 +7,7 @@ import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { printable } from "../../../runtime/event/show.ts";
 import type { Settings } from "./serve-options.ts";
 
-const MAX_SHOWN = 100;
+const MAX_ORIGIN_LENGTH_IN_WARNING = 100;
 
 export class Origins {
   readonly #isAllowed: ((origin: string) => unknown) | undefined;
@@ -21,14 +21,15 @@ export class Origins {
     if (given === undefined || typeof given === "function") this.#isAllowed = given;
     else {
       if (!Array.isArray(given)) throw invalid("the option origins is not a list");
-      const listed = new Set(given.map(listedOrigin));
+      const listed = new Set(given.map(parseListedOrigin));
       this.#isAllowed = (origin) => listed.has(origin);
     }
   }
 
   /**
    * Returns true if the request's origin may connect. A client that sends no `Origin` is allowed,
-   * since it is not a browser and has nobody else's cookies.
+   * since it is not a browser and has nobody else's cookies. Without the `origins` option every
+   * page is allowed, and the first one that brings a cookie from another origin causes a warning.
    */
   async allows({ headers }: IncomingMessage): Promise<boolean> {
     const { origin, cookie } = headers;
@@ -38,7 +39,7 @@ export class Origins {
     if (cookie !== undefined && !this.#hasWarned && !isSameOrigin(origin, headers)) {
       this.#hasWarned = true;
       process.emitWarning(
-        `A page of another origin (${printable(origin.slice(0, MAX_SHOWN))}) connected with a cookie. If authenticate reads cookies, that page can act as its visitor. Pass serve the origins of your own pages, as in origins: ["https://shop.example"].`,
+        `A page of another origin (${printable(origin.slice(0, MAX_ORIGIN_LENGTH_IN_WARNING))}) connected with a cookie. If authenticate reads cookies, that page can act as its visitor. Pass serve the origins of your own pages, as in origins: ["https://shop.example"].`,
         { code: "AURA_CROSS_ORIGIN_COOKIE" },
       );
     }
@@ -59,7 +60,7 @@ function isSameOrigin(origin: string, headers: IncomingMessage["headers"]): bool
   return hosts.some((host = "") => normalizeOrigin(`${origin.split(":")[0]}://${host}`) === origin);
 }
 
-function listedOrigin(entry: unknown, at: number): string {
+function parseListedOrigin(entry: unknown, at: number): string {
   const origin = typeof entry === "string" ? normalizeOrigin(entry) : undefined;
   if (origin === undefined) throw invalid(`origins[${at}] is not the origin of a page`);
   return origin;

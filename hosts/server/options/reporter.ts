@@ -69,6 +69,7 @@ export class Reporter {
     return this.track(callback).catch((error: unknown) => this.error(error, client));
   }
 
+  /** Resolves when no callback is running. */
   async idle(): Promise<void> {
     // Check again after a moment, since a failed callback is followed by a call of `onError`.
     while (this.isBusy) await waitUntil(() => !this.isBusy, this.returns).then(flushMicrotasks);
@@ -95,9 +96,9 @@ function withSessionInMessage(failure: unknown, client: Client | undefined): unk
   if (!(failure instanceof ProtocolError))
     return new Error(withoutPasswords(`${session}: ${causeOf(failure)}`), { cause: failure });
   const cause = failure.cause === undefined ? undefined : thrownCause(failure);
-  const isNews = cause !== undefined && failure.reason !== "Stalled";
+  const appendsCause = cause !== undefined && failure.reason !== "Stalled";
   const message = withoutPasswords(
-    `${session}: ${failure.message}${isNews ? ` Cause: ${cause}` : ""}`,
+    `${session}: ${failure.message}${appendsCause ? ` Cause: ${cause}` : ""}`,
   );
   return Object.defineProperties(new ProtocolError(failure), {
     ...Object.getOwnPropertyDescriptors(failure),

@@ -43,8 +43,9 @@ export interface ServedClient<Params, User> {
 }
 
 /**
- * A {@link ServedClient} with its room and users. In a room, `user` is the user of the client that
- * entered first, or the first user named in `service.start`.
+ * A {@link ServedClient} with its users and its room, which is a named session that several clients
+ * share. In a room, `user` is the user of the client that entered first, or the first user named in
+ * `service.start`.
  * @tier everyday
  */
 export interface ServedSession<Params, User> extends ServedClient<Params, User> {
@@ -213,9 +214,10 @@ export interface PromptSettings<Actions, User> {
 }
 
 /**
- * Makes the client options optional, but requires `authenticate` with `server`. `Http` is inferred
- * from `server`, since a union would lengthen every compiler message.
- * `Given` names the options that the call has.
+ * Makes the client options optional, but requires `authenticate` whenever `server` is passed.
+ * `Http` is the inferred type of `server`, or `undefined` without it. A union of the two cases
+ * would lengthen every compiler message. `Given` is the union of the option names that the call
+ * has.
  */
 export type MaybeClients<Who, User, Http, Given = string> = Partial<ClientSettings<Who, User>> & {
   readonly server?: Http | HttpServer;
@@ -347,6 +349,11 @@ export type ServeOptions<
   UserOption<TypeWitness<User> | OwnSetting> &
   RoleSettings<Params, Who, Inputs, Result, User, Actions, Listed>;
 
+/**
+ * The options of `serve` apart from those for accepting clients. `inputs` and `actions` are
+ * required if the protocol needs them. `Listed` is the type of `actions` when it is an object, not
+ * a function.
+ */
 export type RoleSettings<Params, Who, Inputs, Result, User, Actions, Listed> = ServerSettings<
   Params,
   Who,
@@ -366,18 +373,20 @@ export type RoleSettings<Params, Who, Inputs, Result, User, Actions, Listed> = S
   (unknown extends Actions ? unknown : object extends Actions ? unknown : { readonly actions: {} });
 
 /**
- * Resolves to `Actions` unless the `actions` option is written as a function, because the compiler
- * points to a mistake inside a function only if it expects nothing else. `Written & null` admits no
- * value, and only serves to infer `Written`.
+ * The type of the `actions` option in its object form: `Actions`, or `never` if the option is
+ * written as a function. `Written` is the option's type as the application wrote it. The compiler
+ * points to a mistake inside a function only if a function is the only type that it expects.
+ * `Written & null` admits no value, and only serves to infer `Written`.
  */
 export type IfListed<Actions, Written> =
   | ([Written] extends [(client: never) => unknown] ? never : Actions)
   | (Written & null);
 
 /**
- * Keeps duration literals in an `actions` function's result, and becomes `never` once `Written` is
- * inferred. The compiler fixes that return type earlier, and would otherwise widen `delay: "1s"` to
- * `string`.
+ * Keeps `delay: "1s"` in the result of an `actions` function from widening to `string`. `Written`
+ * is the inferred type of the `actions` option. The compiler fixes the function's return type
+ * before it infers `Written`, and then sees `Durations` here. Afterwards this type is `never`, and
+ * so admits nothing.
  */
 export type KeepDurations<Written> = [Written] extends [unknown] ? never : Durations;
 
@@ -460,7 +469,11 @@ export interface ListedSession<
 >
   extends OpenSession, SessionDetails<Params, Who, Result, User> {}
 
-/** What `serve` returns. @tier everyday */
+/**
+ * The service that `serve` returns. `Asked` is the union of its prompts, `Given` the params that
+ * `start` accepts, and `Entry` the type of a history entry.
+ * @tier everyday
+ */
 export interface WorkflowService<
   Params = unknown,
   Who = Participants,

@@ -32,17 +32,17 @@ export class UnsealedSteps {
    * Warns about the steps that a client with these roles can read. Each step is reported only once.
    */
   warn(version: AnyProtocol, roles: readonly string[], isInRoom: boolean): void {
-    const isEarlier = version.digest !== this.#served.digest;
+    const isOldVersion = version.digest !== this.#served.digest;
     const keyOf = (path: string): string => `${version.digest} ${path}`;
     const paths = stepsLeakedTo(version, roles, isInRoom).filter(
       (path) => !this.#warnedSteps.has(keyOf(path)),
     );
     if (paths.length === 0) return;
     for (const path of paths) this.#warnedSteps.add(keyOf(path));
-    const name = isEarlier
+    const name = isOldVersion
       ? `${version.name}, version ${version.digest.slice(0, 8)}`
       : version.name;
-    const todo = isEarlier
+    const todo = isOldVersion
       ? "Clients can still choose this version, so stop serving it once its sessions have ended"
       : "To keep a step private, make it a send or distribute with sealed: true. If it is public, broadcast it to the client too";
     process.emitWarning(

@@ -1,6 +1,7 @@
 /**
  * The types of a service whose sessions the application starts, answers and lists. A *prompt* is a
- * step of a server's role that waits for a person's answer.
+ * step of a server's role that waits for a person's answer. Throughout, `Asked` is the union of a
+ * service's `Prompt` types, and `Who` maps its roles to their players.
  */
 import type { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { Ignored, Prompt, PromptsIn } from "../../../dsl/application/prompt.ts";
@@ -29,8 +30,8 @@ export interface ServedPrompt<
    */
   readonly context: Context;
   /**
-   * For a choice: the branches that are open. A loop's last iteration lacks those that would exceed
-   * `atMost`, and a branch closes at its first message's date.
+   * For a choice: the branches that can still be chosen. A loop's last iteration lacks those that
+   * would exceed `atMost`, and a branch closes at the `until` date of its first message.
    */
   readonly branches?: readonly Branch[];
   /**
@@ -57,6 +58,7 @@ type Served<Asked, User, Only = string> =
         : ServedPrompt<Step, Stored<Context>, Role, User>
     : never;
 
+/** A prompt's context without the fields that the server does not store. */
 type Stored<Context> = unknown extends Context ? unknown : Omit<Context, Unstored>;
 
 type Unstored = "device" | "entropy" | "signal" | "account" | "epoch" | "cast";
@@ -64,13 +66,17 @@ type Unstored = "device" | "entropy" | "signal" | "account" | "epoch" | "cast";
 type StepsOf<Asked> = Asked extends { readonly step: infer Step } ? Step : never;
 
 /**
- * The prompts that `answer` accepts: the real ones, and a stand-in for each branch whose first step
- * has no prompt.
+ * The prompts that `answer` accepts. A choice can also be answered by naming a branch's first step,
+ * so a stand-in prompt is added for each such step that has none of its own.
  */
 type Answerable<Asked> = Asked | BarePrompt<Exclude<BranchSteps<Asked>, StepsOf<Asked>>>;
 
 type BarePrompt<Step> = Step extends string ? Prompt<Step, unknown, Ignored> : never;
 
+/**
+ * The first steps of each choice's branches, prefixed like the choice with the labels of the
+ * enclosing calls.
+ */
 type BranchSteps<Asked> = Asked extends {
   readonly step: infer Step;
   readonly branches: readonly (infer Branch extends string)[];
@@ -78,6 +84,7 @@ type BranchSteps<Asked> = Asked extends {
   ? `${CallsOf<Step>}${Branch}`
   : never;
 
+/** The prefix of a step that names its enclosing calls: `"Pay."` for `"Pay.Bill"`. */
 type CallsOf<Step> = Step extends `${infer Call}.${infer Rest}` ? `${Call}.${CallsOf<Rest>}` : "";
 
 type StepsWithoutValue<Asked> =
@@ -111,6 +118,10 @@ type CheckedValue<Asked, Step, Value> = unknown extends Value
 type AnswerAt<Asked, Step> =
   TakerAt<Asked, Step> extends (value: infer Value) => void ? Value : never;
 
+/**
+ * A union of functions that each take one step's answer. Inferring their parameter intersects the
+ * answer types.
+ */
 type TakerAt<Asked, Step> =
   Asked extends Prompt<Step & string, unknown, infer Value> ? (value: Value) => void : never;
 
@@ -200,7 +211,10 @@ export interface SessionDetails<Params, Who, Result, User> {
   readonly cause?: string;
 }
 
-/** The methods by which an application drives the roles on its server. `Asked` is the union of their prompts. */
+/**
+ * The methods by which an application drives the roles on its server. `Given` is the type of the
+ * params that `start` accepts, and `Asked` is the union of the roles' prompts.
+ */
 export interface Workflows<Given, Who, Result, Asked, User> {
   /**
    * Begins a session, and resolves once it is stored. A repeat does nothing.

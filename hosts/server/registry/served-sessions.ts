@@ -40,6 +40,10 @@ interface NewSession<Result> {
   readonly store: (session: ServerSession, sealingSecret?: Uint8Array) => Result | Promise<Result>;
 }
 
+/**
+ * An operation on a loaded session. It returns `undefined` if that copy left memory before the
+ * operation took effect.
+ */
 type Work<Result> = (session: ServerSession) => Result | undefined | Promise<Result | undefined>;
 
 /**
@@ -67,7 +71,7 @@ export class ServedSessions {
   readonly #unstored = new Set<ServerSession>();
   #isClosing = false;
 
-  /** @param keeping the database, or for an in-memory service its server key */
+  /** @param databaseOrKey the database, or for an in-memory service its server key */
   constructor(context: ServiceContext, databaseOrKey: DatabaseLocation | ServerKey) {
     this.#context = context;
     this.cache = new SessionCache(context);
@@ -120,8 +124,9 @@ export class ServedSessions {
   /**
    * Runs `work` on a session, loading it if necessary. If `work` returns `undefined`, it runs again
    * on a fresh copy.
-   * @param optimistic is tried first on a cached copy, without reading the store. It must confirm
-   * its own result
+   * @param optimistic a variant of `work` that is tried first on a cached copy, without reading the
+   * store. That copy may be stale, so the variant must confirm its result with the store, or return
+   * `undefined`
    * @returns `undefined` if there is no such session
    */
   async use<Result>(
@@ -132,8 +137,8 @@ export class ServedSessions {
     // Do not revive a cached copy during a load, which would mistake it for one that has just been
     // read.
     const cached = optimistic && !this.#loads.isBusy(id) ? this.#revive(id) : undefined;
-    const early = cached && (await cached.use(() => optimistic?.(cached), true));
-    if (early !== undefined) return early;
+    const optimisticResult = cached && (await cached.use(() => optimistic?.(cached), true));
+    if (optimisticResult !== undefined) return optimisticResult;
     for (;;) {
       const known = this.resident.get(id);
       const session = known ?? (await this.#loads.take(id, () => this.#load(id)));
@@ -146,7 +151,8 @@ export class ServedSessions {
 
   /**
    * Calls `attempt` with each row id that a public session id may stand for, until one gives a
-   * result.
+   * result. The id is first taken as one passed to `service.start`, and then as one that the server
+   * generated.
    */
   async lookUp<Found>(
     id: string,
@@ -167,7 +173,11 @@ export class ServedSessions {
     return attempt((await this.find("session", id)) ?? id);
   }
 
-  /** Creates a session. Returns `undefined` if another has its id, or it is not wanted any more. */
+  /**
+   * Creates a session, and returns the result of `newSession.store`. Returns `"full"` at
+   * `limits.sessions`, and `undefined` if another session has the id or `newSession.manifest`
+   * declines.
+   */
   async create<Result>(
     id: string,
     protocol: AnyProtocol,
@@ -175,17 +185,17 @@ export class ServedSessions {
   ): Promise<Result | "full" | undefined> {
     const { time, roles, limits, nextOrder } = this.#context;
     const order = nextOrder();
-    const isKeyed = roles.length > 0 && isSealed(Object.values(protocol.scripts));
-    const secret = isKeyed ? random(32) : undefined;
+    const needsSealingKey = roles.length > 0 && isSealed(Object.values(protocol.scripts));
+    const secret = needsSealingKey ? random(32) : undefined;
     const sealingKey = secret && toHex(await sealingKeyOf(secret));
     const isFull = (): boolean => this.store.count + this.#unstored.size >= limits.sessions;
     // Recount before refusing, since other processes may have ended sessions.
     if (isFull()) await this.store.recount();
     const record = await this.store.create(id);
     const own = record && newSession.manifest(record.key);
-    const rival = this.resident.get(id);
-    if (record === undefined || own === undefined || rival !== undefined)
-      return rival?.refreshed().then(() => undefined);
+    const existing = this.resident.get(id);
+    if (record === undefined || own === undefined || existing !== undefined)
+      return existing?.refreshed().then(() => undefined);
     if (isFull()) return "full";
     if (this.store.isDurable || own.start !== undefined) this.#requireRunning();
     const { digest } = protocol;
@@ -255,14 +265,14 @@ export class ServedSessions {
     if (this.resident.has(id)) return this.resident.get(id);
     // Collect the notifications that arrive during the load, before there is a session to receive
     // them.
-    const heard: number[] = [];
-    const stop = this.watchers.add(id, (version) => void heard.push(version));
+    const notifiedVersions: number[] = [];
+    const stop = this.watchers.add(id, (version) => void notifiedVersions.push(version));
     try {
       const loaded = await this.store.load(id);
       if (this.resident.has(id) || loaded === undefined) return this.resident.get(id);
       if (this.store.isDurable) this.#requireRunning();
       const session = this.#add(loaded.record, loaded.revision);
-      for (const version of heard) session.hear(version);
+      for (const version of notifiedVersions) session.hear(version);
       return session;
     } finally {
       stop();
@@ -304,6 +314,10 @@ export class ServedSessions {
     return session;
   }
 
+  /**
+   * Builds one loaded copy's context, with a fresh lease holder token. Its `protocol` is absent if
+   * this process does not serve the session's version.
+   */
   #contextOf({ id, key, store, users }: SessionRecord, { digest }: Manifest): SessionContext {
     const { served, hasEffects } = this.#context;
     const protocol = versionsOf(served).find((version) => version.digest === digest);

@@ -56,6 +56,10 @@ export class SessionCache {
     this.#cancelTimer = undefined;
   }
 
+  /**
+   * Discards sessions, least recently used first, while they have expired or the cache exceeds its
+   * limits.
+   */
   #trim(): void {
     const { limits, time } = this.#context;
     for (const [id, { session, expiresAt }] of this.#entries) {

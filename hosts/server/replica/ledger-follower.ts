@@ -22,20 +22,21 @@ interface EventGate {
 }
 
 export class LedgerFollower {
+  /** The in-memory ledger, as the party `"server"` sees it. */
   readonly party: PartyLedger;
   readonly #replica: SessionReplica;
   /**
-   * The number of log events that the ledger has, and the version at which that log was last
-   * compacted.
+   * The number of log events that the ledger has (`count`), and the session's write version at the
+   * log's last compaction (`replacedAt`).
    */
   #position = { count: 0, replacedAt: 0 };
 
   constructor(replica: SessionReplica, serverKey: Uint8Array) {
     const { manifest } = (this.#replica = replica);
-    // The server's completion record shows that `save` has returned, since a role completes only
-    // afterwards.
+    // A role completes only after the application's `save` has returned, so the server's completion
+    // record proves that it has.
     const isCompletion = (event: SignedEvent): boolean =>
-      event.author === SERVER && isRecord("completed", event, replica.draft);
+      event.author === SERVER && isSessionRecord("completed", event, replica.draft);
     this.party = new PartyLedger(partiesOf(manifest, serverKey), SERVER, (added) => {
       replica.append(added);
       if (added.some(({ author }) => isOwnParty(manifest, author))) replica.update(withoutCrashes);
@@ -52,39 +53,43 @@ export class LedgerFollower {
       .some((event) => !this.party.knows(event));
   }
 
-  /** Adds the log's new events to the ledger, up to the first that the reader holds back. */
-  follow(reader?: EventGate): PartyLedger {
+  /**
+   * Adds the log's new events to the ledger, up to the first that `gate` holds back. Without a
+   * gate, no role is running, and the events are added without being verified again.
+   */
+  follow(gate?: EventGate): PartyLedger {
     const { party } = this;
     const { events, hasStreams } = this.#replica;
     if (hasStreams) party.dropPassed();
     for (const event of events.slice(this.#followedCount)) {
       const isKnown = party.knows(event);
-      if (!isKnown && reader?.mustWait(event) === true) break;
+      if (!isKnown && gate?.mustWait(event) === true) break;
       this.#position = { count: this.#followedCount + 1, replacedAt: this.#compactedAt };
       if (isKnown) continue;
-      if (reader === undefined) this.#restore(event);
-      else if (party.receive([event])) reader.onEvent();
+      if (gate === undefined) this.#restore(event);
+      else if (party.receive([event])) gate.onEvent();
     }
     return party;
   }
 
   /**
    * Rebuilds the ledger for roles that resume after the application's `save` has begun. The result
-   * may already be saved, so they must not see an abort that came later. From the first such abort
-   * on, other parties' newer events are left out.
+   * may already be saved, so the roles must not see an abort that came later. `draft.saved` counts
+   * each party's events at the time when `save` began. Those events and the server's own are always
+   * added. Later events are added only up to the first abort among them.
    */
   followUntilAbort(): void {
     const { draft, events } = this.#replica;
-    const left = { ...draft.saved };
+    const remainingBeforeSave = { ...draft.saved };
     for (const [author, count] of Object.entries(draft.dropped?.counts ?? {}))
-      left[author] = (left[author] ?? 0) - count;
-    let isHeld = false;
+      remainingBeforeSave[author] = (remainingBeforeSave[author] ?? 0) - count;
+    let hasReachedAbort = false;
     for (const event of events) {
       const { author } = event;
-      left[author] = (left[author] ?? 0) - 1;
-      const wasKnown = isOwnParty(draft, author) || left[author] >= 0;
-      isHeld ||= !wasKnown && isRecord("aborted", event, draft);
-      if (wasKnown || !isHeld) this.#restore(event);
+      remainingBeforeSave[author] = (remainingBeforeSave[author] ?? 0) - 1;
+      const isAlwaysAdded = isOwnParty(draft, author) || remainingBeforeSave[author] >= 0;
+      hasReachedAbort ||= !isAlwaysAdded && isSessionRecord("aborted", event, draft);
+      if (isAlwaysAdded || !hasReachedAbort) this.#restore(event);
     }
   }
 
@@ -112,10 +117,10 @@ export class LedgerFollower {
 }
 
 /**
- * Returns true if the event is a record of this kind for the session itself, not for one of its
- * calls.
+ * Returns true if the event records that a role has ended in this way (`kind` is `"completed"` or
+ * `"aborted"`), in the session itself and not in one of its calls.
  */
-export function isRecord(
+export function isSessionRecord(
   kind: string,
   { session, step }: SignedEvent,
   manifest: Manifest,

@@ -30,7 +30,7 @@ import { withClientsAbort } from "../state/outcome.ts";
 import { isSaving } from "../state/phase.ts";
 import { withEvents, withOver } from "../state/progress.ts";
 import { streamTerms } from "../state/stream-terms.ts";
-import { LedgerFollower, isRecord } from "./ledger-follower.ts";
+import { LedgerFollower, isSessionRecord } from "./ledger-follower.ts";
 import type { SessionContext } from "./session-context.ts";
 import type { SessionReplica } from "./session-replica.ts";
 
@@ -101,7 +101,10 @@ export class SessionLedger {
     return isAborted(this.ledger, this.#options.replica.draft.session ?? "");
   }
 
-  /** True if all roles of the party `"server"` have completed. */
+  /**
+   * True if all roles of the lead party, `"server"`, have completed. Family members that the server
+   * plays are separate parties, and may still be running.
+   */
   get hasLeadCompleted(): boolean {
     const { isOpened, serverRoles, session = "" } = this.#options.replica.draft;
     const has = (role: string): boolean =>
@@ -197,7 +200,8 @@ export class SessionLedger {
   #isHeldBack(event: SignedEvent): boolean {
     const { intake, replica } = this.#options;
     return (
-      intake() === "none" || (intake() === "noAborts" && isRecord("aborted", event, replica.draft))
+      intake() === "none" ||
+      (intake() === "noAborts" && isSessionRecord("aborted", event, replica.draft))
     );
   }
 
@@ -207,14 +211,14 @@ export class SessionLedger {
    */
   #ledgerForAdmission(events: readonly SignedEvent[]): PartyLedger {
     if (this.#admissionLedger !== undefined) return this.#admissionLedger.follow();
-    const main = this.#syncRolesLedger();
+    const rolesLedger = this.#syncRolesLedger();
     if (this.#rolesLedger?.isBehind !== true && !events.some((each) => this.#isHeldBack(each)))
-      return main;
-    const ahead = (this.#admissionLedger = this.#newFollower()).follow();
-    // Copy the events that are not stored yet, which the log lacks.
-    for (const { hash, bytes } of main.events)
-      if (ahead.ledger.get(hash) === undefined) ahead.restore(bytes);
-    return ahead;
+      return rolesLedger;
+    const admission = (this.#admissionLedger = this.#newFollower()).follow();
+    // Copy the events that the roles' ledger has but the stored log still lacks.
+    for (const { hash, bytes } of rolesLedger.events)
+      if (admission.ledger.get(hash) === undefined) admission.restore(bytes);
+    return admission;
   }
 
   /**
@@ -256,8 +260,9 @@ export class SessionLedger {
   }
 
   /**
-   * Records in the manifest that new events have arrived, which opens the session and wakes its
-   * roles. If the server plays no role, a client's abort is also stored as the session's error.
+   * Records in the manifest that new events have arrived, which marks the session as begun and
+   * wakes its roles. If the server plays no role, a client's abort is also stored as the session's
+   * error.
    */
   #recordNewEvents(opened: NonNullable<PartyLedger["session"]>, ledger: Ledger): void {
     const { replica, context } = this.#options;

@@ -26,11 +26,14 @@ interface ReplicaOptions extends Pick<RecordWriteOptions, "refusal"> {
   readonly onChange: () => void;
   /** Called after each write by this process, with the previous manifest if the session existed. */
   readonly onWritten: (manifest: Manifest, before: Manifest | undefined) => void;
-  /** Called after each read, before the next write. */
+  /**
+   * Called after each read, before the next write. `hasNews` is true if the store had a newer
+   * version.
+   */
   readonly onRead: (manifest: Manifest, hasNews: boolean) => void;
   /**
    * Called when this copy must be dropped: the session was deleted or rolled back in the store,
-   * another session has its room, or a speculation has failed.
+   * another session has taken its room's name, or another process wrote first after `speculate`.
    */
   readonly onGone: () => void;
   /** Called when the store fails. The replica then retries. */
@@ -59,14 +62,14 @@ export class SessionReplica {
   version = 0;
   readonly #options: ReplicaOptions;
   readonly #hashes = new Set<string>();
-  readonly #progress = new Notifier();
+  readonly #ioDone = new Notifier();
   #changes: Change[] = [];
   #unstored: SignedEvent[] = [];
   /** Counts the requested and completed writes. `#reads` does the same for reads. */
   readonly #writes = { wanted: 0, done: 0 };
   readonly #reads = { wanted: 0, done: 0 };
   /** True if a role has left a stream segment since the last check for segments to drop. */
-  #mayDrop = false;
+  #mayCompact = false;
   #isSpeculative = false;
   /** True while a write has been sent and its outcome is unknown. */
   #isWriting = false;
@@ -91,14 +94,17 @@ export class SessionReplica {
     return !this.#isWriting;
   }
 
-  /** True if the draft will either be stored exactly as it is, or discarded with this copy. */
+  /**
+   * True if `speculate` was called and its write has not been sent yet. The draft will then either
+   * be stored exactly as it is, or discarded with this copy.
+   */
   get isSpeculating(): boolean {
     return this.#isSpeculative && !this.#isWriting;
   }
 
   /**
-   * Lets the roles run ahead of the next write. If another process writes first, their work is
-   * invalid and this copy is dropped.
+   * Lets the roles act on the draft before it is stored. If another process writes first, their
+   * work is invalid, so this copy is dropped instead of applying its changes again.
    */
   speculate(): void {
     this.#isSpeculative = true;
@@ -118,6 +124,7 @@ export class SessionReplica {
     this.touch();
   }
 
+  /** Adds events to the next write, except those that are already stored. */
   append(events: readonly SignedEvent[]): void {
     const added = events.filter(({ hash }) => !this.#hashes.has(hash));
     if (added.length === 0 || this.#isClosed()) return;
@@ -174,7 +181,7 @@ export class SessionReplica {
   /** Closes the replica, discarding any changes that are not stored. */
   close(): void {
     this.#io = "closed";
-    this.#progress.notify();
+    this.#ioDone.notify();
   }
 
   /**
@@ -183,7 +190,7 @@ export class SessionReplica {
    */
   async #awaitDone(counter: { readonly wanted: number; readonly done: number }): Promise<boolean> {
     const { wanted } = counter;
-    await waitUntil(() => counter.done >= wanted || this.#isClosed(), this.#progress);
+    await waitUntil(() => counter.done >= wanted || this.#isClosed(), this.#ioDone);
     return counter.done >= wanted;
   }
 
@@ -201,8 +208,8 @@ export class SessionReplica {
     for (let call = first; !this.#isClosed(); call = () => this.#read())
       try {
         await call();
-        const isRead = this.#reads.done >= this.#reads.wanted;
-        if (isRead || this.#writes.done < this.#writes.wanted) break;
+        const areReadsDone = this.#reads.done >= this.#reads.wanted;
+        if (areReadsDone || this.#writes.done < this.#writes.wanted) break;
       } catch (error) {
         // Back off and then read, since a write that failed may still have taken effect.
         await this.#backOff(error);
@@ -215,7 +222,7 @@ export class SessionReplica {
     const { time } = this.#options.context;
     if (!this.#isClosed()) this.#options.onError(error);
     const deadline = { time, epoch: time.epoch() + RETRY_SECONDS };
-    await waitUntil(() => this.#isClosed(), { watch: this.#progress.watch, deadline });
+    await waitUntil(() => this.#isClosed(), { watch: this.#ioDone.watch, deadline });
   }
 
   /**
@@ -229,16 +236,16 @@ export class SessionReplica {
     if (this.#isClosed()) return;
     if (news === "lost") return onGone();
     if (news !== "current") {
-      // A stored session with another first seat was created by another process, and not by this
-      // copy's own first write.
-      const isForeign =
+      // Before its first confirmed write, this copy may find its session stored. A different first
+      // client shows that another process created it.
+      const isCreatedElsewhere =
         this.version === 0 && news.manifest.seats[0]?.id !== this.manifest.seats[0]?.id;
-      if (this.#isSpeculative || isForeign) return onGone();
+      if (this.#isSpeculative || isCreatedElsewhere) return onGone();
       this.#adoptRevision(news);
     }
     onRead(this.manifest, news !== "current");
     this.#reads.done = wanted;
-    this.#progress.notify();
+    this.#ioDone.notify();
   }
 
   /**
@@ -247,7 +254,7 @@ export class SessionReplica {
    */
   async #write(): Promise<void> {
     const { context, record, refusal, onGone, onWritten } = this.#options;
-    const covered = {
+    const includedInWrite = {
       changes: this.#changes.length,
       writes: this.#writes.wanted,
       reads: this.#reads.wanted,
@@ -266,13 +273,13 @@ export class SessionReplica {
     });
     if (!isWritten) return before === undefined || this.#isSpeculative ? onGone() : this.#read();
     this.#isWriting = this.#isSpeculative = false;
-    this.#changes = this.#changes.slice(covered.changes);
+    this.#changes = this.#changes.slice(includedInWrite.changes);
     this.#adoptRevision(revision);
     if (erasesSecrets) this.secrets.forgetWaste();
-    this.#writes.done = covered.writes;
-    this.#reads.done = covered.reads;
+    this.#writes.done = includedInWrite.writes;
+    this.#reads.done = includedInWrite.reads;
     onWritten(manifest, before);
-    this.#progress.notify();
+    this.#ioDone.notify();
     if (manifest.dropped?.version === version) await record.truncate(version);
   }
 
@@ -283,18 +290,19 @@ export class SessionReplica {
   #nextRevision(): Revision {
     const { draft } = this;
     const version = this.version + 1;
-    const passed = this.#obsoleteSegments();
-    const gone = passed.size === 0 ? [] : this.events.filter(({ session }) => passed.has(session));
+    const obsolete = this.#obsoleteSegments();
+    const droppedEvents =
+      obsolete.size === 0 ? [] : this.events.filter(({ session }) => obsolete.has(session));
     // Compaction rewrites the whole log, so do it only once a third of the events can go.
-    const isReplaced = gone.length * 3 > this.events.length;
-    const secrets = isReplaced ? this.secrets.snapshot() : this.secrets.edits();
+    const isCompaction = droppedEvents.length * 3 > this.events.length;
+    const secrets = isCompaction ? this.secrets.snapshot() : this.secrets.edits();
     const manifest = {
       ...draft,
       isErased: secrets.length > 0 ? this.secrets.isEmpty : draft.isErased,
     };
-    if (!isReplaced) return { version, manifest, events: [...this.#unstored], secrets };
-    const dropped = { version, counts: countsOf(gone, manifest.dropped?.counts) };
-    const kept = this.events.filter(({ session }) => !passed.has(session));
+    if (!isCompaction) return { version, manifest, events: [...this.#unstored], secrets };
+    const dropped = { version, counts: countsOf(droppedEvents, manifest.dropped?.counts) };
+    const kept = this.events.filter(({ session }) => !obsolete.has(session));
     return {
       version,
       manifest: { ...manifest, dropped },
@@ -308,15 +316,15 @@ export class SessionReplica {
    * after a role has left a segment, and never during `save`.
    */
   #obsoleteSegments(): ReadonlySet<string> {
-    const isDue = this.#mayDrop && this.hasStreams && this.draft.saved === undefined;
-    this.#mayDrop = false;
-    return isDue ? obsoleteSessions(this.events) : new Set();
+    const shouldCheck = this.#mayCompact && this.hasStreams && this.draft.saved === undefined;
+    this.#mayCompact = false;
+    return shouldCheck ? obsoleteSessions(this.events) : new Set();
   }
 
   /** Adopts a revision that was read or written, and rebuilds the draft on top of it. */
   #adoptRevision({ version, manifest, events, secrets }: Revision): void {
-    const isReplaced = (manifest.dropped?.version ?? 0) > this.version;
-    if (isReplaced) {
+    const isCompaction = (manifest.dropped?.version ?? 0) > this.version;
+    if (isCompaction) {
       this.events.length = 0;
       this.#hashes.clear();
     }
@@ -326,12 +334,12 @@ export class SessionReplica {
     for (const event of events) {
       this.events.push(event);
       this.#hashes.add(event.hash);
-      this.#mayDrop ||= event.type === CONTINUED;
+      this.#mayCompact ||= event.type === CONTINUED;
     }
     this.#unstored = this.#unstored.filter(({ hash }) => !this.#hashes.has(hash));
-    // Clear the stored secrets here, because the write that erased them also removed their edits
-    // from the log.
-    if (manifest.isErased === true || isReplaced) this.secrets.forgetStored();
+    // Forget the stored secrets explicitly. A write that erases or compacts them removes their
+    // earlier edits from the log, so no edit would delete them here.
+    if (manifest.isErased === true || isCompaction) this.secrets.forgetStored();
     this.secrets.apply(secrets);
   }
 }

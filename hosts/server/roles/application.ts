@@ -23,9 +23,11 @@ import type { Client } from "../views.ts";
 import { ResumeFailure } from "./failures.ts";
 import type { RunScope } from "./run-scope.ts";
 
-/** The party on whose behalf an application function is called. */
+/** The server party on whose behalf an application function is called. */
 export interface Caller {
+  /** The session's description, which the application's functions get as their argument. */
   readonly client: Client;
+  /** Fires when the party is cancelled. */
   readonly cancelling: AbortController;
   /** Fires when the server stops waiting for the function. */
   readonly abandoned: AbortSignal;
@@ -34,8 +36,8 @@ export interface Caller {
 }
 
 /**
- * The time limit for `inputs` or `actions` when a session is woken. None of its deadlines fires
- * meanwhile.
+ * The time limit for `inputs` or `actions` when a stored session is woken. The session's deadlines
+ * cannot fire before its roles run, so a hanging function would otherwise block it forever.
  */
 const OPTION_SECONDS = 60;
 
@@ -47,7 +49,10 @@ export class ApplicationCalls {
    * can stall the session instead of ending it.
    */
   readonly isWoken: boolean;
-  /** True if `inputs` or `actions` has returned a promise. See `PlayingRoles.hasAsyncOption`. */
+  /**
+   * True if `inputs` or `actions` has returned a promise. It may then load data that changes
+   * between calls, so the roles are not cached.
+   */
   hasAsyncOption = false;
   readonly #scope: RunScope;
   /** The results of the `inputs` and `actions` functions, so that each is called once. */
@@ -56,10 +61,10 @@ export class ApplicationCalls {
   constructor(scope: RunScope) {
     const { before, context } = (this.#scope = scope);
     const { wasJoined, start, room, seats } = before;
-    const hasAbsentee =
+    const hasOfflineClient =
       room !== undefined && seats.some((seat) => isAway(seat, context.time.epoch()));
     this.isWoken =
-      wasJoined === true || (context.store.isDurable && (start !== undefined || hasAbsentee));
+      wasJoined === true || (context.store.isDurable && (start !== undefined || hasOfflineClient));
   }
 
   /** True if an earlier run's `save` was interrupted, and none has succeeded since. */
@@ -73,9 +78,11 @@ export class ApplicationCalls {
    */
   get isSavePending(): boolean {
     const { context, replica } = this.#scope;
-    const isOver = this.save === "returned" || this.save === "failed";
+    const hasSaveEnded = this.save === "returned" || this.save === "failed";
     const { saved, failures } = replica.draft;
-    return context.store.isDurable && saved !== undefined && failures === undefined && !isOver;
+    return (
+      context.store.isDurable && saved !== undefined && failures === undefined && !hasSaveEnded
+    );
   }
 
   /** Returns the value of the `inputs` or `actions` option, calling it once if it is a function. */
@@ -92,17 +99,20 @@ export class ApplicationCalls {
   }
 
   /**
-   * Stores the result in the manifest, and calls the application's `save`.
+   * Stores the result in the manifest, and calls the application's `save` unless an earlier run's
+   * call has succeeded. The start of `save` is stored first, so that a process that takes over
+   * after a crash knows that the result may be saved.
    * @param flush resolves when the manifest's changes are stored
    */
   async saveResult(result: unknown, caller: Caller, flush?: () => Promise<void>): Promise<void> {
     const { context, replica, events, before, callerContext } = this.#scope;
     const { settings, protocol } = context;
     const { client, cancelling, abandoned, callbacks } = caller;
-    // Only a workflow stores a result derived from sealed steps, since it would outlive the erasure
-    // of their keys.
-    const isKept = isWorkflow(replica.draft) || !isSealed(Object.values(protocol?.scripts ?? {}));
-    const snapshot = isKept && snapshotOf(result);
+    // A result may derive from sealed (encrypted) messages, and would outlive the erasure of their
+    // keys. So store it only without them, or for `service.result` in a workflow.
+    const storesResult =
+      isWorkflow(replica.draft) || !isSealed(Object.values(protocol?.scripts ?? {}));
+    const snapshot = storesResult && snapshotOf(result);
     if (typeof snapshot === "string") replica.update(withResult(snapshot));
     if (settings.save === undefined || before.isSaved === true) return;
     // Reset the state, since this may be a retry of a failed call.
@@ -114,9 +124,9 @@ export class ApplicationCalls {
       cancelling.abort(new Cancellation(ending.reason, ending.why));
     if (cancelling.signal.aborted) throw this.#cancellation(caller);
     this.save = "running";
-    const stalls = (error: unknown): boolean =>
+    const shouldStall = (error: unknown): boolean =>
       settings.onFailure === "stall" && !isRefusal(error) && !abandoned.aborted;
-    const onError = (error: unknown): void => void (stalls(error) || caller.onError(error));
+    const onError = (error: unknown): void => void (shouldStall(error) || caller.onError(error));
     try {
       // Track the call itself, because it can outlast this method, which is all that the host
       // tracks.
@@ -126,7 +136,7 @@ export class ApplicationCalls {
       this.save = "returned";
     } catch (error) {
       this.save = "failed";
-      if (!(error instanceof Reported) || !stalls(error.cause)) throw error;
+      if (!(error instanceof Reported) || !shouldStall(error.cause)) throw error;
       if (!this.isSaveInDoubt) replica.update(withSaveFailed);
       throw error.cause;
     }

@@ -1,7 +1,8 @@
 /**
- * Describes the open branches of a choice's prompt as *routes*, each leading from the choice to a
- * branch's first message. They are stored with the prompt, so that any process can check an answer
- * without running the role.
+ * A person who is prompted for a choice may answer with a branch's first message, which implies the
+ * choice. This file lists the *routes* that allow this: for each branch that can still be taken,
+ * the decisions that lead to its first message. They are stored with the prompt, so that any
+ * process can check an answer without running the role.
  */
 import { present } from "../../../dsl/support/defined-fields.ts";
 import { isEventWrite } from "../../../dsl/projection/script.ts";
@@ -15,8 +16,8 @@ import { isEmptyEvent } from "../../../runtime/session/actions/empty-message.ts"
 import type { Route } from "../state/manifest.ts";
 
 /**
- * Returns the routes into a choice's open branches, or `undefined` if the prompt is not for a
- * choice.
+ * Returns the routes from a choice to the first messages of the branches that can still be taken,
+ * or `undefined` if the prompt is not for a choice.
  */
 export function routesOf({ step, state }: Question): readonly Route[] | undefined {
   return step.purpose === "branch" ? routesFrom(state, state) : undefined;

@@ -14,6 +14,7 @@ export class CallerContext {
   /** Implements `Hosting.drive` by running each step of a role's task in the captured context. */
   readonly drive: typeof drive = (task, ...rest) => drive(this.#within(task), ...rest);
 
+  /** Runs `work` in the captured context, or in the current one if none has been captured. */
   readonly run = <Result>(work: () => Result): Result =>
     this.#resource === undefined ? work() : this.#resource.runInAsyncScope(work);
 

@@ -9,8 +9,10 @@ import { causeOf } from "../../../runtime/session/journal/cause.ts";
  */
 export class ResumeFailure extends Error {}
 
-const CLIENT_FAULTS: ReadonlySet<string> = new Set(["Aborted", "Timeout", "Rejected"]);
-const OWN_FAULTS: ReadonlySet<unknown> = new Set(["ActionFailed", "OutcomeUnknown"]);
+/** The error codes that a client or a person can cause. */
+const CLIENT_FAULT_CODES: ReadonlySet<string> = new Set(["Aborted", "Timeout", "Rejected"]);
+/** The reasons that put an error down to the server's own actions, whatever its code. */
+const SERVER_FAULT_REASONS: ReadonlySet<unknown> = new Set(["ActionFailed", "OutcomeUnknown"]);
 
 export function resumeFailure(cause: unknown): ResumeFailure {
   return cause instanceof ResumeFailure ? cause : new ResumeFailure(causeOf(cause), { cause });
@@ -25,8 +27,8 @@ export function thrownBy(failure: unknown): unknown {
 export function isRoutine(failure: unknown): boolean {
   return (
     failure instanceof ProtocolError &&
-    CLIENT_FAULTS.has(failure.code) &&
-    !OWN_FAULTS.has(failure.reason) &&
+    CLIENT_FAULT_CODES.has(failure.code) &&
+    !SERVER_FAULT_REASONS.has(failure.reason) &&
     (failure.reason !== "Timeout" || thrownCause(failure) === undefined)
   );
 }

@@ -54,8 +54,9 @@ export interface PartyScope extends RunScope {
 }
 
 /**
- * How a party stopped: with an ending that the ledger may not record, with a failure to resume, or
- * `undefined` if the ledger records its end.
+ * How a party stopped. An `Ending` is a reason for ending the session that the ledger may not show,
+ * so clients must be sent it. A `ResumeFailure` stalls the session. `undefined` means that there is
+ * nothing to add: the ledger records the end, or this process has stopped the roles.
  */
 export type PartyEnd = Ending | ResumeFailure | undefined;
 
@@ -75,7 +76,10 @@ export class ServerParty {
   readonly reporter: Reporter;
   readonly #scope: PartyScope;
   readonly #cancelling = new AbortController();
-  /** The party's progress. It is `returned` once its scripts have their result. */
+  /**
+   * The party's stage: `joining` until its roles start, `joined` while they run, `returned` once
+   * they have their result, and `stopped` at the end of `play`.
+   */
   #stage: "joining" | "joined" | "returned" | "stopped" = "joining";
   /** The options with which the party's roles were started. */
   #joinOptions: object | undefined;
@@ -160,7 +164,7 @@ export class ServerParty {
   /** Reports the orphans of roles that ended before a restart, and erases their secrets. Never rejects. */
   tidy(): Promise<void> {
     this.host.settlement.endJoining();
-    return this.#settle();
+    return this.#settleEffects();
   }
 
   /** Resolves when no action or callback is running. */
@@ -170,8 +174,9 @@ export class ServerParty {
   }
 
   /**
-   * Checks that the session's opening event matches the manifest, and then joins it and runs the
-   * roles to their end.
+   * Checks that the session's opening event (the invitation) matches the manifest, and then joins
+   * it and runs the roles to their end. Roles that ended before a restart only finish their `undo`
+   * functions.
    */
   async #playSteps(): Promise<PartyEnd> {
     const { context, replica, events, backlog, client, before, off } = this.#scope;
@@ -195,7 +200,7 @@ export class ServerParty {
       return { reason: "Rejected", why: "it does not match the client's greeting" };
     replica.update(withJoined);
     if (before.lastTry === "report") return this.#abort(invitation, CANCELLED_WHILE_STALLED);
-    return this.#join(invitation, client).catch((error: unknown) =>
+    return this.#joinWithOptions(invitation, client).catch((error: unknown) =>
       this.#handleFailure(error, invitation),
     );
   }
@@ -203,13 +208,13 @@ export class ServerParty {
   /** Rejoins the session if a role that has ended still has steps to undo. */
   async #finishUndo(): Promise<ResumeFailure | undefined> {
     const { context, client, before, off } = this.#scope;
-    await this.#settle();
+    await this.#settleEffects();
     if (client === undefined || !this.host.settlement.awaitsUndo(client.session)) return;
     const invitation = invitationsOn(this.host, context.served).to(client.session);
     if (invitation === undefined || invitation.outdated === true || before.lastTry === "report")
       return;
     try {
-      await this.#join(invitation, client);
+      await this.#joinWithOptions(invitation, client);
     } catch (error) {
       // Ignore the session's own error, which was reported earlier. Steps that cannot be undone
       // here go to `onOrphan`.
@@ -220,8 +225,11 @@ export class ServerParty {
     return undefined;
   }
 
-  /** Settles the side effects in the journals of roles that have ended, and reports any error. */
-  async #settle(): Promise<void> {
+  /**
+   * Undoes or reports the side effects in the journals of roles that have ended, and passes any
+   * error to `onError`.
+   */
+  async #settleEffects(): Promise<void> {
     const { client, off } = this.#scope;
     await this.host.settlement.settleIfOver(client?.session ?? "").catch((error: unknown) => {
       if (!off.aborted) this.reporter.error(error, client);
@@ -229,7 +237,7 @@ export class ServerParty {
   }
 
   /** Gets the application's `inputs` and `actions`, and runs the roles with them. */
-  async #join(invitation: AnyInvitation, client: Client): Promise<undefined> {
+  async #joinWithOptions(invitation: AnyInvitation, client: Client): Promise<undefined> {
     const { application, abandoned, off } = this.#scope;
     const isLead = this.id === SERVER;
     const caller: Caller = {
@@ -247,14 +255,14 @@ export class ServerParty {
         if (isLead) await application.saveResult(result, caller, this.host.hosting.flush);
       },
     };
-    if (!off.aborted) await this.#run(invitation, options);
+    if (!off.aborted) await this.#joinAndAwaitResult(invitation, options);
   }
 
   /**
    * Joins the session and awaits its result. A pending cancellation is applied only after joining,
    * because a role that joins with an aborted signal gets no actions, and so no `undo`.
    */
-  async #run(invitation: AnyInvitation, options: object): Promise<void> {
+  async #joinAndAwaitResult(invitation: AnyInvitation, options: object): Promise<void> {
     const { replica, before } = this.#scope;
     const { signal } = this.#cancelling;
     const run = joinOn(this.host, invitation, { ...options, progress: this.progress });
@@ -272,31 +280,34 @@ export class ServerParty {
 
   /**
    * Handles the roles' failure. Returns a `ResumeFailure` if the session should stall. Otherwise it
-   * reports the error, makes sure that a stored session has an abort record, and returns any ending
-   * that the clients must be told.
+   * reports the error, and makes sure that a stored session has an abort record. It then returns an
+   * ending for the clients, unless the ledger or a cancellation already tells them why the session
+   * failed.
    */
   async #handleFailure(failure: unknown, invitation: AnyInvitation): Promise<PartyEnd> {
     const { context, replica, events, application, off } = this.#scope;
     if (off.aborted) return undefined;
-    const hasRecord = events.hasEnded(this.id);
-    if (!hasRecord && (await this.#needsAnotherAttempt(invitation))) return resumeFailure(failure);
+    const hasEndRecord = events.hasEnded(this.id);
+    if (!hasEndRecord && (await this.#needsAnotherAttempt(invitation)))
+      return resumeFailure(failure);
     replica.update(withCause(thrownCause(failure) ?? replica.draft.failures?.[0]?.cause));
     const hasCalledSave = this.id === SERVER && application.save !== "unused";
     const hasSaveFailed = hasCalledSave && failure instanceof Reported;
-    // Unless a record or a cancellation explains the failure, the clients need an ending to learn
-    // of it.
-    const isExplained = (hasRecord && !hasSaveFailed) || this.#cancelling.signal.aborted;
-    if (!(failure instanceof Reported)) this.#report(failure, isExplained);
-    const ending = hasCalledSave ? NOT_SAVED : (this.#peersAbort(invitation) ?? NOT_STARTED);
-    if (context.store.isDurable && !hasRecord) await this.#abort(invitation, ending);
-    return isExplained ? undefined : ending;
+    // Otherwise the clients learn of the failure only from the returned ending.
+    const isKnownToClients = (hasEndRecord && !hasSaveFailed) || this.#cancelling.signal.aborted;
+    if (!(failure instanceof Reported)) this.#report(failure, isKnownToClients);
+    const ending = hasCalledSave
+      ? NOT_SAVED
+      : (this.#endingFromClientAbort(invitation) ?? NOT_STARTED);
+    if (context.store.isDurable && !hasEndRecord) await this.#abort(invitation, ending);
+    return isKnownToClients ? undefined : ending;
   }
 
   /**
    * Returns a client's abort as the session's ending, for use when the server's roles could not
    * even be resumed.
    */
-  #peersAbort({ session }: AnyInvitation): Ending | undefined {
+  #endingFromClientAbort({ session }: AnyInvitation): Ending | undefined {
     const { events, ledger } = this.#scope;
     if (this.#stage !== "joining" || !events.isAborted) return undefined;
     const [cause] = ledger
@@ -306,17 +317,19 @@ export class ServerParty {
   }
 
   /**
-   * Reports a party's failure. The lead's error becomes the session's, and a member reports only
-   * errors that the lead does not.
+   * Passes a party's failure to `onError`. The lead's error is also stored as the session's. A
+   * family member reports only errors that the lead will not report too.
+   * @param isKnownToClients true if an end record on the ledger or a cancellation accounts for the
+   * failure
    */
-  #report(failure: unknown, isExplained: boolean): void {
+  #report(failure: unknown, isKnownToClients: boolean): void {
     const { replica, client } = this.#scope;
-    const isQuiet = isExplained && isRoutine(failure);
-    if (this.id === SERVER && isExplained && failure instanceof ProtocolError) {
+    const needsNoWarning = isKnownToClients && isRoutine(failure);
+    if (this.id === SERVER && isKnownToClients && failure instanceof ProtocolError) {
       const error = withPromptNamed(failure, replica.draft);
       replica.update(withError(error));
-      this.reporter.error(error, client, isQuiet);
-    } else if (this.id === SERVER || !(isQuiet || reachesLead(failure)))
+      this.reporter.error(error, client, needsNoWarning);
+    } else if (this.id === SERVER || !(needsNoWarning || reachesLead(failure)))
       this.reporter.error(thrownBy(failure), client);
   }
 
@@ -361,7 +374,7 @@ export class ServerParty {
   async #abort(invitation: AnyInvitation, ending: Ending): Promise<undefined> {
     this.cancel(ending);
     const options = this.#joinOptions ?? { signal: this.#cancelling.signal };
-    await this.#run(invitation, options).catch(() => undefined);
+    await this.#joinAndAwaitResult(invitation, options).catch(() => undefined);
   }
 
   /**
@@ -375,8 +388,8 @@ export class ServerParty {
   }
 
   /**
-   * Adds a message that a role has counted to the manifest's tally, from which `service.history` is
-   * built.
+   * Records in the manifest that a role has accepted (counted) a message. `service.history` is
+   * built from this tally.
    */
   #storeCount(count: Count): void {
     const { replica, ledger } = this.#scope;

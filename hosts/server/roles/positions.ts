@@ -1,5 +1,6 @@
 /**
- * Tracks the position of each server role in its script, to decide which steps can still be asked.
+ * Tracks the position of each server role in its script. An answer that arrives before its prompt
+ * is kept only while the role can still reach that step, which these positions decide.
  */
 import { getOrMake } from "../../../runtime/get-or-make.ts";
 import { Position } from "../../../runtime/interpreter/position.ts";
@@ -12,12 +13,13 @@ import type { RunScope } from "./run-scope.ts";
 export class RolePositions {
   readonly #scope: RunScope;
   readonly #positions = new Map<string, Position>();
-  #marked: readonly Position["state"][] = [];
+  #markedStates: readonly Position["state"][] = [];
 
   constructor(scope: RunScope) {
     this.#scope = scope;
   }
 
+  /** Returns the position of one party's role, which the interpreter keeps up to date. */
   readonly of = (party: string, role: string): Position =>
     getOrMake(this.#positions, `${party} ${role}`, () => new Position());
 
@@ -25,19 +27,20 @@ export class RolePositions {
   get hasMoved(): boolean {
     const states = statesOf([...this.#positions.values()]);
     return (
-      states.length !== this.#marked.length ||
-      states.some((state, index) => state !== this.#marked[index])
+      states.length !== this.#markedStates.length ||
+      states.some((state, index) => state !== this.#markedStates[index])
     );
   }
 
   /** Remembers the roles' current positions, for `hasMoved`. */
   mark(): void {
-    this.#marked = statesOf([...this.#positions.values()]);
+    this.#markedStates = statesOf([...this.#positions.values()]);
   }
 
   /**
-   * Returns true if the role may still reach this step, judging by its own position and those of
-   * the server's single roles.
+   * Returns true if the role may still reach this step. The role may not know yet that another
+   * branch was taken, so the step is also ruled out once one of the server's single roles, which
+   * requires its message, has moved past it.
    */
   mayBeAsked({ party, role, step, turn }: Slot): boolean {
     const { ledger, before, client } = this.#scope;

@@ -2,10 +2,12 @@
  * Connects the running roles to the session's stored inbox, to which any process can add answers.
  * It stores the prompts that the roles open, and delivers the stored answers to them. It runs only
  * in the process that holds the lease.
- *
  * A prompt is identified by its `call`, the idempotency key of its action, and an answer by its
- * `ticket`. An *early* answer waits for its prompt to open. An answer that no prompt will take is
- * marked *unused*, to be undone or reported.
+ * `ticket`. An *early* answer waits for its prompt to open. A *pending* one is matched to a prompt,
+ * and awaits delivery. An answer that no prompt will take is marked *unused*, to be undone or
+ * reported.
+ * A *date* is an absolute time given in the protocol, as by `until`. A *deadline* is the time at
+ * which a wait times out.
  */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { Prompt } from "../../../dsl/application/prompt.ts";
@@ -67,15 +69,15 @@ export class SessionPrompts {
   readonly positions: RolePositions;
   readonly #scope: RunScope;
   readonly #lateness: Lateness;
-  readonly #open: () => readonly Prompt[];
+  readonly #getOpenPrompts: () => readonly Prompt[];
   readonly #routes = new WeakMap<Prompt, readonly Route[] | undefined>();
   /** The tickets of the answers that are being delivered to a role. */
   readonly #delivering = new Set<string>();
   /**
-   * The range of deadlines that may not fire yet. When roles run late, an answer that arrived in
-   * time must first become a message, or the wait for that message would time out. The range runs
-   * from the earliest such answer's arrival to the latest delivery, and is cleared once the roles
-   * are idle.
+   * The range of deadlines that may not fire yet. Suppose that an answer is stored at 10, a peer's
+   * wait for the resulting message ends at 12, and the roles run only at 15. That wait must not
+   * time out before the answer has become a message. The range runs from the earliest such answer's
+   * arrival to the latest delivery, and is cleared once the roles are idle.
    */
   #heldDeadlines:
     | { readonly from: number; readonly to: number; readonly cancel: () => void }
@@ -88,14 +90,14 @@ export class SessionPrompts {
     this.positions = new RolePositions(scope);
     this.#scope = scope;
     this.#lateness = lateness;
-    this.#open = open;
+    this.#getOpenPrompts = open;
     lateness.openingOf = (call) =>
-      openingsOf(scope.replica.manifest.inbox?.prompts ?? []).get(call) ?? Infinity;
+      promptOpeningTimes(scope.replica.manifest.inbox?.prompts ?? []).get(call) ?? Infinity;
   }
 
   /** True if the session has had a prompt or an answer. */
   get isInUse(): boolean {
-    return this.#scope.replica.draft.inbox !== undefined || this.#open().length > 0;
+    return this.#scope.replica.draft.inbox !== undefined || this.#getOpenPrompts().length > 0;
   }
 
   /**
@@ -107,9 +109,9 @@ export class SessionPrompts {
     if (!takesAnswers(draft) || !this.isInUse) return false;
     const stored = openPrompts(draft);
     const live = this.#livePrompts();
-    const isSame = stored.length === live.size && stored.every(({ call }) => live.has(call));
+    const isUnchanged = stored.length === live.size && stored.every(({ call }) => live.has(call));
     return (
-      !isSame ||
+      !isUnchanged ||
       this.#promptCorrections().size > 0 ||
       pendingAnswers(draft).length > 0 ||
       hasPendingHandover(draft) ||
@@ -135,8 +137,8 @@ export class SessionPrompts {
   }
 
   /**
-   * Synchronizes the inbox with the roles' prompts, and delivers pending answers. Call it only
-   * after the replay, since a stored prompt that the roles lack is closed.
+   * Synchronizes the inbox with the roles' prompts, and delivers pending answers. It closes each
+   * stored prompt that the roles do not have open, so call it only after they have replayed.
    * @param until answers that arrived after this time are not delivered yet
    */
   update(activity: Activity, until: number): void {
@@ -147,10 +149,10 @@ export class SessionPrompts {
     if (closed.length > 0) this.#changeInbox((inbox) => withClosedCalls(inbox, closed));
     const former = formerUsersEarlyTickets(replica.draft);
     this.#markUnused(former);
-    // Mark a former user's answers as refused, so that a new user who repeats one of their keys is
-    // not told that it was stored.
+    // After a reassignment, refuse the former user's early answers. A new user who repeats one of
+    // their keys must not be told that it was stored.
     if (former.length > 0) this.#changeInbox((inbox) => refusing(inbox, former));
-    for (const [call, prompt] of this.#unstoredPrompts()) this.#store(call, prompt);
+    for (const [call, prompt] of this.#unstoredPrompts()) this.#storePrompt(call, prompt);
     const amendments = this.#promptCorrections();
     if (amendments.size > 0) this.#changeInbox((inbox) => withAmendments(inbox, amendments));
     this.#markUnused([
@@ -164,9 +166,9 @@ export class SessionPrompts {
       (answer) => answer.at <= until && !awaitsHandOver(replica.draft, answer),
     );
     // In a protocol with a race, deliver answers one at a time, so that the earlier one wins.
-    const isOrdered =
+    const deliversOneAtATime =
       pending.length > 1 && Object.values(context.protocol?.scripts ?? {}).some(hasRace);
-    const due = pending.slice(0, isOrdered ? 1 : undefined).toReversed();
+    const due = pending.slice(0, deliversOneAtATime ? 1 : undefined).toReversed();
     // Deliver one answer per step at a time. It may complete the quorum, in which case the next
     // finds its prompt closed and is reported.
     for (const answer of new Map(due.map((each) => [each.step, each])).values())
@@ -181,10 +183,10 @@ export class SessionPrompts {
   }
 
   /**
-   * Holds a deadline back if an early answer to a step with an `until` date arrived before it.
-   * Roles that run late would otherwise reach that step after its date, and end it without opening
-   * the prompt that takes the answer. Several such steps can share a deadline, so the hold is
-   * renewed whenever a role has moved.
+   * Holds a deadline back for an early answer that arrived before it, if the answer's step has an
+   * `until` date. Roles that run late would otherwise reach that step after its date, and end it
+   * without opening the prompt that takes the answer. Several such steps can share a deadline, so
+   * the hold is renewed whenever a role has reached another step.
    */
   #holdForEarlyAnswer(deadline: number): void {
     if (this.#isDeadlineHeld(deadline) || !this.positions.hasMoved) return;
@@ -216,8 +218,9 @@ export class SessionPrompts {
   }
 
   /**
-   * Returns the corrections to stored prompts, by call: deadlines that a stall extended, dates that
-   * a race set, and routes that a deployment or an upgrade changed.
+   * Returns the fields that have changed in stored prompts, by call. A stall can extend a deadline,
+   * a race can set a date, and a deployment can change a choice's routes (the paths to its
+   * branches' first messages).
    */
   #promptCorrections(): ReadonlyMap<string, Amendment> {
     const live = this.#livePrompts();
@@ -228,12 +231,12 @@ export class SessionPrompts {
         const deadline = deadlineAfterStall(stored, prompt);
         const routes = this.#routesOf(prompt);
         const { until, rivalDate } = datesOf(prompt);
-        const isSame =
+        const isUnchanged =
           deadline === stored.deadline &&
           until === stored.until &&
           rivalDate === stored.rivalDate &&
           sameValue(routes, stored.routes);
-        return isSame ? [] : [[stored.call, { deadline, until, rivalDate, routes }] as const];
+        return isUnchanged ? [] : [[stored.call, { deadline, until, rivalDate, routes }] as const];
       }),
     );
   }
@@ -244,8 +247,9 @@ export class SessionPrompts {
   }
 
   /**
-   * Returns the tickets of answers that named a branch, and so answered a choice too, if the role
-   * has taken the choice's answer but will not open the branch's prompt.
+   * Returns the tickets of branch answers that can no longer be delivered. Answering a branch's
+   * first message stores two answers: one for the choice, and one that follows it. The second is
+   * lost if the role has taken the first, but will not open the branch's prompt.
    */
   #unreachedBranchAnswers(activity: Activity): readonly string[] {
     const { draft } = this.#scope.replica;
@@ -287,7 +291,7 @@ export class SessionPrompts {
   #livePrompts(): ReadonlyMap<string, Prompt> {
     const callOf = (prompt: Prompt): string =>
       questionOf(prompt)?.idempotencyKey ?? String(fieldOf(prompt.context, "idempotencyKey"));
-    return new Map(this.#open().map((prompt) => [callOf(prompt), prompt]));
+    return new Map(this.#getOpenPrompts().map((prompt) => [callOf(prompt), prompt]));
   }
 
   /**
@@ -308,7 +312,7 @@ export class SessionPrompts {
    * Adds a newly opened prompt to the inbox, with all that another process needs to show it and to
    * check an answer.
    */
-  #store(call: string, prompt: Prompt): void {
+  #storePrompt(call: string, prompt: Prompt): void {
     const { protocol, settings, nextOrder } = this.#scope.context;
     const { role, step } = prompt;
     const question = questionOf(prompt);
@@ -332,7 +336,8 @@ export class SessionPrompts {
     };
     const fields = this.#serializeContext(prompt);
     this.#changeInbox((inbox) => withPrompt(inbox, stored, fields));
-    // Count the time until the write as server lateness, since nobody can answer before it.
+    // Nobody can answer before the prompt is stored, so count the time until then as the server's
+    // lateness, which extends deadlines.
     void this.#scope.replica.flushed().then(this.#lateness.begin());
   }
 
@@ -360,17 +365,17 @@ export class SessionPrompts {
 
   /**
    * Delivers an answer to its prompt. The same write adds it to the journal and removes it from the
-   * inbox.
+   * inbox. If the prompt rejects the answer, it is marked unused.
    */
   #deliver(answer: StoredAnswer, live: ReadonlyMap<string, Prompt>): void {
     const { ticket, call = "", step, value, reading, at } = answer;
     const { replica, onChange } = this.#scope;
     // Deliver only an answer that is stored, or whose write would discard these roles if it lost a
     // conflict. Otherwise the role could act on it while another process stores a competing answer.
-    const isCertain =
+    const isSafeToDeliver =
       replica.isSpeculating || replica.manifest.inbox?.tickets.includes(ticket) === true;
     const prompt = live.get(call);
-    if (prompt === undefined || !isCertain || this.#delivering.has(ticket)) return;
+    if (prompt === undefined || !isSafeToDeliver || this.#delivering.has(ticket)) return;
     const end = (change: (inbox: Inbox) => Inbox): void => {
       this.#holdDeadlinesSince(at);
       this.#delivering.delete(ticket);
@@ -388,15 +393,15 @@ export class SessionPrompts {
   }
 }
 
-const openings = new WeakMap<readonly StoredPrompt[], ReadonlyMap<string, number>>();
+const openingTimesCache = new WeakMap<readonly StoredPrompt[], ReadonlyMap<string, number>>();
 
 /**
  * Returns the time at which each prompt was stored, by call. It is cached, because in a family each
  * member's wait asks for all of them.
  */
-function openingsOf(prompts: readonly StoredPrompt[]): ReadonlyMap<string, number> {
+function promptOpeningTimes(prompts: readonly StoredPrompt[]): ReadonlyMap<string, number> {
   return getOrMake(
-    openings,
+    openingTimesCache,
     prompts,
     () => new Map(prompts.toReversed().map(({ call, id }) => [call, secondOf(id)])),
   );

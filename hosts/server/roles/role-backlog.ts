@@ -8,6 +8,7 @@ import type { Backlog } from "../../../runtime/wait/backlog.ts";
 import type { Lateness } from "../../../runtime/wait/lateness.ts";
 
 interface RoleBacklogOptions {
+  /** Tells whether the clients' connections have messages that have not been read yet. */
   readonly clients: Backlog;
   readonly lateness: Lateness;
   /** Returns true while the roles must not act at all. */
@@ -22,7 +23,7 @@ export class RoleBacklog implements Backlog {
   readonly #releases = new Notifier();
   readonly #heldDeadlines = new Set<number>();
   /** Ends the current period of lateness. Set while a role is blocked. */
-  #endOutage: (() => void) | undefined;
+  #endLateness: (() => void) | undefined;
 
   constructor(options: RoleBacklogOptions) {
     this.#options = options;
@@ -36,7 +37,7 @@ export class RoleBacklog implements Backlog {
   isUnread(): boolean {
     const { clients, isBlocked } = this.#options;
     if (!isBlocked()) return clients.isUnread();
-    this.#endOutage ??= this.lateness.begin();
+    this.#endLateness ??= this.lateness.begin();
     return true;
   }
 
@@ -59,9 +60,9 @@ export class RoleBacklog implements Backlog {
   release(): void {
     const { isBlocked, mustHoldDeadline } = this.#options;
     if (isBlocked()) return;
-    if (this.#endOutage === undefined && [...this.#heldDeadlines].every(mustHoldDeadline)) return;
-    this.#endOutage?.();
-    this.#endOutage = undefined;
+    if (this.#endLateness === undefined && [...this.#heldDeadlines].every(mustHoldDeadline)) return;
+    this.#endLateness?.();
+    this.#endLateness = undefined;
     this.#heldDeadlines.clear();
     this.#releases.notify();
   }

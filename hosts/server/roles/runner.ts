@@ -63,15 +63,18 @@ export class RoleRunner {
   readonly #shared: SharedRun;
   readonly #lead: ServerParty;
   readonly #parties: readonly ServerParty[];
-  readonly #off = new AbortController();
+  /** Fires when this process stops the roles without recording an end. */
+  readonly #stopping = new AbortController();
+  /** Fires when the run stops waiting for the application's functions. */
   readonly #abandoning = new AbortController();
+  /** Fires when the lead party has stopped, which its family members wait for. */
   readonly #leadEnd = new AbortController();
   /** Ends the period of lateness that runs from when the roles were due until they can act. */
-  #endOutage: () => void;
+  #endLateness: () => void;
   #state: RunState = { stage: "playing" };
-  #cancelTimer: (() => void) | undefined;
+  #cancelSaveTimeout: (() => void) | undefined;
   /** The number of reassignments that the callbacks' `client` argument already reflects. */
-  #reassignments = 0;
+  #appliedReassignments = 0;
 
   /** Starts the roles. */
   constructor(copy: SessionCopy, clients: Backlog) {
@@ -79,16 +82,16 @@ export class RoleRunner {
     const before = replica.draft;
     const ledger = events.forRoles();
     const client = clientOf(context, before, ledger);
-    const scope = (this.#scope = { ...copy, before, ledger, client, off: this.#off.signal });
+    const scope = (this.#scope = { ...copy, before, ledger, client, off: this.#stopping.signal });
     const ids = ownParties(before).map(({ id }) => id);
     const lateness = new Lateness(context.time, ids, before.outages);
-    this.#endOutage = lateness.begin(dueSince(before, context.time.epoch()));
+    this.#endLateness = lateness.begin(dueSince(before, context.time.epoch()));
     const application = (this.#application = new ApplicationCalls(scope));
     const backlog = (this.#backlog = new RoleBacklog({
       clients,
       lateness,
-      // Block the roles after `save` until they have caught up, since an abort that waited for it
-      // may be holding back other events.
+      // Once `save` has begun, block the roles while they lack events. An abort that was held back
+      // for `save` also holds back the events after it.
       isBlocked: () =>
         !lease.isValid ||
         (application.save !== "unused" && events.isBehind) ||
@@ -107,12 +110,13 @@ export class RoleRunner {
     stalls.onStall = ({ step }, thrown) => void this.thrownAt.set(step, thrown);
     const common = { ...scope, application, backlog, abandoned: this.#abandoning.signal };
     if (ids.length > 1) setMaxListeners(0, scope.off, common.abandoned, this.#leadEnd.signal);
-    const partyOf = (id: string): ServerParty => new ServerParty(id, common, this.#hosting(id));
-    this.#lead = partyOf(SERVER);
-    this.#parties = ids.map((id) => (id === SERVER ? this.#lead : partyOf(id)));
+    const createParty = (id: string): ServerParty => new ServerParty(id, common, this.#hosting(id));
+    this.#lead = createParty(SERVER);
+    this.#parties = ids.map((id) => (id === SERVER ? this.#lead : createParty(id)));
     void this.#play();
   }
 
+  /** The roles' state, as input for the state machine. */
   get report(): RolesReport {
     const { context, replica, before } = this.#scope;
     const state = this.#state;
@@ -142,10 +146,12 @@ export class RoleRunner {
     );
   }
 
+  /** True if a `once` action or `save` has begun in this run. */
   get hasActed(): boolean {
     return this.#application.save !== "unused" || this.settlements.some(({ hasBegun }) => hasBegun);
   }
 
+  /** Each party's tracker of its side effects, and of their `undo` functions and reports. */
   get settlements(): readonly Settlement[] {
     return this.#parties.map(({ host }) => host.settlement);
   }
@@ -155,6 +161,10 @@ export class RoleRunner {
     return this.#state.stage === "failed" ? this.#state.failure.cause : undefined;
   }
 
+  /**
+   * Which new events the roles may see: none without a valid lease, and no aborts while `save` is
+   * pending. Absent once the roles have stopped.
+   */
   get intake(): Intake | undefined {
     if (this.#state.stage !== "playing" && this.#state.stage !== "cancelled") return undefined;
     if (!this.#scope.lease.isValid) return "none";
@@ -169,7 +179,7 @@ export class RoleRunner {
     this.#applyReassignments();
     this.#shared.timeline.stalls.retries = this.#scope.replica.manifest.retries ?? 0;
     if (this.#state.stage === "playing" && !this.#parties.some((party) => party.isReplaying)) {
-      this.#endOutage();
+      this.#endLateness();
       if (this.#prompts.isInUse) {
         const pauses = this.#pauses();
         // Deliver only answers up to the first timer, so that a later answer waits for that timer
@@ -186,11 +196,12 @@ export class RoleRunner {
   }
 
   /**
-   * Resumes cached roles, which have been without the lease since all their changes were stored.
+   * Continues roles that were kept in the cache without the lease. All their answers were stored
+   * before that, so their next action need not wait for a write.
    */
   unsuspend(): void {
     const { context, replica } = this.#scope;
-    this.#endOutage = this.#backlog.lateness.begin(dueSince(replica.draft, context.time.epoch()));
+    this.#endLateness = this.#backlog.lateness.begin(dueSince(replica.draft, context.time.epoch()));
     for (const settlement of this.settlements) settlement.markStored();
   }
 
@@ -205,7 +216,7 @@ export class RoleRunner {
     // While `save` is running, give it until `closeTimeout` to return, so that the session can
     // still count as completed.
     if (this.#application.save === "running")
-      this.#cancelTimer = time.at(secondAfter(time, seconds.close), () =>
+      this.#cancelSaveTimeout = time.at(secondAfter(time, seconds.close), () =>
         this.abandon(`${ending.why}, and save has not returned`),
       );
     else for (const party of this.#parties) party.cancel(ending);
@@ -239,10 +250,10 @@ export class RoleRunner {
    * Stops the roles without recording an end, so that any process can resume them from the store.
    */
   stop(): void {
-    this.#cancelTimer?.();
+    this.#cancelSaveTimeout?.();
     this.#prompts.release();
     this.#backlog.lateness.stopProbing();
-    fire(this.#off);
+    fire(this.#stopping);
     fire(this.#abandoning);
   }
 
@@ -253,8 +264,8 @@ export class RoleRunner {
   #applyReassignments(): void {
     const { context, replica, ledger, client } = this.#scope;
     const { length } = replica.manifest.reassignments ?? [];
-    if (client === undefined || length === this.#reassignments) return;
-    this.#reassignments = length;
+    if (client === undefined || length === this.#appliedReassignments) return;
+    this.#appliedReassignments = length;
     const { user, users } = clientOf(context, replica.manifest, ledger) ?? client;
     Object.assign(client, { user });
     Object.assign(client.users ?? {}, users);
@@ -276,8 +287,8 @@ export class RoleRunner {
   }
 
   /**
-   * Runs all server parties. One party's failure to resume applies to all of them, and so does an
-   * ending that the ledger may not record.
+   * Runs all server parties. If one cannot be resumed, that failure is returned at once. If one
+   * stops with an ending that the ledger may not record, the others are cancelled with that ending.
    */
   #playAll(): Promise<PartyEnd> {
     if (this.#parties.length === 1) return this.#lead.play();
@@ -364,10 +375,11 @@ export class RoleRunner {
    */
   #stallReport(activity: Activity): PlayingRoles["stalls"] {
     const { failures, retries, isStalled } = this.#shared.timeline.stalls;
-    const isUnknown = isSending(activity) || this.#parties.some((party) => party.isReplaying);
-    return isUnknown ? undefined : { failures, retries, isStalled };
+    const isInFlux = isSending(activity) || this.#parties.some((party) => party.isReplaying);
+    return isInFlux ? undefined : { failures, retries, isStalled };
   }
 
+  /** Returns the points at which the roles are suspended, each with what it waits for. */
   #pauses(): readonly Pause[] {
     return this.#parties.flatMap(({ progress }) => progress.pauses);
   }
@@ -379,8 +391,9 @@ export class RoleRunner {
   }
 
   /**
-   * Returns the departures that must take effect before any further action. Each waits for the
-   * replay, and for all earlier timers and answers.
+   * Returns the departures that must take effect before any further action. A departure is due once
+   * the roles have replayed, and have handled all earlier timers and answers, and the departing
+   * member's own answers.
    */
   #dueDepartures(): readonly Departure[] {
     const departures = this.#departures();
@@ -408,6 +421,10 @@ export class RoleRunner {
     };
   }
 
+  /**
+   * Returns how the server's roles ended according to the ledger: `"completed"`, an error, or
+   * `undefined`.
+   */
   #recordedEnd(): RolesEnd["recorded"] {
     const { ledger, client } = this.#scope;
     const session = client && sessionOn(ledger, client.session);
@@ -448,7 +465,7 @@ export class RoleRunner {
   /** Resolves when all changes so far are stored under a valid lease. */
   async #flush(): Promise<void> {
     const { replica, lease } = this.#scope;
-    const endOutage = this.#backlog.lateness.begin();
+    const endLateness = this.#backlog.lateness.begin();
     do {
       if (!lease.isValid) replica.touch();
       if (!(await replica.flushed()))
@@ -459,6 +476,6 @@ export class RoleRunner {
           todo: "Another process continues it",
         });
     } while (!lease.isValid);
-    endOutage();
+    endLateness();
   }
 }

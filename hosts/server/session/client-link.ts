@@ -39,10 +39,23 @@ export interface ClientLinkOptions {
 
 /** The session state that a client is sent along with the events. */
 export interface SessionStatus {
+  /**
+   * Builds the frame with a room's parties and params. Returns `undefined` until the room is full,
+   * and outside a room.
+   */
   readonly roster: () => Frame<"roster"> | undefined;
+  /** True once the server will write no more events. */
   readonly isDone: boolean;
+  /** True once the server and every client of a room have finished. */
   readonly isOver: boolean;
+  /**
+   * The periods in which a failed step has paused the session, by which the client extends its
+   * deadlines.
+   */
   readonly stalls: StallStatus;
+  /**
+   * The latest compaction of the log, with the number of events that have been removed per party.
+   */
   readonly dropped: Manifest["dropped"];
 }
 
@@ -61,10 +74,15 @@ export class ClientLink {
   #socket: WebSocket | undefined;
   #attachedAt = 0;
   /** The number of the session's events that have been processed for this client. */
-  #seen = 0;
+  #processedEvents = 0;
   /** The version of the last log compaction that this link has seen. */
   #compactedAt: number | undefined;
-  #bytes = 0;
+  /** The bytes charged against the client's limit so far. */
+  #chargedBytes = 0;
+  /**
+   * The size of the client's events in the stored log, including those sent over earlier
+   * connections.
+   */
   #storedBytes = 0;
   #hasRoster = false;
   #isOver = false;
@@ -84,6 +102,9 @@ export class ClientLink {
     return this.#socket?.readyState === WebSocket.OPEN;
   }
 
+  /**
+   * The time since which the connected client has sent nothing, or `Infinity` without a connection.
+   */
   get silentSince(): number {
     return this.isConnected ? Math.max(this.heardAt, this.#attachedAt) : Infinity;
   }
@@ -93,7 +114,10 @@ export class ClientLink {
     return this.#link.offered;
   }
 
-  /** Starts using a new socket, and sends the welcome. Call `update` first. */
+  /**
+   * Starts using a new socket, and sends the welcome. Call `update` first.
+   * @param have the number of events that the client has already received
+   */
   attach(socket: WebSocket, have: number, welcome: Omit<Frame<"welcome">, "have">): void {
     const { time, isStored, onEnd, onDisconnect } = this.#options;
     this.#socket?.terminate();
@@ -136,37 +160,37 @@ export class ClientLink {
       // Reset the counts after a compaction, since the byte limit applies only to the events that
       // are kept.
       link.received = own;
-      this.#seen = 0;
-      this.#bytes = 0;
+      this.#processedEvents = 0;
+      this.#chargedBytes = 0;
       this.#storedBytes = 0;
       this.#compactedAt = dropped.version;
     }
-    const added = events.slice(this.#seen);
+    const added = events.slice(this.#processedEvents);
     const own = added.filter(({ author }) => author === id);
-    this.#seen = events.length;
+    this.#processedEvents = events.length;
     link.received += own.length;
     for (const { bytes } of own) this.#storedBytes += bytes.length;
-    this.#bytes = Math.max(this.#bytes, this.#storedBytes);
+    this.#chargedBytes = Math.max(this.#chargedBytes, this.#storedBytes);
     link.offer(added.filter(({ author }) => author !== id));
     if (isDone && !link.isDone) link.finish();
-    const isAwaited = link.isPeerDone || this.#options.isStored;
-    const isNews =
+    const acknowledgesAtOnce = link.isPeerDone || this.#options.isStored;
+    const hasStatusChanged =
       isOver !== this.#isOver ||
       stalls.last !== this.#stalls.last ||
       stalls.isPaused !== this.#stalls.isPaused ||
       stalledTime(stalls.periods) !== stalledTime(this.#stalls.periods);
-    if ((own.length > 0 && isAwaited) || isNews) link.flush();
+    if ((own.length > 0 && acknowledgesAtOnce) || hasStatusChanged) link.flush();
     this.#isOver = isOver;
     this.#stalls = stalls;
   }
 
   /**
    * Sends a refusal, and closes the connection.
-   * @param isComplete true to send the outstanding events first
+   * @param sendsEventsFirst true to send the outstanding events before the refusal
    */
-  refuse(refusal: Refusal, isComplete: boolean): void {
+  refuse(refusal: Refusal, sendsEventsFirst: boolean): void {
     const socket = this.#socket;
-    if (isComplete) this.#link.sendNow();
+    if (sendsEventsFirst) this.#link.sendNow();
     this.#socket = undefined;
     if (socket !== undefined) refuse(socket, refusal);
   }
@@ -206,7 +230,7 @@ export class ClientLink {
    */
   #charge(bytes: number): boolean {
     const { maxBytes, onEnd } = this.#options;
-    if ((this.#bytes += bytes) <= maxBytes) return true;
+    if ((this.#chargedBytes += bytes) <= maxBytes) return true;
     const why = `the client sent more than limits.sessionBytes (${maxBytes})`;
     onEnd({ reason: "LimitExceeded", why });
     return false;

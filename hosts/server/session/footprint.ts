@@ -30,20 +30,22 @@ const BYTES_PER_ENCODED_ITEM = 16;
 
 const itemCounts = new WeakMap<SignedEvent, number>();
 
-export function footprintOf({ manifest, events, secrets }: SessionReplica): number {
+export function estimateHeapBytes({ manifest, events, secrets }: SessionReplica): number {
   const roles = ownParties(manifest).reduce((sum, party) => sum + party.roles.length, 0);
   const bytesOf = (event: SignedEvent): number =>
     EVENT_BYTES +
     event.bytes.length * EVENT_COPIES +
-    getOrMake(itemCounts, event, () => itemsIn(event.payload)) * ITEM_BYTES * (roles + 1);
+    getOrMake(itemCounts, event, () => countItems(event.payload)) * ITEM_BYTES * (roles + 1);
   const rest =
-    roles * ROLE_BYTES + secrets.bytes * SECRET_COPIES + textIn(manifest) * MANIFEST_COPIES;
+    roles * ROLE_BYTES +
+    secrets.bytes * SECRET_COPIES +
+    applicationDataLength(manifest) * MANIFEST_COPIES;
   const sessions = new Set(events.map(({ session }) => session)).size;
   return events.reduce((sum, event) => sum + bytesOf(event), sessions * SESSION_BYTES + rest);
 }
 
 /** Returns the total length of the application's data in a manifest. */
-function textIn({ start, inbox, reassignments = [] }: Manifest): number {
+function applicationDataLength({ start, inbox, reassignments = [] }: Manifest): number {
   const texts = [
     start?.params ?? "",
     ...[...(start?.users ?? []), ...reassignments].map(({ user }) => user),
@@ -53,8 +55,8 @@ function textIn({ start, inbox, reassignments = [] }: Manifest): number {
   return texts.reduce((sum, { length }) => sum + length, 0);
 }
 
-function itemsIn(value: unknown): number {
+function countItems(value: unknown): number {
   if (isBytes(value)) return value.length / BYTES_PER_ENCODED_ITEM;
   if (typeof value !== "object" || value === null) return 1;
-  return Object.values(value).reduce((sum: number, each) => sum + itemsIn(each), 1);
+  return Object.values(value).reduce((sum: number, each) => sum + countItems(each), 1);
 }

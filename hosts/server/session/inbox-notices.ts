@@ -18,6 +18,7 @@ import { toServedPrompt } from "../views.ts";
 import { UnusedAnswers } from "./unused-answers.ts";
 import type { Call, CallbackName } from "./unused-answers.ts";
 
+/** An inbox entry that can have a callback pending. Only an answer has a `ticket`. */
 type Item = StoredPrompt | StoredAnswer;
 
 const CALLBACK_SECONDS = 60;
@@ -60,13 +61,16 @@ export class InboxNotices {
     this.#begun = begun;
     for (const item of [...openPrompts(manifest), ...manifest.inbox.answers]) {
       if (item.notice === undefined || item.notice.at > now) continue;
-      const attempt = `${nameOf(item)} ${item.notice.failures}`;
+      const attempt = `${itemId(item)} ${item.notice.failures}`;
       begun.add(attempt);
       if (!before.has(attempt)) void this.#attempt(item, item.notice);
     }
   }
 
-  /** Returns true if an answer at this slot may represent a side effect. This needs no lease. */
+  /**
+   * Returns true if an answer to this step may stand for a side effect, because the step is `once`
+   * or that cannot be ruled out. This needs no lease.
+   */
   mayBeOnce(slot: Slot): Promise<boolean> {
     return this.#unused.mayBeOnce(slot, (...given) => this.#callWithTimeout(slot, ...given));
   }
@@ -77,8 +81,9 @@ export class InboxNotices {
   }
 
   /**
-   * Runs an item's callback once. On success it clears the notice, and on failure it schedules the
-   * next attempt with backoff.
+   * Runs an item's callback once. On success it clears the pending callback (`notice`), and on
+   * failure it schedules the next attempt with backoff. A prompt whose `until` date has passed gets
+   * no `onPrompt`.
    */
   async #attempt(item: Item, { failures }: Notice): Promise<void> {
     const { replica, context, onChange } = this.#copy;
@@ -96,7 +101,7 @@ export class InboxNotices {
     } catch (error) {
       const isUndo = "ticket" in item && last.name === "undo";
       reporter.error(isUndo ? this.#unused.undoError(item, error) : error, this.#unused.client);
-      const at = secondAfter(time, stallPause(nameOf(item), failures));
+      const at = secondAfter(time, stallPause(itemId(item), failures));
       const cause = `${last.name} has failed for an answer that no prompt took, at '${item.step}': ${causeOf(error)}`;
       next = { at, failures: failures + 1, ...("ticket" in item && { cause }) };
     }
@@ -146,13 +151,15 @@ export class InboxNotices {
   }
 }
 
-function nameOf(item: Item): string {
+function itemId(item: Item): string {
   return "ticket" in item ? item.ticket : promptIdOf(item);
 }
 
 /**
  * Records the outcome of a callback attempt. An answer that has been undone or reported is removed
  * from the inbox.
+ * @param notice the next attempt, or `undefined` after a success
+ * @param isLastAttempt true to report the answer as an orphan instead of retrying its failed `undo`
  */
 function withNotice(
   inbox: Inbox,
@@ -162,7 +169,7 @@ function withNotice(
 ): Inbox {
   if (!("ticket" in item)) {
     const prompts = inbox.prompts.map((each) =>
-      nameOf(each) === nameOf(item) ? { ...each, notice } : each,
+      itemId(each) === itemId(item) ? { ...each, notice } : each,
     );
     return { ...inbox, prompts };
   }

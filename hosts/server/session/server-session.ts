@@ -42,14 +42,14 @@ import { isAtRest } from "../state/transition.ts";
 import type { Revision } from "../store/session-row.ts";
 import type { SessionRecord, StoredSession } from "../store/session-store.ts";
 import { DELETED } from "../store/session-tables.ts";
-import { footprintOf } from "./footprint.ts";
+import { estimateHeapBytes } from "./footprint.ts";
 import { SessionDriver } from "./session-driver.ts";
 import type { DriverOptions } from "./session-driver.ts";
 
 /** The longest time that a call waits for the roles to reach their next prompts. */
 const PROMPT_WAIT_SECONDS = 2;
 /** The longest time that `forget` waits for an ended session's callbacks to finish. */
-const SETTLE_SECONDS = 3;
+const CALLBACK_WAIT_SECONDS = 3;
 const SHUTDOWN: Ending = { reason: "ServerClosing", why: "it is shutting down" };
 
 export class ServerSession {
@@ -94,7 +94,7 @@ export class ServerSession {
 
   /** An estimate of the session's heap usage while its roles are in memory. */
   get bytes(): number {
-    return footprintOf(this.#replica);
+    return estimateHeapBytes(this.#replica);
   }
 
   get callbacks(): readonly Callbacks[] {
@@ -168,16 +168,22 @@ export class ServerSession {
   }
 
   /**
-   * Stores an answer. If no process holds the lease, the roles run first, so that one write stores
-   * both the answer and their next steps.
+   * Stores an answer to a prompt, or returns why it is refused. If no process holds the lease, this
+   * one claims it and runs the roles before writing, so that one write stores both the answer and
+   * their next steps.
    */
   async answer(reply: CheckedReply): Promise<"stored" | Objection | undefined> {
     const { context } = this;
     const { replica, lease, clients, residency } = this.#driver;
     if (!this.isResident) return undefined;
     const objection = this.#applyRefusable<Objection>((manifest) => applyAnswer(manifest, reply));
-    const isFree = (replica.draft.lease ?? replica.draft.stall) === undefined;
-    if (isFree && replica.isCollecting && residency === "resident" && !clients.report.isConnected) {
+    const isUnclaimed = (replica.draft.lease ?? replica.draft.stall) === undefined;
+    if (
+      isUnclaimed &&
+      replica.isCollecting &&
+      residency === "resident" &&
+      !clients.report.isConnected
+    ) {
       replica.update((manifest) => withLeaseIfDue(manifest, context, nowOf(context.time)));
       this.#driver.followLease(replica.draft, "assumed");
       if (lease.claim === "assumed") replica.speculate();
@@ -185,7 +191,10 @@ export class ServerSession {
     return (await this.#awaitWriteAndPrompts()) ? (objection() ?? "stored") : undefined;
   }
 
-  /** Returns true if an answer at this slot may represent a side effect. */
+  /**
+   * Returns true if an answer to this step may stand for a side effect, because the step is `once`
+   * or that cannot be ruled out.
+   */
   mayBeOnce(slot: Slot): Promise<boolean> {
     return this.#driver.notices.mayBeOnce(slot);
   }
@@ -193,12 +202,13 @@ export class ServerSession {
   /** Stores an answer whose prompt has closed, so that it is undone or reported. */
   async answerLate(slot: Slot, reply: CheckedReply): Promise<"stored" | Objection | undefined> {
     if (!this.isResident) return undefined;
-    const isSent = this.#replica.events.some(
+    const hasStepBeenSent = this.#replica.events.some(
       ({ author, step }) => author === slot.party && step === labelOf(slot),
     );
-    // For a session completed by version 0.3, refuse a second answer as that version did, without
-    // reporting an orphan.
-    if (wasCompletedBy03(this.manifest) && isSent && (reply.turn ?? 0) === 0) return "ended";
+    // Version 0.3 refused a second answer to a step without reporting an orphan. Do the same for
+    // sessions that it completed.
+    if (wasCompletedBy03(this.manifest) && hasStepBeenSent && (reply.turn ?? 0) === 0)
+      return "ended";
     const objection = this.#applyRefusable<Objection>((manifest) =>
       applyLateAnswer(manifest, slot, reply, this.context),
     );
@@ -222,7 +232,10 @@ export class ServerSession {
     if (await this.#replica.flushed()) await this.awaitPrompts();
   }
 
-  /** Adds a client to the session's room, which begins the session if that fills it. */
+  /**
+   * Adds a client to a room (a session that waits for several clients), or returns why it is
+   * refused. The session begins if that fills the room.
+   */
   async enter(entrant: Entrant): Promise<Refusal | "seated" | undefined> {
     const { context } = this;
     const gather = (manifest: Manifest): Manifest =>
@@ -247,8 +260,8 @@ export class ServerSession {
   }
 
   /**
-   * Stores the hash of a seat's latest credential, so that the client can reconnect with it even if
-   * it is single-use.
+   * Stores the hash of a client's latest credential, so that it can reconnect with that credential
+   * even if it is single-use.
    */
   async keepCredential(seat: Seat, credential: string): Promise<boolean> {
     if (seat.credential === credential) return true;
@@ -270,7 +283,7 @@ export class ServerSession {
 
   /**
    * Handles a notification that another process may have written this version, or deleted the
-   * session.
+   * session. A cached copy is dropped, and one in use reads the store again.
    */
   hear(version = Infinity): void {
     if (version <= this.#replica.version && version !== DELETED) return;
@@ -287,8 +300,9 @@ export class ServerSession {
   }
 
   /**
-   * Proceeds as if the copy were up to date, and returns a function that verifies this later,
-   * through a pending write or else a read.
+   * Lets a caller use this copy without first reading the store. Returns a function that later
+   * resolves with true if no other process had written. It finds that out from a pending write, or
+   * else with a read.
    */
   assumeCurrent(): () => Promise<boolean> {
     const { newsCount } = this.#driver;
@@ -351,14 +365,14 @@ export class ServerSession {
     const users = this.manifest.start?.users ?? [];
     // Skip a member that a concurrent reassignment has given to another user, who did not ask to
     // leave.
-    const isKept = (manifest: Manifest, party: string): boolean =>
+    const hasSameUser = (manifest: Manifest, party: string): boolean =>
       users.every(
         (user) => user.party !== party || assigneeAt(manifest, user)?.owner === user.owner,
       );
     this.#replica.update((manifest) =>
       withDepartures(
         manifest,
-        added.filter(({ party }) => isKept(manifest, party)),
+        added.filter(({ party }) => hasSameUser(manifest, party)),
         at,
       ),
     );
@@ -392,7 +406,7 @@ export class ServerSession {
   async forget(): Promise<"deleted" | Obstacle | undefined> {
     const { context } = this;
     const driver = this.#driver;
-    const deadline = secondAfter(context.time, SETTLE_SECONDS);
+    const deadline = secondAfter(context.time, CALLBACK_WAIT_SECONDS);
     for (;;) {
       driver.onChange();
       await driver.until((report) => {
@@ -405,7 +419,7 @@ export class ServerSession {
       }, deadline);
       const deliveredAt = Math.min(
         deliveredTime(this.manifest, context),
-        deadline + SETTLE_SECONDS,
+        deadline + CALLBACK_WAIT_SECONDS,
       );
       if (deliveredAt > this.#now()) await driver.until(() => false, deliveredAt);
       await driver.until(({ replica }) => replica !== "busy");

@@ -1,6 +1,8 @@
 /**
  * Manages the connections of a session's clients to this process. Each client has a *seat* in the
- * stored manifest, where this file records whether it is online, so that every process can tell.
+ * stored manifest, where this file records whether it is online, so that every process can tell. A
+ * *room* is a session of several clients. An *ending* is the reason why a session or a seat has
+ * ended, and a *refusal* is the frame that tells a client so.
  */
 import type { WebSocket } from "ws";
 import { present } from "../../../dsl/support/defined-fields.ts";
@@ -33,7 +35,9 @@ interface SessionClientsOptions {
   readonly onChange: () => void;
 }
 
+/** The length at which the step name in a client's reported wait is cut off. */
 const MAX_STEP_LENGTH = 200;
+/** How far the deadline of a client's reported wait may move without causing another write. */
 const MAX_DRIFT_SECONDS = 5;
 const STORE_ROLLED_BACK: Ending = {
   reason: "ServerRestarted",
@@ -93,17 +97,18 @@ export class SessionClients {
 
   /**
    * Sends each client the newly stored events, and records which clients are online. Disconnects
-   * clients that are silent, or whose session or seat has ended.
+   * clients that are silent, or whose session or seat has ended. If clients need the server's abort
+   * record, they stay connected until it is written.
    */
   update(): void {
     const { context, replica } = this.#options;
     const { manifest } = replica;
     const now = context.time.epoch();
-    const progress = this.#statusForClients(manifest);
+    const status = this.#statusForClients(manifest);
     const needsAbort = needsAbortRecord(manifest, context);
-    const isAborting = needsAbort && !manifest.isDone && manifest.stall === undefined;
-    const sendsAll = needsAbort || context.store.isDurable;
-    // If one seat's presence needs renewing, renew all of them in the same write.
+    const awaitsAbortRecord = needsAbort && !manifest.isDone && manifest.stall === undefined;
+    const sendsEventsBeforeRefusal = needsAbort || context.store.isDurable;
+    // If one client's online record is about to expire, renew all of them in the same write.
     const isRenewalDue = replica.draft.seats.some(
       ({ id, awayAt = Infinity }) =>
         awayAt < now + RESUME_SECONDS / 2 && this.#links.get(id)?.isConnected === true,
@@ -111,12 +116,13 @@ export class SessionClients {
     for (const [id, link] of this.#links) {
       const seat = manifest.seats.find((each) => each.id === id);
       const refusal =
-        isAborting && seat !== undefined && seat.ending === undefined
+        awaitsAbortRecord && seat !== undefined && seat.ending === undefined
           ? undefined
           : (this.#options.refusal(seat?.ending) ?? (seat ? undefined : SEAT_LOST));
-      if (seat !== undefined && (sendsAll || refusal === undefined))
-        link.update(replica.events, progress);
-      if (refusal !== undefined) link.refuse(refusal, sendsAll && manifest.isOpened === true);
+      if (seat !== undefined && (sendsEventsBeforeRefusal || refusal === undefined))
+        link.update(replica.events, status);
+      if (refusal !== undefined)
+        link.refuse(refusal, sendsEventsBeforeRefusal && manifest.isOpened === true);
       else if (link.silentSince + RESUME_SECONDS <= now) this.#disconnect(id, link);
       else if (link.isConnected) this.#markPresent(id, now, isRenewalDue);
       if (seat === undefined) this.#links.delete(id);
@@ -125,8 +131,8 @@ export class SessionClients {
   }
 
   /**
-   * Marks connected clients as offline unless they reach another process in time. Call this before
-   * the last write.
+   * Records that the connected clients will count as offline after `RESUME_SECONDS`, unless they
+   * reconnect to another process. Call this before this copy's last write.
    */
   handOver(): void {
     const { context, replica } = this.#options;
@@ -172,9 +178,9 @@ export class SessionClients {
   #markAway(id: string, awayAt = this.#options.context.time.epoch()): void {
     const { replica } = this.#options;
     const seat = replica.draft.seats.find((each) => each.id === id);
-    const isNews =
+    const tracksPresence =
       seat !== undefined && !hasFinished(seat) && replica.draft.reportedAt === undefined;
-    if (isNews) replica.update(withSeat(id, { awayAt }));
+    if (tracksPresence) replica.update(withSeat(id, { awayAt }));
   }
 
   /**
@@ -206,8 +212,8 @@ export class SessionClients {
       deadline: waiting.seconds < ENDLESS_SECONDS ? context.time.epoch() + waiting.seconds : NEVER,
     };
     const drift = Math.abs((wait?.deadline ?? 0) - (known?.deadline ?? 0));
-    const isSame = wait?.step === known?.step && wait?.from.join() === known?.from.join();
-    if (isSame && drift <= MAX_DRIFT_SECONDS) return false;
+    const isSameWait = wait?.step === known?.step && wait?.from.join() === known?.from.join();
+    if (isSameWait && drift <= MAX_DRIFT_SECONDS) return false;
     replica.update(withSeat(id, { wait }));
     return true;
   }

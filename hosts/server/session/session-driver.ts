@@ -47,7 +47,10 @@ export interface DriverOptions {
    * `revive` or `drop`.
    */
   readonly onCached: () => void;
-  /** Called after `onGone`, if an answer was stored while this process released the lease. */
+  /**
+   * Called after `onGone` if an answer was stored while this process was releasing the lease. The
+   * session must then be loaded again to deliver it.
+   */
   readonly onOvertaken: () => void;
 }
 
@@ -55,8 +58,10 @@ export class SessionDriver implements SessionCopy {
   readonly context: SessionContext;
   readonly replica: SessionReplica;
   readonly lease: SessionLease;
+  /** The session's ledger, which validates clients' events and passes them to the roles. */
   readonly events: SessionLedger;
   readonly clients: SessionClients;
+  /** Runs `onPrompt`, and undoes or reports the answers that no prompt took. */
   readonly notices: InboxNotices;
   /** The running roles. Set only while this process runs them. */
   roles: RoleRunner | undefined;
@@ -71,7 +76,7 @@ export class SessionDriver implements SessionCopy {
   /** The number of reads that found this copy out of date. */
   newsCount = 0;
   readonly #options: DriverOptions;
-  readonly #steps = new Notifier();
+  readonly #stepTaken = new Notifier();
   /**
    * Roles that are kept in memory without the lease. They are discarded as soon as another process
    * writes.
@@ -106,8 +111,8 @@ export class SessionDriver implements SessionCopy {
       context,
       replica,
       intake: () => this.roles?.intake,
-      // Stop waiting for a client's unread messages, since it may have reconnected to another
-      // process.
+      // An event has come through another process, to which the client may have reconnected. So
+      // stop waiting for unread messages here.
       onForwarded: () => this.clients.backlog.clear(),
       onEnd,
     });
@@ -130,6 +135,7 @@ export class SessionDriver implements SessionCopy {
     return residency === "gone" || residency === "cached" ? undefined : this.#report(residency);
   }
 
+  /** True if a `once` action or `save` may have begun on the server. */
   get hasActed(): boolean {
     return hasActed(this.replica.draft, this.roles);
   }
@@ -148,8 +154,8 @@ export class SessionDriver implements SessionCopy {
   };
 
   /**
-   * Applies a change that may end the session. Running roles are cancelled at once, so that no
-   * further action starts.
+   * Applies a manifest change. If that gives the session an ending, running roles are cancelled at
+   * once, so that no further action starts.
    */
   request(change: Change): void {
     this.replica.update(change);
@@ -166,7 +172,7 @@ export class SessionDriver implements SessionCopy {
         this.residency === "gone" ||
         this.residency === "cached" ||
         (this.#step === "none" && condition(this.#report(this.residency))),
-      { watch: this.#steps.watch, deadline: { time: this.context.time, epoch } },
+      { watch: this.#stepTaken.watch, deadline: { time: this.context.time, epoch } },
     );
   }
 
@@ -175,7 +181,7 @@ export class SessionDriver implements SessionCopy {
     this.onChange();
     return new Promise((resolve) => {
       if (this.residency === "gone") return resolve();
-      const stop = this.#steps.watch(() => (stop(), resolve()));
+      const stop = this.#stepTaken.watch(() => (stop(), resolve()));
     });
   }
 
@@ -188,6 +194,7 @@ export class SessionDriver implements SessionCopy {
   /**
    * Updates the lease state from a manifest, and resumes suspended roles as soon as the lease is
    * valid.
+   * @param claim `"assumed"` if the manifest is a draft that has not been written yet
    */
   followLease(manifest: Manifest, claim: "assumed" | "stored"): void {
     this.lease.follow(manifest, claim);
@@ -233,7 +240,7 @@ export class SessionDriver implements SessionCopy {
       this.#step = "none";
       this.#wakeAt(wakeAt, now);
       for (const command of commands) this.#perform(command, report);
-      this.#steps.notify();
+      this.#stepTaken.notify();
     } catch (error) {
       // An error in one session must not crash the process.
       context.reporter.error(error);
@@ -340,20 +347,26 @@ export class SessionDriver implements SessionCopy {
     this.#unload(this.#options.onCached);
   }
 
-  /** Drops a cached copy that has lost its roles, or that has a change, which it cannot write. */
+  /**
+   * Drops a cached copy if its suspended roles have been stopped, or if it has an unwritten change.
+   * A cached copy never writes.
+   */
   #checkCached(): void {
     this.#step = "none";
     if (this.#suspendedRoles === undefined || this.replica.status === "dirty") this.drop();
-    this.#steps.notify();
+    this.#stepTaken.notify();
   }
 
-  /** Hands the session's timer over to the store, which wakes the session when it is due. */
-  #unload(tell: () => void): void {
+  /**
+   * Hands the session's timer over to the store, which wakes the session when it is due, and then
+   * calls `onUnloaded`.
+   */
+  #unload(onUnloaded: () => void): void {
     this.#timer?.cancel();
     this.#timer = undefined;
     this.#options.record.unload(dueTime(this.replica.manifest, this.context));
-    tell();
-    this.#steps.notify();
+    onUnloaded();
+    this.#stepTaken.notify();
   }
 
   #wakeAt(at: number, now: number): void {
@@ -440,8 +453,8 @@ export class SessionDriver implements SessionCopy {
     if (serverRoles.length === 0 || saved !== undefined || isSaved === true) return false;
     // Without `save`, a role in another process does not check for an ending before it completes,
     // so it may still complete.
-    const isElsewhere = !isDone && lease !== undefined && !isHolder(draft, this.context);
-    if (isElsewhere && this.context.settings.save === undefined) return false;
+    const runsInOtherProcess = !isDone && lease !== undefined && !isHolder(draft, this.context);
+    if (runsInOtherProcess && this.context.settings.save === undefined) return false;
     return !this.events.hasLeadCompleted;
   }
 }

@@ -1,7 +1,8 @@
 /**
  * Passes a stored answer that no prompt took to its step's `undo`, or to `onOrphan`. Such an answer
  * may stand for a side effect, such as a payment whose webhook came too late. This does not require
- * running the roles.
+ * running the roles. A *slot* names a step of one party's role, and a `once` step is one that has a
+ * side effect.
  */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { present } from "../../../dsl/support/defined-fields.ts";
@@ -43,6 +44,9 @@ export class UnusedAnswers {
     this.#copy = copy;
   }
 
+  /**
+   * The session's description for the application's functions. Absent if the session never began.
+   */
   get client(): Client | undefined {
     const { replica, context, events } = this.#copy;
     return replica.manifest.isOpened === true
@@ -60,14 +64,16 @@ export class UnusedAnswers {
   /** Undoes or reports an unused answer. Rejects if that must be retried. */
   async settle(answer: StoredAnswer, call: Call): Promise<void> {
     const { context, replica } = this.#copy;
-    // Without the session's version, undo only a refused answer, since only that was validated
-    // against the current version.
-    const fits = context.protocol !== undefined || isRefused(replica.manifest, answer.ticket);
-    const isToUndo = fits && fateOfUnused(answer) === "undo";
+    // If this process lacks the session's version, the current version's `undo` runs. It may get
+    // only an answer that was refused as late, since only that was validated against the current
+    // version.
+    const fitsUndoSchema =
+      context.protocol !== undefined || isRefused(replica.manifest, answer.ticket);
+    const shouldUndo = fitsUndoSchema && fateOfUnused(answer) === "undo";
     const step = await this.#stepAt(answer, call).catch((error: unknown) =>
-      isToUndo ? Promise.reject(error) : undefined,
+      shouldUndo ? Promise.reject(error) : undefined,
     );
-    if (isToUndo && step !== undefined && (await this.#undo(answer, step, call))) return;
+    if (shouldUndo && step !== undefined && (await this.#undo(answer, step, call))) return;
     await call("onOrphan", () => this.#report(answer, step?.once ?? this.#isKnownOnce(answer)));
   }
 
@@ -106,7 +112,10 @@ export class UnusedAnswers {
     const { served, settings, protocol: { scripts } = served } = context;
     if (typeof settings.actions === "function" && this.client === undefined) return undefined;
     try {
-      const actions = ownActions({ ...served, scripts }, await this.#option("actions", call));
+      const actions = ownActions(
+        { ...served, scripts },
+        await this.#resolveOption("actions", call),
+      );
       const script = scripts[slot.role];
       const [bound] = bindRoles(scripts, [slot.role], actions);
       return script && bound && answeredStep(script, bound, slot.step.split("."));
@@ -118,7 +127,7 @@ export class UnusedAnswers {
     }
   }
 
-  async #option(name: "actions" | "inputs", call: Call): Promise<unknown> {
+  async #resolveOption(name: "actions" | "inputs", call: Call): Promise<unknown> {
     const option: unknown = this.#copy.context.settings[name];
     if (typeof option !== "function") return option;
     return call(name, () => Reflect.apply(option, undefined, [this.client]));
@@ -160,7 +169,7 @@ export class UnusedAnswers {
       // Omit these inside a called choreography, which has its own params and participants.
       ...(step === labelOf(answer) && { params, participants, cast: participants }),
       ...present({ session, self, idempotencyKey, turn }),
-      device: await this.#option("inputs", call),
+      device: await this.#resolveOption("inputs", call),
       epoch: this.#copy.context.time.epoch(),
       [labelOf(answer)]: restore(value),
     };

@@ -12,16 +12,16 @@ type Choice = Slot & Pick<StoredPrompt, "routes">;
 const BRANCH_SEPARATOR = " | ";
 
 /**
- * Returns the first steps of a choice's branches, with their call path. Empty for a step that is
- * not a choice.
+ * Returns the first steps of a choice's branches, each prefixed with the choice's enclosing calls,
+ * as in `Pay.Approve`. Empty for a step that is not a choice.
  */
 export function branchSteps(step: string): readonly string[] {
   return branchNames(step).map((name) => callPath(step) + name);
 }
 
 /**
- * Returns the open branches of a choice's prompt, or `undefined` for another prompt. A prompt
- * stored by version 0.3 shows all branches until its role runs again.
+ * Returns the branches that a choice's prompt still offers, or `undefined` for another prompt. A
+ * prompt stored by version 0.3 shows all branches until its role runs again.
  */
 export function branchesOf({ step, routes }: StoredPrompt): readonly string[] | undefined {
   const names =
@@ -29,8 +29,8 @@ export function branchesOf({ step, routes }: StoredPrompt): readonly string[] | 
   return names.length === 0 ? undefined : [...new Set(names)];
 }
 
-/** Returns the prompt without the routes whose dates have passed. */
-export function openAt<Target extends Choice>(prompt: Target, now: number): Target {
+/** Returns a choice's prompt without the branches whose first message is past its `until` date. */
+export function withoutExpiredRoutes<Target extends Choice>(prompt: Target, now: number): Target {
   const routes = prompt.routes?.filter(({ until }) => isInTime(now, until));
   return routes?.length === prompt.routes?.length ? prompt : { ...prompt, routes };
 }
@@ -41,8 +41,8 @@ export function lacksRoutes({ step, routes }: StoredPrompt): boolean {
 }
 
 /**
- * Returns true if the slot's step begins a branch of the prompt's choice, whether or not that
- * branch is open.
+ * Returns true if the given step of a party's role begins a branch of the prompt's choice, even one
+ * that can no longer be chosen.
  */
 export function leadsTo(prompt: Choice, { party, role, step }: Slot): boolean {
   if (prompt.party !== party || prompt.role !== role) return false;
@@ -57,8 +57,10 @@ export function routeTo({ step: choice, routes = [] }: Choice, step: string): Ro
 }
 
 /**
- * Builds the answers to all prompts along a route, in order. The last one gets the ticket and the
- * key of `message`.
+ * Expands an answer to a branch's first message into one answer per prompt on the way: each choice,
+ * and then the message itself if it is prompted. The first answers the open prompt, and each later
+ * one `follows` its predecessor. The last keeps the `ticket` (id) and idempotency `key` of
+ * `message`.
  */
 export function answersAlong(
   prompt: StoredPrompt,
@@ -88,7 +90,7 @@ function branchNames(step: string): readonly string[] {
     : [];
 }
 
-/** Returns a step's call path, including the trailing dot. */
+/** Returns the prefix of a step that names its enclosing calls: `Pay.` for `Pay.Bill`. */
 function callPath(step: string): string {
   return step.slice(0, step.lastIndexOf(".") + 1);
 }

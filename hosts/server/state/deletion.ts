@@ -9,8 +9,9 @@ import { storedStall } from "./stall.ts";
 import type { Terms } from "./terms.ts";
 
 /**
- * The reason why a session cannot be deleted yet. After its outcome, it is `unsettled` until the
- * application's last callback has returned, and may then wait for a `client`.
+ * The reason why a session cannot be deleted yet. It is still `open`, or `stalled` (waiting for a
+ * retry after a failure), or `unsettled` (a callback, an `undo` or a write is outstanding), or it
+ * waits for a `client` to finish, at most `until` that time.
  */
 export type Obstacle =
   | { readonly kind: "open" | "stalled" | "unsettled" }
@@ -35,6 +36,10 @@ export function obstacleOf(report: Report, terms: Terms): Obstacle | undefined {
   return replica === "clean" && isSettled(manifest, terms) ? undefined : { kind: "unsettled" };
 }
 
+/**
+ * Returns true if the server's roles have ended, but the session still waits for a client to
+ * finish.
+ */
 function awaitsClient({ isDone, ending, reportedAt, seats }: Manifest): boolean {
   return isDone && (ending ?? reportedAt) === undefined && !seats.every(hasFinished);
 }
@@ -43,6 +48,6 @@ function awaitsClient({ isDone, ending, reportedAt, seats }: Manifest): boolean 
  * Returns the time by which clients connected to other processes have learnt of the session's end.
  */
 export function deliveredTime({ seats, reportedAt }: Manifest, { store }: Terms): number {
-  const mayHaveOthers = store.isShared && seats.length > 0 && reportedAt !== undefined;
-  return mayHaveOthers ? reportedAt + DELIVERY_SECONDS : -Infinity;
+  const mayHaveRemoteClients = store.isShared && seats.length > 0 && reportedAt !== undefined;
+  return mayHaveRemoteClients ? reportedAt + DELIVERY_SECONDS : -Infinity;
 }

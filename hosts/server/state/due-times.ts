@@ -44,31 +44,34 @@ export function nextWorkTime(manifest: Manifest, terms: Terms): number {
 /**
  * Returns when a session with a stream (an unbounded loop, which has no final deadline) ends
  * because a required client, or every client, has been offline too long.
+ * A client may be offline for the protocol's longest bounded wait, or for the retention period if
+ * it can resume. A stored stream that the server runs on a schedule has no such limit. Once every
+ * client's roles have aborted, the session ends a few seconds later.
  */
 export function streamDesertionTime(manifest: Manifest, { seconds, store }: Terms): number {
   const { stream, seats, activeAt } = manifest;
   if (stream === undefined || !isOpen(manifest) || manifest.saved !== undefined) return Infinity;
   if (seats.length === 0 || manifest.failures !== undefined) return Infinity;
   const graceSeconds = Math.max(stream.patience, RESUME_SECONDS);
-  const isRunning = store.isDurable && !manifest.isDone;
+  const isStoredAndRunning = store.isDurable && !manifest.isDone;
   const goneAt = ({ id, ending, isDurable, awayAt = activeAt }: Seat): number => {
     if (ending !== undefined) return Math.min(awayAt, activeAt) + RESUME_SECONDS;
-    // A required client that can resume may stay away while the roles have a timer, since the step
-    // that needs it will time out by itself. `wake` is unset only when they wait for it without a
-    // deadline, under back-pressure.
+    // While the roles have a timer (`wake`), a required client that can resume needs no limit,
+    // since the step that needs it times out by itself. They have no timer only when back-pressure
+    // makes them wait for that client.
     const mayCatchUp = isDurable && stream.required.includes(id) && manifest.wake !== undefined;
-    if (isRunning && (stream.isScheduled === true || mayCatchUp)) return Infinity;
+    if (isStoredAndRunning && (stream.isScheduled === true || mayCatchUp)) return Infinity;
     return awayAt + (isDurable ? Math.max(graceSeconds, seconds.retention) : graceSeconds);
   };
-  const awaited = seats.filter(({ isDone }) => isDone !== true);
-  if (awaited.length === 0 && manifest.isAborted === true) return Infinity;
-  if (awaited.length === 0)
+  const unfinished = seats.filter(({ isDone }) => isDone !== true);
+  if (unfinished.length === 0 && manifest.isAborted === true) return Infinity;
+  if (unfinished.length === 0)
     return (
       Math.max(activeAt, ...seats.map(({ abortedAt = Infinity }) => abortedAt)) +
       AFTER_CLIENTS_SECONDS
     );
-  const required = awaited.filter(({ id }) => stream.required.includes(id));
-  return Math.min(Math.max(...awaited.map(goneAt)), ...required.map(goneAt));
+  const required = unfinished.filter(({ id }) => stream.required.includes(id));
+  return Math.min(Math.max(...unfinished.map(goneAt)), ...required.map(goneAt));
 }
 
 /**
@@ -104,19 +107,19 @@ export function conclusionTime(manifest: Manifest, { store, seconds }: Terms): n
   if (!store.isDurable && manifest.seats.length > 0) return Infinity;
   if (phase === "opening") return activeAt + (room === undefined ? OPEN_SECONDS : RESUME_SECONDS);
   if (!manifest.isDone) return Infinity;
-  const awaited = manifest.seats.filter((seat) => !hasFinished(seat));
-  if (awaited.length === 0) return 0;
+  const unfinished = manifest.seats.filter((seat) => !hasFinished(seat));
+  if (unfinished.length === 0) return 0;
   if (overAt === undefined) {
     // The server's roles have ended but the clients still have steps, so no server timer will end
     // this room. End it once the clients have been silent for the protocol's longest duration, or
     // sooner if all are offline and none can resume.
-    const goneAt = awaited.map(({ isDurable, awayAt = Infinity }) =>
+    const goneAt = unfinished.map(({ isDurable, awayAt = Infinity }) =>
       isDurable ? Infinity : awayAt,
     );
     const silence = Math.min(room?.duration ?? Infinity, seconds.retention);
     return Math.min(Math.max(activeAt, ...goneAt), activeAt + silence) + RESUME_SECONDS;
   }
-  const lastAway = Math.max(...awaited.map(({ awayAt = Infinity }) => awayAt));
+  const lastAway = Math.max(...unfinished.map(({ awayAt = Infinity }) => awayAt));
   const graceSeconds = manifest.isAborted === true ? 0 : RESUME_SECONDS;
   return Math.min(lastAway + graceSeconds, overAt + FINISH_SECONDS);
 }

@@ -29,6 +29,10 @@ export interface Venue {
   readonly serverKey: Uint8Array;
 }
 
+/**
+ * A client that asks to enter a room, with the seat that it would take and the `digest` of its
+ * protocol version.
+ */
 export interface Entrant {
   readonly seat: Seat;
   readonly digest: string;
@@ -46,7 +50,11 @@ const NO_PARAMS: Ending = {
   todo: "Pass params to connect in at least one client",
 };
 
-/** Seats a client in the room, or returns why it cannot enter. */
+/**
+ * Seats a client in the room, or returns why it cannot enter. A client that already has a seat
+ * keeps it. A new one takes over an offline seat of the same user and roles. An anonymous client
+ * does that only if one of its roles is full.
+ */
 export function withClientSeated(
   manifest: Manifest,
   entrant: Entrant,
@@ -67,13 +75,13 @@ export function withClientSeated(
   // Find an offline seat to replace, since a page without a folder returns from a reload as a new
   // client.
   const earlier = manifest.seats.find((other) => isAway(other, now) && mayReplace(seat, other));
-  const isReplaced = seat.owner !== undefined || fullRole(manifest.seats) !== undefined;
-  const rest = withoutSeats(manifest, (other) => isReplaced && other === earlier);
+  const mayTakeOver = seat.owner !== undefined || fullRole(manifest.seats) !== undefined;
+  const rest = withoutSeats(manifest, (other) => mayTakeOver && other === earlier);
   const taken = fullRole(rest.seats);
   if (taken !== undefined) return refusals.roleTaken(taken);
   const own = rest.seats.filter(({ owner }) => owner !== undefined && owner === seat.owner);
-  const twice = seat.roles.find((role) => seatsWithRole(own, role).length > 0);
-  if (twice !== undefined) return refusals.alreadyMember(twice);
+  const duplicateRole = seat.roles.find((role) => seatsWithRole(own, role).length > 0);
+  if (duplicateRole !== undefined) return refusals.alreadyMember(duplicateRole);
   if (rest.seats.some(({ key }) => key === seat.key)) return refusals.INVALID_GREETING;
   if (digest !== manifest.digest) return { ...refusals.ROOM_VERSION, digest: manifest.digest };
   const keepsParams = params === undefined || params === (manifest.room.params ?? params);
@@ -81,7 +89,7 @@ export function withClientSeated(
   if (params !== undefined && params !== agreed) return refusals.OTHER_PARAMS;
   const seats = [
     ...rest.seats,
-    isReplaced && earlier ? replacementSeat(earlier, seat, keepsParams) : seat,
+    mayTakeOver && earlier ? replacementSeat(earlier, seat, keepsParams) : seat,
   ];
   return { ...rest, room: { ...manifest.room, params: agreed }, seats };
 }
@@ -94,15 +102,16 @@ function isInvited({ start, room }: Manifest, { roles, owner }: Seat): boolean {
   if (start === undefined) return true;
   return roles.every((role) => {
     const named = start.users.filter((user) => user.role === role);
-    const isFree = named.length === 0 || named.some((user) => user.owner === owner);
-    return isFree && room?.sizes.some((size) => size.role === role) === true;
+    const mayTakeRole = named.length === 0 || named.some((user) => user.owner === owner);
+    return mayTakeRole && room?.sizes.some((size) => size.role === role) === true;
   });
 }
 
 /**
  * Returns the seat of a client that replaces the same user's earlier one. If the earlier client can
- * resume and the new one cannot, the seat is only borrowed, and the earlier client may reclaim it.
- * That is ruled out if the new client has changed the room's params.
+ * resume and the new one cannot, the seat is only borrowed: the earlier seat is kept in
+ * `displaced`, and its client may reclaim it. The earlier seat is not kept if the new client has
+ * changed the room's params.
  */
 function replacementSeat(earlier: Seat, seat: Seat, keepsParams: boolean): Seat {
   const { token, isDurable, formerTokens = [] } = earlier;
@@ -116,15 +125,17 @@ function replacementSeat(earlier: Seat, seat: Seat, keepsParams: boolean): Seat 
 }
 
 /**
- * Finds the seat that has this token, or had it before another client of the same user took over.
+ * Finds the seat that has this resumption token. If another client of the same user has taken the
+ * seat over, it returns the earlier seat if that was only borrowed, and otherwise a copy of the new
+ * seat with this token and no credential.
  */
 export function seatOf(seats: readonly Seat[], token: string): Seat | undefined {
   const own = seats.find((seat) => seat.token === token);
-  const heir = seats.find(({ formerTokens }) => formerTokens?.includes(token) === true);
-  if (own !== undefined || heir === undefined) return own;
-  return heir.displaced?.token === token
-    ? heir.displaced
-    : { ...heir, token, credential: undefined };
+  const successor = seats.find(({ formerTokens }) => formerTokens?.includes(token) === true);
+  if (own !== undefined || successor === undefined) return own;
+  return successor.displaced?.token === token
+    ? successor.displaced
+    : { ...successor, token, credential: undefined };
 }
 
 /** Gives a borrowed seat back to the client with this token, unless the session has begun. */
@@ -138,7 +149,9 @@ export function withSeatReclaimed(manifest: Manifest, token: string): Manifest {
 }
 
 /**
- * Frees the seats of clients that will not return, and begins or ends the session if it is time.
+ * Frees the seats of clients that will not return, and begins the session once every role has its
+ * `max` of clients. At the room's deadline `min` is enough, and otherwise the room ends. A room
+ * that everyone has left ends too, unless `service.start` created it.
  */
 export function advanceGathering(given: Manifest, venue: Venue, now: number): Manifest {
   if (given.room === undefined || !isGathering(given)) return given;
@@ -151,10 +164,10 @@ export function advanceGathering(given: Manifest, venue: Venue, now: number): Ma
     return withEnding({ reason: "Disconnected", why: "everyone left the room" })(manifest);
   // Do not begin with an offline client that has no folder, since it may be gone for good.
   const ready = withSeatsVacated(manifest, (seat) => !seat.isDurable && isAway(seat, now));
-  const lacking = (bound: "min" | "max"): readonly string[] =>
+  const rolesBelow = (bound: "min" | "max"): readonly string[] =>
     sizes.filter((size) => seatsWithRole(ready.seats, size.role).length < size[bound]).map(roleOf);
   const { protocol, serverKey } = venue;
-  const missing = lacking(now < deadline ? "max" : "min");
+  const missing = rolesBelow(now < deadline ? "max" : "min");
   if (missing.length === 0 && protocol !== undefined)
     return withSessionBegun(ready, protocol, serverKey, now);
   if (now < deadline) return manifest;
@@ -274,12 +287,13 @@ function withSeats(manifest: Manifest, seats: readonly Seat[]): Manifest {
 }
 
 /**
- * Returns true if a new client may take over an offline seat: both have the same user and roles,
- * and an anonymous client cannot return to it.
+ * Returns true if a new client may take over another's offline seat. Both must have the same user
+ * and roles. Anonymous clients cannot be told apart, so an anonymous seat is taken only if its
+ * client cannot resume.
  */
 function mayReplace(seat: Seat, other: Seat): boolean {
-  const isSame = seat.owner === other.owner && seat.roles.join() === other.roles.join();
-  return isSame && (seat.owner !== undefined || !other.isDurable);
+  const isSameUserAndRoles = seat.owner === other.owner && seat.roles.join() === other.roles.join();
+  return isSameUserAndRoles && (seat.owner !== undefined || !other.isDurable);
 }
 
 /** Returns when an offline client loses its seat, which is never if it can resume. */

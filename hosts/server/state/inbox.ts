@@ -23,16 +23,20 @@ import type {
 import { keptTickets } from "./tickets.ts";
 import { hasTurn, withTurn, withoutTurn } from "./turn-set.ts";
 
-/** A call of `service.answer`, with the slots at which its user may answer. */
+/**
+ * A call of `service.answer`. `slots` are the parties and roles for which its user may answer the
+ * step.
+ */
 export interface Reply {
   readonly step: string;
   readonly slots: readonly Slot[];
   /**
-   * The owner hash of the answering user. Empty for a user without an identity, as in a request
+   * The hash of the answering user's id. Empty for a user without an identity, as in a request
    * without a login.
    */
   readonly owner: string | undefined;
   readonly ticket: string;
+  /** The caller's idempotency key, such as a webhook's event id. */
   readonly key: string | undefined;
   readonly promptId: string | undefined;
   readonly turn: number | undefined;
@@ -42,8 +46,15 @@ export interface Reply {
 export type CheckedReply = Reply & Pick<StoredAnswer, "value" | "reading" | "at">;
 
 /**
- * The reason why a reply is refused. An `unnamed` reply is ambiguous between prompts of its step. A
- * `late` reply has a key, and its prompt has closed.
+ * The reason why a reply is refused:
+ *
+ * - `reassigned`: the role does not belong to the reply's user any more.
+ * - `ended`: the session takes no more answers.
+ * - `left`: the user has left the session.
+ * - `closed`: no matching prompt is open.
+ * - `late`: the reply has an idempotency key, and its prompt has closed.
+ * - `unnamed`: the reply could be meant for several prompts of its step.
+ * - `full`: the inbox has reached its limits.
  */
 export type Objection = "reassigned" | "ended" | "left" | "closed" | "late" | "unnamed" | "full";
 
@@ -59,12 +70,15 @@ export const EMPTY_INBOX: Inbox = {
 export const MAX_EARLY_ANSWERS = 100;
 /** The limit on the total size of early answers, which every write of the manifest includes. */
 const MAX_EARLY_LENGTH = 4 * 1024 * 1024;
+/** The number of unanswered, closed prompts whose ids are remembered. */
 const MAX_MISSED = 32;
 
 /**
- * Returns the prompts that can still be answered at `now`, even if the roles have not run since. A
- * prompt closes at its `until` date. Its `deadline` only estimates when a peer stops waiting, so
- * that closes it only if the peer's stored wait is overdue too.
+ * Returns the prompts that can still be answered at `now`, even if the roles have not run since.
+ * Without `now`, time is ignored.
+ * A prompt has two times. `until` is a date from the protocol, at which it always closes.
+ * `deadline` only estimates when the receiver of the answer stops waiting, so it closes the prompt
+ * only if that receiver's stored wait is overdue too.
  */
 export function openPrompts(manifest: Manifest, now = -Infinity): readonly StoredPrompt[] {
   const { inbox = EMPTY_INBOX } = manifest;
@@ -101,6 +115,7 @@ function earliestDate({ until = Infinity, rivalDate = Infinity }: Amendment): nu
   return Math.min(until, rivalDate);
 }
 
+/** Returns true while the session is open and the server's roles have not ended. */
 export function takesAnswers(manifest: Manifest): boolean {
   return isOpen(manifest) && !manifest.isDone;
 }
@@ -120,25 +135,28 @@ export function isEarly({ call, follows, notice }: StoredAnswer): boolean {
 }
 
 /**
- * Returns true if the answer came together with a choice's answer, and its own prompt has yet to
- * open.
+ * Returns true if the answer is for a branch's first message, came together with the answer to the
+ * choice before it, and still waits for its own prompt to open.
  */
 export function isFollowing(answer: StoredAnswer): boolean {
   return isPending(answer) && answer.call === undefined;
 }
 
 /**
- * Returns true if a reply may also answer the choice before its step. A reply with only a key is
- * kept as an early answer instead, whenever it arrives.
+ * Returns true if a reply to a branch's first message may also decide the choice before it. A reply
+ * with an idempotency key, such as a webhook's, may do so only if it names the choice's prompt.
+ * Otherwise it is kept as an early answer.
  */
 export function mayChoose({ key, promptId }: Pick<Reply, "key" | "promptId">): boolean {
   return key === undefined || promptId !== undefined;
 }
 
+/** Returns true if the answer with this ticket was refused as too late. */
 export function isRefused({ inbox }: Manifest, ticket: string): boolean {
   return inbox?.refused?.includes(ticket) === true;
 }
 
+/** Returns the record of the slot's latest prompt, or `undefined` if it has had none. */
 export function askedAt({ inbox }: Pick<Manifest, "inbox">, slot: Slot): AskedSlot | undefined {
   return inbox?.asked.find(isAt(slot));
 }
@@ -182,7 +200,10 @@ export function owesUndo({ inbox = EMPTY_INBOX }: Manifest): boolean {
   return inbox.answers.some((answer) => fateOfUnused(answer) === "undo");
 }
 
-/** Marks a late answer whose `undo` has failed, so that it is reported as an orphan instead. */
+/**
+ * Stops retrying the `undo` of a late answer if it has failed, so that the answer is reported as an
+ * orphan at once. Any other answer is returned unchanged.
+ */
 export function abandoned(answer: StoredAnswer): StoredAnswer {
   const { notice } = answer;
   if (fateOfUnused(answer) !== "undo" || notice === undefined || notice.failures === 0)
@@ -211,24 +232,24 @@ export function targetOf(
   if (slots.every(({ party }) => hasLeft(manifest, party))) return lateOr("left");
   const inTurn = openPrompts(manifest, now).filter((prompt) => fitsTurn(prompt, turn));
   const own = inTurn.filter((prompt) => slots.some(isAt(prompt)));
-  const isChoice = (slot: Slot): boolean =>
+  const isPrecedingChoice = (slot: Slot): boolean =>
     mayChoose({ key, promptId }) && slots.some((each) => leadsTo(slot, each));
-  const choices = inTurn.filter(isChoice);
+  const choices = inTurn.filter(isPrecedingChoice);
   const open = own.length > 0 ? own : choices;
   const [first] = open;
   const asked = inbox.asked.filter((last) => slots.some(isAt(last)));
   const isRepeated = first?.isRepeated === true || (own.length === 0 && asked.length > 0);
   if (promptId !== undefined) {
-    const isWrong =
-      (asked.length === 0 && !inbox.asked.some(isChoice)) ||
+    const isInvalidPromptId =
+      (asked.length === 0 && !inbox.asked.some(isPrecedingChoice)) ||
       (first !== undefined && !isRepeated) ||
       openPrompts(manifest, now).some(({ id }) => id === promptId);
     const named = [...own, ...choices].find(({ id }) => id === promptId);
-    return named ?? (isWrong ? "closed" : lateOr("closed"));
+    return named ?? (isInvalidPromptId ? "closed" : lateOr("closed"));
   }
   if (open.length > 1) return "unnamed";
-  const isPast = asked.some((last) => (last.turn ?? 0) >= (turn ?? Infinity));
-  if (first === undefined && isPast) return lateOr("closed");
+  const isIterationPast = asked.some((last) => (last.turn ?? 0) >= (turn ?? Infinity));
+  if (first === undefined && isIterationPast) return lateOr("closed");
   if (key !== undefined) return first ?? (hasRoom(inbox) ? (slots[0] ?? "closed") : "full");
   if (first === undefined) return "closed";
   return isRepeated && turn === undefined ? "unnamed" : first;
@@ -250,17 +271,20 @@ export function withAnswer(inbox: Inbox, answer: StoredAnswer): Inbox {
   return { ...next, tickets: keptTickets(next) };
 }
 
-/** Stores an answer that is refused as too late, so that it can be undone or reported. */
+/**
+ * Stores an answer that is refused as too late, so that it can be undone or reported. If its step
+ * may already have an answer, it is only reported.
+ */
 export function withRefused(
   inbox: Inbox,
   answer: StoredAnswer,
   promptId: string | undefined,
 ): Inbox {
-  const isFurther =
+  const isSecondAnswer =
     promptId !== undefined && answer.turn === undefined
       ? mayHaveAnswer(inbox, answer, promptId)
       : hasAnswer(inbox, answer);
-  return refusing(withAnswer(inbox, asUnused(answer, isFurther)), [answer.ticket]);
+  return refusing(withAnswer(inbox, asUnused(answer, isSecondAnswer)), [answer.ticket]);
 }
 
 /** Records tickets as refused, so that a repeat of those answers is also refused as too late. */
@@ -294,7 +318,8 @@ export function withPrompt(
 ): Inbox {
   const { party, role, step, turn, call } = prompt;
   const isRepeated = inbox.asked.some(isAt(prompt));
-  // Clear this iteration, because an inner loop counts from 0 again each time it is entered.
+  // Forget that this iteration has taken an answer, because an inner loop counts from 0 again each
+  // time it is entered.
   const taken = withoutTurn(askedAt({ inbox }, prompt)?.taken ?? [], turn ?? 0);
   const asked = [
     ...inbox.asked.filter((slot) => !isAt(prompt)(slot)),
@@ -335,7 +360,10 @@ export function withAmendments(inbox: Inbox, amendments: ReadonlyMap<string, Ame
   return { ...inbox, prompts };
 }
 
-/** Removes prompts that were never stored, and so never seen, so that they can open again. */
+/**
+ * Takes back prompts that were opened but never written to the store, as if they had not been
+ * asked, so that they can open again.
+ */
 export function withoutUnseen(inbox: Inbox, unseen: readonly StoredPrompt[]): Inbox {
   const asked = inbox.asked.flatMap((slot) => {
     const prompt = unseen.find(isAt(slot));
@@ -360,8 +388,8 @@ function withoutPrompts(inbox: Inbox, isClosed: (prompt: StoredPrompt) => boolea
 }
 
 /**
- * Closes prompts that got no answer, and remembers their ids, so that a late answer to one is known
- * to be its first.
+ * Closes prompts that got no answer, and remembers their ids. A late answer that names one is then
+ * known not to be a second answer, and so may be undone.
  */
 function withMissed(inbox: Inbox, isClosed: (prompt: StoredPrompt) => boolean): Inbox {
   const ids = inbox.prompts.filter(isClosed).map(({ id }) => id);
@@ -370,8 +398,9 @@ function withMissed(inbox: Inbox, isClosed: (prompt: StoredPrompt) => boolean): 
 }
 
 /**
- * Marks answers that no role will take, to be undone or reported. A choice's answer is dropped in
- * favour of the answer that follows it.
+ * Marks the answers that match `isLost`, and those that follow them, to be undone or reported. Of a
+ * choice's answer and the branch's answer that came with it, only the latter is kept, since both
+ * stand for one reply.
  */
 export function withUnused(inbox: Inbox, isLost: (answer: StoredAnswer) => boolean): Inbox {
   const isUnused = (answer: StoredAnswer): boolean =>
@@ -388,10 +417,10 @@ export function withUnused(inbox: Inbox, isLost: (answer: StoredAnswer) => boole
 
 /**
  * Marks an answer to be undone or reported at once.
- * @param isFurther true if its step already has an answer, in which case it is only reported
+ * @param isSecondAnswer true if its step already has an answer, in which case it is only reported
  */
-function asUnused(answer: StoredAnswer, isFurther: boolean): StoredAnswer {
-  return { ...answer, unused: isFurther ? "further" : "late", notice: { at: 0, failures: 0 } };
+function asUnused(answer: StoredAnswer, isSecondAnswer: boolean): StoredAnswer {
+  return { ...answer, unused: isSecondAnswer ? "further" : "late", notice: { at: 0, failures: 0 } };
 }
 
 /**
@@ -401,8 +430,9 @@ function asUnused(answer: StoredAnswer, isFurther: boolean): StoredAnswer {
 function hasAnswer(inbox: Inbox, slot: Slot): boolean {
   const { turn: latest, taken = [] } = askedAt({ inbox }, slot) ?? {};
   const turn = latest === undefined ? 0 : (slot.turn ?? latest);
-  const isTaking = turn === (latest ?? 0) && inbox.answers.filter(isPending).some(isAt(slot));
-  return isTaking || hasTurn(taken, turn);
+  const hasPendingAnswer =
+    turn === (latest ?? 0) && inbox.answers.filter(isPending).some(isAt(slot));
+  return hasPendingAnswer || hasTurn(taken, turn);
 }
 
 /**
@@ -416,8 +446,8 @@ function mayHaveAnswer(inbox: Inbox, slot: Slot, promptId: string): boolean {
 }
 
 /**
- * Closes the prompts of the given action calls. Their answers become unused, unless they may wait
- * for the next prompt.
+ * Closes the prompts of the given action calls. Their answers become unused, except those with
+ * `mayWait`, which become early answers for the step's next prompt.
  */
 export function withClosedCalls(inbox: Inbox, calls: readonly string[]): Inbox {
   const isClosed = ({ call = "" }: Pick<StoredAnswer, "call">): boolean => calls.includes(call);
@@ -473,7 +503,10 @@ export function storedIdOf(promptId: string): string {
   return promptId.replace(/~\d+$/, "");
 }
 
-/** Returns a step's label without its call path, as waits name it. */
+/**
+ * Returns a step's label without its enclosing calls (`Bill` for `Pay.Bill`), which is how stored
+ * waits name it.
+ */
 export function labelOf({ step }: Slot): string {
   return step.slice(step.lastIndexOf(".") + 1);
 }
@@ -483,6 +516,7 @@ function fitsTurn({ turn: own = 0 }: Slot, turn = own): boolean {
   return own === turn;
 }
 
+/** Returns a test for slots with the same party, role and step, in any iteration. */
 export function isAt({ party, role, step }: Slot): (slot: Slot) => boolean {
   return (slot) => slot.party === party && slot.role === role && slot.step === step;
 }

@@ -17,15 +17,16 @@ export function isHolder({ lease }: Manifest, { holder }: Terms): boolean {
 
 /**
  * Returns when a process without the lease must look at the session: once it has work to do, and
- * any holder's lease has expired.
+ * any holder's lease has expired. A store that only one process can use ignores a lease from before
+ * it was last opened, since that holder is gone.
  */
 export function dueTime(manifest: Manifest, terms: Terms): number {
   if (isGathering(manifest)) return gatheringTime(manifest);
   const { lease } = manifest;
   const { isShared, opening } = terms.store;
-  const needed = nextWorkTime(manifest, terms);
-  if (lease === undefined || (!isShared && lease.opening !== opening)) return needed;
-  return Math.max(lease.until, needed + HOLDER_SECONDS);
+  const workTime = nextWorkTime(manifest, terms);
+  if (lease === undefined || (!isShared && lease.opening !== opening)) return workTime;
+  return Math.max(lease.until, workTime + HOLDER_SECONDS);
 }
 
 /**
@@ -41,7 +42,11 @@ export function withLease(
   return { ...manifest, lease: { holder, until, opening: store.opening } };
 }
 
-/** Takes the lease if the session is due, and this process can run it. */
+/**
+ * Takes the lease if the session is due, and this process can run it. If the previous holder
+ * stopped while its roles were working, they are assumed to have begun any side effect that they
+ * can have.
+ */
 export function withLeaseIfDue(manifest: Manifest, terms: Terms, now: number): Manifest {
   if (isHolder(manifest, terms) || isGathering(manifest) || dueTime(manifest, terms) > now)
     return manifest;
@@ -59,8 +64,8 @@ export function isSettled(manifest: Manifest, terms: Terms): boolean {
 }
 
 /**
- * Clears the lease that the last holder of a settled session left behind, so that a late answer
- * need not wait for it to expire.
+ * Clears the lease that the last holder of a completely finished session (see `isSettled`) left
+ * behind, so that a late answer need not wait for it to expire.
  */
 export function withoutSpentLease(manifest: Manifest, terms: Terms): Manifest {
   const isSpent = isSettled(manifest, terms) && !isHolder(manifest, terms);
@@ -68,9 +73,9 @@ export function withoutSpentLease(manifest: Manifest, terms: Terms): Manifest {
 }
 
 /**
- * Releases the lease.
- * @param last the holder's last draft, whose record of the roles' state is kept even after a write
- * conflict
+ * Releases the lease, if this process holds it.
+ * @param last the holder's last draft. Its fields about the roles are copied, because after a write
+ * conflict `manifest` is another process's version, which lacks them
  */
 export function withLeaseReleased(manifest: Manifest, last: Manifest, terms: Terms): Manifest {
   if (!isHolder(manifest, terms)) return manifest;

@@ -1,6 +1,7 @@
 /**
- * Computes the index keys under which a session and its prompts are listed. A key is a list's name
- * followed by a *place*, which sorts by age.
+ * Computes the index keys by which `service.list` and `service.prompts` find sessions and prompts.
+ * An index key is a list's name followed by a *place*, a sort key that orders the list by age. An
+ * *owner* is the hash of a user's id.
  */
 import { nowOf } from "../../../runtime/time/time-source.ts";
 import type { TimeSource } from "../../../runtime/time/time-source.ts";
@@ -27,6 +28,7 @@ export function secondOf(place: string): number {
   return Math.floor(Number.parseInt(place, 16) / 1e6);
 }
 
+/** Returns a session's sort key in its lists. */
 export function sessionPlace(id: string, { since, order = since * 1e6 }: Manifest): string {
   return placeAt(order, id);
 }

@@ -2,10 +2,10 @@
  * Defines the manifest: all stored state of a served session except its log of events and secrets.
  * It changes only through pure functions, so that a change can be applied again after a write
  * conflict.
- *
  * A session ends in this order: the server's roles stop (`isDone`), the session stops being open
  * (`overAt`), and its last callback returns (`reportedAt`). `ending` can close it at any earlier
- * point.
+ * point. *Open* means not yet ended, whereas *opened* (`isOpened`) means that its first event
+ * exists.
  */
 import type { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { StepCount } from "../../../runtime/session/history/step-counts.ts";
@@ -39,8 +39,8 @@ export interface Manifest {
   readonly reassignments?: readonly Reassignment[] | undefined;
   readonly departures?: readonly Departure[] | undefined;
   /**
-   * A tally of the messages that the server's roles have counted. Absent if an earlier release
-   * wrote the manifest.
+   * A tally of the messages that the server's roles have accepted (counted), for `service.history`.
+   * Absent if an earlier release wrote the manifest.
    */
   readonly stepCounts?: readonly StepCount[] | undefined;
   /** The serialized result of the server's roles, if it is kept. */
@@ -52,6 +52,7 @@ export interface Manifest {
   readonly cause?: string | undefined;
   /** The public key to which clients encrypt sealed messages for the server. */
   readonly sealingKey?: string | undefined;
+  /** One entry for each client of the session. */
   readonly seats: readonly Seat[];
   readonly room?: Room | undefined;
   /**
@@ -66,8 +67,8 @@ export interface Manifest {
   /** The time of the opening event, or of the latest event from a client. */
   readonly activeAt: number;
   /**
-   * True once the server's role has accepted the opening, which means that the session gets a
-   * receipt.
+   * True once the server's role has accepted the session's first event, which means that the
+   * session gets a receipt.
    */
   readonly wasJoined?: boolean | undefined;
   /**
@@ -133,6 +134,7 @@ export interface Manifest {
    * event in between.
    */
   readonly crashes?: number | undefined;
+  /** Set if the roles cannot run for now, as after a failure to resume them. */
   readonly stall?: Stall | undefined;
   /**
    * The failed steps that wait for `service.retry`. With `stall` the roles cannot run at all,
@@ -180,7 +182,10 @@ export interface Assignee {
   readonly key?: string | undefined;
 }
 
-/** Identifies a single role, or one member of a family. */
+/**
+ * Identifies a single role, or one member of a family, that the server plays for a user. It is
+ * unrelated to a client's `Seat`.
+ */
 export type Seating = Pick<Assignee, "party" | "role">;
 
 /**
@@ -195,8 +200,8 @@ export interface Reassignment extends Pick<Assignee, "role" | "owner" | "user"> 
   /** The tickets of the former user's answers that were in the inbox at the time. */
   readonly tickets: readonly string[];
   /**
-   * The number of events per party once the role had sent the former user's answers. Absent until
-   * then.
+   * The number of events per party at the time when the role had sent the former user's last
+   * answers. Later events are the new user's. Absent until then.
    */
   readonly counts?: Readonly<Record<string, number>> | undefined;
 }
@@ -253,6 +258,7 @@ export interface Slot {
   readonly turn?: number | undefined;
 }
 
+/** An open prompt: a step that waits for a person's answer. */
 export interface StoredPrompt extends Slot {
   /** The prompt's sort key in lists. It is also the `promptId`, until the prompt is reassigned. */
   readonly id: string;
@@ -269,7 +275,10 @@ export interface StoredPrompt extends Slot {
   /** True if this slot has had a prompt before. */
   readonly isRepeated: boolean;
   readonly deadline?: number | undefined;
-  /** The date after which the prompt takes no answer, even if its role cannot run then. */
+  /**
+   * The date from the protocol (`until`) after which the prompt takes no answer, even if its role
+   * cannot run then. By contrast, `deadline` only estimates when a peer stops waiting.
+   */
   readonly until?: number | undefined;
   /**
    * In a race: the date of the `wait` that ends a competing block, even if that wait has not begun.
@@ -277,7 +286,7 @@ export interface StoredPrompt extends Slot {
   readonly rivalDate?: number | undefined;
   /** The prompt's context, as pairs of a field name and an index into `Inbox.values`. */
   readonly context: readonly (readonly [string, number])[];
-  /** The pending `onPrompt` call. Set until that call has returned. */
+  /** The pending `onPrompt` call. Set until that call has succeeded. */
   readonly notice?: Notice | undefined;
 }
 
@@ -447,7 +456,10 @@ interface Lease {
   /** The fencing token, which is new each time that a process loads the session. */
   readonly holder: string;
   readonly until: number;
-  /** The `SessionTables.opening` under which the lease was taken. */
+  /**
+   * A random name for the opening of the store under which the lease was taken. In a store that
+   * only one process can use, a lease from an earlier opening is void.
+   */
   readonly opening: string;
 }
 
@@ -477,7 +489,8 @@ export function isGathering({ room, session, ending }: Manifest): boolean {
 
 /**
  * Returns true while the session is open: it counts against limits, is listed as open, and occupies
- * its room.
+ * its room. It closes when the server's roles stop, except that a room stays open while it has not
+ * aborted and a client is unfinished.
  */
 export function isOpen(manifest: Manifest): boolean {
   const { room, seats, isDone, isAborted, ending, overAt } = manifest;
@@ -530,14 +543,17 @@ export function isOverdue({ waits = [], isPaused }: Manifest, now: number): bool
   return isPaused !== true && waits.some(({ deadline }) => deadline < now);
 }
 
+/** Returns the current user of a server party's role, if one has been named. */
 export function assigneeAt({ start }: Manifest, { party, role }: Seating): Assignee | undefined {
   return start?.users.find((user) => user.party === party && user.role === role);
 }
 
+/** Returns true if the user of this server party has called `service.leave`. */
 export function hasLeft({ departures = [] }: Manifest, party: string): boolean {
   return departures.some((each) => each.party === party);
 }
 
+/** Returns true if a client's roles have ended, or it has left or been expelled. */
 export function hasFinished({ isDone, ending }: Seat): boolean {
   return isDone === true || ending !== undefined;
 }
@@ -547,8 +563,8 @@ export function hasFinished({ isDone, ending }: Seat): boolean {
  * abort, or in a room once its client has finished or left.
  */
 export function countedOwner({ room, isAborted }: Manifest, seat: Seat): string | undefined {
-  const isOver = isAborted === true || (room !== undefined && hasFinished(seat));
-  return isOver ? undefined : seat.owner;
+  const isExempt = isAborted === true || (room !== undefined && hasFinished(seat));
+  return isExempt ? undefined : seat.owner;
 }
 
 /**

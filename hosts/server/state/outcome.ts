@@ -1,4 +1,9 @@
-/** Stores a session's result or error in its manifest, from which any process can read it. */
+/**
+ * Stores a session's result or error in its manifest, from which any process can read it. The
+ * manifest's `error` is the error of the roles. Its `ending` is a reason for which the server ended
+ * the session, such as a cancellation. Its `cause` is the message of an error that the application
+ * threw.
+ */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { present } from "../../../dsl/support/defined-fields.ts";
 import type { ScriptsByRole } from "../../../runtime/monitor/local-types.ts";
@@ -21,7 +26,8 @@ export interface SessionOutcome {
   readonly error?: ProtocolError;
 }
 
-const UNRECORDED: Ending = {
+/** The fallback reason for an aborted session for which no error was stored. */
+const UNEXPLAINED_ABORT: Ending = {
   reason: "Failed",
   why: "a party has aborted it, as its receipt shows",
 };
@@ -41,7 +47,7 @@ export function withError(error: ProtocolError): Change {
 export function withClientsAbort({ reason, detail }: AbortCause): Change {
   const why =
     detail === undefined
-      ? UNRECORDED.why
+      ? UNEXPLAINED_ABORT.why
       : `a party has aborted it, for the reason ${JSON.stringify(detail)}`;
   const error = { ...errorForEnding({ reason, why }), detail };
   return (manifest) =>
@@ -54,6 +60,7 @@ export function withCause(cause: string | undefined): Change {
     cause === undefined || manifest.cause !== undefined ? manifest : { ...manifest, cause };
 }
 
+/** Returns the message of the application's error, if the session has ended without completing. */
 export function failureCause(manifest: Manifest): string | undefined {
   return isOpen(manifest) || manifest.isCompleted === true ? undefined : manifest.cause;
 }
@@ -63,8 +70,8 @@ export function failureCause(manifest: Manifest): string | undefined {
  * that an action threw is removed.
  */
 function storedError(error: ProtocolError): StoredError {
-  const isLimit = error.code === "Infeasible" && error.reason === undefined;
-  const shown = isLimit ? error : concealed(error);
+  const isSafeToShow = error.code === "Infeasible" && error.reason === undefined;
+  const shown = isSafeToShow ? error : concealed(error);
   const { code, reason, detail, what, blamed, missing } = shown;
   const { step, role } = error.where;
   const todo =
@@ -83,8 +90,9 @@ export function withPromptNamed(error: ProtocolError, manifest: Manifest): Proto
   // so name its step instead.
   const inner =
     cause instanceof ProtocolError && cause.code === code ? cause.where.step : undefined;
-  const isOwn = ownParties(manifest).some(({ id }) => missing.includes(id));
-  if (code !== "Timeout" || reason !== "Timeout" || !isOwn || !isWorkflow(manifest)) return error;
+  const isServerPartyMissing = ownParties(manifest).some(({ id }) => missing.includes(id));
+  if (code !== "Timeout" || reason !== "Timeout" || !isServerPartyMissing || !isWorkflow(manifest))
+    return error;
   const what =
     prompt === undefined || inner !== undefined
       ? `the deadline passed without the messages that ${inner === undefined ? "this step" : `'${inner}'`} needs`
@@ -102,7 +110,9 @@ export function withPromptNamed(error: ProtocolError, manifest: Manifest): Proto
 }
 
 /**
- * Marks the session as completed, or stores the error that best explains its failure.
+ * Marks the session as completed, or stores the error that best explains its failure. That is its
+ * ending, unless the roles' stored error has another reason. Next come the stored error and the
+ * ledger's.
  * @param end how the server's roles ended, according to the ledger
  */
 export function withOutcome(
@@ -111,9 +121,10 @@ export function withOutcome(
 ): Manifest {
   if (end === "completed") return { ...manifest, isCompleted: true, error: undefined };
   const { ending, error } = manifest;
-  const isEnded = ending !== undefined && ending.reason === (error?.reason ?? ending.reason);
-  const cause = isEnded ? errorForEnding(ending) : (error ?? (end && storedError(end)));
-  return { ...manifest, result: undefined, error: cause ?? errorForEnding(UNRECORDED) };
+  const isExplainedByEnding =
+    ending !== undefined && ending.reason === (error?.reason ?? ending.reason);
+  const cause = isExplainedByEnding ? errorForEnding(ending) : (error ?? (end && storedError(end)));
+  return { ...manifest, result: undefined, error: cause ?? errorForEnding(UNEXPLAINED_ABORT) };
 }
 
 function errorForEnding({ code = "Aborted", reason, why }: Ending): StoredError {
@@ -152,7 +163,8 @@ export function outcomeOf(
 /** Derives an error for a session whose roles stored none, as in earlier releases. */
 function unrecordedError(manifest: Manifest): StoredError | undefined {
   const { ending, isAborted, isDone, isOpened, seats } = manifest;
-  if (isAborted === true) return errorForEnding(ending ?? UNRECORDED);
-  const isThrough = isDone && isOpened === true && seats.every((seat) => seat.isDone === true);
-  return ending === undefined || isThrough ? undefined : errorForEnding(ending);
+  if (isAborted === true) return errorForEnding(ending ?? UNEXPLAINED_ABORT);
+  const hasEveryoneFinished =
+    isDone && isOpened === true && seats.every((seat) => seat.isDone === true);
+  return ending === undefined || hasEveryoneFinished ? undefined : errorForEnding(ending);
 }

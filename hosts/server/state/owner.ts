@@ -20,12 +20,12 @@ export interface Ownership {
   readonly hasId: boolean;
 }
 
-const IDS = ["id", "sub", "_id", "userId", "user_id", "uid"];
+const ID_FIELDS = ["id", "sub", "_id", "userId", "user_id", "uid"];
 /**
  * The fields that scope an id, which may be unique only within them. For `iss`, see OpenID Connect
  * Core 1.0, section 5.7.
  */
-const SCOPES = ["iss", "tenant", "tenantId", "tenant_id"];
+const SCOPE_FIELDS = ["iss", "tenant", "tenantId", "tenant_id"];
 /** The nesting depth up to which class instances are read in a compound id or a tenant. */
 const MAX_ID_DEPTH = 4;
 const MAX_USER_LENGTH = 32 * 1024;
@@ -35,11 +35,16 @@ const ANONYMOUS: Ownership = { owner: undefined, hasId: false };
 export const COMPARABLE_USER =
   "a string, or an object whose id is a string, a number or a Buffer that is unique and never changes";
 
+/**
+ * Converts an id that is a class instance, such as a driver's UUID, to text. Returns `undefined` if
+ * it cannot.
+ */
 type TextOf = (instance: object) => string | undefined;
 
 /**
- * Computes the owner of a user, which is any value that the application passes. It reads the first
- * usable field of `IDS`, together with any `SCOPES`, or else the whole value. Never throws.
+ * Computes the owner of a user, which is any value that the application passes. It hashes the first
+ * usable field of `ID_FIELDS`, together with any `SCOPE_FIELDS`, or else the whole value. Never
+ * throws.
  */
 export function ownershipOf(user: unknown): Ownership {
   try {
@@ -90,13 +95,13 @@ function withTextIds(user: unknown, textOf: TextOf, depth = 0): unknown {
   const record = hasIdField(user) ? user : jsonFieldsOf(user);
   if (!hasIdField(record))
     return isPlainObject(user) || Array.isArray(user) ? user : textId(user, textOf);
-  const fields = [...IDS, ...SCOPES].filter((name) => name in record || name in user);
+  const fields = [...ID_FIELDS, ...SCOPE_FIELDS].filter((name) => name in record || name in user);
   return Object.fromEntries(
     fields.map((name) => {
       const value = fieldOf(name in record ? record : user, name);
       return [
         name,
-        IDS.includes(name) ? textId(value, textOf) : withTextIds(value, textOf, depth + 1),
+        ID_FIELDS.includes(name) ? textId(value, textOf) : withTextIds(value, textOf, depth + 1),
       ];
     }),
   );
@@ -116,14 +121,14 @@ function textId(id: unknown, textOf: TextOf, depth = 0): unknown {
  * a `sub` that subtracts.
  */
 function hasIdField(record: object): boolean {
-  return IDS.some((field) => field in record && typeof fieldOf(record, field) !== "function");
+  return ID_FIELDS.some((field) => field in record && typeof fieldOf(record, field) !== "function");
 }
 
 /** Hashes the id and scopes of a user whose ids are plain data. */
 function plainOwnership(user: unknown): Ownership {
   try {
     const { name, isId } = identifierOf(user);
-    const given = isId ? SCOPES.map((scope) => fieldOf(user, scope)) : [];
+    const given = isId ? SCOPE_FIELDS.map((scope) => fieldOf(user, scope)) : [];
     const scopes = given.map(identifierOf);
     const isUnreadable = (value: unknown, at: number): boolean =>
       isRecord(value) && !canIdentify(scopes[at]?.name);
@@ -185,36 +190,44 @@ export function storedUser(user: unknown, name: string): string {
  * value.
  */
 function identifierOf(value: unknown): { readonly name: unknown; readonly isId: boolean } {
-  if (!isRecord(value)) return { name: idOf(value), isId: true };
-  const ids = IDS.filter((field) => field in value).map((field) => idOf(fieldOf(value, field)));
+  if (!isRecord(value)) return { name: plainId(value), isId: true };
+  const ids = ID_FIELDS.filter((field) => field in value).map((field) =>
+    plainId(fieldOf(value, field)),
+  );
   return ids.length === 0
-    ? { name: dataOf(value), isId: false }
+    ? { name: plainCopy(value), isId: false }
     : { name: ids.find(canIdentify), isId: true };
 }
 
+/**
+ * Returns true for an object that may have id fields, as opposed to a value that is itself an id,
+ * such as a Buffer or an ObjectId.
+ */
 function isRecord(value: unknown): value is object {
   const isId = isBytes(value) || typeof fieldOf(value, "toHexString") === "function";
   return typeof value === "object" && value !== null && !isId;
 }
 
 /**
- * Returns the tag of a seat's owner that the client stores. With it, a server can check the user
- * even after it has forgotten the session.
+ * Returns a hash of a client's resumption token and its owner, which the client stores. With it, a
+ * server can check that the same user has returned, even after it has forgotten the session.
  */
 export function ownerTag(token: string, owner = ""): string {
   return toHex(labelled("aura/web/owner/v1", token, owner));
 }
 
 /** Returns a copy of plain data with its getters evaluated, or `undefined` for anything else. */
-function dataOf(value: unknown): unknown {
+function plainCopy(value: unknown): unknown {
   const snapshot = snapshotOf(value);
   return typeof snapshot === "string" ? restore(snapshot) : undefined;
 }
 
 /** Returns an id as plain data, converting BSON's ObjectId and UUID to hex. */
-function idOf(value: unknown): unknown {
+function plainId(value: unknown): unknown {
   const toHexString = fieldOf(value, "toHexString");
-  return dataOf(typeof toHexString === "function" ? Reflect.apply(toHexString, value, []) : value);
+  return plainCopy(
+    typeof toHexString === "function" ? Reflect.apply(toHexString, value, []) : value,
+  );
 }
 
 /**

@@ -31,11 +31,18 @@ export function withEvents(
   };
 }
 
+/**
+ * Records that the server's roles have accepted the session, which means that it gets a receipt.
+ */
 export function withJoined(manifest: Manifest): Manifest {
   return manifest.wasJoined === true ? manifest : { ...manifest, wasJoined: true };
 }
 
-/** Records that `save` begins, unless the session already has an ending. */
+/**
+ * Records that the application's `save` begins, unless the session already has an ending or an
+ * earlier call is recorded.
+ * @param saved the number of events per party that the roles have now
+ */
 export function withSaveBegun(saved: Manifest["saved"]): Change {
   return (manifest) =>
     (manifest.ending ?? manifest.saved) === undefined ? { ...manifest, saved } : manifest;
@@ -51,7 +58,10 @@ export function withSaveDone(manifest: Manifest): Manifest {
   return manifest.saved === undefined ? manifest : { ...manifest, saved: undefined, isSaved: true };
 }
 
-/** Records that the server's roles have stopped for good. */
+/**
+ * Records that the server's roles have stopped for good, with their outcome, and closes their
+ * prompts. The session closes too, unless it is a room whose clients still have steps.
+ */
 export function withRolesEnd(given: Manifest, end: RolesEnd, now: number): Manifest {
   if (given.isDone) return given;
   const { ending, recorded, isAborted, areStepsOver, mayHaveSaved } = end;
@@ -80,6 +90,8 @@ export function withReported(manifest: Manifest, now: number): Manifest {
 
 /**
  * Records the roles' waits and running actions, so that any process can tell when they need to run.
+ * It also records whether they are at work, from which the next lease holder detects a crash
+ * (`isWorking`) and a possible side effect (`isBusy`).
  */
 export function withActivity(manifest: Manifest, roles: RolesReport, now: number): Manifest {
   const wake = wakeOf(manifest, roles, now);
@@ -100,8 +112,8 @@ export function withActivity(manifest: Manifest, roles: RolesReport, now: number
 }
 
 /**
- * Returns when the roles next need to run: 0 while they are working, and `undefined` if only a
- * message can wake them.
+ * Returns when the roles next need to run: 0 while they are working, and `undefined` if no timer
+ * will wake them. For roles that have ended, it is the next attempt at a failed `undo`.
  */
 export function wakeOf(
   manifest: Manifest,
@@ -115,8 +127,9 @@ export function wakeOf(
 }
 
 /**
- * Returns when the roles can take their next step. Unlike `wakeOf`, it ignores `undo` functions and
- * callbacks.
+ * Returns when the roles can take their next step: 0 for now, the second after their first
+ * deadline, or `undefined` if they wait for a message or a retry without one. Unlike `wakeOf`, it
+ * ignores `undo` functions and callbacks.
  */
 export function nextStepTime(
   manifest: Manifest,

@@ -1,8 +1,9 @@
 /**
  * Moves a user's roles to another user, and looks up a role's former users. `start.users` always
- * has the current users. Answers that the former user gave before the move are still sent first.
- * The *handover* then completes by recording the event counts, which tell the history whose message
- * each event is.
+ * has the current users. An *owner* is the hash of a user's id, and a *ticket* is an answer's id.
+ * Answers that the former user gave before the move are still sent first. The *handover* then
+ * completes by recording the number of events per party, so that `service.history` attributes
+ * earlier messages to the former user.
  */
 import { assigneeAt, hasLeft } from "./manifest.ts";
 import type { Assignee, Manifest, Inbox, Reassignment, Seating, StoredAnswer } from "./manifest.ts";
@@ -20,8 +21,9 @@ export interface Transfer {
 }
 
 /**
- * Why a reassignment is refused. `stranger` means that the old user has no role on the server, and
- * `member` that the new user is or was another member of the same family.
+ * Why a reassignment is refused: the old user has no role on the server (`stranger`) or has `left`,
+ * the session has `ended`, the new user is or was another `member` of the same family, or the
+ * session has too many reassignments (`full`).
  */
 export type ReassignRefusal = "stranger" | "ended" | "left" | "member" | "full";
 
@@ -33,14 +35,14 @@ export function withReassignment(
   manifest: Manifest,
   { from, to, role: only, at }: Transfer,
 ): Manifest | ReassignRefusal {
-  const isMeant = ({ owner, role }: Pick<Assignee, "owner" | "role">): boolean =>
+  const isToMove = ({ owner, role }: Pick<Assignee, "owner" | "role">): boolean =>
     owner === from && role === (only ?? role);
   const { start, inbox = EMPTY_INBOX, reassignments = [], isOpened } = manifest;
   const own = (start?.users ?? []).flatMap(({ party, ...user }) =>
-    party !== undefined && isMeant(user) ? { ...user, party } : [],
+    party !== undefined && isToMove(user) ? { ...user, party } : [],
   );
   const moved = own.filter(({ party }) => !hasLeft(manifest, party));
-  const last = reassignments.findLast(isMeant);
+  const last = reassignments.findLast(isToMove);
   if (moved.length === 0 && last?.to === to.owner) return manifest;
   if (start === undefined || own.length === 0) return "stranger";
   if (!takesAnswers(manifest)) return "ended";
@@ -53,9 +55,11 @@ export function withReassignment(
     moved.some(({ role, party }) => role === user.role && party !== user.party);
   if ([...start.users, ...reassignments].some(isOtherMember)) return "member";
   if (reassignments.length + moved.length > MAX_REASSIGNMENTS) return "full";
-  const isMoved = (seating: Seating): boolean => moved.some(isSeatedAt(seating));
+  const isMoved = (seating: Seating): boolean => moved.some(isSameRoleAndParty(seating));
   const added = moved.map(({ party, role, owner, user }) => {
-    const tickets = inbox.answers.filter(isSeatedAt({ party, role })).map(({ ticket }) => ticket);
+    const tickets = inbox.answers
+      .filter(isSameRoleAndParty({ party, role }))
+      .map(({ ticket }) => ticket);
     return {
       party,
       role,
@@ -90,8 +94,8 @@ function forNextUser(inbox: Inbox, isMoved: (seating: Seating) => boolean): Inbo
 }
 
 /**
- * Returns the tickets of former users' early answers. Only the lease holder may discard those,
- * since its role may be taking one.
+ * Returns the tickets of answers that a former user gave before their prompts opened. Only the
+ * process that runs the roles may discard those, since a role may be taking one.
  */
 export function formerUsersEarlyTickets({
   inbox = EMPTY_INBOX,
@@ -139,7 +143,7 @@ export function reassignmentsAt(
   { reassignments = [] }: Manifest,
   seating: Seating,
 ): readonly Reassignment[] {
-  return reassignments.filter(isSeatedAt(seating));
+  return reassignments.filter(isSameRoleAndParty(seating));
 }
 
 /** Returns the owner to whom `service.start` originally assigned this role. */
@@ -158,6 +162,6 @@ export function senderOf(manifest: Manifest, answer: StoredAnswer): string | und
   return (former ?? assigneeAt(manifest, answer))?.user;
 }
 
-function isSeatedAt({ party, role }: Seating): (other: Seating) => boolean {
+function isSameRoleAndParty({ party, role }: Seating): (other: Seating) => boolean {
   return (other) => other.party === party && other.role === role;
 }

@@ -20,6 +20,10 @@ export interface Ending extends Partial<Pick<Refusal, "code" | "todo">> {
   readonly why: string;
 }
 
+/**
+ * Sends a refusal, and closes the socket. If the session belongs to another user, the socket stays
+ * open for another greeting.
+ */
 export function refuse(socket: WebSocket, refusal: Refusal): void {
   socket.send(writeFrame({ type: "refusal", ...refusal }));
   if (refusal.isOtherUser !== true) socket.close();
@@ -226,6 +230,10 @@ export function alreadyMember(role: string): Refusal {
   };
 }
 
+/**
+ * The refusal of a server with a store that is shutting down. Its sessions survive, so the client
+ * should reconnect.
+ */
 export const HANDING_OVER: Refusal = {
   ...CLOSING,
   what: "the server is shutting down",

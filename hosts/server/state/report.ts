@@ -56,10 +56,11 @@ interface Effects {
   readonly hasActed: boolean;
 }
 
+/** The report of roles that are running. */
 export interface PlayingRoles extends Effects {
   /**
-   * The stage of running roles. It is `saving` while a stored session's `save` holds a cancellation
-   * back.
+   * The stage of running roles. It is `saving` while a stored session's `save` is pending, during
+   * which they cannot be cancelled, and `cancelled` while they wind down after a cancellation.
    */
   readonly stage: "playing" | "saving" | "cancelled";
   /**
@@ -69,6 +70,7 @@ export interface PlayingRoles extends Effects {
   readonly activity: Activity;
   readonly waits: readonly Wait[];
   readonly running: readonly Attempt[];
+  /** The periods in which the roles could have run but did not, which extend their deadlines. */
   readonly outages: readonly Outage[];
   /**
    * True if the `inputs` or `actions` option returned a promise, and so may load data that changes
@@ -78,8 +80,9 @@ export interface PlayingRoles extends Effects {
   /** Why the replay cannot continue, if one of the application's functions hangs. */
   readonly hang: string | undefined;
   /**
-   * The stalled steps, and the number of retries that the roles have seen. Absent until the roles
-   * have replayed and paused.
+   * The steps that have failed and wait for `service.retry`, the number of retries that the roles
+   * have seen, and whether their timers are paused. Absent while the roles are replaying or
+   * sending.
    */
   readonly stalls?:
     | {
@@ -89,7 +92,10 @@ export interface PlayingRoles extends Effects {
       }
     | undefined;
   readonly stallPeriods?: readonly StallPeriod[];
-  /** True if the server's lead role has completed, and only members of a family still run. */
+  /**
+   * True if the party `"server"` has completed its roles, even if family members that the server
+   * plays are still running.
+   */
   readonly hasLeadCompleted: boolean;
 }
 
@@ -101,6 +107,7 @@ export interface FailedRoles extends Effects {
   readonly before: Manifest;
 }
 
+/** The report of roles that have ended. */
 export interface FinishedRoles extends Effects {
   /**
    * The stage of finished roles. It is `concluding` while the receipt and the last callbacks are in

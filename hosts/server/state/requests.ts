@@ -1,6 +1,7 @@
 /**
- * The manifest changes that the application and the clients request. Any process may make them,
- * even without the lease.
+ * The changes to a session's manifest (its stored state) that the application and the clients
+ * request. Any process may make them, even one that does not run the session's roles. A session is
+ * *stalled* while it waits for another attempt after a failure.
  */
 import { answersAlong, routeTo } from "./choices.ts";
 import { advanceGathering } from "./gathering.ts";
@@ -36,8 +37,9 @@ export function withSessionEnded(manifest: Manifest, ending: Ending, now: number
 }
 
 /**
- * Applies `service.answer`. A repeat changes nothing. An early answer also wakes the roles, because
- * only they know whether its step is already past.
+ * Applies `service.answer`, or returns why it is refused. A repeat changes nothing. An answer that
+ * arrives before its prompt also wakes the roles, because only they know whether its step is
+ * already past.
  */
 export function applyAnswer(manifest: Manifest, reply: CheckedReply): Manifest | Objection {
   const { ticket, key, promptId, turn, value, reading, at } = reply;
@@ -47,8 +49,8 @@ export function applyAnswer(manifest: Manifest, reply: CheckedReply): Manifest |
     return applyBranchAnswer(manifest, target, reply);
   const { party, role, step } = target;
   const call = "call" in target ? target.call : undefined;
-  const isUnbound = key !== undefined && (promptId ?? turn) === undefined;
-  const mayWait = (call !== undefined && isUnbound && isOverdue(manifest, at)) || undefined;
+  const fitsAnyPrompt = key !== undefined && (promptId ?? turn) === undefined;
+  const mayWait = (call !== undefined && fitsAnyPrompt && isOverdue(manifest, at)) || undefined;
   const answer = { party, role, step, turn, ticket, key, call, value, reading, at, mayWait };
   const next = { ...manifest, inbox: withAnswer(manifest.inbox ?? EMPTY_INBOX, answer) };
   return withRolesWoken(next, at);
@@ -70,7 +72,10 @@ function applyBranchAnswer(
   );
 }
 
-/** Applies a late answer to a `once` step by storing it to be undone or reported. */
+/**
+ * Stores an answer to a `once` step whose prompt has closed, to be undone or reported. If the
+ * answer turns out not to be late, it is applied normally.
+ */
 export function applyLateAnswer(
   manifest: Manifest,
   slot: Slot,
@@ -93,7 +98,8 @@ export function applyLateAnswer(
 
 /**
  * Applies `service.cancel`. It is too late once the session has ended or while `save` runs, unless
- * the session is stuck.
+ * its roles cannot be resumed. For an ended session, it also stops retrying the failed `undo` of
+ * late answers, which counts as a success.
  */
 export function applyCancel(
   manifest: Manifest,
@@ -125,13 +131,13 @@ function withRolesCancelled(
   now: number,
 ): Manifest | "tooLate" {
   const lacksVersion = terms.protocol === undefined;
-  const isStuck = given.stall !== undefined || (lacksVersion && needsVersion(given));
-  const isSaveRunning = isSaving(given) && !(isStuck && (isStalled(given) || lacksVersion));
-  if (isSaveRunning || !(isStuck || isOpen(given))) return "tooLate";
+  const cannotResume = given.stall !== undefined || (lacksVersion && needsVersion(given));
+  const isSaveRunning = isSaving(given) && !(cannotResume && (isStalled(given) || lacksVersion));
+  if (isSaveRunning || !(cannotResume || isOpen(given))) return "tooLate";
   // A session that is only waiting out the jitter after a crash has no known fault, so its `undo`
   // functions keep all their attempts.
-  const isSound = isOnlyStaggered(given) && !isSaving(given) && !lacksVersion;
-  const isLastTry = isStuck && !isSound && given.isOpened === true;
+  const hasNoKnownFault = isOnlyStaggered(given) && !isSaving(given) && !lacksVersion;
+  const isLastTry = cannotResume && !hasNoKnownFault && given.isOpened === true;
   const manifest = isLastTry ? withLastTry(given, now) : withRetryBy(now)(given);
   return isOpen(manifest)
     ? withSessionEnded(manifest, { reason: "Cancelled", why }, now)
@@ -139,13 +145,14 @@ function withRolesCancelled(
 }
 
 /**
- * Applies `service.retry`. The attempt is due at once in any process, without the usual wait for
+ * Applies `service.retry`: it releases the failed steps, and makes any stalled attempt or failed
+ * report due. The due time is set in the past, so that other processes skip their usual wait for
  * the lease holder.
  */
 export function applyRetry(given: Manifest, now: number): Manifest {
   const { failures, retries = 0 } = given;
-  const isWaiting = failures !== undefined && isOpen(given);
-  const manifest = isWaiting
+  const hasFailedSteps = failures !== undefined && isOpen(given);
+  const manifest = hasFailedSteps
     ? withRolesWoken({ ...given, failures: undefined, retries: retries + 1 }, now)
     : given;
   return withRetryBy(now - HOLDER_SECONDS)(withReportsDue(manifest));
@@ -166,8 +173,9 @@ export function withDepartures(
 }
 
 /**
- * Records that a client has left or was expelled. A room continues without it, while any other
- * session ends.
+ * Records that a client has left or was expelled. A session with a single client ends. A room (a
+ * session of several clients) continues, except that an in-memory one ends with its last client,
+ * unless `service.start` created it and it still has work.
  */
 export function withSeatEnded(
   given: Manifest,

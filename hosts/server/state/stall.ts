@@ -28,14 +28,17 @@ import type { FailedRoles, PlayingRoles } from "./report.ts";
 const SUSPECT_CRASHES = CRASH_LOOP_THRESHOLD - 1;
 const STAGGER_SECONDS = { first: 10, max: 10 };
 /** How long after a failed attempt a reconnecting client may trigger the next. */
-const RETURN_SECONDS = 5;
+const RECONNECT_RETRY_SECONDS = 5;
 /**
  * The bounds on the delay before a failed `undo` or `onOrphan` is retried. Within them, the delay
  * equals the time since the session ended.
  */
 const UNDO_RETRY_SECONDS = { min: 60, max: 24 * 60 * 60 };
 
-/** Returns true if the session is stalled and waiting for its next attempt. */
+/**
+ * Returns true if the session is stalled and waiting for its next attempt. It is false during an
+ * attempt, and for a failed step that waits for `service.retry`.
+ */
 export function isStalled({ stall }: Manifest): boolean {
   return stall?.retryAt !== undefined;
 }
@@ -45,11 +48,11 @@ export function isStalled({ stall }: Manifest): boolean {
  * counts as stalled.
  */
 export function stallOf(manifest: Manifest, served: AnyProtocol): Stall | undefined {
-  const isStranded =
+  const lacksVersion =
     versionFor(served, manifest.digest) === undefined &&
     (isOpen(manifest) || needsVersion(manifest));
   const cause = `this process does not serve version ${manifest.digest} of ${served.name}`;
-  return isStranded ? { cause, attempts: 0 } : storedStall(manifest);
+  return lacksVersion ? { cause, attempts: 0 } : storedStall(manifest);
 }
 
 /**
@@ -73,8 +76,9 @@ export interface StallStatus {
 }
 
 /**
- * Returns the stall status for clients. An action that is running or due also counts as `now`,
- * because a hanging one is detected only when a deadline passes.
+ * Returns the stall status for clients. With `onFailure: "stall"`, an action that is running or due
+ * already counts as a stall. A hanging action is detected only when a deadline passes, and the
+ * client must not time out first.
  */
 export function stallStatusOf(manifest: Manifest, stallsOnFailure: boolean): StallStatus {
   const { failures, stall, wake, running = [], stallPeriods = [] } = manifest;
@@ -88,7 +92,8 @@ export function stallStatusOf(manifest: Manifest, stallsOnFailure: boolean): Sta
 }
 
 /**
- * Records the roles' stalled steps, unless a retry or a cancellation has made their report stale.
+ * Records the roles' stall periods and failed steps. The failed steps are ignored if the session
+ * has an ending, or a retry that the roles have not seen yet.
  */
 export function withFailures(
   given: Manifest,
@@ -126,13 +131,14 @@ export function stalledByFailure(
 ): Manifest {
   const retries = before.stall?.attempts ?? 0;
   const retryAt = now + stallPause(before.session ?? "", retries);
-  const stall = { cause, attempts: retries + 1, retryAt, earliest: now + RETURN_SECONDS };
+  const stall = { cause, attempts: retries + 1, retryAt, earliest: now + RECONNECT_RETRY_SECONDS };
   return withStall({ ...manifest, waits: before.waits }, stall, now);
 }
 
 /**
- * Stalls a session whose `undo` or `onOrphan` has failed. After the last attempt to undo, the
- * remaining side effects go to `onOrphan`.
+ * Stalls a session whose `undo` or `onOrphan` has failed. If this was the last attempt after
+ * `service.cancel`, the next one is due at once, and passes the remaining side effects to
+ * `onOrphan`.
  */
 export function stalledByFailedUndo(
   manifest: Manifest,
@@ -147,8 +153,8 @@ export function stalledByFailedUndo(
 }
 
 /**
- * Sets or clears the reason why a running attempt is stuck, for display. The session's phase does
- * not change.
+ * Sets or clears the reason why a running attempt is stuck, for `service.list`. It is stored as a
+ * stall with 0 attempts and no retry time, so the session's phase does not change.
  */
 export function withHang(manifest: Manifest, cause: string | undefined): Manifest {
   if (cause === undefined)
@@ -272,21 +278,29 @@ export function withLastTry(manifest: Manifest, now: number): Manifest {
   });
 }
 
-/** Returns true if the session may be ended even without its protocol version or its actions. */
+/**
+ * Returns true if the session may be ended even without its protocol version or its actions. That
+ * holds once it was cancelled while stalled, or if it has failed before any side effect can have
+ * begun.
+ */
 export function isExpendable(manifest: Manifest): boolean {
-  const isOver = manifest.ending !== undefined || manifest.isAborted === true;
-  return manifest.lastTry !== undefined || (isOver && !mayHaveActed(manifest));
-}
-
-/** Returns true if a process that lacks the session's version must leave it for another process. */
-export function needsVersion(manifest: Manifest): boolean {
-  const isSettled = manifest.isDone && (manifest.isErased === true || !mayHaveActed(manifest));
-  return !isSettled && !isExpendable(manifest);
+  const hasFailed = manifest.ending !== undefined || manifest.isAborted === true;
+  return manifest.lastTry !== undefined || (hasFailed && !mayHaveActed(manifest));
 }
 
 /**
- * For a process that lacks the session's version: returns true if this client should keep its
- * session and retry after the next deployment.
+ * Returns true if the session may still have steps to run or undo, so that a process that lacks its
+ * protocol version must leave it for another.
+ */
+export function needsVersion(manifest: Manifest): boolean {
+  const hasNothingToUndo =
+    manifest.isDone && (manifest.isErased === true || !mayHaveActed(manifest));
+  return !hasNothingToUndo && !isExpendable(manifest);
+}
+
+/**
+ * For a process that lacks the session's version: returns true if the client that sent this
+ * greeting should keep its session, and try again after the next deployment.
  */
 export function awaitsVersion(
   manifest: Manifest,
@@ -298,8 +312,8 @@ export function awaitsVersion(
   if (frame.type === "hello") return true;
   if (frame.isLeaving === true) return false;
   if (frame.isOutdated !== true) return true;
-  // Both sides lack the version, which may be gone for good. Wait only if something is at stake,
-  // since the client can start no other session until this one ends.
+  // Neither side has the version, which may be gone for good. A waiting client can start no other
+  // session, so wait only for a live session that has other clients or a possible side effect.
   const isOverdue =
     wake !== 0 && waits.some(({ from, deadline }) => from.length > 0 && deadline < now);
   return isAborted !== true && !isOverdue && (room !== undefined || mayHaveActed(manifest));

@@ -16,7 +16,11 @@ import { isScheduled } from "../../../runtime/session/role/scheduled.ts";
 import { SERVER } from "../../wire/roles.ts";
 import type { StreamTerms } from "./manifest.ts";
 
-/** Returns the session's stream terms, or `undefined` if the protocol has no stream. */
+/**
+ * Returns the parties that the session's streams require, how long a client may be offline
+ * (`patience`, the longest bounded step or block), and whether the server runs the stream on a
+ * schedule. Returns `undefined` if the protocol has no stream.
+ */
 export function streamTerms(protocol: AnyProtocol, opened: ScriptSession): StreamTerms | undefined {
   const scripts = Object.values(protocol.scripts);
   if (!scripts.some(hasStream)) return undefined;
@@ -25,15 +29,15 @@ export function streamTerms(protocol: AnyProtocol, opened: ScriptSession): Strea
   );
   const required = [...new Set(parties.filter((party) => typeof party === "string"))];
   try {
-    const spans = scripts.flatMap((script) =>
+    const durations = scripts.flatMap((script) =>
       stepDurations(script, {
         ...opened,
         params: parsedParams(script, opened.params, joinedParams),
       }),
     );
-    const longest = Math.max(0, ...spans.filter((span) => span < UNTIL_CANCELLED - 1));
-    const served = scripts.filter(({ role }) => opened.participants[role] === SERVER);
-    return { required, patience: Math.ceil(longest), isScheduled: isScheduled(served) };
+    const longest = Math.max(0, ...durations.filter((span) => span < UNTIL_CANCELLED - 1));
+    const serverScripts = scripts.filter(({ role }) => opened.participants[role] === SERVER);
+    return { required, patience: Math.ceil(longest), isScheduled: isScheduled(serverScripts) };
   } catch {
     // The params make a deadline impossible to compute. The roles will report that.
     return { required, patience: 0 };
@@ -43,7 +47,7 @@ export function streamTerms(protocol: AnyProtocol, opened: ScriptSession): Strea
 /** Returns the maximum duration of each step and block, in seconds. */
 function stepDurations(script: Script, session: ScriptSession): readonly number[] {
   const { dates: _, ...undated } = script;
-  const spanOf = (node: ScriptNode): number =>
+  const durationOfNode = (node: ScriptNode): number =>
     sessionDuration(
       {
         scripts: { [script.role]: { ...("until" in node ? script : undated), steps: [node] } },
@@ -52,7 +56,7 @@ function stepDurations(script: Script, session: ScriptSession): readonly number[
       0,
     );
   return scriptFacts(script).nodes.flatMap((node) => [
-    spanOf(node),
+    durationOfNode(node),
     ...(node.instruction === "RunSubProtocol"
       ? stepDurations(node.script, { ...session, params: undefined })
       : []),

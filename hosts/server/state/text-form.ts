@@ -37,13 +37,13 @@ export function textFormOf(instance: object): TextForm {
   const forms = METHODS.map((method) => textFromMethod(instance, method));
   const texts = forms.flatMap(({ text }) => text ?? []);
   if (texts.length === 0) return forms.find((form) => form !== NO_TEXT) ?? NO_TEXT;
-  const hidden = Object.entries(jsonFieldsOf(instance))
+  const privateFieldTexts = Object.entries(jsonFieldsOf(instance))
     .filter(([key, field]) => !Object.hasOwn(instance, key) && isData(field))
     .map(([, field]) => scalarText(field));
-  if (hidden.length > 1 || hidden.includes(undefined))
+  if (privateFieldTexts.length > 1 || privateFieldTexts.includes(undefined))
     return { fault: "toJSON shows private fields that its text may omit" };
   // Combine all the texts, because any one of them may omit private state.
-  const all = [...new Set([...texts, ...hidden])];
+  const all = [...new Set([...texts, ...privateFieldTexts])];
   return { text: all.length === 1 ? all.join("") : JSON.stringify(all) };
 }
 
@@ -70,10 +70,10 @@ function textFromMethod(instance: object, method: PropertyKey): TextForm {
   const text = scalarText(tryMethod(instance, method));
   if (text === undefined || PLACEHOLDER.test(text)) return NO_TEXT;
   const watched = watchedCall(instance, method);
-  // Reject a method that returns a constant. One that reads private fields also records no reads,
-  // but it throws on the proxy.
+  // A method that reads no field returns a constant, so reject it. A method that reads `#private`
+  // fields records no reads either, but it throws on the proxy, so its two texts differ.
   if (watched.text === text && watched.read.size === 0) return NO_TEXT;
-  const isUsed = (key: string, field: unknown): boolean => {
+  const isFieldInText = (key: string, field: unknown): boolean => {
     // An arrow function bypasses the proxy, so compare its text with the field directly.
     if (Object.hasOwn(instance, method) && scalarText(field) === text) return true;
     if (typeof field !== "string") return watched.read.has(key);
@@ -85,7 +85,7 @@ function textFromMethod(instance: object, method: PropertyKey): TextForm {
     );
   };
   const omitted = Object.entries(instance).find(
-    ([key, field]) => isData(field) && !isUsed(key, field),
+    ([key, field]) => isData(field) && !isFieldInText(key, field),
   );
   return omitted === undefined
     ? { text }

@@ -53,6 +53,7 @@ export type Command =
   /** Unload the session once everything is written. */
   | "leave";
 
+/** The manifest after part of a transition, with the commands that this part has produced. */
 interface Step {
   readonly manifest: Manifest;
   readonly commands: readonly Command[];
@@ -63,9 +64,12 @@ export interface Transition extends Step {
   readonly wakeAt: number;
 }
 
-const SILENT: Ending = { reason: "Disconnected", why: "the client was silent for too long" };
-const ABANDONED: Ending = { reason: "Disconnected", why: "every client has left its stream" };
-const DESERTED: Ending = {
+const CLIENT_SILENT: Ending = { reason: "Disconnected", why: "the client was silent for too long" };
+const ALL_CLIENTS_LEFT: Ending = {
+  reason: "Disconnected",
+  why: "every client has left its stream",
+};
+const CLIENT_OFFLINE: Ending = {
   reason: "Disconnected",
   why: "a client of its stream was offline for too long",
 };
@@ -74,6 +78,7 @@ const DESERTED: Ending = {
  * Takes one step. It applies the timeouts, records the roles' progress, and decides whether to
  * start or stop them. If the roles need no command, it decides whether to write and whether to
  * unload the session.
+ * @param terms the process's fixed settings, such as its lease token and its kind of store
  */
 export function transition(given: Manifest, report: Report, terms: Terms, now: number): Transition {
   const current = withoutDelayedPrompts(given, report, Math.floor(now));
@@ -84,21 +89,21 @@ export function transition(given: Manifest, report: Report, terms: Terms, now: n
       commands: report.replica === "dirty" ? ["commit"] : [],
       wakeAt: Infinity,
     };
-  const followed = recordRolesStage(
+  const recorded = recordRolesStage(
     applyTimeouts(given, report, terms, now),
     report,
     Math.floor(now),
   );
   const { manifest, commands } =
-    followed.commands.length === 0 ? directRoles(followed.manifest, report, terms, now) : followed;
+    recorded.commands.length === 0 ? directRoles(recorded.manifest, report, terms, now) : recorded;
   // A command to the roles makes their report stale, so postpone the write until their next report.
   if (commands.length > 0) return { manifest, commands, wakeAt: now };
   const replica = report.replica === "clean" && manifest !== given ? "dirty" : report.replica;
-  const kept = persist(manifest, { ...report, replica }, terms, now);
+  const persisted = persist(manifest, { ...report, replica }, terms, now);
   const isNoticeDue = mayRun(report, now) && !isStalled(manifest) && noticeTime(manifest) <= now;
   return {
-    manifest: kept.manifest,
-    commands: isNoticeDue ? ["notify", ...kept.commands] : kept.commands,
+    manifest: persisted.manifest,
+    commands: isNoticeDue ? ["notify", ...persisted.commands] : persisted.commands,
     wakeAt: wakeTime(manifest, report, terms, now),
   };
 }
@@ -110,9 +115,9 @@ export function transition(given: Manifest, report: Report, terms: Terms, now: n
 export function isAtRest({ stored: manifest, roles, replica }: Report, now: number): boolean {
   if (!takesAnswers(manifest) || isStalled(manifest)) return true;
   if (replica !== "clean" || pendingAnswers(manifest).length > 0) return false;
-  const isHere = roles !== undefined && "activity" in roles;
-  const { running = [] } = isHere ? roles : manifest;
-  const wake = (isHere ? nextStepTime(manifest, roles, now) : manifest.wake) ?? Infinity;
+  const runsHere = roles !== undefined && "activity" in roles;
+  const { running = [] } = runsHere ? roles : manifest;
+  const wake = (runsHere ? nextStepTime(manifest, roles, now) : manifest.wake) ?? Infinity;
   return wake > now || running.some(({ retryAt }) => retryAt === undefined);
 }
 
@@ -128,8 +133,8 @@ export function maySuspend(
 ): boolean {
   if (!store.isDurable || residency !== "resident" || manifest.seats.length > 0) return false;
   if (phaseOf(manifest) !== "running" || roles?.stage !== "playing" || roles.isActing) return false;
-  const isAtFault = roles.hang !== undefined || roles.stalls?.failures.length !== 0;
-  return roles.activity === "idle" && !isAtFault && roles.hasAsyncOption !== true;
+  const hasHangOrFailure = roles.hang !== undefined || roles.stalls?.failures.length !== 0;
+  return roles.activity === "idle" && !hasHangOrFailure && roles.hasAsyncOption !== true;
 }
 
 /** Returns true if this process may run the application's code for the session. */
@@ -138,8 +143,8 @@ function mayRun({ residency, leaseEnd = 0 }: Report, now: number): boolean {
 }
 
 /**
- * Removes new prompts whose write was delayed, since their deadlines would be too early. The roles
- * open them again with their full time.
+ * Takes back new prompts that have waited more than a second for their write. Nobody could answer
+ * them meanwhile, so they would have less than their full time. The roles open them again.
  */
 function withoutDelayedPrompts(
   manifest: Manifest,
@@ -163,12 +168,12 @@ function applyTimeouts(
   now: number,
 ): Manifest {
   if (silenceTimeoutTime(manifest, terms, clients.heardAt) <= now)
-    return withEnding(SILENT)(manifest);
+    return withEnding(CLIENT_SILENT)(manifest);
   if (streamDesertionTime(manifest, terms) > now)
     return advanceGathering(manifest, terms, Math.floor(now));
-  return withEnding(manifest.seats.every(({ isDone }) => isDone === true) ? ABANDONED : DESERTED)(
-    manifest,
-  );
+  return withEnding(
+    manifest.seats.every(({ isDone }) => isDone === true) ? ALL_CLIENTS_LEFT : CLIENT_OFFLINE,
+  )(manifest);
 }
 
 /** Records in the manifest the stage that the roles have reached. */
@@ -179,11 +184,13 @@ function recordRolesStage(manifest: Manifest, { roles, stored }: Report, now: nu
     case "playing":
     case "saving":
     case "cancelled": {
-      // Record completion once the lead role has completed, without waiting for family members that
-      // it did not need.
-      const isNews = roles.hasLeadCompleted && manifest.isCompleted !== true;
+      // Record completion once the party `"server"` has completed, without waiting for family
+      // members that it did not need.
+      const isNewlyCompleted = roles.hasLeadCompleted && manifest.isCompleted !== true;
       const next = withFailures(withHang(manifest, roles.hang), roles);
-      return step(isNews && roles.activity === "idle" ? withOutcome(next, "completed") : next);
+      return step(
+        isNewlyCompleted && roles.activity === "idle" ? withOutcome(next, "completed") : next,
+      );
     }
     case "failed":
       return step(stalledByFailure(manifest, roles, now), "reportStall", "stopRoles");
@@ -247,7 +254,8 @@ function directRoles(manifest: Manifest, report: Report, terms: Terms, now: numb
     case "ended":
       if (manifest.isOpened !== true)
         return step(isConclusionDue ? withReported(manifest, Math.floor(now)) : manifest);
-      // Wait until the attempt is stored before running the application's code.
+      // Wait until the start of the attempt is stored, so that a crash in the application's code is
+      // counted.
       if (isStalled(stored)) return step(manifest);
       return step(
         manifest,
@@ -281,7 +289,8 @@ function commandsToRoles(
 }
 
 /**
- * Commits the changes once no role is advancing, and unloads the session if nothing is left to do.
+ * Decides whether to write the changes, renew the lease, or unload the session. It does nothing
+ * while a role is about to take another step, so that one write covers both.
  */
 function persist(manifest: Manifest, report: Report, terms: Terms, now: number): Step {
   const { roles, replica, clients } = report;
@@ -290,37 +299,37 @@ function persist(manifest: Manifest, report: Report, terms: Terms, now: number):
     activity === "advancing" || (activity === "held" && clients.backlog === "polling");
   if (isAdvancing) return step(manifest);
   const isWorking = hasWork(manifest, report, terms, now);
-  const isStale =
+  const isWakeOutdated =
     !isWorking && roles !== undefined && wakeOf(manifest, roles, now) !== manifest.wake;
-  const isDirty = replica !== "clean" || isStale;
+  const isDirty = replica !== "clean" || isWakeOutdated;
   if (mayUnload(manifest, report, terms, now)) {
     // Skip the write that releases the lease if the session will never run again.
     if (!isDirty && (isSettled(manifest, terms) || !isHolder(manifest, terms)))
       return step(manifest, "leave");
-    return step(forWrite(manifest, report, terms, now), "release", "leave");
+    return step(prepareWrite(manifest, report, terms, now), "release", "leave");
   }
-  const isRenewed = isWorking || isActing(report);
+  const needsLease = isWorking || isActing(report);
   if (replica === "busy") {
     // Renew the lease in the draft now, because a pending change keeps further reads from delaying
     // the write.
     const isDue =
-      isRenewed && isHolder(manifest, terms) && renewalTime(manifest.lease?.until, terms) <= now;
+      needsLease && isHolder(manifest, terms) && renewalTime(manifest.lease?.until, terms) <= now;
     return step(isDue ? withLease(manifest, terms, now) : manifest);
   }
-  const mustWrite = isDirty || (isRenewed && renewalTime(report.leaseEnd, terms) <= now);
-  return mustWrite ? step(forWrite(manifest, report, terms, now), "commit") : step(manifest);
+  const mustWrite = isDirty || (needsLease && renewalTime(report.leaseEnd, terms) <= now);
+  return mustWrite ? step(prepareWrite(manifest, report, terms, now), "commit") : step(manifest);
 }
 
 /**
  * Prepares a manifest for writing. Each write by the lease holder renews the lease and records when
  * the roles next need to run.
  */
-function forWrite(given: Manifest, { roles }: Report, terms: Terms, now: number): Manifest {
+function prepareWrite(given: Manifest, { roles }: Report, terms: Terms, now: number): Manifest {
   const manifest = isOpen(given) ? given : withOver(given, Math.floor(now));
   if (!isHolder(manifest, terms)) return manifest;
   if (roles !== undefined) return withLease(withActivity(manifest, roles, now), terms, now);
-  const hasDoneAll = !isStalled(manifest) && nextWorkTime(manifest, terms) > now;
-  return withLease(hasDoneAll ? withoutCrashes(manifest) : manifest, terms, now);
+  const hasNoWorkDue = !isStalled(manifest) && nextWorkTime(manifest, terms) > now;
+  return withLease(hasNoWorkDue ? withoutCrashes(manifest) : manifest, terms, now);
 }
 
 /**
@@ -342,11 +351,12 @@ function mayUnload(manifest: Manifest, report: Report, terms: Terms, now: number
   if (isActing(report)) return false;
   if (isInUse || clients.isConnected || hasWork(manifest, report, terms, now)) return false;
   if (roles?.stage === "playing" && clients.backlog !== "read") return false;
-  // A workflow can leave with unwritten changes, so that one write stores its steps and releases
-  // its lease.
+  // A session that the application drives may unload with unwritten changes, so that one write
+  // stores its steps and releases its lease.
   return replica === "clean" || (isWorkflow(manifest) && roles !== undefined);
 }
 
+/** Returns true if this process has claimed the lease, and the roles or a callback are due. */
 function hasWork(
   manifest: Manifest,
   { roles, leaseEnd }: Report,
@@ -374,6 +384,7 @@ function workTimes(
     : [wake, conclusionTime(manifest, terms), noticeTime(manifest)];
 }
 
+/** Returns true if stopping now would interrupt a side effect or a callback. */
 function isActing({ roles, isNotifying }: Report): boolean {
   return isNotifying || roles?.isActing === true;
 }
@@ -383,13 +394,14 @@ function renewalTime(leaseEnd: number | undefined, { seconds }: Terms): number {
   return (leaseEnd ?? Infinity) - Math.floor((2 * seconds.lease) / 3);
 }
 
+/** Returns the next future time at which a transition may have something to do. */
 function wakeTime(manifest: Manifest, report: Report, terms: Terms, now: number): number {
   const { roles, clients } = report;
-  const isOwn = isHolder(manifest, terms) && !isGathering(manifest);
-  const isRenewed = isActing(report) || hasWork(manifest, report, terms, now);
+  const holdsLease = isHolder(manifest, terms) && !isGathering(manifest);
+  const needsLease = isActing(report) || hasWork(manifest, report, terms, now);
   const times = [
-    ...(isOwn ? workTimes(manifest, roles, terms, now) : [dueTime(manifest, terms)]),
-    isRenewed ? renewalTime(report.leaseEnd, terms) : Infinity,
+    ...(holdsLease ? workTimes(manifest, roles, terms, now) : [dueTime(manifest, terms)]),
+    needsLease ? renewalTime(report.leaseEnd, terms) : Infinity,
     clients.silenceTime,
     silenceTimeoutTime(manifest, terms, clients.heardAt),
     streamDesertionTime(manifest, terms),

@@ -18,7 +18,7 @@ import { publicKeyIn } from "./session-row.ts";
 export class DatabaseLocation {
   /**
    * The server's keys. The first is used for new sessions, and the others only for sessions that
-   * began under them.
+   * began under them. A key that is kept in PostgreSQL is added only once the tables are open.
    */
   readonly keys: ServerKey[];
   readonly #location: string;
@@ -61,10 +61,11 @@ export class DatabaseLocation {
     this.#usesStoredKey = !previousKeys;
     if (isUrl) return;
     makeStoreFolder(this.#location);
-    const kept = this.#usesStoredKey ? folderKey(this.#location, !secretKey) : undefined;
-    if (kept !== undefined) this.keys.push(kept);
+    const keyInStore = this.#usesStoredKey ? folderKey(this.#location, !secretKey) : undefined;
+    if (keyInStore !== undefined) this.keys.push(keyInStore);
   }
 
+  /** Opens the tables on the first call, and again on the next call after a failure. */
   open(listener: TablesListener): Promise<SessionTables> {
     return (this.#tables ??= detached(() => this.#open(listener)).catch((error: unknown) => {
       if (!this.#isClosed) this.#tables = undefined;
@@ -72,6 +73,10 @@ export class DatabaseLocation {
     }));
   }
 
+  /**
+   * Returns the key for a session's `kind`, which names its protocol version and public key, or
+   * `undefined` if this process lacks that key.
+   */
   keyOf(kind: string): ServerKey | undefined {
     return this.keys.find(({ publicKey }) => publicKey === publicKeyIn(kind));
   }
@@ -90,8 +95,8 @@ export class DatabaseLocation {
     const tables = await openSessionTables(this.#location, this.#service, listener);
     if (!tables.isShared || !this.#usesStoredKey) return tables;
     try {
-      const kept = await sharedKey(tables, this.keys.length === 0);
-      if (kept !== undefined) this.keys.push(kept);
+      const keyInStore = await sharedKey(tables, this.keys.length === 0);
+      if (keyInStore !== undefined) this.keys.push(keyInStore);
       return tables;
     } catch (error) {
       await tables.close();

@@ -42,20 +42,23 @@ const NO_ENTRIES = 2 ** 31 - 1;
  * serves it either.
  */
 const STRANDED_SECONDS = 60;
+/** The number of session ids that a report of stranded sessions lists. */
 const NAMED_SESSIONS = 5;
 
 export class DatabaseStore implements SessionStore {
   readonly isDurable = true;
   readonly keys: readonly ServerKey[];
+  /** The number of open sessions, as last counted and adjusted by this process's own writes. */
   count = 0;
   readonly #context: ServiceContext;
   readonly #location: DatabaseLocation;
   readonly #listener: StoreListener;
   readonly #period: RetentionPeriod;
+  /** Finds the sessions that are due and wakes them, and runs the cleanup of expired ones. */
   readonly #sweeper: Sweeper;
   readonly #missingKeys: MissingKeys;
   /** The kinds (version and key) of stranded sessions that have already been reported. */
-  readonly #stranded = new Set<string>();
+  readonly #reportedKinds = new Set<string>();
   #countedAt = -Infinity;
   #indexing: Promise<void> | undefined;
 
@@ -146,6 +149,10 @@ export class DatabaseStore implements SessionStore {
     }
   }
 
+  /**
+   * Adds the sessions of earlier releases to the lists' index, once. After a failure, the next call
+   * tries again.
+   */
   async indexEarlier(): Promise<void> {
     const tables = await this.open();
     this.#indexing ??= indexEarlierSessions(tables, this.keys, (row) =>
@@ -159,8 +166,8 @@ export class DatabaseStore implements SessionStore {
 
   async *active(): AsyncIterable<ManifestRow> {
     const tables = await this.open();
-    yield* this.#active(tables, "list");
-    yield* this.#active(tables, "unsettled");
+    yield* this.#openOrStalled(tables, "list");
+    yield* this.#openOrStalled(tables, "unsettled");
   }
 
   /** Returns nothing, because the tables keep the whole ended session, including its ending. */
@@ -168,6 +175,7 @@ export class DatabaseStore implements SessionStore {
     return undefined;
   }
 
+  /** Deletes all sessions that are encrypted under this lost key, and returns their number. */
   async deleteUnreadable(publicKey: string): Promise<number> {
     const tables = await this.open();
     const deleted = await this.#missingKeys.deleteSessions(tables, publicKey);
@@ -225,23 +233,25 @@ export class DatabaseStore implements SessionStore {
   }
 
   /**
-   * Counts the sessions, and reports those that this process cannot run. They stay unchanged, so
-   * that a corrected deployment can finish them.
-   * @param dueBy report only sessions that were due by this time
+   * Counts the sessions, and reports to `onError` each missing key and each kind of session whose
+   * version this process does not serve. Those sessions stay unchanged, so that a corrected
+   * deployment can finish them.
+   * @param dueBy if given, a kind is reported only once, and only if one of its sessions was due by
+   * this time
    */
   async #reportStranded(tables: SessionTables, dueBy = Infinity): Promise<void> {
     const { name } = this.#context.served;
     const counts = new Map(await this.#countByKind(tables));
     if (dueBy === Infinity)
-      for await (const { kind } of this.#active(tables, "unsettled"))
+      for await (const { kind } of this.#openOrStalled(tables, "unsettled"))
         counts.set(kind, (counts.get(kind) ?? 0) + 1);
     this.#missingKeys.check([...counts.keys(), ...(await tables.endedKinds())]);
     for (const [kind, count] of counts) {
       if (this.#location.keyOf(kind) === undefined) continue;
-      if (this.#runnableKinds().includes(kind) || this.#stranded.has(kind)) continue;
+      if (this.#runnableKinds().includes(kind) || this.#reportedKinds.has(kind)) continue;
       const first = await tables.due(kind, undefined, NAMED_SESSIONS);
       if ((first[0]?.due ?? Infinity) > dueBy) continue;
-      if (dueBy < Infinity) this.#stranded.add(kind);
+      if (dueBy < Infinity) this.#reportedKinds.add(kind);
       const { code, reason, what, todo } = versionGone(name);
       const ids =
         first.length === 0
@@ -252,7 +262,14 @@ export class DatabaseStore implements SessionStore {
     }
   }
 
-  async *#active(tables: SessionTables, which: "list" | "unsettled"): AsyncIterable<DecryptedRow> {
+  /**
+   * Yields the readable sessions that are open or stalled. `"list"` scans the open ones, and
+   * `"unsettled"` the ended ones that still have work due.
+   */
+  async *#openOrStalled(
+    tables: SessionTables,
+    which: "list" | "unsettled",
+  ): AsyncIterable<DecryptedRow> {
     const { served } = this.#context;
     for await (const page of pagesOf(tables[which]))
       for (const stored of page) {

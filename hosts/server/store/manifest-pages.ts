@@ -9,8 +9,8 @@ const PAGE_ROWS = 500;
 /** The size limit of a page, which ends with the manifest that reaches it. */
 const PAGE_BYTES = 4 * 1024 * 1024;
 /**
- * The minimum size of later pages, which a caller needs when it asked for few keys but skipped
- * some.
+ * The minimum number of rows in pages after the first. A caller that asks for few entries but
+ * filters most of them out would otherwise need many tiny queries.
  */
 const MIN_FURTHER_ROWS = 32;
 
@@ -32,6 +32,7 @@ export function withManifests(rows: string, order: string): string {
     WHERE coalesce(earlier, 0) < ${PAGE_BYTES} ORDER BY ${order}`;
 }
 
+/** Yields all pages of a query that lists manifests by session id. */
 export async function* pagesOf(
   page: SessionTables["list"],
 ): AsyncIterable<readonly StoredManifest[]> {

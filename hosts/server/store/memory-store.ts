@@ -30,11 +30,19 @@ export class MemoryStore implements SessionStore {
   readonly keys: readonly [ServerKey];
   count = 0;
   readonly #context: ServiceContext;
+  /**
+   * The sessions that have not been unloaded, and ended ones whose late answer has a failing `undo`
+   * or report.
+   */
   readonly #live = new Map<string, Row>();
   /** The ended workflows that have been unloaded, oldest first. */
   readonly #ended = new Map<string, Row>();
+  /** The session ids by room name and by client token. */
   readonly #ids = { room: new Map<string, string>(), token: new Map<string, string>() };
-  /** The refusals of ended sessions, by client token, for clients that were offline at the end. */
+  /**
+   * The refusals that say why sessions have ended, by client token, for clients that were offline
+   * at the end.
+   */
   readonly #endings = new Map<string, Refusal>();
 
   constructor(context: ServiceContext, key: ServerKey) {
@@ -114,6 +122,7 @@ export class MemoryStore implements SessionStore {
     };
   }
 
+  /** Stores a revision. Returns false only if a new session's room name is in use. */
   #write(
     { id, users }: Pick<Row, "id" | "users">,
     { version, manifest, events: added }: Revision,

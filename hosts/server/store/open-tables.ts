@@ -16,7 +16,12 @@ import type { SessionDatabase, Writer, WritesListener } from "./session-database
 import { sessionQueries } from "./session-queries.ts";
 import type { SessionTables, TablesListener } from "./session-tables.ts";
 
+/** A store's connection, which the services of this process share. */
 interface OpenStore {
+  /**
+   * A random name for this opening of the store. A lease from another opening of an unshared store
+   * is void.
+   */
   readonly opening: string;
   readonly database: Promise<SessionDatabase>;
   /** The services that use the store, each with its listener once its tables are open. */
@@ -41,32 +46,33 @@ export async function openSessionTables(
   const { opening, users, database: opened } = getOrMake(stores, place, () => open(place, clock));
   // Hash the service's name, because an index cannot take long text or every character.
   const writer = { service: sha256Hex(utf8ToBytes(service)).slice(0, 16), name: randomName() };
-  const leave = (): boolean => users.delete(writer) && users.size === 0 && stores.delete(place);
+  const releaseStore = (): boolean =>
+    users.delete(writer) && users.size === 0 && stores.delete(place);
   users.set(writer, undefined);
   const database = await opened.catch((error: unknown) => {
-    leave();
+    releaseStore();
     throw error;
   });
   users.set(writer, listener);
   for (const warning of database.warnings ?? []) listener.onWarning?.(warning);
-  const usable = (): SessionDatabase => {
+  const requireOpen = (): SessionDatabase => {
     if (users.has(writer)) return database;
     throw unusable(SERVER, database.isShared ? "in PostgreSQL" : place, SERVER.closed);
   };
-  const query: SessionDatabase["query"] = (...call) => usable().query(...call);
+  const query: SessionDatabase["query"] = (...call) => requireOpen().query(...call);
   let closing: Promise<void> | undefined;
   return {
     ...sessionQueries(query, writer.service),
     ...retentionQueries(query, writer.service),
     isShared: database.isShared,
     opening,
-    write: async (write) => usable().write(writer, write),
-    delete: async (id, stamp) => usable().delete(writer, id, stamp),
+    write: async (write) => requireOpen().write(writer, write),
+    delete: async (id, stamp) => requireOpen().delete(writer, id, stamp),
     expire: async (endedBy) => {
-      while (await usable().deleteExpired(writer.service, endMark(endedBy)));
-      await usable().shrink();
+      while (await requireOpen().deleteExpired(writer.service, endMark(endedBy)));
+      await requireOpen().shrink();
     },
-    close: () => (closing ??= leave() ? database.close() : Promise.resolve()),
+    close: () => (closing ??= releaseStore() ? database.close() : Promise.resolve()),
   };
 }
 

@@ -51,7 +51,7 @@ const OLD_WRITE = `(
     RETURN true;
   END $$`;
 /** The tables whose rows belong to a row of `aura_sessions`. */
-const DETAILS = ["aura_session_log", "aura_session_seats"];
+const DETAIL_TABLES = ["aura_session_log", "aura_session_seats"];
 
 /**
  * Returns an SQL condition that is true if `table` has no row for the session of the row aliased
@@ -62,7 +62,7 @@ function lacksRowIn(table: string): string {
 }
 
 function deleteDetails(where: string, prefix = ""): string {
-  return DETAILS.map((table) => `DELETE FROM ${prefix}${table} d WHERE ${where}`).join("; ");
+  return DETAIL_TABLES.map((table) => `DELETE FROM ${prefix}${table} d WHERE ${where}`).join("; ");
 }
 
 /**
@@ -91,15 +91,16 @@ export const SESSION_LAYOUT: StoreLayout = {
   afterExposure:
     "Without the option secretKey, the tables also hold the server's key, so replace that as docs/operate/server.md describes",
   losses: ({ schema, exists, hasRows }) => [
-    ...DETAILS.map((table) => {
+    ...DETAIL_TABLES.map((table) => {
       const discard = exists(table)
         ? `DELETE FROM ${schema}.aura_sessions d WHERE ${lacksRowIn(`${schema}.${table}`)}`
-        : `TRUNCATE ${["aura_sessions", ...DETAILS]
+        : `TRUNCATE ${["aura_sessions", ...DETAIL_TABLES]
             .filter(exists)
             .map((name) => `${schema}.${name}`)
             .join(", ")}`;
-      // Select the sessions that need rows in this table. A brand-new session may have none yet,
-      // while one that is due or has no expiry may have steps to undo.
+      // Select the sessions that cannot do without rows in this table. If it exists, those are open
+      // sessions past their first write. If it is missing, they are all that are unfinished or have
+      // work due.
       const needsRows = exists(table)
         ? "is_open AND session IS NOT NULL AND version > 1"
         : "expires IS NULL OR due IS NOT NULL";
@@ -111,7 +112,7 @@ export const SESSION_LAYOUT: StoreLayout = {
       };
     }),
     {
-      when: `NOT ${hasRows("aura_sessions")} AND (${DETAILS.map((table) => hasRows(table)).join(" OR ")})`,
+      when: `NOT ${hasRows("aura_sessions")} AND (${DETAIL_TABLES.map((table) => hasRows(table)).join(" OR ")})`,
       // Clear the seats' owners, or the lost sessions would count against their users' limits
       // forever.
       ...(exists("aura_session_seats") && {

@@ -13,6 +13,13 @@ import type { SessionDatabase, WritesListener } from "./session-database.ts";
 import { DELETED } from "./session-tables.ts";
 import type { SessionWrite } from "./session-tables.ts";
 
+/**
+ * The condition for one session's rows. The write statements share these parameters: `$1` service,
+ * `$2` id, `$3` new version, `$4` to `$10` the other columns of `aura_sessions` in order, `$11` new
+ * events, `$12` new secrets, `$13` seat tokens and `$14` their owners.
+ * `UPDATE` adds `$15` (whether to erase earlier secrets), `$16` (the expected stamp, a prefix of
+ * the stored manifest) and `$17` (the tokens of the seats to delete, or null for all).
+ */
 const THIS_SESSION = "service = $1 AND id = $2";
 /**
  * The part of a write that appends to the log and inserts the seats (the rows by which clients and
@@ -54,6 +61,10 @@ const UPDATE = `
   ), closed AS (
     UPDATE aura_session_seats SET owner = NULL FROM written WHERE $13 IS NULL AND NOT is_open AND ${THIS_SESSION}
   ) SELECT FROM written`;
+/**
+ * Selects a watched session's current version, for polling. `watched.owner` is its service, and
+ * `watched.name` its id.
+ */
 const VERSION =
   "SELECT version FROM aura_sessions WHERE service = watched.owner AND id = watched.name";
 const BATCH_SESSIONS = 200;
@@ -115,7 +126,10 @@ export async function openPostgresSessions(
   };
 }
 
-/** Performs one write. Returns false if its version or its room is taken. */
+/**
+ * Performs one write. Returns false if another write came first, or another open session has the
+ * same room.
+ */
 async function writeSession(
   pool: PostgresPool,
   service: string,

@@ -22,7 +22,7 @@ const VALID_SECONDS = 900;
  * The grace period after an outage, during which stale announcements still count. It lets other
  * processes time out, reconnect and announce again.
  */
-const RENEWAL_SECONDS = 15;
+const GRACE_SECONDS = 15;
 
 export class RetentionPeriod {
   readonly #options: PeriodOptions;
@@ -52,7 +52,11 @@ export class RetentionPeriod {
     );
   }
 
-  /** Returns the retention period that applies now, and when to ask again. */
+  /**
+   * Returns the retention period that applies now, in seconds, and the time `until` which that
+   * answer holds. In a shared store it is the longest of this process's own and those that others
+   * have recently announced.
+   */
   async current(
     tables: SessionTables,
   ): Promise<{ readonly seconds: number; readonly until: number }> {
@@ -61,13 +65,13 @@ export class RetentionPeriod {
     await this.#attempt;
     if (!tables.isShared) return { seconds: this.#seconds, until: Infinity };
     const { first, last } = this.#announced;
-    const isRenewing = now < first + RENEWAL_SECONDS || now - last > 2 * ANNOUNCE_SECONDS;
+    const isInGracePeriod = now < first + GRACE_SECONDS || now - last > 2 * ANNOUNCE_SECONDS;
     const valid = (await tables.retentions()).filter(
-      ({ at }) => isRenewing || Math.abs(now - at) <= VALID_SECONDS,
+      ({ at }) => isInGracePeriod || Math.abs(now - at) <= VALID_SECONDS,
     );
     return {
       seconds: Math.max(this.#seconds, ...valid.map(({ seconds }) => seconds)),
-      until: isRenewing ? first + RENEWAL_SECONDS : now + ANNOUNCE_SECONDS,
+      until: isInGracePeriod ? first + GRACE_SECONDS : now + ANNOUNCE_SECONDS,
     };
   }
 
@@ -86,6 +90,10 @@ export class RetentionPeriod {
     this.#seconds = Math.max(this.#seconds, seconds);
   }
 
+  /**
+   * Writes this process's retention to the store. Without the `retention` option, it first adopts
+   * any longer period that the store used last.
+   */
   async #announce(tables: SessionTables, now: number): Promise<void> {
     const { first, last } = this.#announced;
     if (this.#options.isDefault) await this.inherit(tables, await lastRetention(tables));

@@ -12,6 +12,10 @@ import { storedManifests } from "./session-queries.ts";
 import type { RetentionQueries } from "./session-tables.ts";
 
 const OFFSET = 2 ** 47;
+/**
+ * The lower bound of `expires` in the current format. A value outside `LOWEST` to `HIGHEST` is a
+ * deletion time from an earlier release.
+ */
 const LOWEST = OFFSET - 2 ** 42;
 const HIGHEST = OFFSET + 2 ** 42;
 /**
@@ -33,8 +37,8 @@ const SELECT_OLD_FORMAT = [`< ${LOWEST}`, `> ${HIGHEST}`].map((range) =>
 );
 const ID_PARAMETERS = Array.from({ length: PAGE }, (_, at) => 2 * at + 2);
 /**
- * Converts a page of rows to the current format. It skips rows that are already converted or have
- * not ended, because an id can be reused after a deletion.
+ * Converts the `expires` of a page of sessions to the current format. It skips rows that are
+ * already converted or have not ended, because an id can be reused after a deletion.
  */
 const CONVERT_END_TIMES = `
   UPDATE aura_sessions

@@ -15,14 +15,18 @@ export interface RetentionOptions {
 const CLEANUP_SECONDS = 3600;
 const RETRY_SECONDS = 60;
 /**
- * The number of pages converted per round. It is limited so that due sessions are woken between
- * rounds.
+ * The number of pages of sessions from earlier releases that get their end times in one call of
+ * `run`. It is limited so that due sessions are woken between calls.
  */
 const PAGES_AT_ONCE = 20;
 
 export class Retention {
   readonly #options: RetentionOptions;
   #runAt = -Infinity;
+  /**
+   * The time of the next cleanup, and the retention period that the last one used. A shorter period
+   * triggers one at once.
+   */
   #cleanup = { nextAt: -Infinity, seconds: Infinity };
 
   constructor(options: RetentionOptions) {
@@ -39,7 +43,7 @@ export class Retention {
     if (now >= this.#cleanup.nextAt || seconds < this.#cleanup.seconds) {
       this.#cleanup = { nextAt: now + CLEANUP_SECONDS, seconds };
       try {
-        if (await this.#dateEarlierSessions(tables, now)) this.#cleanup.nextAt = now;
+        if (await this.#backfillEndTimes(tables, now)) this.#cleanup.nextAt = now;
       } finally {
         // Read the period again, since sessions of an earlier release may have lengthened it.
         await tables.expire(now - (await period.current(tables)).seconds);
@@ -49,10 +53,12 @@ export class Retention {
   }
 
   /**
-   * Stores the end times of sessions from earlier releases, and returns true if there may be more.
-   * An unreadable session gets the latest time at which it can have ended.
+   * Stores the end times of sessions from earlier releases, which stored only a deletion time, and
+   * returns true if there may be more. An unreadable session gets the latest time at which it can
+   * have ended. Without the `retention` option, the longest period that these sessions had is
+   * adopted.
    */
-  async #dateEarlierSessions(tables: SessionTables, now: number): Promise<boolean> {
+  async #backfillEndTimes(tables: SessionTables, now: number): Promise<boolean> {
     const { period, endOf } = this.#options;
     for (let page = 0; page < PAGES_AT_ONCE; page += 1) {
       const sessions = (await tables.withoutEndTime()).map((row) => ({

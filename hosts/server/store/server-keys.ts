@@ -51,18 +51,18 @@ export function makeStoreFolder(folder: string): void {
 }
 
 /**
- * Reads the server key from a store's folder.
- * @param isNeeded true to create a key if there is none
+ * Reads the server key from a store's folder, or returns `undefined` if there is none.
+ * @param createsIfMissing true to create a key if there is none
  * @throws ProtocolError `Storage`
  */
-export function folderKey(folder: string, isNeeded: boolean): ServerKey | undefined {
+export function folderKey(folder: string, createsIfMissing: boolean): ServerKey | undefined {
   const path = join(folder, KEY_FILE);
   return inFolder(folder, () => {
-    if (isNeeded && !existsSync(path)) createKeyFile(path);
+    if (createsIfMissing && !existsSync(path)) createKeyFile(path);
     // Sync even for an existing file, since the process that created it may have crashed before
     // doing so.
-    if (isNeeded) nodeFiles.syncFolder(folder);
-    return existsSync(path) ? storedKey(readFileSync(path, "utf8").trim(), path) : undefined;
+    if (createsIfMissing) nodeFiles.syncFolder(folder);
+    return existsSync(path) ? parseStoredKey(readFileSync(path, "utf8").trim(), path) : undefined;
   });
 }
 
@@ -77,10 +77,10 @@ function inFolder<Result>(folder: string, work: () => Result): Result {
 /** Reads the server key from a shared database, like {@link folderKey}. */
 export async function sharedKey(
   tables: SessionTables,
-  isNeeded: boolean,
+  createsIfMissing: boolean,
 ): Promise<ServerKey | undefined> {
-  const hex = await tables.setting("server-key", isNeeded ? toHex(random(32)) : undefined);
-  return hex === undefined ? undefined : storedKey(hex, "the database's setting server-key");
+  const hex = await tables.setting("server-key", createsIfMissing ? toHex(random(32)) : undefined);
+  return hex === undefined ? undefined : parseStoredKey(hex, "the database's setting server-key");
 }
 
 /**
@@ -99,7 +99,7 @@ function createKeyFile(path: string): void {
   }
 }
 
-function storedKey(hex: string, place: string): ServerKey {
+function parseStoredKey(hex: string, place: string): ServerKey {
   if (/^[\da-f]{64}$/.test(hex)) return serverKey(fromHex(hex));
   throw new ProtocolError({
     code: "Storage",

@@ -44,15 +44,26 @@ export interface WritesListener {
    * Called for each write by any process. A write found by polling has a writer with an empty name.
    */
   readonly onWrite: (writer: Writer, id: string, version: number) => void;
+  /** Called after the connection was lost, during which writes may have been missed. */
   readonly onReconnect: () => void;
+  /** Returns the sessions whose versions are polled for writes. */
   readonly watched: () => Iterable<readonly [service: string, id: string]>;
 }
 
 export interface SessionDatabase extends DatabaseConnection {
+  /**
+   * Writes a session's next version. Resolves with false if another write came first, or its room
+   * is taken.
+   */
   readonly write: (writer: Writer, write: SessionWrite) => Promise<boolean>;
+  /**
+   * Deletes a session, unless it has been written since the write with this `STAMP`. Resolves with
+   * true if it was deleted.
+   */
   readonly delete: (writer: Writer, id: string, stamp: Uint8Array) => Promise<boolean>;
   /**
-   * Deletes a batch of sessions that ended by this `endMark`. Returns true if there may be more.
+   * Deletes a batch of sessions that ended by a cutoff time, which `mark` gives in the format of
+   * the column `expires` (see `endMark`). Returns true if there may be more.
    */
   readonly deleteExpired: (service: string, mark: number) => Promise<boolean>;
   /** Returns the space of deleted data to the file system, if there is enough to be worthwhile. */

@@ -32,6 +32,7 @@ const FIND = {
   room: "SELECT id FROM aura_sessions WHERE service = $1 AND room = $2 AND is_open",
   session: "SELECT id FROM aura_sessions WHERE service = $1 AND session = $2",
 };
+/** Selects a page of one kind's sessions that have work scheduled, earliest first. */
 const DUE = `
   SELECT id, due FROM aura_sessions WHERE service = $1 AND kind = $2 AND due IS NOT NULL AND (due, id) > ($3, $4)
   ORDER BY due, id LIMIT $5`;
@@ -52,8 +53,12 @@ const UNSETTLED = `
   ${withManifests(`SELECT id FROM ended WHERE ${NEXT_IDS}`, "id")}`;
 const ALL = withManifests(`${IDS} AND ${NEXT_IDS}`, "id");
 /** Selects the lists' index keys in a range. They are stored as tokens in the seats table. */
-const KEYS = "SELECT token, id FROM aura_session_seats WHERE token > $2 AND token < $3";
+const INDEX_KEYS = "SELECT token, id FROM aura_session_seats WHERE token > $2 AND token < $3";
 const KEYS_AT_ONCE = 200;
+/**
+ * Inserts a batch of index keys, given as pairs of a session id and a key. It skips deleted
+ * sessions and keys that exist.
+ */
 const ADD_KEYS = `INSERT INTO aura_session_seats (service, id, token)
   SELECT service, id, column2 FROM (VALUES ${Array.from({ length: KEYS_AT_ONCE }, (_, at) => `($${2 * at + 2}, $${2 * at + 3})`).join()}) AS k
   CROSS JOIN aura_sessions WHERE service = $1 AND id = column1
@@ -62,8 +67,10 @@ const COUNTS = `
   SELECT kind, CAST(count(*) AS INTEGER) AS count FROM aura_sessions WHERE service = $1 AND is_open GROUP BY kind`;
 const ENDED =
   "SELECT kind FROM aura_sessions WHERE service = $1 AND expires IS NOT NULL ORDER BY expires";
+/** Samples the kinds of ended sessions, from the 100 oldest and the 100 latest. */
 const ENDED_KINDS = `
   SELECT kind FROM (${ENDED} LIMIT 100) AS oldest UNION SELECT kind FROM (${ENDED} DESC LIMIT 100) AS latest`;
+/** Counts the open sessions of one user, given the hash of the user's id. */
 const COUNT_OF = `
   SELECT CAST(count(DISTINCT id) AS INTEGER) AS count FROM aura_session_seats WHERE service = $1 AND owner = $2`;
 const SETTING = "SELECT value FROM aura_session_settings WHERE name = $1";
@@ -133,7 +140,7 @@ export function sessionQueries(query: SessionDatabase["query"], service: string)
     all: async (after, limit) => storedManifests(await query(ALL, [service, after, limit])),
     indexed: async ({ above, below, isReversed, limit }) => {
       const order = isReversed ? "token DESC" : "token";
-      const sql = withManifests(`${KEYS} ORDER BY ${order} LIMIT $4`, order);
+      const sql = withManifests(`${INDEX_KEYS} ORDER BY ${order} LIMIT $4`, order);
       const rows = await query(sql, [service, service + above, service + below, limit]);
       return v.parse(keyed, rows).map((row) => ({
         key: row.token.slice(service.length),
