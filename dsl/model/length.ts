@@ -1,7 +1,7 @@
 /**
- * Computes the worst-case duration of a choreography in epochs, counted from when all roles have
- * started and assuming that every wait lasts until its deadline. Amounts that depend on parameters
- * stay symbolic, as in `5 + 3 × rounds`.
+ * Computes the worst-case duration of a choreography in epochs (the unit of time, one second by
+ * default). It counts from when all roles have started, and assumes that every wait lasts until its
+ * deadline. Amounts that depend on parameters stay symbolic, as in `5 + 3 × rounds`.
  */
 import { amountText, numberOf, sameCode } from "./code.ts";
 import type {
@@ -21,28 +21,28 @@ import { UNTIL_CANCELLED } from "./stream.ts";
  * A polynomial over named amounts. It maps each product of names to its coefficient, and `""` to
  * the constant term.
  */
-type Sum = ReadonlyMap<string, number>;
+type Polynomial = ReadonlyMap<string, number>;
 
 /** The worst-case durations of the paths through some steps, grouped by how the path exits. */
 interface PathLengths {
   /** The longest path that reaches the end of the steps, or `undefined` if none does. */
-  readonly on: Sum | undefined;
+  readonly on: Polynomial | undefined;
   /** The longest path that jumps back to each enclosing loop, by the loop's label. */
-  readonly back: ReadonlyMap<string, Sum>;
+  readonly back: ReadonlyMap<string, Polynomial>;
   /** The longest path on which the session ends within these steps, as by an abort. */
-  readonly over: Sum;
+  readonly over: Polynomial;
 }
 
-const UNTIL = "time until";
-const none: Sum = new Map();
-const noPaths: PathLengths = Object.freeze({ on: undefined, back: new Map(), over: none });
+const DATE_TERM_PREFIX = "time until";
+const zero: Polynomial = new Map();
+const noPaths: PathLengths = Object.freeze({ on: undefined, back: new Map(), over: zero });
 
 /**
  * Returns the worst-case duration of `global` in epochs, as a formula: `35`, or `5 + 3 × rounds`.
  */
 export function lengthOf(global: Pick<GlobalType<unknown>, "roles" | "steps">): string {
-  const { on = none, over } = lengthsThrough(global.steps, needsConfirmation(global.roles));
-  return sumText(larger(on, over));
+  const { on = zero, over } = lengthsThrough(global.steps, needsConfirmation(global.roles));
+  return sumText(upperBound(on, over));
 }
 
 /**
@@ -54,7 +54,7 @@ export function lengthUntil(
   step: GlobalStep<unknown>,
 ): string | undefined {
   const path = pathTo(step, global.steps);
-  return path && sumText(lengthsThrough(path, needsConfirmation(global.roles)).on ?? none);
+  return path && sumText(lengthsThrough(path, needsConfirmation(global.roles)).on ?? zero);
 }
 
 /**
@@ -69,16 +69,19 @@ export function isUnbounded(length: string): boolean {
  * Returns whether `steps` can take longer than the timeout `span`, for some values of the params.
  */
 export function canOutlast(steps: Steps<unknown>, span: AmountCode<unknown>): boolean {
-  const { on = none, over } = lengthsThrough(steps, false);
+  const { on = zero, over } = lengthsThrough(steps, false);
   const sameAs = (step: GlobalStep<unknown>): boolean =>
     "within" in step && sameCode(step.within, span);
   const label = allSteps(steps).find(sameAs)?.label;
-  const limit = amountOf(span, `within of '${label}'`);
-  return [...larger(on, over)].some(([name, count]) => count > (limit.get(name) ?? 0));
+  const limit = amountTerm(span, `within of '${label}'`);
+  return [...upperBound(on, over)].some(([name, count]) => count > (limit.get(name) ?? 0));
 }
 
+/**
+ * Returns whether the formula `length` includes a wait until a calendar date (a step's `until`).
+ */
 export function hasDate(length: string): boolean {
-  return length.includes(UNTIL);
+  return length.includes(DATE_TERM_PREFIX);
 }
 
 /**
@@ -106,12 +109,12 @@ function pathTo(target: GlobalStep<unknown>, steps: Steps<unknown>): Steps<unkno
  */
 function withPartialIteration(rec: Rec<unknown>, inside: Steps<unknown>): Rec<unknown> {
   const { label } = rec;
-  const left = { verb: "abort", label: "abort", by: "", reason: "", within: 0 } as const;
-  const branches = [[...rec.steps, left], inside].map((steps) => ({ label, steps }));
+  const deadEnd = { verb: "abort", label: "abort", by: "", reason: "", within: 0 } as const;
+  const branches = [[...rec.steps, deadEnd], inside].map((steps) => ({ label, steps }));
   return { ...rec, steps: [{ verb: "choice", label, by: "", decide: "", branches }] };
 }
 
-function sumText(sum: Sum): string {
+function sumText(sum: Polynomial): string {
   const [[, number] = ["", 0], ...named] = [...sum].toSorted(([a], [b]) => (a < b ? -1 : 1));
   const terms = named.map(([name, coefficient]) =>
     coefficient === 1 ? name : `${coefficient} × ${name}`,
@@ -131,12 +134,16 @@ function needsConfirmation(roles: GlobalType<unknown>["roles"]): boolean {
  * Returns the worst-case durations of the paths through `steps`, which start at the time `since`.
  * `confirms` is true if devices confirm events to each other before the session ends.
  */
-function lengthsThrough(steps: Steps<unknown>, confirms: boolean, since: Sum = none): PathLengths {
-  let on: Sum | undefined = since;
+function lengthsThrough(
+  steps: Steps<unknown>,
+  confirms: boolean,
+  since: Polynomial = zero,
+): PathLengths {
+  let on: Polynomial | undefined = since;
   let ends = noPaths;
   for (const step of steps) {
     if (on === undefined) break;
-    const start: Sum = on;
+    const start: Polynomial = on;
     const lengths = lengthsOfStep(step, confirms);
     const back = new Map([...lengths.back].map(([label, path]) => [label, plus(start, path)]));
     ends = joinAlternatives(ends, { on: undefined, back, over: plus(start, lengths.over) });
@@ -149,11 +156,14 @@ function lengthsOfStep(step: GlobalStep<unknown>, confirms: boolean): PathLength
   if (isEventStep(step)) return lengthsOfMessage(step, confirms);
   switch (step.verb) {
     case "wait":
-      return { ...noPaths, on: dateOf(step) ?? amountOf(step.epochs, `epochs of '${step.label}'`) };
+      return {
+        ...noPaths,
+        on: timeUntilDate(step) ?? amountTerm(step.epochs, `epochs of '${step.label}'`),
+      };
     case "abort":
-      return { ...noPaths, over: amountOf(step.within, "within of abort") };
+      return { ...noPaths, over: amountTerm(step.within, "within of abort") };
     case "again":
-      return { ...noPaths, back: new Map([[step.label, none]]) };
+      return { ...noPaths, back: new Map([[step.label, zero]]) };
     case "choice":
     case "parallel":
       return lengthsOfParts(partsOf(step), confirms);
@@ -164,7 +174,7 @@ function lengthsOfStep(step: GlobalStep<unknown>, confirms: boolean): PathLength
     case "release":
       return lengthsOfCall(step, confirms);
     default:
-      return { ...noPaths, on: none };
+      return { ...noPaths, on: zero };
   }
 }
 
@@ -173,17 +183,21 @@ function lengthsOfStep(step: GlobalStep<unknown>, confirms: boolean): PathLength
  * end of the other blocks.
  */
 function lengthsOfParts(parts: readonly Branch<unknown>[], confirms: boolean): PathLengths {
-  const through = (interrupts: boolean, since: Sum): PathLengths =>
+  const through = (interrupts: boolean, since: Polynomial): PathLengths =>
     parts
       .filter((part) => isInterrupting(part) === interrupts)
       .map(({ steps }) => lengthsThrough(steps, confirms, since))
       .reduce(joinAlternatives, noPaths);
-  const others = through(false, none);
-  return joinAlternatives(others, through(true, larger(others.on ?? none, others.over)));
+  const others = through(false, zero);
+  return joinAlternatives(others, through(true, upperBound(others.on ?? zero, others.over)));
 }
 
-function dateOf(step: GlobalStep<unknown>): Sum | undefined {
-  return "until" in step ? new Map([[`${UNTIL} '${step.label}'`, 1]]) : undefined;
+/**
+ * Returns the symbolic term `time until 'LABEL'` for a step whose deadline is a date, and otherwise
+ * `undefined`.
+ */
+function timeUntilDate(step: GlobalStep<unknown>): Polynomial | undefined {
+  return "until" in step ? new Map([[`${DATE_TERM_PREFIX} '${step.label}'`, 1]]) : undefined;
 }
 
 /**
@@ -191,15 +205,16 @@ function dateOf(step: GlobalStep<unknown>): Sum | undefined {
  * confirmations can take another `within`.
  */
 function lengthsOfMessage(step: EventStep<unknown>, confirms: boolean): PathLengths {
-  const within = dateOf(step) ?? amountOf(step.within, `within of '${step.label}'`);
+  const within = timeUntilDate(step) ?? amountTerm(step.within, `within of '${step.label}'`);
   if ("failover" in step) {
     // The failover vote can add twice `within`, and its outcome is confirmed like any agreed event.
     const voted = times(within, new Map([["", 3]]));
     return { ...noPaths, on: voted, over: plus(voted, within) };
   }
-  const isShared = step.verb === "broadcast" || (step.verb === "collect" && step.atLeast === "all");
-  const isOpen = confirms && isShared && step.onTimeout === undefined;
-  return { ...noPaths, on: within, over: isOpen ? plus(within, within) : within };
+  const isSeenByAll =
+    step.verb === "broadcast" || (step.verb === "collect" && step.atLeast === "all");
+  const awaitsConfirmation = confirms && isSeenByAll && step.onTimeout === undefined;
+  return { ...noPaths, on: within, over: awaitsConfirmation ? plus(within, within) : within };
 }
 
 /**
@@ -214,7 +229,7 @@ function lengthsOfLoop(step: Rec<unknown>, confirms: boolean): PathLengths {
   const most = numberOf(step.atMost);
   const before =
     most === undefined
-      ? times(again, amountOf(step.atMost, `atMost of '${step.label}'`))
+      ? times(again, amountTerm(step.atMost, `atMost of '${step.label}'`))
       : times(again, new Map([["", Math.max(most - 1, 0)]]));
   return {
     on: on && plus(before, on),
@@ -233,18 +248,25 @@ function lengthsOfCall(
 ): PathLengths {
   const { name, steps } = step.callee;
   const { on, over } = lengthsThrough(steps, confirms);
-  const ofCallee = (sum: Sum): Sum =>
+  const ofCallee = (sum: Polynomial): Polynomial =>
     new Map([...sum].map(([key, count]) => [key === "" ? key : `${key} of ${name}`, count]));
   if (step.verb === "call" && step.within !== undefined) {
-    const longest = larger(amountOf(step.within, `within of '${step.label}'`), ofCallee(over));
+    const longest = upperBound(
+      amountTerm(step.within, `within of '${step.label}'`),
+      ofCallee(over),
+    );
     return { ...noPaths, on: longest, over: longest };
   }
   const canBeAbsent = step.verb === "call" && step.onAbort !== undefined;
-  const after = canBeAbsent ? larger(on ?? none, over) : on;
+  const after = canBeAbsent ? upperBound(on ?? zero, over) : on;
   return { ...noPaths, on: after && ofCallee(after), over: ofCallee(over) };
 }
 
-function amountOf(amount: AmountCode<unknown>, what: string): Sum {
+/**
+ * Converts a timeout or a count to a polynomial: a constant if it is a number, and otherwise one
+ * symbolic term. `what` names the term if the amount has no simple name.
+ */
+function amountTerm(amount: AmountCode<unknown>, what: string): Polynomial {
   const number = numberOf(amount);
   if (number !== undefined) return new Map([["", number]]);
   const text = amountText(amount);
@@ -253,27 +275,31 @@ function amountOf(amount: AmountCode<unknown>, what: string): Sum {
 
 /** Joins two alternatives, by taking the longer path for each kind of exit. */
 function joinAlternatives(a: PathLengths, b: PathLengths): PathLengths {
-  const on = a.on && b.on ? larger(a.on, b.on) : (a.on ?? b.on);
+  const on = a.on && b.on ? upperBound(a.on, b.on) : (a.on ?? b.on);
   const back = new Map(a.back);
-  for (const [label, path] of b.back) back.set(label, larger(path, back.get(label) ?? none));
-  return { on, back, over: larger(a.over, b.over) };
+  for (const [label, path] of b.back) back.set(label, upperBound(path, back.get(label) ?? zero));
+  return { on, back, over: upperBound(a.over, b.over) };
 }
 
 /** Returns an upper bound of both polynomials: the maximum of each coefficient. */
-function larger(a: Sum, b: Sum): Sum {
+function upperBound(a: Polynomial, b: Polynomial): Polynomial {
   return combineTerms(a, b, Math.max);
 }
 
-function plus(a: Sum, b: Sum): Sum {
+function plus(a: Polynomial, b: Polynomial): Polynomial {
   return combineTerms(a, b, (x, y) => x + y);
 }
 
-function combineTerms(a: Sum, b: Sum, join: (x: number, y: number) => number): Sum {
+function combineTerms(
+  a: Polynomial,
+  b: Polynomial,
+  join: (x: number, y: number) => number,
+): Polynomial {
   const names = new Set(["", ...a.keys(), ...b.keys()]);
   return new Map([...names].map((name) => [name, join(a.get(name) ?? 0, b.get(name) ?? 0)]));
 }
 
-function times(a: Sum, b: Sum): Sum {
+function times(a: Polynomial, b: Polynomial): Polynomial {
   return [...a].reduce(
     (sum, [name, count]) =>
       plus(
@@ -285,6 +311,6 @@ function times(a: Sum, b: Sum): Sum {
           ]),
         ),
       ),
-    none,
+    zero,
   );
 }

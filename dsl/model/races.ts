@@ -1,4 +1,7 @@
-/** Queries about races. They are not in `global.ts`, whose exports are all public. */
+/**
+ * Queries about races: parallel blocks of which only the first to end counts. These queries are not
+ * in `global.ts`, because all exports of that file are public.
+ */
 import type { Branch, GlobalStep, Race } from "./global.ts";
 import { everyone } from "./role.ts";
 
@@ -15,7 +18,10 @@ export function openingSteps<Code>({ steps: [first] }: Branch<Code>): readonly G
   return first.verb === "choice" ? first.branches.flatMap(openingSteps) : [first];
 }
 
-/** The messages with `interrupts` that the block begins with. */
+/**
+ * Returns the block's opening messages that have the option `interrupts`. Such a message has no
+ * deadline of its own, and may be sent for as long as another block of the race can end.
+ */
 export function interruptsOf<Code>(block: Branch<Code>): readonly GlobalStep<Code>[] {
   return openingSteps(block).filter((step) => "interrupts" in step);
 }

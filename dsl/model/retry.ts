@@ -20,14 +20,18 @@ const isCount = (value: unknown): boolean => Number.isSafeInteger(value) && Numb
  * milliseconds, and would outlast the step's deadline.
  */
 const MAX_EPOCHS = 99;
-const isSpan = (value: unknown): boolean =>
+const isValidDelay = (value: unknown): boolean =>
   typeof value === "number" ? isCount(value) && value <= MAX_EPOCHS : isCount(secondsOf(value));
-const SPAN = `a duration of at least "1s", as a whole number with s, m, h or d. A bare number counts epochs, not milliseconds, and is at most ${MAX_EPOCHS}`;
+const EXPECTED_DELAY = `a duration of at least "1s", as a whole number with s, m, h or d. A bare number counts epochs, not milliseconds, and is at most ${MAX_EPOCHS}`;
 
+/**
+ * For each field of `retry`, its validator and the description of a valid value for the error
+ * message.
+ */
 const FIELDS: Readonly<Record<string, readonly [(value: unknown) => boolean, string]>> = {
   attempts: [isCount, "a whole number of at least 1, which includes the first call"],
-  delay: [isSpan, SPAN],
-  maxDelay: [isSpan, SPAN],
+  delay: [isValidDelay, EXPECTED_DELAY],
+  maxDelay: [isValidDelay, EXPECTED_DELAY],
   isFinal: [(value) => typeof value === "function", "a function of the error"],
 };
 
@@ -42,9 +46,12 @@ export function retryFault(
   if (typeof retry !== "object" || retry === null)
     return { what: "retry is not an object", todo: 'Write retry: { attempts: 3, delay: "1s" }' };
   const names = Object.keys(FIELDS);
-  const stray = Object.keys(retry).find((name) => !names.includes(name));
-  if (stray !== undefined)
-    return { what: `'${stray}' is not an option of retry`, todo: `Use ${names.join(", ")}` };
+  const unknownOption = Object.keys(retry).find((name) => !names.includes(name));
+  if (unknownOption !== undefined)
+    return {
+      what: `'${unknownOption}' is not an option of retry`,
+      todo: `Use ${names.join(", ")}`,
+    };
   for (const [name, [isValid, expected]] of Object.entries(FIELDS)) {
     const value: unknown = Reflect.get(retry, name);
     if (value === undefined ? name !== "attempts" : isValid(value)) continue;

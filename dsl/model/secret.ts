@@ -21,6 +21,7 @@ export interface Secret<out T> extends SecretMark {
   toString(): string;
 }
 
+/** The types that `HasSecret` does not look into. */
 type Leaf =
   | string
   | number
@@ -77,8 +78,8 @@ export interface Unsealed {
 }
 
 /**
- * A lookup table keyed by a step's option names. It requires an event without secrets unless the
- * step has `sealed`.
+ * The constraint on a step's event, looked up by the names of the step's options. With the option
+ * `sealed`, any event is allowed. Without it, the event must hold no secret.
  * @tier internal
  */
 export type Carried = Record<string, ClearEvent> & { readonly sealed: unknown };
@@ -93,7 +94,11 @@ export interface InParams {
   readonly secret: "params are public: send a secret in a step with sealed: true";
 }
 
-/** {@link Secrecy} of a step's `schema`, given the step's options. @tier internal */
+/**
+ * `"secret"` if the output of a step's schema `S` can hold a secret and the step is not sealed, and
+ * otherwise `string`. `Given` is the union of the step's option names.
+ * @tier internal
+ */
 export type SchemaSecrecy<S, Given = never> = "sealed" extends Given
   ? string
   : S extends {

@@ -20,12 +20,13 @@ export type SenderType<Input, Output> = unknown extends Input
       : "refused"];
 
 /**
- * The lookup table of `SenderType`. For a type parameter the key falls back to `string`, so that a
- * generic fragment can send a value of that type.
+ * The possible results of `SenderType`, selected by key: `"secret"` if the value holds secrets,
+ * `"refused"` if it cannot be sent, and `string` for the normal case. For a type parameter the key
+ * widens to `string`, so generic code can send a value of that type.
  */
 type Given<Sendable, Input, Output> = Readonly<Record<string, Sendable>> & {
   readonly secret: WithPlainSecrets<Output>;
-  readonly refused: Refusal<Input>;
+  readonly refused: UnsendableMessage<Input>;
 };
 
 /**
@@ -42,7 +43,7 @@ type DeepReadonly<T> = T extends Scalar ? T : { readonly [K in keyof T]: DeepRea
 
 type Scalar = string | number | bigint | boolean | null | undefined | void | Uint8Array | Date;
 
-type Opaque =
+type Unencodable =
   | symbol
   | ((...given: never) => unknown)
   | ReadonlyMap<unknown, unknown>
@@ -58,7 +59,7 @@ type CanSend<T, Depth extends string = ""> = [T] extends [Scalar]
     ? true
     : T extends Scalar
       ? true
-      : T extends Opaque
+      : T extends Unencodable
         ? false
         : T extends readonly (infer Item)[]
           ? CanSend<Item, `${Depth}.`>
@@ -77,6 +78,6 @@ type BadField<T, Depth extends string, K extends keyof T = keyof T> = K extends 
  * The error message for a type `T` that cannot be sent, with the offending field if it is an
  * object.
  */
-type Refusal<T> = `${T extends Opaque | readonly unknown[]
+type UnsendableMessage<T> = `${T extends Unencodable | readonly unknown[]
   ? "this value"
   : `the field '${BadField<T, ".">}'`} cannot be sent: use plain data, without functions, Maps, Sets or class instances`;

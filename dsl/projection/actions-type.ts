@@ -67,7 +67,7 @@ export type ActionsByRoleName<G> = {
 };
 
 /** An object type with the keys `All`, of which only `Needed` are required. */
-type Keys<All, Needed> = Record<Needed & string, unknown> &
+type RequiredAndOptionalKeys<All, Needed> = Record<Needed & string, unknown> &
   Partial<Record<Exclude<All, Needed> & string, unknown>>;
 
 /**
@@ -80,6 +80,10 @@ type OmitsFunction<Given> = [Given & ("payload" | "action" | "pins" | "decide")]
     : true
   : false;
 
+/**
+ * Any non-empty list of steps: the `last` step, and the earlier steps `init`. `beside` has the
+ * names of the last step's options or, for a call, the callee.
+ */
 interface AnySteps {
   readonly init: unknown;
   readonly last: { readonly verb: string };
@@ -108,12 +112,14 @@ type PassingRoles<Steps, Found> = Steps extends AnySteps
 type OwnerIfPassed<Step, Given> =
   OmitsFunction<Given> extends true
     ? Step["by" & keyof Step]
-    : IsEmpty<Given> extends true
+    : IsEmptyMessage<Given> extends true
       ? MayPass
       : never;
 
 /** `true` if a step with the options `Given` is a message without a payload. */
-type IsEmpty<Given> = [Given & ("event" | "schema" | "pins" | "at" | "branches")] extends [never]
+type IsEmptyMessage<Given> = [Given & ("event" | "schema" | "pins" | "at" | "branches")] extends [
+  never,
+]
   ? true
   : false;
 
@@ -159,8 +165,9 @@ type PassingIn<G> =
 export type IfContract<G> = [PassingIn<G>] extends [never] ? unknown : G;
 
 /**
- * The position of a nested chain. `Part` is the key of its facts in `"~facts"`, `Turn` the extra
- * context from the enclosing loops, and `Loop` the innermost loop's label.
+ * The position of a nested chain: a branch, block or loop body. `Part` is the key under which
+ * `"~facts"` stores the values that each role knows at its end. `Turn` is the extra context
+ * (`turn`, `last`) from the enclosing loops, and `Loop` the innermost loop's label.
  */
 interface Scope<Part, Turn, Loop> {
   readonly part: Part;
@@ -171,9 +178,10 @@ interface Scope<Part, Turn, Loop> {
 type AnyScope = Scope<unknown, unknown, unknown>;
 
 /**
- * One occurrence of a step in a contract. `In` is its `Scope`, and `Before` the labels of the steps
- * that precede it. It holds no facts, because the compiler would walk them all each time that it
- * tests a site.
+ * One occurrence of a step in a contract. `Beside` is the names of the step's options (for a call,
+ * the callee), `In` is its `Scope`, and `Before` the labels of the steps that precede it. A site
+ * omits the values that roles know, because the compiler would walk them all each time that it
+ * tests the site.
  */
 interface Site<Step, Beside, In, Before> {
   readonly step: Step;
@@ -195,7 +203,7 @@ type Reversed<Steps, Out> = Steps extends AnySteps
   : Out;
 
 /** The union of the sites of all `Steps`, at any depth. */
-type SitesIn<Steps, In extends AnyScope, Before, Turns> = Walk<
+type SitesIn<Steps, In extends AnyScope, Before, Turns> = CollectSites<
   Reversed<Steps, Nil>,
   In,
   Before,
@@ -207,9 +215,9 @@ type SitesIn<Steps, In extends AnyScope, Before, Turns> = Walk<
  * Collects the `Site` of every step in `List`, which is reversed so that the first step is its
  * `last`. `Turns` maps each loop to the extra context of its actions.
  */
-type Walk<List, In extends AnyScope, Before, Turns, Found> = List extends AnySteps
+type CollectSites<List, In extends AnyScope, Before, Turns, Found> = List extends AnySteps
   ? List["last"] extends { readonly composite: true }
-    ? WalkAfterComposite<
+    ? CollectAfterComposite<
         List["init"],
         In,
         Before,
@@ -217,7 +225,7 @@ type Walk<List, In extends AnyScope, Before, Turns, Found> = List extends AnySte
         Found,
         SitesInside<List["last"], List["beside"], In, Before, Turns>
       >
-    : Walk<
+    : CollectSites<
         List["init"],
         In,
         Before | At<List["last"], "label">,
@@ -227,10 +235,10 @@ type Walk<List, In extends AnyScope, Before, Turns, Found> = List extends AnySte
   : Found;
 
 /**
- * Continues `Walk` after a choice, loop or parallel whose sites are `Inner`. Their labels precede
- * all later steps.
+ * Continues `CollectSites` after a choice, loop or parallel whose sites are `Inner`. The labels of
+ * those sites precede all later steps.
  */
-type WalkAfterComposite<List, In extends AnyScope, Before, Turns, Found, Inner> = Walk<
+type CollectAfterComposite<List, In extends AnyScope, Before, Turns, Found, Inner> = CollectSites<
   List,
   In,
   Before | LabelAt<Inner>,
@@ -266,15 +274,17 @@ type SitesInParts<Parts, Step extends string, In extends AnyScope, Before, Turns
 type At<T, Key> = T[Key & keyof T];
 
 /**
- * The parts of the contract `G` that all entries of `actions` share. The compiler walks `G` again
- * for each action, so the generator passes an interface, which it does not look into.
+ * The parts of the contract `G` that all entries of `actions` share. The compiler would walk `G`
+ * again for each action. To avoid that, generated code passes `G` as an interface, whose members
+ * the compiler does not walk.
  */
 interface Contract<G> {
   readonly name: At<Of<G, "head">, "name"> & string;
-  readonly roles: Keys<
+  readonly roles: RequiredAndOptionalKeys<
     At<Of<G, "head">, "roles">,
     Exclude<PassingRoles<Of<G, "steps">, never>, MayPass>
   >;
+  /** The standard fields of every action's context, such as `params` and `device`. */
   readonly own: At<Of<G, "head">, "own">;
   /**
    * The facts at the end of the main chain (under `""`) and of each branch, block and loop body.
@@ -316,10 +326,13 @@ interface RoleView<G, Role extends string> extends Contract<G> {
   readonly contract: G;
   readonly uncounted: At<G, "~uncounted">;
   /**
-   * The keys of the role's actions. Other roles' steps are included so that they can be rejected,
-   * because the compiler does not check a function's return value for excess properties.
+   * The keys of the role's `actions`: every step's label, required only where the role must pass an
+   * action. Other roles' labels are included so that they can map to an error message. Omitting
+   * them would not reject them, since the compiler does not check a function's return value for
+   * excess properties.
    */
-  readonly labels: Keys<LabelAt<SitesOf<G>>, LabelIfPassed<SitesOf<G>, Role>>;
+  readonly labels: RequiredAndOptionalKeys<LabelAt<SitesOf<G>>, LabelIfPassed<SitesOf<G>, Role>>;
+  /** The labels of the steps for which the role must pass an action. */
   readonly passed: LabelIfPassed<SitesOf<G>, Role>;
 }
 
@@ -409,7 +422,7 @@ interface ActionParts<Answer, Role extends string, L, G> {
  */
 type OtherEntry<S extends AnySite, Role extends string, L, G> = [
   Role,
-  IsEmpty<S["beside"]>,
+  IsEmptyMessage<S["beside"]>,
 ] extends [S["step"]["by"], true]
   ?
       | BeforeEmpty<ValuesKnownTo<Role, L, G>>

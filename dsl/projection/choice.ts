@@ -2,6 +2,10 @@
  * Projects a choice onto one role. If the role decides, it gets an internal choice. Otherwise its
  * behaviours in the branches are merged into one, which may differ only after a message has
  * revealed the branch.
+ *
+ * A role may learn the branch only in a later iteration. In `rec X { { A . X | B } }`, a role that
+ * sees neither `A` nor `B` has nothing to wait for before the jump. The loop is then unfolded: the
+ * jump is replaced by one copy of the loop's body, and the merge is tried again.
  */
 import type { Branch, Choice } from "../model/global.ts";
 import { everyone } from "../model/role.ts";
@@ -24,22 +28,22 @@ export function projectChoice<Code>(
   // If one family member decides, each branch starts with its broadcast, so no role has anything to
   // merge.
   return choice.by === env.role || choice.by === everyone || choice.only !== undefined
-    ? projectDecided(choice, next, env)
-    : projectFollowed(choice, next, env);
+    ? projectAsDecider(choice, next, env)
+    : projectByMerging(choice, next, env);
 }
 
 /**
  * Projects a choice that the role decides. The continuation `next` is copied into the branches only
  * if they cannot be projected without it.
  */
-function projectDecided<Code>(
+function projectAsDecider<Code>(
   choice: Choice<Code>,
   next: ProjectedBody<Code>,
   env: Env<Code>,
 ): Projection<Code> {
-  const alone = buildBranchNode(choice, [], truncated(env, next));
-  if (alone.conflict === undefined) return { body: followedBy(alone.body, next) };
-  return next.length === 0 ? alone : buildBranchNode(choice, next, env);
+  const withoutNext = buildBranchNode(choice, [], truncated(env, next));
+  if (withoutNext.conflict === undefined) return { body: followedBy(withoutNext.body, next) };
+  return next.length === 0 ? withoutNext : buildBranchNode(choice, next, env);
 }
 
 /**
@@ -51,7 +55,7 @@ function buildBranchNode<Code>(
   next: ProjectedBody<Code>,
   env: Env<Code>,
 ): Projection<Code> {
-  const bodies = branchesOf(choice, next, env);
+  const bodies = projectBranches(choice, next, env);
   if (bodies.conflict !== undefined) return bodies;
   const { label, by, only, retry } = choice;
   const own = { decide: choice.decide, ...(retry !== undefined && { retry }) };
@@ -71,23 +75,24 @@ function buildBranchNode<Code>(
  * Projects a choice that another role decides, by merging the branches. It tries the branches
  * alone, then with the continuation `next`, and then with the enclosing loops unfolded once.
  */
-function projectFollowed<Code>(
+function projectByMerging<Code>(
   choice: Choice<Code>,
   next: ProjectedBody<Code>,
   env: Env<Code>,
 ): Projection<Code> {
-  const alone = mergeBranches(choice, [], truncated(env, next));
-  if (alone.conflict === undefined) return { body: followedBy(alone.body, next) };
-  const joined = next.length === 0 ? alone : mergeBranches(choice, next, env);
-  if (joined.conflict === undefined) return joined;
+  const withoutNext = mergeBranches(choice, [], truncated(env, next));
+  if (withoutNext.conflict === undefined) return { body: followedBy(withoutNext.body, next) };
+  const withNext = next.length === 0 ? withoutNext : mergeBranches(choice, next, env);
+  if (withNext.conflict === undefined) return withNext;
   const loops = env.loops.filter((loop) => loop.complete && !isUnfolded(loop));
   for (const [index, outermost] of loops.entries()) {
-    const unfolded = followUnfolded(choice, next, env, loops.slice(0, index + 1), outermost);
+    const unfolded = mergeUnfolded(choice, next, env, loops.slice(0, index + 1), outermost);
     if (unfolded !== undefined) return unfolded;
   }
-  return joined;
+  return withNext;
 }
 
+/** Returns whether the loop is already unfolded, or is being unfolded. */
 function isUnfolded<Code>({ unfolding, unfolded }: Enclosing<Code>): boolean {
   return unfolding || unfolded !== undefined;
 }
@@ -96,7 +101,7 @@ function isUnfolded<Code>({ unfolding, unfolded }: Enclosing<Code>): boolean {
  * Merges the branches with the `chosen` loops unfolded once. If the result jumps back to this
  * choice, it is wrapped in a loop of its own.
  */
-function followUnfolded<Code>(
+function mergeUnfolded<Code>(
   choice: Choice<Code>,
   next: ProjectedBody<Code>,
   env: Env<Code>,
@@ -141,7 +146,7 @@ function mergeBranches<Code>(
   next: ProjectedBody<Code>,
   env: Env<Code>,
 ): Projection<Code> {
-  const all = branchesOf(choice, next, env);
+  const all = projectBranches(choice, next, env);
   if (all.conflict !== undefined) return all;
   // Skip a branch that only jumps back to this choice. It adds no behaviour.
   const back = loopLabel(choice);
@@ -155,7 +160,7 @@ function mergeBranches<Code>(
     const { body: united, clash } = merge(merged, body, env);
     if (clash !== undefined) {
       const earlier = bodies.slice(0, index + 1);
-      return { conflict: conflictOf(choice, earlier, { branch, body }, clash, env) };
+      return { conflict: findConflictingPair(choice, earlier, { branch, body }, clash, env) };
     }
     merged = united;
   }
@@ -171,7 +176,7 @@ interface ProjectedBranch<Code> {
  * Builds the conflict between the branch `late` and the first earlier branch that cannot be merged
  * with it.
  */
-function conflictOf<Code>(
+function findConflictingPair<Code>(
   choice: Choice<Code>,
   earlier: readonly ProjectedBranch<Code>[],
   late: ProjectedBranch<Code>,
@@ -193,7 +198,7 @@ function isJumpTo<Code>(label: string, [only, ...others]: ProjectedBody<Code>): 
 }
 
 /** Returns the projections of the branches in order, or the first conflict inside one. */
-function branchesOf<Code>(
+function projectBranches<Code>(
   choice: Choice<Code>,
   next: ProjectedBody<Code>,
   env: Env<Code>,

@@ -44,7 +44,9 @@ export interface Conflict<Code> extends Clash<Code> {
   readonly role: string;
   readonly choice: Choice<Code>;
   readonly branches: readonly [Branch<Code>, Branch<Code>];
+  /** The error message, which says what the role does in each branch. */
   readonly what: string;
+  /** The advice on how to fix the conflict. */
   readonly todo: string;
 }
 
@@ -59,7 +61,7 @@ export function conflictAt<Code>(
   const [first, second] = nodes;
   const what =
     `'${role}' cannot distinguish '${a.label}' from '${b.label}': ` +
-    `in the first it ${inWords(first)}, in the second it ${inWords(second)}`;
+    `in the first it ${describeInstruction(first)}, in the second it ${describeInstruction(second)}`;
   const todo =
     reason === "payload"
       ? "The two steps differ in their event or options, so give them different labels"
@@ -68,7 +70,7 @@ export function conflictAt<Code>(
 }
 
 /** Describes an instruction as a verb phrase for an error message, such as "sends Ask". */
-function inWords<Code>(node: ProjectedNode<Code> | undefined): string {
+function describeInstruction<Code>(node: ProjectedNode<Code> | undefined): string {
   switch (node?.instruction) {
     case undefined:
     case "Return":
@@ -91,7 +93,7 @@ function inWords<Code>(node: ProjectedNode<Code> | undefined): string {
     }
     case "Loop": {
       const [first] = node.steps;
-      return first === undefined ? `repeats ${node.label}` : inWords(first);
+      return first === undefined ? `repeats ${node.label}` : describeInstruction(first);
     }
     case "Again":
       return `repeats the loop ${node.label}`;

@@ -83,7 +83,7 @@ type StepDifferences<S, T> = S extends readonly [infer Step, ...infer More]
   ? T extends readonly [infer Expected, ...infer Others]
     ? Step extends Expected
       ? StepDifferences<More, Others>
-      : Step extends Pick<Expected, keyof Expected & keyof Kind>
+      : Step extends Pick<Expected, keyof Expected & keyof StepIdentity>
         ? Differences<Step, Expected, ` in ${NameOf<Step>}`>
         : NameOf<Step>
     : "its end"
@@ -95,9 +95,9 @@ type StepDifferences<S, T> = S extends readonly [infer Step, ...infer More]
  * The fields that identify a step. If either differs, the whole step is reported rather than one of
  * its fields.
  */
-interface Kind {
+interface StepIdentity {
   readonly instruction: string;
   readonly label: string;
 }
 
-type NameOf<Step> = Step extends Kind ? `'${Step["label"]}'` : "its end";
+type NameOf<Step> = Step extends StepIdentity ? `'${Step["label"]}'` : "its end";

@@ -1,6 +1,7 @@
 /**
- * Adds the computed delays to a role's waits that use the header's `within`. A delay is the extra
- * time that the author may need for earlier steps (see `delay/delays.ts`). This runs after the
+ * Adds delays to a role's waits that use the choreography's default timeout (`within` in its
+ * header). A delay extends the timeout by the time that the sender may need for its earlier steps,
+ * so that a sender is not timed out before it can act (see `delay/delays.ts`). This runs after the
  * branches are merged, because delays must not affect whether they merge.
  */
 import { delaysIn } from "../delay/delays.ts";
@@ -17,33 +18,34 @@ export function withDelays<Code>(
   const delays = delaysIn(global).all.filter((delay) => delay.role === role);
   if (delays.length === 0) return body;
   const recursions = recursionsOf(global, body);
-  const writtenOf = ({ path: [label = ""], span }: StepDelay<Code>) => {
+  const delayExpression = ({ path: [label = ""], span }: StepDelay<Code>) => {
     const innermost = recursions.findLast(({ steps }) => steps.includes(label));
-    // A role that is not told of every iteration cannot evaluate an amount for the current one.
-    const isCounted = innermost === undefined || innermost.atMost !== undefined;
-    return (isCounted ? span : span.elsewhere()).written() ?? 0;
+    // If the role cannot count the loop's iterations, it needs a delay that does not depend on the
+    // current iteration.
+    const canCountIterations = innermost === undefined || innermost.atMost !== undefined;
+    return (canCountIterations ? span : span.elsewhere()).written() ?? 0;
   };
   const delaysAt = (label: string, isCall: boolean) =>
     delays
       .filter(({ path }) => path[0] === label && path.length > 1 === isCall)
-      .map((delay) => [delay.path.slice(1).join(" "), writtenOf(delay)] as const)
+      .map((delay) => [delay.path.slice(1).join(" "), delayExpression(delay)] as const)
       .filter(([, written]) => written !== 0);
-  const inside = (label: string) => {
+  const nestedDelaysField = (label: string) => {
     const found = delaysAt(label, true);
     return found.length > 0 && { delays: Object.fromEntries(found) };
   };
-  const inEach = (parts: Readonly<Record<string, ProjectedBody<Code>>>) =>
-    Object.fromEntries(Object.entries(parts).map(([name, part]) => [name, part.map(delayed)]));
-  const delayed = (node: ProjectedNode<Code>): ProjectedNode<Code> => {
+  const addDelaysToParts = (parts: Readonly<Record<string, ProjectedBody<Code>>>) =>
+    Object.fromEntries(Object.entries(parts).map(([name, part]) => [name, part.map(addDelay)]));
+  const addDelay = (node: ProjectedNode<Code>): ProjectedNode<Code> => {
     switch (node.instruction) {
       case "Branch":
-        return { ...node, branches: inEach(node.branches) };
+        return { ...node, branches: addDelaysToParts(node.branches) };
       case "Loop":
-        return { ...node, steps: node.steps.map(delayed) };
+        return { ...node, steps: node.steps.map(addDelay) };
       case "Fork":
-        return { ...node, ...inside(node.label), blocks: inEach(node.blocks) };
+        return { ...node, ...nestedDelaysField(node.label), blocks: addDelaysToParts(node.blocks) };
       case "RunSubProtocol":
-        return { ...node, ...inside(node.label) };
+        return { ...node, ...nestedDelaysField(node.label) };
       case "WriteToLedger":
       case "AwaitEvent":
       case "AwaitThreshold":
@@ -58,5 +60,5 @@ export function withDelays<Code>(
         return node;
     }
   };
-  return body.map(delayed);
+  return body.map(addDelay);
 }

@@ -1,8 +1,9 @@
 /**
- * Works out how a role counts the iterations of a choreography's loop. Its script's loops can have
- * another shape: if it learns late that the loop has ended, its first iteration comes before its
- * `Loop`. So iterations are counted from the role's steps. A new one begins when a step that can be
- * the role's first in an iteration follows one that can be its last.
+ * Works out how a role counts the iterations of a choreography's loop. The role cannot simply count
+ * the passes through its script's `Loop`, which can have another shape: if the role learns late
+ * that the loop has ended, its first iteration is placed before the `Loop`. So it counts by its own
+ * steps. A new iteration begins when a step that can be its first in an iteration follows a step
+ * that can be its last.
  */
 import { sameCode } from "../model/code.ts";
 import { allSteps } from "../model/global.ts";
@@ -29,9 +30,9 @@ export function recursionsOf<Code>(
   global: Pick<GlobalType<Code>, "roles" | "steps">,
   body: readonly AnyNode[],
 ): readonly Recursion<AmountCode<Code>>[] {
-  return walksIn(global, body).map(({ rec, recursion }) => ({
+  return analyseLoops(global, body).map(({ rec, recursion }) => ({
     ...recursion,
-    ...lastIn(global, rec),
+    ...carriedLabels(global, rec),
   }));
 }
 
@@ -43,12 +44,12 @@ export function unobservedLoops<Code>(
   global: Pick<GlobalType<Code>, "steps">,
   body: readonly AnyNode[],
 ): readonly Pick<Recursion, "label" | "steps">[] {
-  return walksIn(global, body).flatMap(({ recursion, isLastTold }) =>
+  return analyseLoops(global, body).flatMap(({ recursion, isLastTold }) =>
     recursion.atMost !== undefined && isLastTold ? [] : recursion,
   );
 }
 
-function walksIn<Code>({ steps }: Pick<GlobalType<Code>, "steps">, body: readonly AnyNode[]) {
+function analyseLoops<Code>({ steps }: Pick<GlobalType<Code>, "steps">, body: readonly AnyNode[]) {
   const own = allNodes(body).filter(isStep);
   const taken = new Set(own.flatMap(({ label }) => label ?? []));
   return allSteps(steps)
@@ -77,7 +78,7 @@ function isCopy<Code>(one: Rec<Code>, other: Rec<Code>): boolean {
  * Returns the labels that carry over to the next iteration (`last`), and the subset that everyone
  * agrees on.
  */
-function lastIn<Code>(
+function carriedLabels<Code>(
   global: Pick<GlobalType<Code>, "roles" | "steps">,
   { last }: Rec<Code>,
 ): Pick<Recursion, "last" | "agreed"> {
@@ -103,11 +104,11 @@ export function isStep({ instruction, from, only }: AnyNode): boolean {
  * The loop's progress since the role's last step: still the `same` iteration, the `next` iteration,
  * or the loop was `entered`.
  */
-type Since = "same" | "next" | "entered";
+type LoopProgress = "same" | "next" | "entered";
 
 /**
- * The abstract state of the walk: each step that the role may have taken last, prefixed by its
- * `Since`, as in `"next Ask"`.
+ * The abstract state of the walk: each step that the role may have taken last, prefixed by the
+ * loop's progress since then, as in `"next Ask"`.
  */
 type Before = ReadonlySet<string>;
 
@@ -120,24 +121,26 @@ const unreachable: Before = new Set();
 class IterationWalk<Code> {
   readonly #rec: Rec<Code>;
   /** The labels of the steps in the role's script. */
-  readonly #taken: ReadonlySet<string>;
-  readonly #inside = new Set<string>();
-  readonly #outside = new Set<string>();
+  readonly #ownLabels: ReadonlySet<string>;
+  readonly #labelsInLoop = new Set<string>();
+  readonly #labelsOutsideLoop = new Set<string>();
+  /** The labels of the steps that can be the role's first in a new iteration. */
   readonly #begins = new Set<string>();
+  /** The labels of the steps that can be the role's last before a new iteration. */
   readonly #ends = new Set<string>();
   /**
-   * For each pair of consecutive steps of the role, the loop's progress between them. Conflicting
-   * entries mean that the role cannot count.
+   * For each pair of consecutive steps of the role, the loop's progress between them. If one pair
+   * can occur both within an iteration and across two, the role cannot count.
    */
-  readonly #between = new Map<string, Since>();
+  readonly #progressBetween = new Map<string, LoopProgress>();
   /** The states that reach the `again` of each enclosing loop, by the loop's label. */
-  readonly #back = new Map<string, Set<string>>();
+  readonly #statesAtAgain = new Map<string, Set<string>>();
   #canCount = true;
   #seesLastIteration = true;
 
   constructor(rec: Rec<Code>, taken: ReadonlySet<string>) {
     this.#rec = rec;
-    this.#taken = taken;
+    this.#ownLabels = taken;
   }
 
   /**
@@ -149,50 +152,51 @@ class IterationWalk<Code> {
     /** True if the role always has a step in the final iteration. */
     readonly isLastTold: boolean;
   } {
-    this.#sequence(steps, new Set(["same "]), false);
+    this.#walkSteps(steps, new Set(["same "]), false);
     const { label, atMost } = this.#rec;
     // If a label occurs both inside and outside the loop, the role cannot tell from it where it is.
-    const isTold = this.#canCount && ![...this.#inside].some((step) => this.#outside.has(step));
+    const canCountIterations =
+      this.#canCount && ![...this.#labelsInLoop].some((step) => this.#labelsOutsideLoop.has(step));
     const recursion = {
       label,
-      ...(isTold && { atMost }),
-      steps: [...this.#inside],
+      ...(canCountIterations && { atMost }),
+      steps: [...this.#labelsInLoop],
       begins: [...this.#begins],
       ends: [...this.#ends],
     };
     return { recursion, isLastTold: this.#seesLastIteration };
   }
 
-  #sequence(steps: Steps<Code>, before: Before, isInside: boolean): Before {
-    return steps.reduce((now, step) => this.#after(step, now, isInside), before);
+  #walkSteps(steps: Steps<Code>, before: Before, isInside: boolean): Before {
+    return steps.reduce((now, step) => this.#walkStep(step, now, isInside), before);
   }
 
-  #after(step: GlobalStep<Code>, before: Before, isInside: boolean): Before {
+  #walkStep(step: GlobalStep<Code>, before: Before, isInside: boolean): Before {
     switch (step.verb) {
       case "choice": {
-        const isOwn = this.#taken.has(step.label);
+        const isOwn = this.#ownLabels.has(step.label);
         const decided = this.#stepIfOwn(step.label, before, isInside);
         const ends = step.branches.map(({ label, steps }) => {
           // The decider knows the branch, even if the branch's first step belongs to another role.
           const start = isOwn ? this.#recordStep(label, decided, isInside) : decided;
-          return this.#sequence(steps, start, isInside);
+          return this.#walkSteps(steps, start, isInside);
         });
         return new Set(ends.flatMap((end) => [...end]));
       }
       case "rec":
         return isCopy(step, this.#rec)
-          ? this.#leave(this.#repeat(step, withProgress(before, "entered"), true))
-          : this.#repeat(step, before, isInside);
+          ? this.#noteLoopExit(this.#walkToFixpoint(step, withProgress(before, "entered"), true))
+          : this.#walkToFixpoint(step, before, isInside);
       case "again":
-        this.#goBack(step.label, before, isInside);
+        this.#recordJump(step.label, before, isInside);
         return unreachable;
       case "parallel": {
         const forked = this.#stepIfOwn(step.label, before, isInside);
-        const isForked = this.#taken.has(step.label);
+        const isForked = this.#ownLabels.has(step.label);
         // A role that is in one block walks through that block. A role that is in several has a
         // `Fork`, which counts as one step.
         const within = (now: Before, { steps }: (typeof step.blocks)[number]): Before => {
-          const end = this.#sequence(steps, now, isInside);
+          const end = this.#walkSteps(steps, now, isInside);
           return isForked ? now : end;
         };
         return step.blocks.reduce(within, forked);
@@ -207,33 +211,34 @@ class IterationWalk<Code> {
   /**
    * Walks a loop's body until no new state reaches its `again`, and returns the states at its end.
    */
-  #repeat({ label, steps }: Rec<Code>, before: Before, isInside: boolean): Before {
+  #walkToFixpoint({ label, steps }: Rec<Code>, before: Before, isInside: boolean): Before {
     for (let start = before; ;) {
       const back = new Set(start);
-      this.#back.set(label, back);
-      const end = this.#sequence(steps, start, isInside);
+      this.#statesAtAgain.set(label, back);
+      const end = this.#walkSteps(steps, start, isInside);
       if (back.size === start.size) return end;
       start = back;
     }
   }
 
   /** Notes whether the loop can end in an iteration in which the role has had no step. */
-  #leave(end: Before): Before {
+  #noteLoopExit(end: Before): Before {
     if ([...end].some((each) => each.startsWith("next "))) this.#seesLastIteration = false;
     return end;
   }
 
-  #goBack(label: string, before: Before, isInside: boolean): void {
-    const isOwnJump = isInside && label === this.#rec.label;
+  #recordJump(label: string, before: Before, isInside: boolean): void {
+    const repeatsThisLoop = isInside && label === this.#rec.label;
     // The role has no step in this iteration, so it cannot count it.
-    if (isOwnJump && [...before].some((each) => !each.startsWith("same "))) this.#canCount = false;
-    const back = this.#back.get(label);
-    for (const each of isOwnJump ? withProgress(before, "next") : before) back?.add(each);
+    if (repeatsThisLoop && [...before].some((each) => !each.startsWith("same ")))
+      this.#canCount = false;
+    const back = this.#statesAtAgain.get(label);
+    for (const each of repeatsThisLoop ? withProgress(before, "next") : before) back?.add(each);
   }
 
   /** Advances the states over the step `label` if the role takes part in it. */
   #stepIfOwn(label: string, before: Before, isInside: boolean): Before {
-    return this.#taken.has(label) ? this.#recordStep(label, before, isInside) : before;
+    return this.#ownLabels.has(label) ? this.#recordStep(label, before, isInside) : before;
   }
 
   /**
@@ -242,7 +247,7 @@ class IterationWalk<Code> {
    */
   #recordStep(label: string, before: Before, isInside: boolean): Before {
     if (before.size === 0) return before;
-    (isInside ? this.#inside : this.#outside).add(label);
+    (isInside ? this.#labelsInLoop : this.#labelsOutsideLoop).add(label);
     if (isInside) for (const each of before) this.#recordSuccessor(each, label);
     return new Set([`same ${label}`]);
   }
@@ -254,19 +259,19 @@ class IterationWalk<Code> {
   #recordSuccessor(before: string, label: string): void {
     const [how, last] = parseState(before);
     const pair = `${last}\n${label}`;
-    if ((this.#between.get(pair) ?? how) !== how) this.#canCount = false;
-    this.#between.set(pair, how);
-    if (how !== "next" || !this.#inside.has(last)) return;
+    if ((this.#progressBetween.get(pair) ?? how) !== how) this.#canCount = false;
+    this.#progressBetween.set(pair, how);
+    if (how !== "next" || !this.#labelsInLoop.has(last)) return;
     this.#ends.add(last);
     this.#begins.add(label);
   }
 }
 
-function withProgress(before: Before, how: Since): Before {
+function withProgress(before: Before, how: LoopProgress): Before {
   return new Set([...before].map((each) => `${how} ${parseState(each)[1]}`));
 }
 
-function parseState(before: string): readonly [how: Since, last: string] {
+function parseState(before: string): readonly [how: LoopProgress, last: string] {
   const at = before.indexOf(" ");
   const how = before.slice(0, at);
   return [how === "next" || how === "entered" ? how : "same", before.slice(at + 1)];

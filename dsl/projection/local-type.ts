@@ -25,7 +25,8 @@ export interface Done {
 }
 
 /**
- * A send in a local type. Like the next instructions, it refers to its global step for all details.
+ * The instruction that sends the event of `Step`. The choreography's step supplies all details,
+ * such as the label and options.
  */
 export interface LocalWrite<Step> {
   readonly instruction: "WriteToLedger";
@@ -48,11 +49,13 @@ export interface LocalCompute<Step> {
   readonly step: Step;
 }
 
+/** A sleep, for a `wait` step. */
 export interface LocalWait<Step> {
   readonly instruction: "WaitEpochs";
   readonly step: Step;
 }
 
+/** A lookup of an earlier step's event, which does not wait. */
 export interface LocalCheck<Step> {
   readonly instruction: "CheckForEvent";
   readonly step: Step;
@@ -72,7 +75,7 @@ export interface LocalCall<Step, As extends string> {
 export type DecidedAt = "own" | "same" | "member" | { readonly from: string };
 
 /**
- * A choice in which the role computes the decision, or computes which member makes it. `Branches`
+ * An internal choice: the role computes the decision, or computes which member makes it. `Branches`
  * maps labels to bodies.
  */
 export interface LocalSelect<L extends string, At extends DecidedAt, Branches> {
@@ -109,6 +112,7 @@ export interface LocalFork<L extends string, Blocks> {
   readonly blocks: Blocks;
 }
 
+/** A fork in which only the first block to end counts. The role `First` records the winner. */
 export interface LocalRace<L extends string, Blocks, First extends string> extends LocalFork<
   L,
   Blocks
@@ -131,8 +135,9 @@ export interface LocalReturn<L extends string> {
 }
 
 /**
- * The result of a failed merge, with the explanation `Why`. `Definite` is true if appending a
- * continuation cannot help, because both bodies have a first action and they differ.
+ * The result of failing to merge a role's bodies in two branches of a choice, with the explanation
+ * `Why`. `Definite` is true if appending the steps after the choice cannot help, because both
+ * bodies have a first action and those differ.
  */
 export interface ConflictType<Definite extends boolean, Why extends string> {
   readonly conflict: Definite;
@@ -171,9 +176,9 @@ interface MayJump {
   readonly instruction: "Again" | "Loop" | "Branch";
 }
 
-type NodeMentions<Node, X extends string> = Node extends MayJump ? LeadingMentions<Node, X> : false;
+type NodeMentions<Node, X extends string> = Node extends MayJump ? JumpsInNode<Node, X> : false;
 
-type LeadingMentions<Node, X extends string> =
+type JumpsInNode<Node, X extends string> =
   Node extends LocalAgain<infer L>
     ? L extends X
       ? true

@@ -18,37 +18,42 @@ export type ProjectedBody<Code> = readonly ProjectedNode<Code>[];
  * The function that selects the family member that sends or decides (`only`), and the labels of the
  * values that it receives (`agreed`).
  */
-interface Naming<Code> {
+interface SenderSelection<Code> {
   readonly only?: Code;
   readonly agreed?: readonly string[];
 }
 
-interface Selecting<Code> extends Naming<Code> {
+interface MemberSelection<Code> extends SenderSelection<Code> {
+  /** Selects the one member of the receiving family that gets the message. */
   readonly toOnly?: Code;
+  /** Set if a majority of the sender's family decides whether the event counts. */
   readonly failover?: true;
 }
 
 interface Delayed<Code> {
-  /** The time added to the header's `within`; see `withDelays`. */
+  /** Extra time added to the default timeout, for the sender's earlier steps; see `withDelays`. */
   readonly delay?: Delay<AmountCode<Code>>;
 }
 
-interface Awaiting<Code> extends Selecting<Code>, Delayed<Code>, Timing {
+interface WaitFields<Code> extends MemberSelection<Code>, Delayed<Code>, Timing {
   readonly label: string;
   readonly from: string;
   readonly event: Code;
+  /** The label of the collect whose counted events this message fixes for everyone. */
   readonly pins?: string;
   readonly within: AmountCode<Code>;
+  /** Set if the event is encrypted to its receiver. */
   readonly sealed?: true;
   /** Set if each member of the receiving family gets a separate event. */
   readonly addressed?: true;
+  /** With `"absent"`, a timeout lets the role continue without the event, instead of aborting. */
   readonly onTimeout?: "absent";
   readonly accept?: Code;
   /** The labels of the values that `accept` receives, if several roles run it. */
   readonly given?: readonly string[];
 }
 
-interface ProjectedWrite<Code> extends Selecting<Code>, Delayed<Code>, Timing {
+interface ProjectedWrite<Code> extends MemberSelection<Code>, Delayed<Code>, Timing {
   readonly instruction: "WriteToLedger";
   readonly label: string;
   readonly event: Code;
@@ -57,9 +62,14 @@ interface ProjectedWrite<Code> extends Selecting<Code>, Delayed<Code>, Timing {
   readonly once?: true;
   readonly undo?: Code;
   readonly retry?: Code;
+  /** Set for a commit point, after which earlier side effects are never undone. */
   readonly commits?: true;
-  /** The label of the collect that this broadcast pins. */
+  /**
+   * The label of an earlier collect. This broadcast pins it: it fixes which of the collected events
+   * count for everyone.
+   */
   readonly pins?: string;
+  /** The role to whose device the event is encrypted. */
   readonly sealedTo?: string;
   /** The family whose members each get an event of their own. */
   readonly toEach?: string;
@@ -74,11 +84,11 @@ interface ProjectedWrite<Code> extends Selecting<Code>, Delayed<Code>, Timing {
   readonly addressed?: true;
 }
 
-interface ProjectedAwait<Code> extends Awaiting<Code> {
+interface ProjectedAwait<Code> extends WaitFields<Code> {
   readonly instruction: "AwaitEvent";
 }
 
-interface ProjectedThreshold<Code> extends Awaiting<Code> {
+interface ProjectedThreshold<Code> extends WaitFields<Code> {
   readonly instruction: "AwaitThreshold";
   readonly atLeast: AmountCode<Code>;
 }
@@ -96,14 +106,17 @@ interface ProjectedCompute<Code> {
    * action receives everything that the role knows.
    */
   readonly given?: readonly string[];
-  /** The label of an M-of-N collect that the action also receives, although it is a view. */
+  /**
+   * The label of an M-of-N collect that the action also receives. Devices may have received
+   * different quorums, so the action must give the same value for each.
+   */
   readonly combines?: string;
   /** Set if the action also receives the device's private context. */
   readonly unblinds?: true;
 }
 
 /** An internal choice: this role decides, or every device computes the same decision. */
-interface ProjectedSelect<Code> extends Naming<Code> {
+interface ProjectedSelect<Code> extends SenderSelection<Code> {
   readonly instruction: "Branch";
   readonly label: string;
   readonly decide: Code;
@@ -117,7 +130,7 @@ interface ProjectedSelect<Code> extends Naming<Code> {
  * An external choice: the role takes the branch whose first event it receives from the role `from`.
  * @tier internal
  */
-export interface ProjectedOffer<Code> extends Naming<Code> {
+export interface ProjectedOffer<Code> extends SenderSelection<Code> {
   readonly instruction: "Branch";
   readonly label: string;
   readonly from: string;
@@ -154,6 +167,7 @@ export interface ProjectedCall<Code> {
   readonly families?: readonly string[];
   /** The time added to the callee's waits, by their labels. */
   readonly delays?: Readonly<Record<string, Delay<AmountCode<Code>>>>;
+  /** With `"absent"`, the caller continues without a result if the callee aborts. */
   readonly onAbort?: "absent";
   /** Computes this role's `device` in the callee. */
   readonly inputs?: Code;
@@ -178,12 +192,14 @@ export type ProjectedNode<Code> =
       readonly label: string;
       readonly epochs: AmountCode<Code>;
       readonly until?: string;
+      /** The family of which `atLeast` members can abort the session during the sleep. */
       readonly vetoedBy?: string;
       readonly atLeast?: AmountCode<Code>;
     }
   | {
       readonly instruction: "CheckForEvent";
       readonly label: string;
+      /** The label of the earlier step whose event is looked for. */
       readonly of: string;
       readonly from: string;
       readonly event: Code;

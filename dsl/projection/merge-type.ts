@@ -89,8 +89,8 @@ type Merge<A, B, L extends string, Env> = A extends OnlyAwaitsAbort
       : A extends Then<infer NodeA, infer NextA>
         ? B extends Then<infer NodeB, infer NextB>
           ? [NodeA, NodeB] extends [NodeB, NodeA]
-            ? After<NodeA, Merge<NextA, NextB, L, Env>>
-            : NodeA extends Deciding
+            ? Prepend<NodeA, Merge<NextA, NextB, L, Env>>
+            : NodeA extends InternalChoice
               ? MergeDecisions<NodeA, NextA, NodeB, NextB, L, Env> extends infer Decided
                 ? [Decided] extends [never]
                   ? MergeWaits<A, B, L, Env>
@@ -101,7 +101,7 @@ type Merge<A, B, L extends string, Env> = A extends OnlyAwaitsAbort
         : Mismatch<A, B, L>;
 
 /** Matches an internal choice. It is a cheap test that lets most merges skip `MergeDecisions`. */
-interface Deciding {
+interface InternalChoice {
   readonly at: "own" | "same";
 }
 
@@ -134,8 +134,8 @@ type MergeDecisions<NodeA, NextA, NodeB, NextB, L extends string, Env> =
 type OnlyAwaitsAbort = Then<LocalAwaitAbort<string>, Done>;
 
 /**
- * A marker in `Env["staying"]` inside a parallel block after which the role's next action is a
- * wait. It cannot collide with a choice's label.
+ * A marker in `Env["staying"]`. It says that the steps being projected are in a parallel block, and
+ * that the role's next action after the blocks is a wait. It cannot collide with a choice's label.
  */
 export type WaitsAfter = "~waits";
 
@@ -168,7 +168,7 @@ type BeginsWaiting<Body> =
     : false;
 
 /** Prepends `Node` to the body `Next`, or passes `Next` on if it is a conflict. */
-type After<Node, Next> = Next extends AnyConflictType ? Next : Then<Node, Next>;
+type Prepend<Node, Next> = Next extends AnyConflictType ? Next : Then<Node, Next>;
 
 /**
  * Merges two bodies that start by waiting for the same sender into one external choice with all
@@ -178,7 +178,7 @@ type MergeWaits<A, B, L extends string, Env> =
   FirstWaits<A> extends LocalOffer<infer From, infer BranchesA>
     ? FirstWaits<B> extends LocalOffer<infer FromB, infer BranchesB>
       ? [From, FromB] extends [FromB, From]
-        ? OfferOrConflict<From, Alternatives<BranchesA, BranchesB, L, Env>>
+        ? OfferOrConflict<From, MergeAlternatives<BranchesA, BranchesB, L, Env>>
         : ConflictType<
             true,
             `it waits for ${LabelsOf<BranchesA>} from ${From}, and in the branch '${L}' for ${LabelsOf<BranchesB>} from ${FromB}`
@@ -199,7 +199,7 @@ type OfferOrConflict<From extends string, Branches> = [
 /**
  * The union of two tables of bodies by first label. A label that is in both has its bodies merged.
  */
-type Alternatives<A, B, L extends string, Env> = {
+type MergeAlternatives<A, B, L extends string, Env> = {
   readonly [K in keyof A | keyof B]: K extends keyof A
     ? K extends keyof B
       ? MergeAlternative<A[K], B[K], L, Env>
@@ -218,7 +218,7 @@ type MergeAlternative<A, B, L extends string, Env> =
     ? B extends Then<infer NodeB, infer NextB>
       ? [NodeA, NodeB] extends [NodeB, NodeA]
         ? NodeA extends LocalAwait<unknown>
-          ? After<NodeA, Merge<NextA, NextB, L, Env>>
+          ? Prepend<NodeA, Merge<NextA, NextB, L, Env>>
           : Collision<NodeA, L>
         : Collision<NodeA, L>
       : never
@@ -263,8 +263,8 @@ type OfferOf<From extends string, Branches> = Branches extends infer B
   : never;
 
 /**
- * Matches a message that can reveal a branch: it is required and has one fixed sender, so it has no
- * options beyond those listed.
+ * Matches a message that can reveal which branch was taken. It must not be optional and must have
+ * one fixed sender, so its only options are `accept`, `sealed` and `pins`.
  */
 interface RevealingMessage<L extends string, By extends string> {
   readonly label: L;
@@ -353,8 +353,9 @@ type UnmergedAmong<Branches, Role extends string> = Role extends string
   : never;
 
 /**
- * An error message if some role cannot follow the choice that `Rest` expects, judging by the steps
- * so far, and otherwise `never`. Conflicts that no later step could resolve are reported first.
+ * The error message if some role cannot tell the `Branches` of a choice by `By` apart, and
+ * otherwise `never`. `Rest` is the remaining session type, starting at this choice. A conflict that
+ * later steps could resolve is reported only if the session type ends after the choice.
  */
 export type MergeFault<
   H extends HeadType,
@@ -386,8 +387,8 @@ export type MergeError<
 > = `'${Role}' cannot distinguish the branches: ${Why}. Let the decider send '${Role}' a message first in each branch`;
 
 /**
- * The entry in the chain's `Open` for a choice whose merge depends on later steps. `returns` checks
- * it.
+ * A reminder that the merge of the choice `L` depends on later steps. The builder chain keeps it
+ * among its unfinished checks (`Open`), and its final `returns` checks the merge.
  */
 export type DeferredChoice<L extends string> = `choice ${L}`;
 

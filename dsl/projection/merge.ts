@@ -25,6 +25,10 @@ type Merged<Code> =
   | { readonly body: ProjectedBody<Code>; readonly clash?: never }
   | { readonly body?: never; readonly clash: Clash<Code> };
 
+/**
+ * The settings of a merge. `same` compares two pieces of the author's code. `waitsAfter` is true in
+ * a parallel block if the role's next action after the bodies is a wait.
+ */
 type Merging = Pick<Env<unknown>, "same" | "waitsAfter">;
 
 /**
@@ -74,8 +78,8 @@ function mergeRests<Code>(
   }
   const decided = mergeDecisions(a, b, merging);
   if (decided !== undefined) return decided;
-  const left = alternativesOf(a);
-  const right = alternativesOf(b);
+  const left = asExternalChoice(a);
+  const right = asExternalChoice(b);
   if (left === undefined || right === undefined || left.from !== right.from) {
     return { clash: clashOf(a[0], b[0]) };
   }
@@ -146,7 +150,11 @@ interface Alternatives<Code> {
   readonly bodies: ReadonlyMap<string, ProjectedBody<Code>>;
 }
 
-function alternativesOf<Code>(body: ProjectedBody<Code>): Alternatives<Code> | undefined {
+/**
+ * Views `body` as an external choice. Returns `undefined` unless it starts by waiting for a
+ * required message from one fixed sender.
+ */
+function asExternalChoice<Code>(body: ProjectedBody<Code>): Alternatives<Code> | undefined {
   const [head, ...rest] = body;
   switch (head?.instruction) {
     case "AwaitEvent": {
@@ -163,7 +171,7 @@ function alternativesOf<Code>(body: ProjectedBody<Code>): Alternatives<Code> | u
       return { from: head.from, bodies: new Map(bodies) };
     }
     case "Loop": {
-      const inside = alternativesOf(head.steps);
+      const inside = asExternalChoice(head.steps);
       if (inside === undefined) return undefined;
       const bodies = [...inside.bodies.keys()].map((label) => [label, body] as const);
       return { from: inside.from, bodies: new Map(bodies) };
@@ -236,20 +244,20 @@ function clashOf<Code>(
   a: ProjectedNode<Code> | undefined,
   b: ProjectedNode<Code> | undefined,
 ): Clash<Code> {
-  return { reason: reasonOf(a, b), nodes: [a, b] };
+  return { reason: clashReason(a, b), nodes: [a, b] };
 }
 
-function reasonOf<Code>(
+function clashReason<Code>(
   a: ProjectedNode<Code> | undefined,
   b: ProjectedNode<Code> | undefined,
 ): ConflictReason {
-  const kinds = new Set([kindOf(a), kindOf(b)]);
+  const kinds = new Set([activityOf(a), activityOf(b)]);
   if (kinds.has("end")) return kinds.has("wait") ? "ending" : "acting";
   if (kinds.has("act")) return kinds.has("wait") ? "mixed" : "untold";
   return senderOf(a) === senderOf(b) ? "untold" : "senders";
 }
 
-function kindOf<Code>(node: ProjectedNode<Code> | undefined): "end" | "wait" | "act" {
+function activityOf<Code>(node: ProjectedNode<Code> | undefined): "end" | "wait" | "act" {
   if (node === undefined || node.instruction === "Return") return "end";
   return senderOf(node) === undefined ? "act" : "wait";
 }
@@ -288,13 +296,15 @@ function sameNode<Code>(a: ProjectedNode<Code>, b: ProjectedNode<Code>, same: Sa
       return (
         b.instruction === "Branch" &&
         sameFields(a, b, same) &&
-        sameLists(a.branches, b.branches, same)
+        sameNamedBodies(a.branches, b.branches, same)
       );
     case "Loop":
       return b.instruction === "Loop" && sameFields(a, b, same) && sameBody(a.steps, b.steps, same);
     case "Fork":
       return (
-        b.instruction === "Fork" && sameFields(a, b, same) && sameLists(a.blocks, b.blocks, same)
+        b.instruction === "Fork" &&
+        sameFields(a, b, same) &&
+        sameNamedBodies(a.blocks, b.blocks, same)
       );
     case "RunSubProtocol":
       return (
@@ -312,13 +322,13 @@ function sameNode<Code>(a: ProjectedNode<Code>, b: ProjectedNode<Code>, same: Sa
  * `given` and `agreed` follow from the preceding steps, which are equal whenever two instructions
  * are compared.
  */
-const structural = new Set(["branches", "steps", "blocks", "roles", "given", "agreed"]);
+const skippedFields = new Set(["branches", "steps", "blocks", "roles", "given", "agreed"]);
 
 function sameFields(a: object, b: object, same: SameCode): boolean {
-  return sameRecord(a, b, (x, y, field) => structural.has(field) || same(x, y));
+  return sameRecord(a, b, (x, y, field) => skippedFields.has(field) || same(x, y));
 }
 
-function sameLists<Code>(
+function sameNamedBodies<Code>(
   a: Readonly<Record<string, ProjectedBody<Code>>>,
   b: Readonly<Record<string, ProjectedBody<Code>>>,
   same: SameCode,

@@ -50,7 +50,7 @@ import type {
 } from "./local-type.ts";
 import type { MergeBranches, MergeError, WaitsAfter, WaitsNext } from "./merge-type.ts";
 import type { LocalType } from "./script.ts";
-import type { EnterLoop, FollowUnfolded, GoBack, Truncated } from "./unfold-type.ts";
+import type { EnterLoop, FollowUnfolded, ProjectAgain, Truncated } from "./unfold-type.ts";
 import type { Duration } from "../model/duration.ts";
 
 /** The projection of choreography `G` onto `Role`: that role's local type. @tier advanced */
@@ -110,8 +110,9 @@ type FactsOfParts<Declared, Role extends string> =
 export interface EnvType<Loops, Staying extends string> {
   readonly loops: Loops;
   /**
-   * The choices for which a loop is being unfolded. Inside the unfolded copy they project to jumps.
-   * It may also include `WaitsAfter`.
+   * The labels of the choices for which a loop is being unfolded, which means that its `again` is
+   * replaced by one copy of its body. Inside that copy, these choices project to jumps. The union
+   * may also include the marker `WaitsAfter`.
    */
   readonly staying: Staying;
 }
@@ -218,18 +219,25 @@ type CalleeRole<Players, Role extends string> = {
 type ProjectComposite<Step, Role extends string, Next, Env> =
   Step extends ChoiceStep<infer L, infer By, infer Branches>
     ? Step extends { readonly only: true }
-      ? Decide<L, Role extends By ? "member" : { readonly from: By }, Branches, Role, Next, Env>
+      ? ProjectAsDecider<
+          L,
+          Role extends By ? "member" : { readonly from: By },
+          Branches,
+          Role,
+          Next,
+          Env
+        >
       : Role extends By
-        ? Decide<L, "own", Branches, Role, Next, Env>
+        ? ProjectAsDecider<L, "own", Branches, Role, Next, Env>
         : By extends Everyone
-          ? Decide<L, "same", Branches, Role, Next, Env>
-          : Follow<L, Branches, Role, Next, Env>
+          ? ProjectAsDecider<L, "same", Branches, Role, Next, Env>
+          : ProjectByMerging<L, Branches, Role, Next, Env>
     : Step extends RecStep<infer L, infer Most, infer Steps>
       ? TakesPart<Steps, Role, L> extends true
         ? ProjectRec<L, Most, Steps, Role, Next, Env>
         : Next
       : Step extends AgainStep<infer L>
-        ? GoBack<L, Env>
+        ? ProjectAgain<L, Env>
         : Step extends ParallelStep<infer L, infer Blocks>
           ? Step extends { readonly first: infer First extends string }
             ? ProjectRace<L, Blocks, First, Role, Next>
@@ -244,26 +252,33 @@ type ProjectComposite<Step, Role extends string, Next, Env> =
  * Projects a choice that the role decides. The continuation `Next` is copied into the branches only
  * if they cannot be projected without it.
  */
-type Decide<L extends string, At extends DecidedAt, Branches, Role extends string, Next, Env> =
-  Bodies<Branches, Role, FallThrough, Truncated<Env, Next>> extends infer Apart
-    ? Apart extends AnyConflictType
+type ProjectAsDecider<
+  L extends string,
+  At extends DecidedAt,
+  Branches,
+  Role extends string,
+  Next,
+  Env,
+> =
+  BranchBodies<Branches, Role, FallThrough, Truncated<Env, Next>> extends infer WithoutNext
+    ? WithoutNext extends AnyConflictType
       ? Next extends FallThrough
-        ? Apart
-        : Bodies<Branches, Role, Next, Env> extends infer Joined
-          ? Joined extends AnyConflictType
-            ? Joined
-            : Then<LocalSelect<L, At, Joined>, FallThrough>
+        ? WithoutNext
+        : BranchBodies<Branches, Role, Next, Env> extends infer WithNext
+          ? WithNext extends AnyConflictType
+            ? WithNext
+            : Then<LocalSelect<L, At, WithNext>, FallThrough>
           : never
-      : Then<LocalSelect<L, At, Apart>, Next>
+      : Then<LocalSelect<L, At, WithoutNext>, Next>
     : never;
 
 /** Maps each branch's label to its projection, or gives the first conflict inside a branch. */
-type Bodies<Branches, Role extends string, Next, Env, Before = unknown> =
+type BranchBodies<Branches, Role extends string, Next, Env, Before = unknown> =
   Branches extends Snoc<infer Init, StepsPart<infer L, infer Steps>>
     ? ProjectSteps<Steps, Role, Next, Env> extends infer Body
       ? Body extends AnyConflictType
         ? Body
-        : Bodies<Init, Role, Next, Env, Before & Known<L, Body>>
+        : BranchBodies<Init, Role, Next, Env, Before & Known<L, Body>>
       : never
     : Before;
 
@@ -271,7 +286,7 @@ type Bodies<Branches, Role extends string, Next, Env, Before = unknown> =
  * Projects a choice that another role decides, by merging the branches. It tries the branches
  * alone, then with the continuation `Next`, and then with the enclosing loops unfolded once.
  */
-type Follow<L extends string, Branches, Role extends string, Next, Env> =
+type ProjectByMerging<L extends string, Branches, Role extends string, Next, Env> =
   Env extends EnvType<infer Loops, infer Staying>
     ? L extends Staying
       ? Then<LocalAgain<FirstName<L>>, Done>
@@ -281,29 +296,29 @@ type Follow<L extends string, Branches, Role extends string, Next, Env> =
             FallThrough,
             Truncated<Env, Next>,
             FirstName<L>
-          > extends infer Apart
-        ? Apart extends AnyConflictType
-          ? MergeJoined<Apart, L, Branches, Role, Next, Env> extends infer Joined
-            ? Joined extends AnyConflictType
-              ? FollowUnfolded<L, Branches, Role, Next, Env, Loops, never, Joined>
-              : Joined
+          > extends infer WithoutNext
+        ? WithoutNext extends AnyConflictType
+          ? MergeWithNext<WithoutNext, L, Branches, Role, Next, Env> extends infer WithNext
+            ? WithNext extends AnyConflictType
+              ? FollowUnfolded<L, Branches, Role, Next, Env, Loops, never, WithNext>
+              : WithNext
             : never
-          : Append<Apart, Next>
+          : Append<WithoutNext, Next>
         : never
     : never;
 
 /**
  * Merges the branches with `Next` appended to each. If `Next` is empty, that cannot help, and the
- * earlier conflict `Apart` stands.
+ * earlier conflict `WithoutNext` stands.
  */
-type MergeJoined<
-  Apart,
+type MergeWithNext<
+  WithoutNext,
   L extends string,
   Branches,
   Role extends string,
   Next,
   Env,
-> = Next extends FallThrough ? Apart : MergeBranches<Branches, Role, Next, Env, FirstName<L>>;
+> = Next extends FallThrough ? WithoutNext : MergeBranches<Branches, Role, Next, Env, FirstName<L>>;
 
 /**
  * The first label of the choice `L`, which names the loop that the choice becomes after unfolding.
@@ -320,16 +335,21 @@ type ProjectRec<L extends string, Most, Steps, Role extends string, Next, Env> =
     Role,
     FallThrough,
     EnterLoop<L, Most, Steps, FallThrough, Truncated<Env, Next>>
-  > extends infer Apart
-    ? Apart extends AnyConflictType
+  > extends infer WithoutNext
+    ? WithoutNext extends AnyConflictType
       ? Next extends FallThrough
-        ? Apart
-        : ProjectSteps<Steps, Role, Next, EnterLoop<L, Most, Steps, Next, Env>> extends infer Joined
-          ? Joined extends AnyConflictType
-            ? Joined
-            : AsLoop<L, Most, Joined>
+        ? WithoutNext
+        : ProjectSteps<
+              Steps,
+              Role,
+              Next,
+              EnterLoop<L, Most, Steps, Next, Env>
+            > extends infer WithNext
+          ? WithNext extends AnyConflictType
+            ? WithNext
+            : AsLoop<L, Most, WithNext>
           : never
-      : Append<AsLoop<L, Most, Apart>, Next>
+      : Append<AsLoop<L, Most, WithoutNext>, Next>
     : never;
 
 /** Wraps `Body` in the loop `L` if it jumps back to it, and otherwise leaves it as it is. */
@@ -356,16 +376,17 @@ type BlockBodies<Blocks, Role extends string, Next, Env, Before = unknown> =
     : Before;
 
 /**
- * Projects one parallel block on its own. If a branch in it aborts, a role whose next action after
- * the blocks is a wait need not be told the branch.
+ * Projects one parallel block on its own. After a conflict, it tries again if the role's next
+ * action after the blocks is a wait. An abort would interrupt that wait, so the role need not be
+ * told whether a branch in the block aborts.
  */
 type ProjectBlock<Steps, Role extends string, Next, Env> =
-  ProjectSteps<Steps, Role, FallThrough, Outside> extends infer Apart
-    ? Apart extends AnyConflictType
+  ProjectSteps<Steps, Role, FallThrough, Outside> extends infer WithoutNext
+    ? WithoutNext extends AnyConflictType
       ? WaitsNext<Next, Env> extends true
         ? ProjectSteps<Steps, Role, FallThrough, EnvType<Nil, WaitsAfter>>
-        : Apart
-      : Apart
+        : WithoutNext
+      : WithoutNext
     : never;
 
 /**

@@ -142,11 +142,11 @@ function projectRec<Code>(
   if (!participates(rec, env.role)) return { body: next };
   const loop = (body: ProjectedBody<Code>): ProjectedBody<Code> =>
     jumpsTo(label, body) ? [{ instruction: "Loop", label, atMost, steps: body }] : body;
-  const alone = projectSteps(steps, [], enterLoop(rec, [], truncated(env, next)));
-  if (alone.conflict === undefined) return { body: followedBy(loop(alone.body), next) };
-  if (next.length === 0) return alone;
-  const joined = projectSteps(steps, next, enterLoop(rec, next, env));
-  return joined.conflict === undefined ? { body: loop(joined.body) } : joined;
+  const withoutNext = projectSteps(steps, [], enterLoop(rec, [], truncated(env, next)));
+  if (withoutNext.conflict === undefined) return { body: followedBy(loop(withoutNext.body), next) };
+  if (next.length === 0) return withoutNext;
+  const withNext = projectSteps(steps, next, enterLoop(rec, next, env));
+  return withNext.conflict === undefined ? { body: loop(withNext.body) } : withNext;
 }
 
 /**
@@ -177,16 +177,17 @@ function projectParallel<Code>(
 }
 
 /**
- * Projects one parallel block on its own. If a branch in it aborts, a role whose next action after
- * the blocks is a wait need not be told the branch.
+ * Projects one parallel block on its own. After a conflict, it tries again if the role's next
+ * action after the blocks is a wait. An abort would interrupt that wait, so the role need not be
+ * told whether a branch in the block aborts.
  */
 function projectBlock<Code>(
   steps: readonly GlobalStep<Code>[],
   next: ProjectedBody<Code>,
   env: Env<Code>,
 ): Projection<Code> {
-  const alone = projectSteps(steps, [], { ...env, loops: [], waitsAfter: false });
-  if (alone.conflict === undefined || !waitsNext(next, env)) return alone;
+  const withoutNext = projectSteps(steps, [], { ...env, loops: [], waitsAfter: false });
+  if (withoutNext.conflict === undefined || !waitsNext(next, env)) return withoutNext;
   return projectSteps(steps, [], { ...env, loops: [], waitsAfter: true });
 }
 

@@ -1,9 +1,11 @@
 /**
  * Computes the fields that turn a script's `Fork` instruction into a race, in which only the first
- * block to end counts. `first` is the arbiter, the role that records the winner. `stride` is how
- * many iteration numbers one run of the race reserves, so that roles which stop at different points
- * stay aligned. `trailing` lists the blocks that can win before this role has finished its steps in
- * them.
+ * block to end counts. `first` is the arbiter, the role that records the winner. `trailing` lists
+ * the blocks that can win before this role has finished its steps in them.
+ *
+ * Each run of a step has an iteration number, on which sender and receiver must agree. Roles stop
+ * at different points of a losing block, so their counts would diverge. Each run of the race
+ * therefore advances all counts by the same fixed amount, its `stride`.
  */
 import { isEventStep, ownerOf, partsOf, receiversOf } from "../model/global.ts";
 import type { GlobalStep, Race, RolesOf, Steps } from "../model/global.ts";
@@ -45,9 +47,10 @@ function iterationsIn(steps: Steps<unknown>, times = 1): number {
 }
 
 /**
- * Returns the roles that have a step which the arbiter may not wait for, even indirectly through
- * other roles. It walks backwards from `later`, the roles whose next steps the arbiter does wait
- * for.
+ * Returns the roles that may still have a step to take when the arbiter sees the end of `steps`. A
+ * step is known to be done only if a chain of messages leads from it to the arbiter, so the search
+ * walks backwards.
+ * @param later the roles from which such a chain starts after `steps`
  */
 function rolesNotAwaited(
   steps: Steps<unknown>,

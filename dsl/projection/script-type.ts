@@ -130,13 +130,13 @@ interface AnyNode {
  * evaluated.
  */
 interface NodeCases<Node, C extends AnyContexts> {
-  WriteToLedger: Node extends LocalWrite<infer Step> ? Writing<Step, C> : never;
-  AwaitEvent: Node extends LocalAwait<infer Step> ? Awaiting<Step, C> : never;
-  AwaitThreshold: Node extends LocalGather<infer Step> ? Gathering<Step, C> : never;
+  WriteToLedger: Node extends LocalWrite<infer Step> ? WriteNodeOf<Step, C> : never;
+  AwaitEvent: Node extends LocalAwait<infer Step> ? AwaitNodeOf<Step, C> : never;
+  AwaitThreshold: Node extends LocalGather<infer Step> ? ThresholdNodeOf<Step, C> : never;
   Compute: Node extends LocalCompute<LocalStep<infer L, infer At, infer Unblinds>>
     ? At extends Everyone
       ? ComputeNode<L, ValueAt<C, L>, C[true extends Unblinds ? "all" : "same"]> &
-          Combining<Unblinds>
+          CombineFields<Unblinds>
       : ComputeNode<L, ValueAt<C, L>, C["own"]> & WithoutGiven
     : never;
   WaitEpochs: Node extends LocalWait<
@@ -152,13 +152,13 @@ interface NodeCases<Node, C extends AnyContexts> {
     : never;
   CheckForEvent: Node extends LocalCheck<CheckStep<infer L, string, infer Of>>
     ? CheckNode<L, Of, string, SentEvent<EventAt<C, Of>>> &
-        Pinning<EventAt<C, Of>> & { readonly collected?: true }
+        PinsField<EventAt<C, Of>> & { readonly collected?: true }
     : never;
   Branch: Node extends LocalSelect<infer L, infer At, infer Branches>
     ? At extends "own" | "same"
       ? SelectNode<L, keyof Branches & string, C[At], BodiesOf<Branches, C>> &
           (At extends "same" ? WithGiven : WithoutGiven)
-      : WithName<C["same"]> &
+      : WithOnly<C["same"]> &
           (At extends { readonly from: infer From extends string }
             ? OfferNode<L, From, BodiesOf<Branches, C>>
             : SelectNode<L, keyof Branches & string, C["own"], BodiesOf<Branches, C>> &
@@ -189,7 +189,7 @@ interface NodeCases<Node, C extends AnyContexts> {
         C["amount"]
       > &
         WithGiven &
-        Collecting<Given, EachIn<Given>, Players[As & keyof Players], C> &
+        EachFields<Given, EachIn<Given>, Players[As & keyof Players], C> &
         InputsField<
           Given,
           Players[As & keyof Players] & string,
@@ -207,10 +207,11 @@ interface NodeCases<Node, C extends AnyContexts> {
 }
 
 /**
- * The fields of a call that depend on `each`. A member of the family `Each` runs one optional
- * session, and any other `Role` waits for a quorum of them.
+ * The fields of a call that depend on the option `each`, which runs one session of the callee per
+ * member of the family `Each`. A member runs only its own session, and continues if that aborts.
+ * Any other `Role` waits for a quorum of the sessions.
  */
-type Collecting<Given, Each, Role, C extends AnyContexts> = [Each] extends [never]
+type EachFields<Given, Each, Role, C extends AnyContexts> = [Each] extends [never]
   ? Absent<Given, "onTimeout", "onAbort"> & { readonly each?: never }
   : Role extends Each
     ? { readonly each: Each; readonly onAbort: "absent" }
@@ -231,35 +232,35 @@ type InputsField<Given, Role extends string, Device, C extends AnyContexts> = [
   : { readonly inputs: (context: C["own"] & WithMember<EachIn<Given>>) => Awaitable<Device> };
 
 /** The extra fields of a `Compute` at `everyone`, which may combine a quorum. */
-interface Combining<Unblinds> extends WithGiven {
+interface CombineFields<Unblinds> extends WithGiven {
   readonly combines?: string;
   readonly unblinds?: Unblinds;
 }
 
 /** The `WriteToLedger` node of the sender of `Step`. */
-type Writing<Step, C extends AnyContexts> =
+type WriteNodeOf<Step, C extends AnyContexts> =
   Step extends BroadcastStep<infer L, string, infer Given>
     ? WriteToAll<L, SentEvent<EventAt<C, L>>, C["own"]> &
-        OneWrites<Given, EventAt<C, L>, C> &
-        Pinning<EventAt<C, L>>
+        BroadcastWriteFields<Given, EventAt<C, L>, C> &
+        PinsField<EventAt<C, L>>
     : Step extends CollectStep<infer L, string, unknown, unknown>
       ? WriteToAll<L, EventAt<C, L>, C["own"]>
       : Step extends SendStep<infer L, string, infer To, false, infer Given>
         ? WriteToOne<L, EventAt<C, L>, C["own"]> &
-            Sealing<Given, To> &
-            ("only" extends Given ? WithName<C["same"]> : WithoutName & SendDeadline<Given, C>)
+            SealedToField<Given, To> &
+            ("only" extends Given ? WithOnly<C["same"]> : WithoutOnly & SendDeadline<Given, C>)
         : Step extends SendStep<infer L, infer By, infer To, true, infer Given>
           ? WriteToEach<L, EventAt<C, L>, C["own"] & Addressee, To> &
-              Sealing<Given, To> &
-              Selecting<Given, C["same"]> &
+              SealedToField<Given, To> &
+              MemberSelectionFields<Given, C["same"]> &
               (By extends To
-                ? Options<Given, true, EventAt<C, L>, C["own"]> & WaitAtWrite<C["amount"]>
+                ? WaitOptionFields<Given, true, EventAt<C, L>, C["own"]> & WaitAtWrite<C["amount"]>
                 : "only" extends Given
                   ? unknown
                   : SendDeadline<Given, C>)
           : Step extends DistributeStep<infer L, string, infer To, infer Count, infer Given>
             ? WriteToEach<L, EventAt<C, L>, C["own"] & Addressee, To> &
-                Sealing<Given, To> &
+                SealedToField<Given, To> &
                 SendDeadline<[Count] extends ["all"] ? Given : "onTimeout", C>
             : never;
 
@@ -286,8 +287,8 @@ interface WriteToEach<
 }
 
 /**
- * The event that is actually sent for `E`. A pin sends only hashes (`Pinned`), although actions
- * read the contributions.
+ * The event that is actually sent for `E`. A pin, the broadcast that fixes which events of a
+ * collect count, sends only their hashes (`Pinned`), although actions read their payloads.
  */
 type SentEvent<E> = E extends OfPin<string> ? typeof Pinned : E;
 
@@ -295,16 +296,19 @@ type SentEvent<E> = E extends OfPin<string> ? typeof Pinned : E;
  * The `pins` field: the label of the collect whose contributions the event `E` fixes, or forbidden
  * if `E` is not a pin.
  */
-type Pinning<E> =
+type PinsField<E> =
   E extends OfPin<infer Of extends string> ? { readonly pins: Of } : { readonly pins?: never };
 
 /**
  * The extra fields of a broadcast's write. With `only`, one member sends and the others wait at the
  * same instruction, so it also has the fields of a wait.
  */
-type OneWrites<Given, E extends AnyEvent, C extends AnyContexts> = "only" extends Given
-  ? WithName<C["same"]> & ToAll<Given, E, C["all"]> & WaitAtWrite<C["amount"]> & Failover<Given>
-  : WithoutName & SendDeadline<Given, C>;
+type BroadcastWriteFields<Given, E extends AnyEvent, C extends AnyContexts> = "only" extends Given
+  ? WithOnly<C["same"]> &
+      SharedWaitFields<Given, E, C["all"]> &
+      WaitAtWrite<C["amount"]> &
+      Failover<Given>
+  : WithoutOnly & SendDeadline<Given, C>;
 
 interface WaitAtWrite<Amount> {
   readonly within: Amount;
@@ -314,9 +318,9 @@ interface WaitAtWrite<Amount> {
 type Failover<Given> = "failover" extends Given ? { readonly failover: true } : unknown;
 
 /** The fields `only` and `toOnly` of a `send`, as its options `Given` require them. */
-type Selecting<Given, Context> = "toOnly" extends Given
-  ? WithReceiver<Context> & ("only" extends Given ? WithName<Context> : { readonly only?: never })
-  : Naming<Given, Context>;
+type MemberSelectionFields<Given, Context> = "toOnly" extends Given
+  ? WithReceiver<Context> & ("only" extends Given ? WithOnly<Context> : { readonly only?: never })
+  : OnlyField<Given, Context>;
 
 interface WithReceiver<Context> {
   readonly toOnly: (context: Context) => string;
@@ -328,45 +332,47 @@ type SendDeadline<Given, C extends AnyContexts> = "onTimeout" extends Given
   ? { readonly within: C["amount"]; readonly onTimeout: "absent" }
   : unknown;
 
-type Naming<Given, Context> = "only" extends Given ? WithName<Context> : WithoutName;
+type OnlyField<Given, Context> = "only" extends Given ? WithOnly<Context> : WithoutOnly;
 
 /** The fields of a step with `only`, which selects the family member that sends or decides. */
-interface WithName<Context> {
+interface WithOnly<Context> {
   readonly only: (context: Context) => string;
   readonly agreed: readonly string[];
 }
 
-interface WithoutName {
+interface WithoutOnly {
   readonly only?: never;
   readonly agreed?: never;
 }
 
-type Sealing<Given, To extends string> = "sealed" extends Given ? WithSealTo<To> : WithoutSealTo;
+type SealedToField<Given, To extends string> = "sealed" extends Given
+  ? WithSealTo<To>
+  : WithoutSealTo;
 
 /** The `AwaitEvent` node of a receiver of a `broadcast` or `send`. */
-type Awaiting<Step, C extends AnyContexts> =
+type AwaitNodeOf<Step, C extends AnyContexts> =
   Step extends BroadcastStep<infer L, infer By, never>
     ? PlainAwait<By, L, EventAt<C, L>, C["amount"]>
     : Step extends SendStep<infer L, infer By, string, false, never>
       ? PlainAwait<By, L, EventAt<C, L>, C["amount"]>
       : Step extends BroadcastStep<infer L, infer By, infer Given>
         ? AwaitNode<By, L, SentEvent<EventAt<C, L>>, C["amount"]> &
-            ToAll<Given, EventAt<C, L>, C["all"]> &
-            ("only" extends Given ? WithName<C["same"]> & Failover<Given> : WithoutName) &
-            Pinning<EventAt<C, L>>
+            SharedWaitFields<Given, EventAt<C, L>, C["all"]> &
+            ("only" extends Given ? WithOnly<C["same"]> & Failover<Given> : WithoutOnly) &
+            PinsField<EventAt<C, L>>
         : Step extends SendStep<infer L, infer By, string, infer Each, infer Given>
           ? AwaitNode<By, L, EventAt<C, L>, C["amount"]> &
-              Options<Given, Each, EventAt<C, L>, C["own"]> &
-              Selecting<Given, C["same"]>
+              WaitOptionFields<Given, Each, EventAt<C, L>, C["own"]> &
+              MemberSelectionFields<Given, C["same"]>
           : never;
 
 /** The `AwaitThreshold` node of a receiver of a `collect` or `distribute`. */
-type Gathering<Step, C extends AnyContexts> =
+type ThresholdNodeOf<Step, C extends AnyContexts> =
   Step extends CollectStep<infer L, infer By, infer Count extends AnyAmount, never>
     ? PlainThreshold<By, L, EventAt<C, L>, Count, C["amount"]>
     : Step extends CollectStep<infer L, infer By, infer Count extends AnyAmount, infer Given>
       ? ThresholdNode<By, L, EventAt<C, L>, Count, C["amount"]> &
-          ToAll<Given, EventAt<C, L>, C["all"]>
+          SharedWaitFields<Given, EventAt<C, L>, C["all"]>
       : Step extends DistributeStep<
             infer L,
             infer By,
@@ -375,7 +381,7 @@ type Gathering<Step, C extends AnyContexts> =
             infer Given
           >
         ? ThresholdNode<By, L, EventAt<C, L>, Count, C["amount"]> &
-            Options<Given, true, EventAt<C, L>, C["own"]>
+            WaitOptionFields<Given, true, EventAt<C, L>, C["own"]>
         : never;
 
 /** A wait for an unsealed message that has no options, such as `accept` or `onTimeout`. */
@@ -396,7 +402,7 @@ interface PlainThreshold<
 >
   extends ThresholdNode<From, L, E, Count, Within>, NoOptions {}
 
-interface NoOptions extends WithoutSeal, WithoutCheck, WithoutName {
+interface NoOptions extends WithoutSeal, WithoutCheck, WithoutOnly {
   readonly onTimeout?: never;
   readonly addressed?: never;
   readonly pins?: never;
@@ -407,18 +413,23 @@ type BodiesOf<Bodies, C extends AnyContexts> = {
 };
 
 /**
- * The option fields of a wait, each required if it is in `Given` and otherwise forbidden. `Mine` is
- * true if each receiver gets its own event.
+ * The option fields of a wait, each required if it is in `Given` and otherwise forbidden.
+ * `IsAddressed` is true if each receiver gets its own event.
  */
-type Options<Given, Mine, E extends AnyEvent, Context> = ("sealed" extends Given
+type WaitOptionFields<Given, IsAddressed, E extends AnyEvent, Context> = ("sealed" extends Given
   ? WithSeal
   : WithoutSeal) &
   ("accept" extends Given ? WithCheck<Accept<PayloadOf<E>, Context>> : WithoutCheck) &
   Absent<Given, "onTimeout", "onTimeout"> &
-  (Mine extends true ? { readonly addressed: true } : { readonly addressed?: never });
+  (IsAddressed extends true ? { readonly addressed: true } : { readonly addressed?: never });
 
 /** The option fields of a wait for a broadcast or a collect, whose `accept` several roles run. */
-type ToAll<Given, E extends AnyEvent, Context> = Options<Given, false, E, Context> &
+type SharedWaitFields<Given, E extends AnyEvent, Context> = WaitOptionFields<
+  Given,
+  false,
+  E,
+  Context
+> &
   ("accept" extends Given ? WithGiven : WithoutGiven);
 
 /** The field `Name: "absent"`, required if `Mark` is in `Given` and otherwise forbidden. */

@@ -10,7 +10,7 @@ import type { AbortEvent, AnyEvent, InputOf, PayloadSchema } from "../model/even
 import type { Retry } from "../model/retry.ts";
 
 /**
- * The alternatives to a message's `within`, which is 0 if one of them is set.
+ * The alternatives to a message's timeout `within`. If either field is set, `within` is 0.
  * @tier internal
  */
 export interface Timing {
@@ -110,7 +110,10 @@ export interface AwaitNode<
   readonly from: From;
   readonly event: E;
   readonly within: Within;
-  /** The time added to the header's `within`, which counts from when the author can act. */
+  /**
+   * Extra time added to the choreography's default timeout, for the steps that the sender must take
+   * first.
+   */
   readonly delay?: Delay<Within>;
 }
 
@@ -128,7 +131,10 @@ export interface ThresholdNode<
   readonly event: E;
   readonly atLeast: Count;
   readonly within: Within;
-  /** The time added to the header's `within`, which counts from when the author can act. */
+  /**
+   * Extra time added to the choreography's default timeout, for the steps that the senders must
+   * take first.
+   */
   readonly delay?: Delay<Within>;
 }
 
@@ -261,13 +267,18 @@ export interface ForkNode<L extends string, Blocks> {
  * @tier internal
  */
 export interface RaceFields<Arbiter extends string, Amount> {
+  /** The arbiter: the role that records which block has ended first. */
   readonly first: Arbiter;
   /**
-   * The iteration numbers that each run of the race reserves for its steps. Roles stop at different
-   * points of a losing block, so all of them advance by this fixed amount.
+   * The amount by which each run of the race advances the iteration numbers of its steps. Sender
+   * and receiver must agree on those numbers, but roles stop at different points of a losing block.
+   * Advancing by a fixed amount keeps them aligned.
    */
   readonly stride: number;
-  /** The blocks in which this role may have steps left when the arbiter records their end. */
+  /**
+   * The labels of the blocks that can win the race before this role has finished its own steps in
+   * them.
+   */
   readonly trailing?: readonly string[];
   /** How long this role waits for each block to win. A block that cannot end has no entry. */
   readonly delays?: Readonly<Record<string, Delay<Amount>>>;
@@ -315,7 +326,10 @@ export interface AwaitAbortNode<From extends string, Within extends AnyAmount> {
   readonly label: "abort";
   readonly from: From;
   readonly within: Within;
-  /** The time added to the header's `within`, which counts from when the author can act. */
+  /**
+   * Extra time added to the choreography's default timeout, for the steps that the aborting role
+   * must take first.
+   */
   readonly delay?: Delay<Within>;
 }
 
@@ -363,8 +377,11 @@ interface Selection {
 }
 
 /** The fields of a message that select who sends or receives it, or which events count. */
-interface Naming extends Selection {
-  /** Label of the collect whose events the step pins. */
+interface MessageSelection extends Selection {
+  /**
+   * The label of an earlier collect. This message pins it: it fixes which of the collected events
+   * count for everyone.
+   */
   readonly pins?: string;
   /** Selects the member that receives. */
   readonly toOnly?: (context: never) => string;
@@ -381,6 +398,7 @@ export type CallingNode = CallNode<
   never
 > &
   Shared & {
+    /** With `"absent"`, the caller continues without a result if the callee aborts. */
     readonly onAbort?: "absent";
     /** Computes this role's `device` in the callee. */
     readonly inputs?: (context: never) => unknown;
@@ -391,6 +409,7 @@ export type CallingNode = CallNode<
     readonly each?: string;
     readonly atLeast?: AnyAmount;
     readonly within?: AnyAmount;
+    /** With `"absent"`, the caller continues if too few of the sessions finish in time. */
     readonly onTimeout?: "absent";
   };
 
@@ -398,15 +417,24 @@ export type CallingNode = CallNode<
 export type ScriptNode =
   | (WriteNode<string, AnyEvent, never> &
       Timing &
-      Naming & {
+      MessageSelection & {
         readonly sealedTo?: string;
+        /** The receiving family, if each of its members gets a separate event. */
         readonly toEach?: string;
         readonly sealed?: true;
+        /**
+         * Set if a family sends to itself, with a separate event for each member. The receivers
+         * wait at this same instruction.
+         */
         readonly addressed?: true;
         readonly within?: AnyAmount;
         readonly delay?: Delay<AnyAmount>;
         readonly accept?: AnyAccept;
         readonly given?: readonly string[];
+        /**
+         * With `"absent"`, the message is optional: the session continues if it misses its
+         * deadline.
+         */
         readonly onTimeout?: "absent";
       })
   | ((
@@ -414,16 +442,28 @@ export type ScriptNode =
       | ThresholdNode<string, string, AnyEvent, AnyAmount, AnyAmount>
     ) &
       Timing &
-      Naming & {
+      MessageSelection & {
         readonly accept?: AnyAccept;
         readonly given?: readonly string[];
         readonly sealed?: true;
+        /** Set if each member of the receiving family gets a separate event. */
         readonly addressed?: true;
+        /**
+         * With `"absent"`, a timeout lets the role continue without the event, instead of aborting.
+         */
         readonly onTimeout?: "absent";
       })
   | (ComputeNode<string, unknown, never> &
       Shared & {
+        /**
+         * The label of an M-of-N collect that the action also reads. Devices may hold different
+         * quorums, so every quorum must give the same value.
+         */
         readonly combines?: string;
+        /**
+         * True if the action also receives the device's private context, to remove a blinding that
+         * cancels out of the result.
+         */
         readonly unblinds?: boolean;
       })
   | LedgerStateNode
@@ -433,6 +473,7 @@ export type ScriptNode =
       (WithVeto<string, AnyAmount> | WithoutVeto))
   | (CheckNode<string, string, string, AnyEvent> & {
       readonly pins?: string;
+      /** Set if the earlier step has several senders. The value is then their events so far. */
       readonly collected?: true;
     })
   | (SelectNode<string, string, never, ScriptBranches> &
@@ -461,8 +502,8 @@ export interface Script {
   readonly legacyDigest?: string;
   readonly abort: AbortEvent;
   /**
-   * With format 2, sessions parse their params and compare their results. Absent if format 1
-   * devices can run the same digest.
+   * The version of the script format. In format 2, sessions parse their params and compare their
+   * results. The field is absent if devices that know only format 1 can run the same digest.
    */
   readonly format?: 2;
   /** The schema of the session's params, if the choreography has one. */
@@ -503,8 +544,8 @@ export interface Stream {
   /** The labels of the steps that can be this role's first in a segment. */
   readonly firsts: readonly string[];
   /**
-   * Set if the role cannot always count the iterations. It then leaves a segment when the role that
-   * it waits for has left.
+   * Set if the role cannot always count the iterations. It then moves to the next segment when the
+   * role whose message it awaits has done so.
    */
   readonly follows?: boolean;
 }

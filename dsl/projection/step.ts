@@ -1,4 +1,8 @@
-/** Projects a simple step, which has no nested steps, onto one role. */
+/**
+ * Projects a simple step, which has no nested steps, onto one role: a sender gets a write
+ * instruction, a receiver gets a wait, and any other role gets nothing. `local.ts` documents the
+ * instructions' fields.
+ */
 import { dateName, isDated } from "../model/dates.ts";
 import { ProtocolError } from "../errors/errors.ts";
 import { allSteps, isEventStep } from "../model/global.ts";
@@ -35,10 +39,10 @@ export function projectStep<Code>(step: PlainStep<Code>, env: Env<Code>): Projec
     ...(isDated(step) && { until: dateName(step, env.global.steps) }),
     ...("interrupts" in step && { interrupts: true as const }),
   };
-  return nodesOf(step, env).map((node) => ({ ...node, ...timing }));
+  return instructionsFor(step, env).map((node) => ({ ...node, ...timing }));
 }
 
-function nodesOf<Code>(step: PlainStep<Code>, env: Env<Code>): ProjectedBody<Code> {
+function instructionsFor<Code>(step: PlainStep<Code>, env: Env<Code>): ProjectedBody<Code> {
   const { role, global } = env;
   switch (step.verb) {
     case "broadcast":
@@ -66,16 +70,16 @@ function nodesOf<Code>(step: PlainStep<Code>, env: Env<Code>): ProjectedBody<Cod
         ...effectFields(step),
       } as const;
       const wait = { instruction: "AwaitThreshold", label, from, event, atLeast, within } as const;
-      const isOpen = atLeast !== "all" || step.onTimeout !== undefined;
-      const late = isOpen ? ({ within, onTimeout: "absent" } as const) : {};
-      const given = { ...write, ...(sealed && { sealedTo: to }), toEach: to, ...late };
-      const taken = {
+      const canBeLeftOut = atLeast !== "all" || step.onTimeout !== undefined;
+      const deadlineFields = canBeLeftOut ? ({ within, onTimeout: "absent" } as const) : {};
+      const given = { ...write, ...(sealed && { sealedTo: to }), toEach: to, ...deadlineFields };
+      const receive = {
         ...wait,
         ...(sealed && { sealed }),
         addressed: true,
         ...waitOptions(step),
       } as const;
-      return [...(role === from ? [given] : []), ...(role === to ? [taken] : [])];
+      return [...(role === from ? [given] : []), ...(role === to ? [receive] : [])];
     }
     case "local": {
       const { label, at, action, combines, unblinds } = step;
@@ -102,9 +106,9 @@ function nodesOf<Code>(step: PlainStep<Code>, env: Env<Code>): ProjectedBody<Cod
 function projectBroadcast<Code>(step: Broadcast<Code>, env: Env<Code>): ProjectedBody<Code> {
   const { label, by: from, event, within, payload, only } = step;
   const pins = present({ pins: step.pins });
-  const named = memberSelection(step, env);
+  const selection = memberSelection(step, env);
   const failover = present({ failover: step.failover });
-  const wait = { within, ...named, ...waitOptions(step, commonAt(step, env)), ...failover };
+  const wait = { within, ...selection, ...waitOptions(step, commonAt(step, env)), ...failover };
   if (env.role !== from)
     return [{ instruction: "AwaitEvent", label, from, event, ...pins, ...wait }];
   const write = {
@@ -145,7 +149,7 @@ function sendDeadline<Code>({ within, onTimeout }: Broadcast<Code> | Send<Code>)
 function projectSend<Code>(step: Send<Code>, env: Env<Code>): ProjectedBody<Code> {
   const { label, by: from, to, sealed, event, within, payload } = step;
   const each = env.global.roles[to] === "many";
-  const mine = { ...(sealed && { sealed }), ...(each && ({ addressed: true } as const)) };
+  const receiverFields = { ...(sealed && { sealed }), ...(each && ({ addressed: true } as const)) };
   if (env.role === from) {
     const write = {
       instruction: "WriteToLedger",
@@ -155,15 +159,15 @@ function projectSend<Code>(step: Send<Code>, env: Env<Code>): ProjectedBody<Code
       ...effectFields(step),
       ...present({ commits: step.commits }),
     } as const;
-    const more = { ...(sealed && { sealedTo: to }), ...(each && { toEach: to }) };
-    const late = step.only === undefined ? sendDeadline(step) : {};
+    const addressFields = { ...(sealed && { sealedTo: to }), ...(each && { toEach: to }) };
+    const deadlineFields = step.only === undefined ? sendDeadline(step) : {};
     // If a family sends to itself, the receiving members wait at the write instruction.
-    const wait = from === to ? { within, ...mine, ...waitOptions(step) } : late;
-    return [{ ...write, ...memberSelection(step, env), ...more, ...wait }];
+    const wait = from === to ? { within, ...receiverFields, ...waitOptions(step) } : deadlineFields;
+    return [{ ...write, ...memberSelection(step, env), ...addressFields, ...wait }];
   }
   if (env.role !== to) return [];
   const wait = { instruction: "AwaitEvent", label, from, event, within } as const;
-  return [{ ...wait, ...memberSelection(step, env), ...mine, ...waitOptions(step) }];
+  return [{ ...wait, ...memberSelection(step, env), ...receiverFields, ...waitOptions(step) }];
 }
 
 /**
@@ -198,17 +202,19 @@ function waitOptions<Code>(
 }
 
 function projectCheck<Code>({ label, of }: Check, global: GlobalType<Code>) {
-  const seen = allSteps(global.steps).find((step) => step.label === of && isEventStep(step));
-  switch (seen?.verb) {
+  const checkedStep = allSteps(global.steps).find((step) => step.label === of && isEventStep(step));
+  switch (checkedStep?.verb) {
     case "broadcast":
     case "send": {
-      const { by: from, event } = seen;
-      const pins = present({ pins: seen.verb === "broadcast" ? seen.pins : undefined });
+      const { by: from, event } = checkedStep;
+      const pins = present({
+        pins: checkedStep.verb === "broadcast" ? checkedStep.pins : undefined,
+      });
       return { instruction: "CheckForEvent", label, of, from, event, ...pins } as const;
     }
     case "collect":
     case "distribute": {
-      const { by: from, event } = seen;
+      const { by: from, event } = checkedStep;
       return { instruction: "CheckForEvent", label, of, from, event, collected: true } as const;
     }
     default:
@@ -221,11 +227,15 @@ function projectCheck<Code>({ label, of }: Check, global: GlobalType<Code>) {
   }
 }
 
+/**
+ * Returns the fields that a call's options add for `role`: its `inputs`, the handling of an abort
+ * and, with `each`, the quorum of sessions to wait for.
+ */
 function callOptions<Code>(step: Call<Code>, role: string): Partial<ProjectedCall<Code>> {
   const { onAbort, each, atLeast, within, onTimeout, inputs = {} } = step;
   const [own] = Object.entries(inputs).flatMap(([name, code]) => (name === role ? [code] : []));
   const options = { ...present({ onAbort, each }), ...(own === undefined ? {} : { inputs: own }) };
-  // A member continues whether or not its session completes.
+  // With `each`, a family member continues whether or not its own session of the callee completes.
   if (each === role) return { ...options, onAbort: "absent" };
   if (atLeast === undefined || within === undefined) return options;
   return { ...options, atLeast, within, ...present({ onTimeout }) };

@@ -46,6 +46,7 @@ interface Site<Code> {
   readonly outer: string | undefined;
   /** True if the loop is in a parallel block and further steps follow that parallel. */
   readonly isJoined: boolean;
+  /** True if the loop is inside a race. */
   readonly isRaced?: boolean;
 }
 
@@ -73,13 +74,17 @@ export function planStreams<Code>(
   const streams = new Map<string, readonly Stream[]>();
   const obstacles: Obstacle<Code>[] = [];
   for (const site of sites) {
-    const plan = obstacleAt(site, sites) ?? planOf(global, site);
+    const plan = obstacleAt(site, sites) ?? planSegments(global, site);
     if ("what" in plan) obstacles.push({ rec: site.rec, ...plan });
     else for (const [role, own] of plan) streams.set(role, [...(streams.get(role) ?? []), own]);
   }
   return { streams, obstacles };
 }
 
+/**
+ * Returns every loop in `steps`, at any depth, with its position. `around` is the position of
+ * `steps` themselves.
+ */
 function sitesIn<Code>(steps: Steps<Code>, around: Omit<Site<Code>, "rec">): readonly Site<Code>[] {
   return steps.flatMap((step, at) => {
     const before = [...around.before, ...steps.slice(0, at)];
@@ -111,7 +116,7 @@ function obstacleAt<Code>(site: Site<Code>, streams: readonly Site<Code>[]): Rea
   const others = streams.filter((other) => other !== site);
   const later = others.find((other) => allSteps(after).includes(other.rec));
   const earlier = before.find(({ label }) => labels.has(label));
-  const reader = inside.find((step) => !labels.has(sourceOf(step) ?? step.label));
+  const reader = inside.find((step) => !labels.has(referencedLabel(step) ?? step.label));
   const vetoed = inside.find((step) => step.verb === "wait" && step.vetoedBy !== undefined);
   const locks = before.flatMap((step) => (step.verb === "acquire" ? step.lock : []));
   const held = locks.find(
@@ -129,23 +134,28 @@ function obstacleAt<Code>(site: Site<Code>, streams: readonly Site<Code>[]): Rea
   if (what !== undefined) return { what, todo: CALL_ADVICE };
   if (reader !== undefined)
     return {
-      what: `'${reader.label}' reads the events of '${sourceOf(reader)}', a step before it`,
-      todo: `Move '${sourceOf(reader)}' into the stream, or '${reader.label}' before it`,
+      what: `'${reader.label}' reads the events of '${referencedLabel(reader)}', a step before it`,
+      todo: `Move '${referencedLabel(reader)}' into the stream, or '${reader.label}' before it`,
     };
   const todo = "Put that wait into a choreography of its own, and call that";
   return vetoed && { what: `'${vetoed.label}' waits for vetoes`, todo };
 }
 
-function sourceOf<Code>(step: GlobalStep<Code>): string | undefined {
+/**
+ * Returns the label of the earlier step whose events `step` reads: the target of a `check`, or the
+ * collect that a broadcast pins.
+ */
+function referencedLabel<Code>(step: GlobalStep<Code>): string | undefined {
   return step.verb === "check" ? step.of : step.verb === "broadcast" ? step.pins : undefined;
 }
 
 /**
- * Plans how each role finds the end of a segment. A role that knows where each iteration begins
- * counts them. Any other role follows a single device: once that has left the segment without the
- * awaited event, the event belongs to a later segment.
+ * Plans how each role finds the end of a segment, or returns the reason why some role cannot. A
+ * role that knows where each iteration begins counts the iterations. Any other role must begin the
+ * segment by waiting for a single device. If that device leaves the segment without sending the
+ * awaited event, the event belongs to a later segment, so the role moves on too.
  */
-function planOf<Code>(
+function planSegments<Code>(
   global: GlobalType<Code>,
   { rec, after }: Site<Code>,
 ): ReadonlyMap<string, Stream> | Reason {
@@ -154,8 +164,8 @@ function planOf<Code>(
     const body = projection(global, role).body ?? [];
     const nodes = allNodes(body).filter((node) => isStep(node) && labels.has(node.label ?? ""));
     const steps = [...new Set(nodes.flatMap(({ label }) => label ?? []))];
-    const firsts = [...new Set(firstsIn([rec, ...after], new Set(steps)).labels)];
-    const leaders = nodes
+    const firsts = [...new Set(firstOwnLabels([rec, ...after], new Set(steps)).labels)];
+    const firstSenders = nodes
       .filter(({ label }) => firsts.includes(label ?? ""))
       .map((node) =>
         node.instruction === "AwaitEvent" &&
@@ -165,22 +175,24 @@ function planOf<Code>(
           : undefined,
       );
     const counts = canCount(global, rec, body, steps);
-    return steps.length === 0 ? [] : [{ role, steps, firsts, leaders, counts }];
+    return steps.length === 0 ? [] : [{ role, steps, firsts, leaders: firstSenders, counts }];
   });
-  const moving = new Set(parts.flatMap(({ role, counts }) => (counts ? role : [])));
+  const canAdvance = new Set(parts.flatMap(({ role, counts }) => (counts ? role : [])));
   for (const _ of parts)
-    for (const { role, leaders } of parts)
-      if (leaders.every((leader) => moving.has(leader ?? ""))) moving.add(role);
-  const stuck = parts.find(({ role }) => !moving.has(role));
+    for (const { role, leaders: firstSenders } of parts)
+      if (firstSenders.every((leader) => canAdvance.has(leader ?? ""))) canAdvance.add(role);
+  const stuck = parts.find(({ role }) => !canAdvance.has(role));
   if (stuck !== undefined)
     return {
       what: `'${stuck.role}' cannot count the iterations`,
       todo: `Send '${stuck.role}' a message in every iteration, also in the last`,
     };
   const roles = parts.map(({ role }) => role);
-  const missable = new Set(allSteps(global.steps).filter(canBeMissing).map(ownerOf));
-  const optional = roles.filter((role) => global.roles[role] === "one" && missable.has(role));
-  // At least one role must be required, to set the pace.
+  const optionalSenders = new Set(allSteps(global.steps).filter(canBeMissing).map(ownerOf));
+  const optional = roles.filter(
+    (role) => global.roles[role] === "one" && optionalSenders.has(role),
+  );
+  // If every role could be optional, none is, because some role must set the pace.
   const hasOptional = optional.length > 0 && optional.length < roles.length;
   const shared = {
     loop: rec.label,
@@ -229,14 +241,14 @@ function canCount<Code>(
  * Returns the labels in `taken` that can come first in `steps`, and whether some path passes
  * through without any of them.
  */
-function firstsIn<Code>(
+function firstOwnLabels<Code>(
   steps: Steps<Code>,
   taken: ReadonlySet<string>,
 ): { readonly labels: readonly string[]; readonly passes: boolean } {
   const labels: string[] = [];
   for (const step of steps) {
     if (taken.has(step.label)) return { labels: [...labels, step.label], passes: false };
-    const parts = partsOf(step).map((part) => firstsIn(part.steps, taken));
+    const parts = partsOf(step).map((part) => firstOwnLabels(part.steps, taken));
     labels.push(...parts.flatMap((part) => part.labels));
     const passes =
       step.verb === "choice"

@@ -24,7 +24,15 @@ import type { EnvType, Outside, ProjectSteps } from "./project-type.ts";
  * continuation `Next` and outer `Env`. `Complete` is true if the steps being projected extend to
  * the end of its body. `Unfolded` is `"no"`, `"under way"`, or the projected copy of its body.
  */
-interface AroundLoop<L extends string, Most, Steps, Next, Env, Complete extends boolean, Unfolded> {
+interface EnclosingLoop<
+  L extends string,
+  Most,
+  Steps,
+  Next,
+  Env,
+  Complete extends boolean,
+  Unfolded,
+> {
   readonly label: L;
   readonly most: Most;
   readonly steps: Steps;
@@ -37,12 +45,13 @@ interface AroundLoop<L extends string, Most, Steps, Next, Env, Complete extends 
 /** `Env` with the loop `L` pushed as the innermost enclosing loop. */
 export type EnterLoop<L extends string, Most, Steps, Next, Env> =
   Env extends EnvType<infer Loops, infer Staying>
-    ? EnvType<Snoc<Loops, AroundLoop<L, Most, Steps, Next, Env, true, "no">>, Staying>
+    ? EnvType<Snoc<Loops, EnclosingLoop<L, Most, Steps, Next, Env, true, "no">>, Staying>
     : never;
 
 /**
- * The environment for projecting steps without their continuation `Next`. Unless `Next` is empty,
- * the enclosing loops are marked incomplete, which prevents unfolding them.
+ * The environment for projecting steps without the instructions `Next` that follow them. Unless
+ * `Next` is empty, those steps stop short of the end of each enclosing loop's body, so the loops
+ * are marked incomplete and cannot be unfolded.
  */
 export type Truncated<Env, Next> = Next extends FallThrough
   ? Env
@@ -55,19 +64,19 @@ export type Truncated<Env, Next> = Next extends FallThrough
 type Incomplete<Loops> =
   Loops extends Snoc<
     infer Outer,
-    AroundLoop<infer L, infer M, infer S, infer N, infer E, boolean, infer U>
+    EnclosingLoop<infer L, infer M, infer S, infer N, infer E, boolean, infer U>
   >
-    ? Snoc<Incomplete<Outer>, AroundLoop<L, M, S, N, E, false, U>>
+    ? Snoc<Incomplete<Outer>, EnclosingLoop<L, M, S, N, E, false, U>>
     : Loops;
 
 /** The projection of `again L`: a jump, or the copy of the loop's body if it is unfolded. */
-export type GoBack<L extends string, Env> =
-  Env extends EnvType<infer Loops, string> ? GoBackIn<L, Loops> : never;
+export type ProjectAgain<L extends string, Env> =
+  Env extends EnvType<infer Loops, string> ? ProjectAgainIn<L, Loops> : never;
 
-type GoBackIn<L extends string, Loops> =
+type ProjectAgainIn<L extends string, Loops> =
   Loops extends Snoc<
     infer Outer,
-    AroundLoop<infer X, unknown, unknown, unknown, unknown, infer Complete, infer Unfolded>
+    EnclosingLoop<infer X, unknown, unknown, unknown, unknown, infer Complete, infer Unfolded>
   >
     ? L extends X
       ? Complete extends true
@@ -75,7 +84,7 @@ type GoBackIn<L extends string, Loops> =
           ? Then<LocalAgain<L>, Done>
           : Unfolded
         : Then<LocalAgain<L>, Done>
-      : GoBackIn<L, Outer>
+      : ProjectAgainIn<L, Outer>
     : Then<LocalAgain<L>, Done>;
 
 /**
@@ -94,8 +103,8 @@ export type FollowUnfolded<
   Failed,
 > =
   Left extends Snoc<infer Outer, infer Loop1>
-    ? Loop1 extends AroundLoop<infer X, infer Most, unknown, unknown, unknown, true, "no">
-      ? Unrolled<L, Branches, Role, Next, Env, Names | X> extends infer Body
+    ? Loop1 extends EnclosingLoop<infer X, infer Most, unknown, unknown, unknown, true, "no">
+      ? MergeUnfolded<L, Branches, Role, Next, Env, Names | X> extends infer Body
         ? Body extends AnyConflictType
           ? FollowUnfolded<L, Branches, Role, Next, Env, Outer, Names | X, Failed>
           : Mentions<Body, FirstLabelOf<L>> extends true
@@ -108,7 +117,14 @@ export type FollowUnfolded<
 type FirstLabelOf<L extends string> = L extends `${infer Name} | ${string}` ? Name : L;
 
 /** One attempt of `FollowUnfolded`: the merge of `Branches` with the loops `Names` unfolded. */
-type Unrolled<L extends string, Branches, Role extends string, Next, Env, Names extends string> =
+type MergeUnfolded<
+  L extends string,
+  Branches,
+  Role extends string,
+  Next,
+  Env,
+  Names extends string,
+> =
   Env extends EnvType<infer Loops, infer Staying>
     ? UnfoldLoops<Loops, Names, L, Role> extends infer Unfolded
       ? Unfolded extends AnyConflictType
@@ -132,7 +148,7 @@ type UnfoldLoops<Loops, Names extends string, L extends string, Role extends str
     ? UnfoldLoops<Outer, Names, L, Role> extends infer Before
       ? Before extends AnyConflictType
         ? Before
-        : Loop1 extends AroundLoop<
+        : Loop1 extends EnclosingLoop<
               infer X,
               infer Most,
               infer Steps,
@@ -149,7 +165,7 @@ type UnfoldLoops<Loops, Names extends string, L extends string, Role extends str
                 EnvType<
                   Snoc<
                     Around,
-                    AroundLoop<
+                    EnclosingLoop<
                       X,
                       Most,
                       Steps,
@@ -166,7 +182,7 @@ type UnfoldLoops<Loops, Names extends string, L extends string, Role extends str
                 ? Body
                 : Snoc<
                     Before,
-                    AroundLoop<X, Most, Steps, Next, EnvType<Around, Staying>, Complete, Body>
+                    EnclosingLoop<X, Most, Steps, Next, EnvType<Around, Staying>, Complete, Body>
                   >
               : never
             : Snoc<Before, Loop1>
@@ -182,7 +198,7 @@ type UnfoldLast<Body, Loops> =
   Body extends Then<infer Node, infer Next>
     ? Next extends Done
       ? Node extends LocalAgain<infer X>
-        ? GoBackIn<X, Loops>
+        ? ProjectAgainIn<X, Loops>
         : Body
       : Next extends FallThrough
         ? Node extends LocalOffer<infer From, infer Branches>

@@ -1,6 +1,8 @@
 /**
- * The environment of a projection, and helpers for unfolding a loop once. Unfolding lets a role
- * merge a choice that it learns of only in a later iteration.
+ * The environment of a projection, and helpers for unfolding a loop: replacing the jump back to it
+ * by one copy of its body. A role that learns a choice's outcome only in a later iteration needs
+ * this. With the copy in place, its branches start with messages that tell them apart, and so can
+ * be merged.
  */
 import type { SameCode } from "../model/code.ts";
 import type { Choice, GlobalStep, GlobalType, Rec } from "../model/global.ts";
@@ -39,8 +41,10 @@ export interface Enclosing<Code> {
 
 export interface Env<Code> {
   readonly global: GlobalType<Code>;
+  /** The values that each role knows before each step. */
   readonly knowledge: KnownWhere<Code>;
   readonly role: string;
+  /** Compares two pieces of the author's code, to decide whether two instructions are equal. */
   readonly same: SameCode;
   /** The enclosing loops, innermost first. */
   readonly loops: readonly Enclosing<Code>[];

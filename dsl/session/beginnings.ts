@@ -25,11 +25,11 @@ export function leftFactored(
   }
   const parts: string[] = [];
   for (const [first, rests] of groups) {
-    const isOver = rests.every((rest) => rest.length === 0);
+    const allEndHere = rests.every((rest) => rest.length === 0);
     const [only = [], ...others] = rests;
     const after = others.length === 0 ? only : [leftFactored(rests, text)];
-    const items = isOver ? [] : after.flatMap((item) => item ?? []);
-    if (!isOver && items.length < after.length) return undefined;
+    const items = allEndHere ? [] : after.flatMap((item) => item ?? []);
+    if (!allEndHere && items.length < after.length) return undefined;
     parts.push(text.sequence([first, ...items]));
   }
   return parts.length === 1 ? parts[0] : text.choice(parts);

@@ -1,6 +1,6 @@
 /**
  * The bracket handling of the type-level session parser in `parse-type.ts`: its stack frames, and
- * the transitions at `|`, `||`, `}` and `)`.
+ * the transitions at `|`, `||`, `}` and `)`. A part is a branch, a parallel block or a loop body.
  * `R` is the remaining input, `Items` the current sequence, `Seen` the labels in use, `Bound` the
  * enclosing loops, and `F` the top frame of the stack. `Last` is the part that has just ended, and
  * `Done` the list of finished parts. When a frame is taken apart, `Up` is its saved items and `U`
@@ -27,6 +27,7 @@ export interface OpenBracket<
   out Up,
 > {
   readonly kind: Kind;
+  /** A loop's label, `"first"` for a race, and otherwise empty. */
   readonly name: Called;
   /** The branches or blocks parsed so far. */
   readonly done: Done;
@@ -216,18 +217,18 @@ type CloseParallel<
       : never;
 
 /**
- * Continues after a closing bracket. If no path through the bracket reaches its end (`On` is
- * false), a further step is an error.
+ * Continues parsing after a closing bracket. If no path through the bracket reaches its end
+ * (`CanContinue` is false), a further step is an error.
  */
 type AfterComposite<
-  On extends boolean,
+  CanContinue extends boolean,
   L extends string,
   R extends string,
   Items,
   Seen extends string,
   Bound extends string,
   U,
-> = On extends true
+> = CanContinue extends true
   ? AfterItem<R, Items, Seen, Bound, U>
   : R extends `${infer W} ${infer Rest}`
     ? W extends PartEnd

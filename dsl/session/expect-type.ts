@@ -29,11 +29,11 @@ import type {
 } from "./tree-type.ts";
 
 /**
- * The members of a state that follow from its step's label and form `F`, such as `"step"`,
- * `"star?"` or `"choice"`. For each verb it has the type of the label argument: `Label` if the verb
- * fits, and otherwise an error message. For `Vote*`, `star` is `"Vote"`, while `sent` says to use
- * `collect` or `distribute`. As an interface, it is computed once per step rather than in every
- * compiler pass.
+ * The members of a state that follow from its step's label and its form `F`, the kind of step, such
+ * as `"step"`, `"star?"` or `"choice"`. For each verb (a method of the chain, such as `send`), one
+ * member is the type of that verb's label argument: `Label` if the verb fits, and otherwise an
+ * error message. For `Vote*`, `star` is `"Vote"`, while `sent` says to use `collect` or
+ * `distribute`. As an interface, it is computed once per step rather than in every compiler pass.
  */
 interface LabelsByVerb<Label extends string, F extends Form> {
   readonly label: Label;
@@ -64,10 +64,14 @@ interface LabelsByVerb<Label extends string, F extends Form> {
     : NeverMissing<F extends "star" ? `${Label}*` : Label>;
   /**
    * The step's label if it is optional, and otherwise `never`. An optional step's value can differ
-   * between devices, so a verb adds this to `Views`.
+   * between devices, so verbs add this label to the chain's `Views`, the values on which devices
+   * need not agree.
    */
   readonly missing: F extends `${string}?` ? Label : never;
-  /** `"onTimeout"` if the step is optional, which the role's script must then also say. */
+  /**
+   * `"onTimeout"` if the step is optional, and otherwise `never`. A role's script must then have
+   * that field.
+   */
   readonly option: F extends `${string}?` ? "onTimeout" : never;
   /**
    * The type to add to the step's value: `undefined` if the step is optional, and otherwise
@@ -334,6 +338,9 @@ type BranchRestOfStep<
   ? ExpectLongForm<L, F, Tail, PartEnded, DecidedBy<Who, By>, Event>
   : Expect<L, F, Tail, PartEnded, By, Event>;
 
+/**
+ * Marks a plain step as the first of a branch, where only a message from the decider is allowed.
+ */
 type FirstForm<F extends Form> = F extends "step" ? "first" : F;
 
 /**

@@ -40,8 +40,8 @@ export interface LabelPath {
   /** The labels of the steps and loops before this position. */
   readonly seen: SeenLabels;
   /**
-   * The enclosing loops. A jump to one is allowed only if it is `guarded`: not before its first
-   * step (`unguarded`) or from inside a parallel block (`blocked`).
+   * The enclosing loops, by label. A loop is `unguarded` before its first step, `blocked` inside a
+   * parallel block in its body, and otherwise `guarded`. Only a guarded loop may be jumped to.
    */
   readonly bound: Map<string, "unguarded" | "guarded" | "blocked">;
 }
@@ -51,7 +51,7 @@ export interface LabelPath {
  */
 export function checkStep(word: string, label: string, { seen, bound }: LabelPath): void {
   if (seen.has(label)) throw new NotationError("twice", label);
-  if (seen.has(recursion(label))) throw new NotationError("loopAsStep", label);
+  if (seen.has(loopKey(label))) throw new NotationError("loopAsStep", label);
   if (label === "") throw new NotationError("empty");
   if (/[*?]/.test(label)) throw new NotationError("unreadable", word);
   const first = label.charAt(0);
@@ -63,16 +63,16 @@ export function checkStep(word: string, label: string, { seen, bound }: LabelPat
 }
 
 /** Validates a loop's name and records it as seen. */
-export function nameRecursion(name: string, { seen, bound }: LabelPath): void {
+export function checkLoopName(name: string, { seen, bound }: LabelPath): void {
   if (bound.has(name)) throw new NotationError("shadowed", name);
-  if (seen.has(recursion(name))) throw new NotationError("twice", name);
+  if (seen.has(loopKey(name))) throw new NotationError("twice", name);
   if (seen.has(name)) throw new NotationError("loopAsStep", name);
   if (!/^[A-Z]\w*$/.test(name)) throw new NotationError("recursion", `rec ${name}`);
-  seen.add(recursion(name));
+  seen.add(loopKey(name));
 }
 
 /** Returns a loop's key in `SeenLabels`. The space keeps it distinct from any step's label. */
-function recursion(name: string): string {
+function loopKey(name: string): string {
   return `rec ${name}`;
 }
 
@@ -89,24 +89,24 @@ export function checkFirstLabels(branches: readonly SessionBranch[], text: strin
       const todo = better === undefined ? [] : [`Write what they have in common once: '${better}'`];
       throw new NotationError("sameFirst", label, ...todo);
     }
-    if (startsWith(items)?.kind === "again") throw new NotationError("startsAgain", label);
+    if (firstLeaf(items)?.kind === "again") throw new NotationError("startsAgain", label);
     later.add(label);
   }
 }
 
 /** Returns the first step, jump or abort of a sequence, looking inside brackets. */
-export function startsWith([first]: SessionTree):
+export function firstLeaf([first]: SessionTree):
   | SessionStep
   | SessionAgain
   | SessionAbort
   | undefined {
   switch (first?.kind) {
     case "choice":
-      return startsWith(first.branches[0]?.items ?? []);
+      return firstLeaf(first.branches[0]?.items ?? []);
     case "rec":
-      return startsWith(first.items);
+      return firstLeaf(first.items);
     case "parallel":
-      return startsWith(first.blocks[0]?.items ?? []);
+      return firstLeaf(first.blocks[0]?.items ?? []);
     default:
       return first;
   }

@@ -4,7 +4,7 @@
  */
 import { exitsOfItem } from "./exits.ts";
 import { NotationError, mistakenKeywords } from "./faults.ts";
-import { SeenLabels, checkFirstLabels, checkStep, nameRecursion, startsWith } from "./labels.ts";
+import { SeenLabels, checkFirstLabels, checkStep, checkLoopName, firstLeaf } from "./labels.ts";
 import type { LabelPath } from "./labels.ts";
 import type {
   SessionAbort,
@@ -46,7 +46,7 @@ interface Input {
   token: NotationToken;
 }
 
-function take(input: Input): void {
+function advance(input: Input): void {
   input.token = tokenAt(input.notation, input.token.after);
 }
 
@@ -70,7 +70,7 @@ function parseSequence(input: Input, frame: Frame): SessionTree {
       throw new NotationError(isJump ? "unreached" : "dead", item.label);
     }
     if (input.token.kind !== ".") throw noDotBefore(input.token.text);
-    take(input);
+    advance(input);
   }
 }
 
@@ -118,7 +118,7 @@ function parseItem(input: Input, frame: Frame): SessionItem {
   const { kind, text } = input.token;
   switch (kind) {
     case "word":
-      take(input);
+      advance(input);
       return parseWord(text, input, frame);
     case "{":
       return parseChoice(input, frame);
@@ -169,9 +169,9 @@ function withoutMarks(word: string): string {
 function parseSuffixes(step: SessionStep, input: Input): SessionStep {
   const { kind, text, after } = input.token;
   if (kind === "*" || kind === "?") {
-    const isTaken = step.optional || (kind === "*" && step.star);
-    if (isTaken) throw new NotationError("unreadable", `${step.label} ${text}`);
-    take(input);
+    const isMisplacedMark = step.optional || (kind === "*" && step.star);
+    if (isMisplacedMark) throw new NotationError("unreadable", `${step.label} ${text}`);
+    advance(input);
     const marked = kind === "*" ? { ...step, star: true } : { ...step, optional: true };
     return parseSuffixes(marked, input);
   }
@@ -182,8 +182,8 @@ function parseSuffixes(step: SessionStep, input: Input): SessionStep {
 
 /** Parses the roles of the long form `Label{…}`. */
 function withRoles(step: SessionStep, input: Input, at: number): SessionStep {
-  const isGiven = step.role !== undefined || step.roles !== undefined;
-  const found = isGiven ? undefined : upToBrace(input.notation, at);
+  const hasRolesAlready = step.role !== undefined || step.roles !== undefined;
+  const found = hasRolesAlready ? undefined : upToBrace(input.notation, at);
   const read = found === undefined ? undefined : readLongForm(found.text);
   if (found === undefined || read === undefined) throw new NotationError("noDot", "{");
   input.token = tokenAt(input.notation, found.after);
@@ -213,14 +213,14 @@ function parseAbort(input: Input): SessionAbort {
 function parseRec(input: Input, frame: Frame): SessionRec {
   const { kind, text: label } = input.token;
   if (kind !== "word") throw new NotationError("recursion", "rec");
-  nameRecursion(label, frame);
-  take(input);
+  checkLoopName(label, frame);
+  advance(input);
   if (input.token.kind !== "{") throw new NotationError("recursion", `rec ${label}`);
-  take(input);
+  advance(input);
   const bound = new Map(frame.bound).set(label, "unguarded");
-  const items = parseSequence(input, inside(frame, "rec", { bound }));
-  take(input);
-  guard(frame);
+  const items = parseSequence(input, nestedFrame(frame, "rec", { bound }));
+  advance(input);
+  markLoopsGuarded(frame);
   return Object.freeze({ kind: "rec", label, items });
 }
 
@@ -229,8 +229,8 @@ function parseChoice(input: Input, frame: Frame): SessionItem {
   const branches: SessionBranch[] = [];
   const seen: SeenLabels[] = [];
   do {
-    take(input);
-    const own = inside(frame, "choice", { seen: new SeenLabels(frame.seen) });
+    advance(input);
+    const own = nestedFrame(frame, "choice", { seen: new SeenLabels(frame.seen) });
     branches.push(branchOf(parseSequence(input, own)));
     seen.push(own.seen);
   } while (input.token.kind === "|");
@@ -238,8 +238,8 @@ function parseChoice(input: Input, frame: Frame): SessionItem {
   const label = branches.map((branch) => branch.label).join(" | ");
   if (branches.length < 2) throw new NotationError("oneBranch", label);
   checkFirstLabels(branches, input.notation.slice(start, input.token.after - 1));
-  take(input);
-  guard(frame);
+  advance(input);
+  markLoopsGuarded(frame);
   return Object.freeze({ kind: "choice", label, branches: Object.freeze(branches) });
 }
 
@@ -255,16 +255,16 @@ function parseParallel(
 ): Extract<SessionItem, { kind: "parallel" }> {
   const blocks: SessionBranch[] = [];
   do {
-    take(input);
+    advance(input);
     const bound = new Map([...frame.bound.keys()].map((label) => [label, "blocked" as const]));
     blocks.push(
-      branchOf(parseSequence(input, { ...inside(frame, "parallel", { bound }), isRace })),
+      branchOf(parseSequence(input, { ...nestedFrame(frame, "parallel", { bound }), isRace })),
     );
   } while (input.token.kind === "||");
   const label = blocks.map((block) => block.label).join(" || ");
   if (blocks.length < 2) throw new NotationError("oneBlock", label);
-  take(input);
-  guard(frame);
+  advance(input);
+  markLoopsGuarded(frame);
   return Object.freeze({ kind: "parallel", label, blocks: Object.freeze(blocks) });
 }
 
@@ -272,16 +272,16 @@ function parseParallel(
  * Returns the frame for a nested bracket. It shares the parent's seen labels unless `own` overrides
  * them.
  */
-function inside(frame: Frame, kind: Frame["kind"], own: Partial<LabelPath>): Frame {
+function nestedFrame(frame: Frame, kind: Frame["kind"], own: Partial<LabelPath>): Frame {
   const { seen, depth } = frame;
   return { seen, bound: new Map(frame.bound), ...own, kind, depth: depth + 1 };
 }
 
 function branchOf(items: SessionTree): SessionBranch {
-  return Object.freeze({ label: startsWith(items)?.label ?? "", items });
+  return Object.freeze({ label: firstLeaf(items)?.label ?? "", items });
 }
 
 /** Marks the enclosing loops as guarded: a step has occurred in them, so a jump back is allowed. */
-function guard({ bound }: LabelPath): void {
+function markLoopsGuarded({ bound }: LabelPath): void {
   for (const [label, state] of bound) if (state === "unguarded") bound.set(label, "guarded");
 }

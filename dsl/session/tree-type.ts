@@ -32,8 +32,9 @@ export interface StepItem<Label extends string, F extends Form, Who, Event exten
 }
 
 /**
- * The contents of a long form's braces: the author, the receiver, the quorum, and a call's role
- * mapping. An unspecified `By` is `string`, and the others are `unknown`.
+ * The contents of the braces in a step's long form, such as `Ask{app → server}`: the sender, the
+ * receiver, the quorum, and a call's role mapping. An unspecified `By` is `string`, and the others
+ * are `unknown`.
  * @tier internal
  */
 export interface LongFormType<By extends string, To, Count, Players> {
@@ -68,7 +69,10 @@ export type FormOf<W extends string> = W extends `${string}*`
       : "step?"
     : "step";
 
-/** @tier internal */
+/**
+ * A label without its trailing `*`, `?` or `*?`.
+ * @tier internal
+ */
 export type WithoutMarks<W extends string> = W extends `${infer L}*`
   ? L
   : W extends `${infer L}?`
@@ -80,8 +84,14 @@ export type WithoutMarks<W extends string> = W extends `${infer L}*`
 /** @tier internal */
 export type Blank = " " | "\n" | "\t" | "\r";
 
-/** @tier internal */
+/**
+ * The symbols that show that a session type is more than a simple sequence with dots.
+ * @tier internal
+ */
 export type Bracket = "{" | "(" | "|" | "→";
 
-/** @tier internal */
+/**
+ * The notation's punctuation characters, other than the suffixes `*` and `?`.
+ * @tier internal
+ */
 export type Sign = Bracket | "}" | ")" | "." | ",";

@@ -1,7 +1,8 @@
 /**
  * The tokenizer of the type-level session parser. It pads each kind of symbol with spaces across
  * the whole string, instead of scanning by character, because the compiler finds the next match in
- * a single step.
+ * a single step. The file also parses the braces of a step's long form, which names its roles, as
+ * in `Ask{app → server}`.
  */
 import type { LongFormType, Sign } from "./tree-type.ts";
 
@@ -10,7 +11,9 @@ import type { LongFormType, Sign } from "./tree-type.ts";
  * `"A . { B | C } "`.
  */
 export type Words<S extends string> =
-  SingleBlanks<` ${Signs<Brackets<Lines<S>>>} `> extends ` ${infer All}` ? All : never;
+  CollapseSpaces<` ${PadSeparators<PadBrackets<FlattenLines<S>>>} `> extends ` ${infer All}`
+    ? All
+    : never;
 
 /**
  * Appends a dot to `S` and strips `*` and `?` from its labels: `"A* . B?"` becomes `"A . B . "`.
@@ -23,7 +26,7 @@ export type Unmarked<S extends string> = ReplaceAll<
 >;
 
 /** Replaces line breaks and tabs by spaces, and pads commas. */
-type Lines<S extends string> = S extends `${string}${"\t" | "\r" | ","}${string}`
+type FlattenLines<S extends string> = S extends `${string}${"\t" | "\r" | ","}${string}`
   ? ReplaceAll<
       ReplaceAll<ReplaceAll<ReplaceAll<S, "\n", " ", "">, "\t", " ", "">, "\r", " ", "">,
       ",",
@@ -33,7 +36,7 @@ type Lines<S extends string> = S extends `${string}${"\t" | "\r" | ","}${string}
   : ReplaceAll<S, "\n", " ", "">;
 
 /** Pads braces and parentheses with spaces. */
-type Brackets<S extends string> = ReplaceAll<
+type PadBrackets<S extends string> = ReplaceAll<
   ReplaceAll<ReplaceAll<ReplaceAll<S, "{", " { ", "">, "}", " } ", "">, "(", " ( ", "">,
   ")",
   " ) ",
@@ -44,7 +47,7 @@ type Brackets<S extends string> = ReplaceAll<
  * Pads dots, arrows and bars with spaces. That splits `||` in two, so the last replacement joins it
  * again.
  */
-type Signs<S extends string> = ReplaceAll<
+type PadSeparators<S extends string> = ReplaceAll<
   ReplaceAll<ReplaceAll<ReplaceAll<S, ".", " . ", "">, "→", " → ", "">, "|", " | ", "">,
   " |  | ",
   " || ",
@@ -74,12 +77,12 @@ type ReplaceRest<
   : `${Done}${S}`;
 
 /** Collapses each run of spaces into one. */
-type SingleBlanks<S extends string> = S extends `${infer A}        ${infer R}`
-  ? SingleBlanks<`${A} ${R}`>
+type CollapseSpaces<S extends string> = S extends `${infer A}        ${infer R}`
+  ? CollapseSpaces<`${A} ${R}`>
   : S extends `${infer A}  ${infer B}  ${infer C}  ${infer D}  ${infer E}  ${infer R}`
-    ? SingleBlanks<`${A} ${B} ${C} ${D} ${E} ${R}`>
+    ? CollapseSpaces<`${A} ${B} ${C} ${D} ${E} ${R}`>
     : S extends `${infer A}  ${infer R}`
-      ? SingleBlanks<`${A} ${R}`>
+      ? CollapseSpaces<`${A} ${R}`>
       : S;
 
 /**
