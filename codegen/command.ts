@@ -1,7 +1,7 @@
 /**
  * The framework of the `aura` command line, and its `generate` command, which must work before the
- * rest of the package is compiled. Exit codes: 0 for success, 1 for refused, outdated or damaged
- * files, 2 for bad input.
+ * rest of the package is compiled. The exit code is 0 for success and 2 for bad input. It is 1 if a
+ * choreography has errors, or if a file is outdated or damaged.
  */
 import { createRequire } from "node:module";
 import { Command, CommanderError, Option } from "commander";
@@ -24,7 +24,10 @@ export interface StatusStream {
   write(text: string): unknown;
 }
 
-/** Adds a command to `program`; `exit` sets the exit code, and `called` is the command that the user named. */
+/**
+ * Adds a command to `program`. `exit` records the exit code without ending the process, and
+ * `called` is the name of the command that the user typed.
+ */
 export type AddCommand = (
   program: Command,
   host: CommandHost,
@@ -83,13 +86,16 @@ const terminal: CommandHost = {
 type Watch = (files: readonly string[], host: CommandHost) => Promise<void>;
 
 /** Runs `work` while displaying its progress. */
-type Track = <T>(host: CommandHost, work: (onFile?: OnFile) => T) => T;
+type WithProgress = <T>(host: CommandHost, work: (onFile?: OnFile) => T) => T;
 
 /**
- * Builds the `generate` command. `watch`, which adds the option `--watch`, and `track` are injected
- * because they depend on code outside the generator.
+ * Builds the `generate` command. `watch`, which adds the option `--watch`, and `withProgress` are
+ * injected because they depend on code outside the generator.
  */
-export function generateCommand(watch?: Watch, track: Track = (_, work) => work()): AddCommand {
+export function generateCommand(
+  watch?: Watch,
+  withProgress: WithProgress = (_, work) => work(),
+): AddCommand {
   return (program, host, exit) => {
     const command = program
       .command("generate")
@@ -100,7 +106,9 @@ export function generateCommand(watch?: Watch, track: Track = (_, work) => work(
         if (flags.watch === true) return watch?.(files, host);
         const { check = false } = flags;
         const { generate, noneFound } = await import("./generate.ts");
-        const report = track(host, (onFile) => generate({ files, check, cwd: host.cwd, onFile }));
+        const report = withProgress(host, (onFile) =>
+          generate({ files, check, cwd: host.cwd, onFile }),
+        );
         if (report.outcomes.length === 0 && report.refused.length === 0)
           throw noneFound("generate");
         return printGenerated(report, check, host, exit);
@@ -110,8 +118,13 @@ export function generateCommand(watch?: Watch, track: Track = (_, work) => work(
   };
 }
 
+/** The `generate` command without `--watch` or a progress display. */
 export const addGenerate: AddCommand = generateCommand();
 
+/**
+ * Prints the generator's report. Sets the exit code to 1 if a choreography has errors, or if
+ * `--check` found a generated file that is outdated or stray (no source produces it any more).
+ */
 export function printGenerated(
   { outcomes, refused, warnings = [] }: GenerateReport,
   check: boolean,

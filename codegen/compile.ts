@@ -59,8 +59,10 @@ export function openProject(): Project {
 }
 
 /**
- * Compiles the choreographies of `file`, without running it.
- * @param taken the `scriptsKey` of each choreography compiled so far; those of this file are added
+ * Compiles the choreographies of `file`, without running it. Errors in the source are returned as
+ * `problems`.
+ * @param taken the `scriptsKey` of each choreography compiled so far, to detect two with one name.
+ * The keys of this file are added to it.
  */
 export function compile(file: SourceFile, taken: Set<string> = new Set()): Compilation {
   const path = file.getFilePath();
@@ -69,11 +71,11 @@ export function compile(file: SourceFile, taken: Set<string> = new Set()): Compi
   const syntax = asProblems("AURA1801", syntaxErrors(file));
   if (syntax.length > 0) return { choreographies: [], locals: [], problems: syntax };
 
-  const unread: ProtocolError[] = [];
-  const choreographies = readChoreographies(file, unread);
+  const readErrors: ProtocolError[] = [];
+  const choreographies = readChoreographies(file, readErrors);
   const checked = choreographies.map((each) => {
-    const { problems: broken, locals } = checkChoreography(each);
-    const read = () => [
+    const { problems: ruleViolations, locals } = checkChoreography(each);
+    const checkUserCode = () => [
       ...checkActions(each, file),
       ...locals.flatMap(checkIterationReads),
       ...checkBranchValues(each, locals),
@@ -82,12 +84,12 @@ export function compile(file: SourceFile, taken: Set<string> = new Set()): Compi
       ...checkOperations(each),
       ...checkSecrets(each),
     ];
-    return { problems: broken.length > 0 ? broken : read(), locals };
+    return { problems: ruleViolations.length > 0 ? ruleViolations : checkUserCode(), locals };
   });
   const problems = [
-    ...asProblems("AURA1802", unread),
+    ...asProblems("AURA1802", readErrors),
     ...checked.flatMap((each) => each.problems),
-    ...asProblems("AURA1803", sameNames(choreographies, taken)),
+    ...asProblems("AURA1803", duplicateNameErrors(choreographies, taken)),
   ];
   if (problems.length > 0) return { choreographies, locals: [], problems };
 
@@ -99,20 +101,23 @@ export function compile(file: SourceFile, taken: Set<string> = new Set()): Compi
 
 /** Reads and checks the choreographies of a Scribble file, or only the one named `protocol`. */
 export function compileScribble(text: string, file: string, protocol?: string) {
-  const unread: ProtocolError[] = [];
-  const choreographies = attempt(unread, () => readScribble(text, file, protocol)) ?? [];
+  const readErrors: ProtocolError[] = [];
+  const choreographies = attempt(readErrors, () => readScribble(text, file, protocol)) ?? [];
   const problems = [
-    ...unread.map((error) => readErrorToProblem("AURA1806", error, file)),
+    ...readErrors.map((error) => readErrorToProblem("AURA1806", error, file)),
     ...choreographies.flatMap((each) => checkChoreography(each).problems),
   ];
-  return { choreographies, problems: problems.map((problem) => inScribble(problem, text, file)) };
+  return {
+    choreographies,
+    problems: problems.map((problem) => withScribbleAdvice(problem, text, file)),
+  };
 }
 
 /**
  * For branches that start with the same message (AURA1018), rewrites the advice to show the
  * left-factored choice in Scribble syntax.
  */
-function inScribble(problem: SourceProblem, text: string, file: string): SourceProblem {
+function withScribbleAdvice(problem: SourceProblem, text: string, file: string): SourceProblem {
   if (problem.code !== "AURA1018") return problem;
   const better = leftFactoredChoice(parseScribble(text, file), problem.places[0]);
   if (better === undefined) return problem;
@@ -139,8 +144,11 @@ export function scriptsKey({ file, global }: SourceChoreography): string {
   return posix.join(posix.dirname(file), global.name.toLowerCase());
 }
 
-/** Returns an error for each choreography whose scripts would overwrite another's. */
-function sameNames(
+/**
+ * Returns an error for each choreography whose scripts would overwrite another's, and adds the keys
+ * of the remaining ones to `taken`.
+ */
+function duplicateNameErrors(
   choreographies: readonly SourceChoreography[],
   taken: Set<string>,
 ): readonly ProtocolError[] {

@@ -1,4 +1,7 @@
-/** Names that this entry point exported in format 0. See `docs/operate/upgrading.md`. */
+/**
+ * Deprecated exports of the generator's entry point, kept for code that was written against its
+ * first version. See `docs/operate/upgrading.md`.
+ */
 import { Command, CommanderError } from "commander";
 import { addCheck } from "../cli/commands/check.ts";
 import { addDraw } from "../cli/commands/draw.ts";

@@ -55,7 +55,11 @@ export interface GenerateOptions {
 /** A progress callback, called before each source is compiled. */
 export type OnFile = (done: number, all: number) => void;
 
-/** The status of one generated file after a run. @tier advanced */
+/**
+ * The status of one generated file after a run. With `check` nothing changes on disk: a file that
+ * would be written is `outdated`, and one that would be removed is `stray`.
+ * @tier advanced
+ */
 export interface GenerateOutcome {
   /** The file's path, relative to `cwd`. */
   readonly path: string;
@@ -83,7 +87,7 @@ export function generate(options: GenerateOptions): GenerateReport {
   const { files = [], cwd, check = false, onFile } = options;
   try {
     const isNamed = files.length > 0;
-    const paths = existing(isNamed ? files : searchChoreographies([resolve(cwd)]), cwd);
+    const paths = resolveSourceFiles(isNamed ? files : searchChoreographies([resolve(cwd)]), cwd);
     const imported = isNamed || check ? [] : importedChoreographies(resolve(cwd));
     const optional = imported.filter((path) => !paths.includes(path));
     const folders = isNamed ? paths.map(dirname) : foldersUnder(resolve(cwd));
@@ -108,7 +112,10 @@ export function generate(options: GenerateOptions): GenerateReport {
 
 interface GenerationRequest {
   readonly paths: readonly string[];
-  /** Further sources to generate. They are skipped if they have errors. */
+  /**
+   * Sources that the search missed, but whose scripts the project imports. They are skipped if they
+   * have errors.
+   */
   readonly optional?: readonly string[];
   /** The folders in which to remove the scripts of deleted sources. */
   readonly folders: readonly string[];
@@ -124,6 +131,7 @@ export interface Generation {
   readonly problems: readonly SourceProblem[];
   readonly warnings: readonly string[];
   readonly sources: readonly SourceFile[];
+  /** The projection of each role of each choreography that compiled without errors. */
   readonly locals: Compilation["locals"];
 }
 
@@ -145,9 +153,10 @@ function compiledOf(source: SourceFile, taken: Set<string>): Compiled {
 }
 
 /**
- * Compiles `paths`, the optional sources, and the callees whose scripts are missing or stale. A
- * working project must not fail because of a file that the user did not ask for. So such a file is
- * dropped if it has errors, unless it is a callee without any scripts.
+ * Compiles `paths`, plus the optional sources and called choreographies whose scripts are missing
+ * or stale. Errors in those extra files are left out of the result, so that a working project does
+ * not fail over a file that the user did not ask for. The exception is a callee that lacks scripts,
+ * since its caller could not run.
  */
 function compileAll(request: GenerationRequest): readonly Compiled[] {
   const { paths, optional = [], isNamed, cwd, check, onFile } = request;
@@ -165,17 +174,17 @@ function compileAll(request: GenerationRequest): readonly Compiled[] {
   });
   const empty = compiled.find(isEmpty);
   if (isNamed && empty !== undefined) throw noChoreography(relative(cwd, empty.path));
-  const further = (source: SourceFile): Compiled => {
+  const compileExtra = (source: SourceFile): Compiled => {
     const names = compiled.flatMap(({ choreographies }) => choreographies.map(scriptsKey));
     const beside = namesTakenBeside([resolve(source.getFilePath())]);
     return compiledOf(source, new Set([...beside, ...names]));
   };
-  for (const other of others) compiled.push(...[further(other)].filter(needsWriting));
+  for (const other of others) compiled.push(...[compileExtra(other)].filter(needsWriting));
   // A worklist: the loop also visits the callees that it adds to the map.
   const seen = new Map(compiled.map((each) => [each.path, each]));
   for (const caller of seen.values()) {
     for (const callee of caller.problems.length > 0 ? [] : ownCallees(caller.choreographies)) {
-      const found = seen.get(callee.file) ?? further(open(callee.file));
+      const found = seen.get(callee.file) ?? compileExtra(open(callee.file));
       seen.set(callee.file, found);
       if (compiled.includes(found)) continue;
       const isStale = !check && hasScripts(callee, [".ts"]) && needsWriting(found);
@@ -190,7 +199,7 @@ function compileAll(request: GenerationRequest): readonly Compiled[] {
  * version 0.1 are kept, because regenerating would change their digest.
  */
 function needsWriting({ path, locals, choreographies }: Compiled): boolean {
-  const files = filesOf(path, locals);
+  const files = filesToGenerate(path, locals);
   return (
     files.some(
       ([file, text]) =>
@@ -209,19 +218,19 @@ export function generateAll(request: GenerationRequest): Generation {
   const { folders, cwd, check } = request;
   const compiled = compileAll(request);
   const named = (path: string) => relative(cwd, path);
-  const accepted = compiled.filter(({ problems }) => problems.length === 0);
-  const roles = accepted.flatMap(({ locals }) => locals);
+  const errorFree = compiled.filter(({ problems }) => problems.length === 0);
+  const roles = errorFree.flatMap(({ locals }) => locals);
   const wanted = new Map([
-    ...accepted.flatMap(({ path, locals }) => filesOf(path, locals)),
+    ...errorFree.flatMap(({ path, locals }) => filesToGenerate(path, locals)),
     ...roleModulesOf(roles, check),
   ]);
   if (!check) for (const path of wanted.keys()) refuseHandWritten(path, cwd);
-  const failed = new Set(
+  const foldersWithErrors = new Set(
     compiled.flatMap(({ path, problems }) => (problems.length > 0 ? resolve(path, "..") : [])),
   );
   const stale = new Set([
-    ...accepted.flatMap(({ path }) => generatedFrom(resolve(path))),
-    ...folders.filter((folder) => !failed.has(folder)).flatMap(orphansIn),
+    ...errorFree.flatMap(({ path }) => generatedFrom(resolve(path))),
+    ...folders.filter((folder) => !foldersWithErrors.has(folder)).flatMap(orphansIn),
   ]);
   // Remove before writing. On a case-insensitive file system, a stale file can be the same file
   // that is written next.
@@ -230,7 +239,7 @@ export function generateAll(request: GenerationRequest): Generation {
     .map((path) => removeStray(path, cwd, check));
   const warnings = [
     ...warningsIn(
-      accepted.flatMap(({ choreographies }) => choreographies),
+      errorFree.flatMap(({ choreographies }) => choreographies),
       named,
     ),
     ...leakWarnings(roles, wanted, named),
@@ -247,7 +256,10 @@ export function generateAll(request: GenerationRequest): Generation {
   };
 }
 
-/** The protocol names that other files in the same folders use, in the form that `compile` takes. */
+/**
+ * Returns the protocol names that other files in the folders of `paths` already use, each as a
+ * `scriptsKey`.
+ */
 function namesTakenBeside(paths: readonly string[]): Set<string> {
   const names = [...new Set(paths.map(dirname))].flatMap((folder) =>
     protocolsOfOthers(folder, paths).map((name) => join(folder, name.toLowerCase())),
@@ -284,7 +296,7 @@ export function noneFound(command: string): ProtocolError {
 }
 
 /** Resolves `files` against `cwd`, and throws unless each is an existing source file. */
-export function existing(files: readonly string[], cwd: string): readonly string[] {
+export function resolveSourceFiles(files: readonly string[], cwd: string): readonly string[] {
   return files.map((file) => {
     const path = resolve(cwd, file);
     const kind = lookUp(file, cwd);
@@ -353,9 +365,9 @@ function foldersUnder(folder: string): readonly string[] {
 
 /**
  * Returns the path and text of the files to generate for `source`: scripts, protocols, events and
- * instance values.
+ * the constants of expanded fragments. `format` 1 prints scripts as version 0.1 did.
  */
-export function filesOf(
+export function filesToGenerate(
   source: string,
   locals: Compilation["locals"],
   format: 1 | 2 = 2,

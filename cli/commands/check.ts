@@ -11,7 +11,7 @@ import type { AddCommand, CommandHost } from "../../codegen/command.ts";
 import { compile, compileScribble, openProject } from "../../codegen/compile.ts";
 import {
   extensionProblem,
-  filesOf,
+  filesToGenerate,
   findChoreographies,
   isScribble,
   noChoreography,
@@ -195,7 +195,7 @@ function checkFile(
       endsWithin: lengthOf(global),
       hasDurations: usesDurations(global.steps),
     }));
-    const generated = new Map([...filesOf(path, locals), ...roleModulesOf(locals, false)]);
+    const generated = new Map([...filesToGenerate(path, locals), ...roleModulesOf(locals, false)]);
     const leaks = leakWarnings(locals, generated, nameOf);
     return { problems, lengths, warnings: [...warningsIn(choreographies, nameOf), ...leaks] };
   }

@@ -6,7 +6,7 @@ import { compile, openProject } from "../../codegen/compile.ts";
 import type { Compilation } from "../../codegen/compile.ts";
 import { drawSequence } from "../../codegen/draw/sequence.ts";
 import { drawStates } from "../../codegen/draw/states.ts";
-import { existing, noChoreography } from "../../codegen/generate.ts";
+import { resolveSourceFiles, noChoreography } from "../../codegen/generate.ts";
 import { makeFolder, onDisk } from "../../codegen/files/text-file.ts";
 import { errorOf, withFiles } from "../../codegen/problem.ts";
 import { ProtocolError } from "../../dsl/index.ts";
@@ -24,7 +24,7 @@ export const addDraw: AddCommand = (program, host, exit) => {
     .option("-o, --output <folder>", "folder for the diagrams (default: diagrams beside the file)")
     .action((file: string, { role, output }: DrawOptions) => {
       const { cwd } = host;
-      const [path = ""] = existing([file], cwd);
+      const [path = ""] = resolveSourceFiles([file], cwd);
       const compiled = compile(onDisk(file, () => openProject().addSourceFileAtPath(path)));
       for (const problem of compiled.problems) {
         host.error(errorOf(withFiles(problem, (name) => relative(cwd, name))).message);

@@ -1,13 +1,13 @@
 /** `aura generate --watch`: regenerates the role scripts whenever their sources change. */
 import type { CommandHost } from "../../codegen/command.ts";
-import { existing } from "../../codegen/generate.ts";
+import { resolveSourceFiles } from "../../codegen/generate.ts";
 import { untilInterrupted } from "../terminal/interrupt.ts";
 import { LiveScripts } from "../../codegen/plugin/live-scripts.ts";
 import type { Refreshed } from "../../codegen/plugin/live-scripts.ts";
 import { watchScripts } from "../../codegen/plugin/watch.ts";
 
 export async function watch(files: readonly string[], host: CommandHost): Promise<void> {
-  existing(files, host.cwd);
+  resolveSourceFiles(files, host.cwd);
   const scripts = new LiveScripts(host.cwd, files.length > 0 ? { files } : {});
   const print = ({ changes }: Refreshed): void => {
     for (const { status, path } of changes) host.out(`${status} ${path}`);

@@ -6,7 +6,7 @@ import { relative } from "node:path";
 import { Option } from "commander";
 import type { AddCommand } from "../../codegen/command.ts";
 import { compile, openProject } from "../../codegen/compile.ts";
-import { existing, noChoreography } from "../../codegen/generate.ts";
+import { resolveSourceFiles, noChoreography } from "../../codegen/generate.ts";
 import { onDisk } from "../../codegen/files/text-file.ts";
 import { errorOf, withFiles } from "../../codegen/problem.ts";
 import { promelaOf } from "../../runtime/verify/promela.ts";
@@ -80,7 +80,7 @@ export const addVerify: AddCommand = (program, host, exit) => {
     .option("--json", "print one JSON array")
     .option(...forceFlag)
     .action(async (file: string, options: VerifyCommandOptions) => {
-      const [path = ""] = existing([file], host.cwd);
+      const [path = ""] = resolveSourceFiles([file], host.cwd);
       const project = openProject();
       const compiled = compile(onDisk(file, () => project.addSourceFileAtPath(path)));
       for (const problem of compiled.problems) {

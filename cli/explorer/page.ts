@@ -5,7 +5,7 @@
 import { resolve } from "node:path";
 import { compile, openProject } from "../../codegen/compile.ts";
 import { hasCurrentFormat1Scripts } from "../../codegen/format1-scripts.ts";
-import { existing, noChoreography } from "../../codegen/generate.ts";
+import { resolveSourceFiles, noChoreography } from "../../codegen/generate.ts";
 import { onDisk } from "../../codegen/files/text-file.ts";
 import { ownModules } from "../../codegen/read/reach.ts";
 import { errorOf } from "../../codegen/problem.ts";
@@ -132,7 +132,7 @@ export function choreographyIn(
 }
 
 function sourcePath(protocol: string, cwd: string): string {
-  return existing([choreographyFile(resolve(cwd, protocol)) ?? protocol], cwd)[0] ?? "";
+  return resolveSourceFiles([choreographyFile(resolve(cwd, protocol)) ?? protocol], cwd)[0] ?? "";
 }
 
 const invalidProtocolError = new ProtocolError({

@@ -20,11 +20,11 @@ import type { Risk } from "./risks.ts";
 
 /**
  * Returns the warnings for all `choreographies`, without duplicates.
- * @param named shortens a file's path
+ * @param displayPath shortens a file's path for the message
  */
 export function warningsIn(
   choreographies: readonly SourceChoreography[],
-  named: (path: string) => string,
+  displayPath: (path: string) => string,
 ): readonly string[] {
   const finders = [
     importWarnings,
@@ -34,24 +34,27 @@ export function warningsIn(
     stepWarnings,
   ];
   return [
-    ...new Set(choreographies.flatMap((each) => finders.flatMap((find) => find(each, named)))),
+    ...new Set(
+      choreographies.flatMap((each) => finders.flatMap((find) => find(each, displayPath))),
+    ),
   ];
 }
 
 /**
- * Throws if a digest depends on an import that cannot be read. Scripts that seem out of date may
- * then be correct, and regenerating them would give a wrong digest.
+ * Throws if a choreography's digest (its version hash) covers an import that cannot be read. Call
+ * it before reporting scripts as out of date: they may be correct, and regenerating them would
+ * record a wrong digest.
  */
 export function requireReadableImports(
   choreographies: readonly SourceChoreography[],
-  named: (path: string) => string,
+  displayPath: (path: string) => string,
 ): void {
   const [first] = choreographies.flatMap((each) => digestOf(each).unread);
   if (first === undefined) return;
   const { file, line, column } = placeOfNode(first.use);
   throw new ProtocolError({
     code: "InvalidInput",
-    what: `the scripts are out of date, or only seem so because ${first.cause} at ${named(file)}:${line}:${column}`,
+    what: `the scripts are out of date, or only seem so because ${first.cause} at ${displayPath(file)}:${line}:${column}`,
     todo: "Install or build it, or correct the import. If they are still out of date then, run aura generate",
   });
 }
@@ -62,7 +65,7 @@ export function requireReadableImports(
  */
 function stepWarnings(
   choreography: SourceChoreography,
-  named: (path: string) => string,
+  displayPath: (path: string) => string,
 ): readonly string[] {
   const { global } = choreography;
   const streamRisks = planStreams(global).obstacles.map(({ rec, what, todo }): Risk => ({
@@ -85,18 +88,21 @@ function stepWarnings(
       ...earlyDateRisks(global),
     ],
     choreography,
-    named,
+    displayPath,
   );
 }
 
+/**
+ * Returns a warning for each import that the digest should cover, but whose code cannot be read.
+ */
 function importWarnings(
   choreography: SourceChoreography,
-  named: (path: string) => string,
+  displayPath: (path: string) => string,
 ): readonly string[] {
   return digestOf(choreography).unread.map(({ use, cause }) => {
     const { file, line, column } = placeOfNode(use);
     return (
-      `${named(file)}:${line}:${column}: ${cause}, so the digest may differ from that of a complete build. ` +
+      `${displayPath(file)}:${line}:${column}: ${cause}, so the digest may differ from that of a complete build. ` +
       "Install or build it, or correct the import; then run aura generate. (AURA1809)"
     );
   });

@@ -1,6 +1,7 @@
 /**
- * Digests of this package's own protocols. Devices on different releases must run them together, so they depend on the
- * steps alone, and refactoring the code or the schemas leaves them unchanged.
+ * Computes the digests (version hashes) of this package's own protocols. Devices share a session
+ * only if their digests match, and devices on different releases must work together. So these
+ * digests depend on the steps alone, and refactoring the actions or schemas leaves them unchanged.
  */
 import type { GlobalType } from "../../dsl/model/global.ts";
 import type { SourceCode } from "../read/source.ts";
@@ -12,6 +13,7 @@ interface Release {
    * `digest`.
    */
   readonly steps: string;
+  /** The digest with which the protocol was released. */
   readonly digest: string;
 }
 

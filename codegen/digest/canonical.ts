@@ -1,6 +1,7 @@
 /**
- * The canonical form of code: its syntax tree without types, comments or anything a formatter changes. Every user's
- * digest depends on this form, so it must not change between releases.
+ * Converts user code to the canonical form that a digest (a choreography's version hash) covers:
+ * its syntax tree without types, comments or anything a formatter changes. Every user's digest
+ * depends on this form, so it must not change between releases.
  */
 import { ts } from "ts-morph";
 import { originOf } from "../fragments/origin.ts";
@@ -26,7 +27,8 @@ const kindNames: ReadonlyMap<unknown, string> = new Map(
     .map(([name, kind]) => [kind, name]),
 );
 
-const withoutEffect: ReadonlySet<ts.SyntaxKind> = new Set([
+/** The modifiers and tokens that canonical trees leave out. */
+const ignoredKinds: ReadonlySet<ts.SyntaxKind> = new Set([
   SyntaxKind.ExportKeyword,
   SyntaxKind.DefaultKeyword,
   SyntaxKind.PublicKeyword,
@@ -93,8 +95,8 @@ export class CanonicalCode {
     const only = ts.isBlock(node) ? withoutBraces(node) : undefined;
     if (only !== undefined) return this.treeOf(only);
     return [
-      nameOf(node.kind),
-      ...marksOf(node),
+      kindName(node.kind),
+      ...attributesOf(node),
       ...operandsOf(node).map((each) => this.treeOf(each)),
     ];
   }
@@ -115,6 +117,11 @@ export class CanonicalCode {
     return [...this.#unread.values()];
   }
 
+  /**
+   * Returns the tree for a use of `target`. A library's export counts by name. User code counts
+   * with the statements that may write to it while modules load, which are all queued for
+   * `definitions`.
+   */
   #reference(target: Target): Tree {
     if (target.kind === "library") return [target.module, target.name];
     const nodes = [target.part, ...mutationsIn(this.#graph).possibleWriters(target)];
@@ -128,7 +135,7 @@ export class CanonicalCode {
   }
 }
 
-function nameOf(kind: ts.SyntaxKind): string {
+function kindName(kind: ts.SyntaxKind): string {
   return kindNames.get(kind) ?? "";
 }
 
@@ -171,9 +178,9 @@ function withoutBraces(block: ts.Block): ts.Node | undefined {
  * Returns the parts of a node's meaning that are not among its children, such as a unary operator
  * or `const`.
  */
-function marksOf(node: ts.Node): readonly string[] {
+function attributesOf(node: ts.Node): readonly string[] {
   if (ts.isPrefixUnaryExpression(node) || ts.isPostfixUnaryExpression(node))
-    return [nameOf(node.operator)];
+    return [kindName(node.operator)];
   if (ts.isVariableDeclarationList(node)) return [node.getFirstToken()?.getText() ?? ""];
   // Unlike `(a?.b).c`, `a?.b.c` is one chain.
   if (ts.isOptionalChain(node)) return ["?."];
@@ -193,7 +200,7 @@ function operandsOf(node: ts.Node): readonly (ts.Node | undefined)[] {
   if (ts.isBinaryExpression(node) && associative.has(node.operatorToken.kind)) {
     return [node.operatorToken, ...flattened(node, node.operatorToken.kind)];
   }
-  return childrenOf(node).filter(({ kind }) => !withoutEffect.has(kind));
+  return childrenOf(node).filter(({ kind }) => !ignoredKinds.has(kind));
 }
 
 function flattened(code: ts.Node, operator: ts.SyntaxKind): readonly ts.Node[] {

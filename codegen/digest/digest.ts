@@ -28,9 +28,9 @@ export interface Digested {
 const digestCache = new WeakMap<SourceChoreography, Digested>();
 
 /**
- * Returns the digest of a choreography. It covers the steps, the schemas, the shared functions, the
- * user code that these reach, and the callees. It excludes a single role's actions and checks, so
- * that fixing one needs no new version.
+ * Returns the digest of a choreography. It covers the steps, the schemas, the functions that every
+ * device runs, the user code that these reach, and the choreographies that it calls. It excludes a
+ * single role's actions and checks, so that fixing one needs no new version.
  */
 export function digestOf(choreography: SourceChoreography): Digested {
   const digested = digestCache.get(choreography) ?? computeDigest(choreography, []);
@@ -38,6 +38,10 @@ export function digestOf(choreography: SourceChoreography): Digested {
   return digested;
 }
 
+/**
+ * Computes a digest without the cache. `callers` lists the choreographies that are being hashed
+ * further up the stack, as `path#name`, to stop at a recursive call.
+ */
 function computeDigest(
   { global, params, file, instance }: SourceChoreography,
   callers: readonly string[],
@@ -49,7 +53,7 @@ function computeDigest(
   const files: string[] = [];
   const unread: UnreadImport[] = [];
   const treeOf = (code: SourceCode): Tree => canonical.treeOf(expressionOf(code)?.compilerNode);
-  const calleeOf = (name: string, path = file): Tree => {
+  const calleeDigest = (name: string, path = file): Tree => {
     const place = `${path}#${name}`;
     // A built-in callee counts by name only, so that upgrading this package does not change a
     // user's digest. So does a recursive call.
@@ -65,9 +69,9 @@ function computeDigest(
     event: treeOf,
     action: treeOf,
     option: (value) => (typeof value === "object" ? treeOf(value) : [typeof value, String(value)]),
-    callee: calleeOf,
+    callee: calleeDigest,
   });
-  const given = instance && argumentsOf(instance);
+  const given = instance && canonicalArguments(instance);
   const digest = hashOf([
     "aura/digest/v2",
     structure,
@@ -83,10 +87,11 @@ function computeDigest(
 }
 
 /**
- * Returns the canonical trees of a fragment instance's arguments. All of them count, even one that
- * only a role's code uses, because they distinguish instances.
+ * Returns the canonical trees of the arguments passed to a fragment (a function that returns a
+ * choreography). Even an argument that only one role's code uses is hashed, so that calls with
+ * different arguments get different digests.
  */
-function argumentsOf({ owner, arguments: given }: Instance) {
+function canonicalArguments({ owner, arguments: given }: Instance) {
   const code = new CanonicalCode(graphOf(owner));
   return { code, trees: given.map((each) => code.treeOf(each)) };
 }

@@ -1,7 +1,8 @@
 /**
- * The legacy digest: a choreography's version hash as script format 1 computed it, over tokens and
- * only within the choreography's folder. Scripts carry it beside the current digest, so that
- * sessions which began under format 1 are still recognized. Its results must not change.
+ * A digest is a choreography's version hash. The legacy digest is the one that script format 1
+ * used: a hash of source tokens, limited to the choreography's folder. Scripts record it beside the
+ * current digest, so that sessions which began under format 1 are still recognized. Its algorithm
+ * must not change.
  */
 import { posix } from "node:path";
 import { Node, ts } from "ts-morph";
@@ -32,7 +33,8 @@ interface Digests {
 interface Carried {
   readonly legacy: string | undefined;
   /**
-   * A comment for the script, which preserves the digests from before an import stopped resolving.
+   * A comment line for the script, set while an import does not resolve. It saves both digests of
+   * the last complete build, so that a later complete build can restore the legacy digest.
    */
   readonly remembered?: string | undefined;
 }
@@ -42,14 +44,19 @@ export const rememberedMark = "// Before an import stopped resolving:";
 const carriedCache = new WeakMap<SourceChoreography, Carried>();
 
 /**
- * Returns the legacy digest to write into scripts. Recomputing it is not enough, because it changes
- * with formatting and ignores helper functions. So the value in the existing scripts is kept while
- * the current digest is unchanged, and dropped after a change that only the current digest detects.
- * An import that does not resolve also changes the current digest. The earlier digests are then
- * saved in a comment, and restored once a complete build matches them again.
+ * Returns the legacy digest to write into scripts. A recomputed one would change with formatting,
+ * and miss changes to helper functions. So the existing scripts' value is kept while the current
+ * digest is unchanged, and dropped after a change that only the current digest detects.
+ *
+ * An unresolved import changes the current digest too, although the protocol is the same. The
+ * earlier digests are then saved in a comment, and used again once a complete build matches them.
  */
 export function carriedLegacyDigest(choreography: SourceChoreography): Carried {
-  if (isBuiltIn(choreography.file) || choreography.instance || isAfterFormat1(choreography.global))
+  if (
+    isBuiltIn(choreography.file) ||
+    choreography.instance ||
+    usesFeatureAfterFormat1(choreography.global)
+  )
     return { legacy: undefined };
   const next = carriedCache.get(choreography) ?? computeCarriedDigest(choreography);
   carriedCache.set(choreography, next);
@@ -60,7 +67,7 @@ export function carriedLegacyDigest(choreography: SourceChoreography): Carried {
  * Returns whether the choreography uses a feature that format 1 lacked, so that it can have no
  * format 1 sessions.
  */
-function isAfterFormat1(global: GlobalType<SourceCode>): boolean {
+function usesFeatureAfterFormat1(global: GlobalType<SourceCode>): boolean {
   return (
     impliedEvents(global).length > 0 ||
     calleesIn(global.steps).some((callee) => "declaredName" in callee) ||
@@ -73,23 +80,33 @@ function isAfterFormat1(global: GlobalType<SourceCode>): boolean {
 function computeCarriedDigest(choreography: SourceChoreography): Carried {
   const { digest, unread } = digestOf(choreography);
   const { complete, ...before } = generatedDigests(choreography);
-  const computed = legacyDigestOf(choreography.global);
+  const computedLegacy = legacyDigestOf(choreography.global);
   if (unread.length === 0) {
-    const isBack = complete?.digest === digest || complete?.digest === computed;
-    return { legacy: nextLegacyDigest(isBack ? complete : before, digest, computed) };
+    const matchesSavedDigests = complete?.digest === digest || complete?.digest === computedLegacy;
+    return {
+      legacy: nextLegacyDigest(matchesSavedDigests ? complete : before, digest, computedLegacy),
+    };
   }
-  const kept = complete ?? before;
-  const legacy = kept.digest === computed ? computed : kept.legacy;
-  const isAtRisk = legacy !== undefined && kept.digest !== digest;
+  const lastCompleteBuild = complete ?? before;
+  const legacy =
+    lastCompleteBuild.digest === computedLegacy ? computedLegacy : lastCompleteBuild.legacy;
+  const mustSaveDigests = legacy !== undefined && lastCompleteBuild.digest !== digest;
   return {
-    legacy: nextLegacyDigest(before, digest, computed),
-    remembered: isAtRisk ? `${rememberedMark} ${kept.digest} ${legacy}` : undefined,
+    legacy: nextLegacyDigest(before, digest, computedLegacy),
+    remembered: mustSaveDigests
+      ? `${rememberedMark} ${lastCompleteBuild.digest} ${legacy}`
+      : undefined,
   };
 }
 
 /**
- * Chooses the legacy digest to write, from the digests in the existing scripts (`before`) and the
- * two that were just computed.
+ * Chooses the legacy digest to write, given the digests in the existing scripts (`before`) and the
+ * two just computed:
+ * - The current digest is unchanged: keep the recorded legacy digest.
+ * - There are no scripts, or they are format 1 scripts of this source: use `legacy`.
+ * - Only the current digest changed, or none was recorded as legacy: use none, since format 1
+ *   devices may run different code.
+ * - Both digests changed: use `legacy`.
  */
 function nextLegacyDigest(before: Digests, digest: string, legacy: string): string | undefined {
   if (before.digest === digest) return before.legacy;
@@ -106,8 +123,8 @@ export function hasLegacyScripts(choreography: SourceChoreography): boolean {
 }
 
 /**
- * Reads the digests from the first role's existing script. `complete` holds those saved from before
- * an import stopped resolving.
+ * Reads the digests from the first role's existing script. `complete` holds the digests of the last
+ * build in which all imports resolved, if the script has saved them in a comment.
  */
 function generatedDigests({
   file,
@@ -124,6 +141,7 @@ function generatedDigests({
   };
 }
 
+/** Computes the format 1 digest from the source as it is, ignoring existing scripts. */
 export function legacyDigestOf(global: GlobalType<SourceCode>): string {
   return hashOf(
     structureOf(global, {

@@ -1,6 +1,7 @@
 /**
- * Converts the steps of a choreography to the data that its digest hashes. A new option may add to
- * that data only in steps that use it, so that existing digests do not change.
+ * Converts the steps of a choreography to the data that is hashed for its digest (version hash).
+ * When the language gains an option, only steps that use it may get an extra entry, so that
+ * existing digests do not change.
  */
 import { createHash } from "node:crypto";
 import type {
@@ -19,11 +20,16 @@ import type { Tree } from "./canonical.ts";
  * The functions with which one kind of digest (current, legacy or built-in) represents user code.
  */
 interface CodeForms {
+  /** Represents a message's event declaration, with its schema. */
   readonly event: (event: SourceCode) => Tree;
   /** Represents a function that every device runs. */
   readonly action: (action: SourceCode) => Tree;
-  /** Represents a deadline, a count, or an `only` selector. */
+  /**
+   * Represents an option's value: a timeout, a count, or a function that selects one member of a
+   * role.
+   */
   readonly option: (value: SourceCode | string | number) => Tree;
+  /** Represents a called choreography, given its name and source file. */
   readonly callee: (name: string, file: string | undefined) => Tree;
 }
 
@@ -71,7 +77,7 @@ function structureOfStep(step: GlobalStep<SourceCode>, code: CodeForms): Tree {
           step.verb,
           step.label,
           step.by,
-          step.branches.map((part) => structureOfPart(part, code)),
+          step.branches.map((part) => structureOfBranch(part, code)),
         ],
         ...(step.by === everyone ? [code.action(step.decide)] : []),
         ...(step.only ? ["only", code.option(step.only)] : []),
@@ -87,7 +93,7 @@ function structureOfStep(step: GlobalStep<SourceCode>, code: CodeForms): Tree {
     case "again":
       return [step.verb, step.label];
     case "parallel":
-      return structureOfBlocks(step, code);
+      return structureOfParallel(step, code);
     case "call": {
       const { verb, label, callee, roles, params, onAbort } = step;
       const called = [
@@ -97,7 +103,7 @@ function structureOfStep(step: GlobalStep<SourceCode>, code: CodeForms): Tree {
         Object.entries(roles),
         code.action(params),
       ];
-      return [...called, ...(onAbort ? [onAbort] : []), ...eachOf(step, code)];
+      return [...called, ...(onAbort ? [onAbort] : []), ...eachEntries(step, code)];
     }
     case "acquire":
     case "release":
@@ -124,11 +130,11 @@ function structureOfEvent(step: EventStep<SourceCode>, code: CodeForms): Tree {
     code.event(event),
     ...("atLeast" in step ? [code.option(step.atLeast)] : []),
     code.option(within),
-    ...marksOf(step, code),
+    ...optionalEntries(step, code),
   ];
 }
 
-function structureOfPart(
+function structureOfBranch(
   part: {
     readonly label: string;
     readonly steps: readonly GlobalStep<SourceCode>[];
@@ -139,7 +145,7 @@ function structureOfPart(
 }
 
 /** Returns the entries for a message's optional settings. An absent option adds nothing. */
-function marksOf(step: EventStep<SourceCode>, code: CodeForms): readonly Tree[] {
+function optionalEntries(step: EventStep<SourceCode>, code: CodeForms): readonly Tree[] {
   const { sealed, only, pins } = { sealed: undefined, only: undefined, pins: undefined, ...step };
   return [
     ...(sealed ? ["sealed"] : []),
@@ -151,11 +157,11 @@ function marksOf(step: EventStep<SourceCode>, code: CodeForms): readonly Tree[] 
     ...("failover" in step ? ["failover"] : []),
     ...(step.commits ? ["commits"] : []),
     ...(step.interrupts ? ["interrupts"] : []),
-    ...dateOf(step, code),
+    ...untilEntries(step, code),
   ];
 }
 
-function dateOf(
+function untilEntries(
   { until }: EventStep<SourceCode> | Wait<SourceCode>,
   code: CodeForms,
 ): readonly Tree[] {
@@ -163,25 +169,36 @@ function dateOf(
 }
 
 /**
- * Returns the entries for a call with `each`. `inputs` is a single role's code, and so is left out.
+ * Returns the entries for a `call` that runs once per member of a role (`each`), or none for a
+ * plain call. The option `inputs` is a single role's code, and so is left out.
  */
-function eachOf(step: Call<SourceCode>, code: CodeForms): readonly Tree[] {
+function eachEntries(step: Call<SourceCode>, code: CodeForms): readonly Tree[] {
   const { each, atLeast = 0, within = 0, onTimeout = "" } = step;
   if (each === undefined) return [];
   return ["each", each, code.option(atLeast), code.option(within), onTimeout];
 }
 
-function structureOfBlocks(step: Parallel<SourceCode>, code: CodeForms): Tree {
+function structureOfParallel(step: Parallel<SourceCode>, code: CodeForms): Tree {
   const { verb, label, blocks, first, margin = 0 } = step;
   const race = first === undefined ? [] : ["first", first, code.option(margin)];
-  return [verb, label, blocks.map((part) => structureOfPart(part, code)), ...race];
+  return [verb, label, blocks.map((part) => structureOfBranch(part, code)), ...race];
 }
 
 function structureOfWait(step: Wait<SourceCode>, code: CodeForms): Tree {
   const { verb, label, at, epochs } = step;
-  return [verb, label, at, code.option(epochs), ...vetoOf(step, code), ...dateOf(step, code)];
+  return [
+    verb,
+    label,
+    at,
+    code.option(epochs),
+    ...vetoEntries(step, code),
+    ...untilEntries(step, code),
+  ];
 }
 
-function vetoOf({ vetoedBy, atLeast = 1 }: Wait<SourceCode>, code: CodeForms): readonly Tree[] {
+function vetoEntries(
+  { vetoedBy, atLeast = 1 }: Wait<SourceCode>,
+  code: CodeForms,
+): readonly Tree[] {
   return vetoedBy === undefined ? [] : [vetoedBy, code.option(atLeast)];
 }

@@ -1,4 +1,8 @@
-/** Finds the imports whose code a digest should cover, and cannot read. */
+/**
+ * A choreography's digest (version hash) covers the user code that it imports. This file detects
+ * imports whose code cannot be read, such as a workspace package that is not built yet, since the
+ * digest would then differ from that of a complete build.
+ */
 import { ts } from "ts-morph";
 import { bindingsOf, scopeOf } from "../reach/scope.ts";
 import { accessOn, isReference, specifierOf } from "../reach/syntax.ts";
@@ -7,6 +11,7 @@ import type { Target } from "../reach/targets.ts";
 export interface UnreadImport {
   /** The first use of the import. */
   readonly use: ts.Node;
+  /** The reason for the warning, such as `the import "x" does not resolve`. */
   readonly cause: string;
 }
 
@@ -22,7 +27,7 @@ export function whyUnread(node: ts.Node, targets: readonly Target[]): string | u
     return absent.module.includes("?")
       ? undefined
       : `the import "${absent.module}" does not resolve`;
-  const specifier = specifierOf(node) ?? importOf(node);
+  const specifier = specifierOf(node) ?? importSpecifierOf(node);
   if (specifier === undefined) return undefined;
   // Enums are exempt, because a declaration file includes their values.
   const files = targets.flatMap((each) =>
@@ -42,7 +47,7 @@ export function whyUnread(node: ts.Node, targets: readonly Target[]): string | u
 }
 
 /** Returns the specifier of the module from which the name `node` is imported. */
-function importOf(node: ts.Node): string | undefined {
+function importSpecifierOf(node: ts.Node): string | undefined {
   if (!isReference(node)) return undefined;
   const file = node.getSourceFile();
   const [declaration] = bindingsOf(file).get(node.text) ?? [];

@@ -19,13 +19,14 @@ export function drawSequence<Code>(global: GlobalType<Code>): string {
   return `${["sequenceDiagram", ...nested(lines)].join("\n")}\n`;
 }
 
-type Kinds = GlobalType<unknown>["roles"];
+/** Says for each role whether one device plays it, or many (a family). */
+type RoleKinds = GlobalType<unknown>["roles"];
 
-function drawSteps<Code>(steps: readonly GlobalStep<Code>[], kinds: Kinds): readonly string[] {
+function drawSteps<Code>(steps: readonly GlobalStep<Code>[], kinds: RoleKinds): readonly string[] {
   return steps.flatMap((step) => drawStep(step, kinds));
 }
 
-function drawStep<Code>(step: GlobalStep<Code>, kinds: Kinds): readonly string[] {
+function drawStep<Code>(step: GlobalStep<Code>, kinds: RoleKinds): readonly string[] {
   const roles = Object.keys(kinds);
   switch (step.verb) {
     case "broadcast":
@@ -39,25 +40,25 @@ function drawStep<Code>(step: GlobalStep<Code>, kinds: Kinds): readonly string[]
       return arrows(
         step.by,
         [step.to],
-        `${step.label}${optionalMark(step.onTimeout)}${receiverNote(step)}${sealed(step)}${onlyNote(step)}${deadlineNote(step)}${undoNote(step)}${commitNote(step)}`,
+        `${step.label}${optionalMark(step.onTimeout)}${receiverNote(step)}${sealedNote(step)}${onlyNote(step)}${deadlineNote(step)}${undoNote(step)}${commitNote(step)}`,
       );
     case "collect":
       return arrows(
         step.by,
         roles,
-        `${step.label}*${optionalMark(step.onTimeout)} ${quorum(step)}${deadlineNote(step)}${undoNote(step)}`,
+        `${step.label}*${optionalMark(step.onTimeout)} ${quorumNote(step)}${deadlineNote(step)}${undoNote(step)}`,
         kinds,
       );
     case "distribute": {
-      const text = `${step.label}*${optionalMark(step.onTimeout)} ${quorum(step)}${sealed(step)}${deadlineNote(step)}${undoNote(step)}`;
+      const text = `${step.label}*${optionalMark(step.onTimeout)} ${quorumNote(step)}${sealedNote(step)}${deadlineNote(step)}${undoNote(step)}`;
       return arrows(step.by, [step.to], text, kinds);
     }
     case "local":
-      return [noteOver(at(step.at, roles), `${step.label}${undoNote(step)}`)];
+      return [noteOver(rolesAt(step.at, roles), `${step.label}${undoNote(step)}`)];
     case "wait":
-      return [noteOver(at(step.at, roles), `${step.label} (${waitText(step)})`)];
+      return [noteOver(rolesAt(step.at, roles), `${step.label} (${waitText(step)})`)];
     case "check":
-      return [noteOver(at(step.at, roles), `${step.label} (is ${step.of} there?)`)];
+      return [noteOver(rolesAt(step.at, roles), `${step.label} (is ${step.of} there?)`)];
     case "choice": {
       const who =
         step.by === everyone
@@ -109,7 +110,7 @@ function arrows(
   from: string,
   to: readonly string[],
   text: string,
-  kinds?: Kinds,
+  kinds?: RoleKinds,
   arrow = "->>",
 ): readonly string[] {
   const amongThemselves = kinds?.[from] === "many";
@@ -129,12 +130,16 @@ function noteOver(roles: readonly string[], text: string): string {
   return `Note over ${ends.join(",")}: ${escaped(text)}`;
 }
 
+/**
+ * Draws a choice's branches or a parallel step's blocks. `first` and `others` are the Mermaid
+ * keywords that open them, and `remark` follows the first one's label.
+ */
 function drawParts<Code>(
   first: string,
   others: string,
   parts: readonly Branch<Code>[],
   remark: string,
-  kinds: Kinds,
+  kinds: RoleKinds,
 ): readonly string[] {
   const lines = parts.flatMap(({ label, steps }, index) => [
     `${index === 0 ? first : others} ${escaped(`${label} ${index === 0 ? remark : ""}`.trim())}`,
@@ -143,7 +148,7 @@ function drawParts<Code>(
   return [...lines, "end"];
 }
 
-function at(place: string, roles: readonly string[]): readonly string[] {
+function rolesAt(place: string, roles: readonly string[]): readonly string[] {
   return place === everyone ? roles : [place];
 }
 
@@ -163,7 +168,11 @@ function drawCall<Code>(step: Call<Code>, roles: readonly string[]): readonly st
   const name = `${label}${each === undefined ? optionalMark(onAbort) : `*${optionalMark(onTimeout)}`}`;
   const note = noteOver(rolesInCall(step, roles), `${name} = ${callText(step)}`);
   if (each === undefined) return [note];
-  return [`par ${escaped(`for each of ${each} ${quorum({ atLeast })}`)}`, ...nested([note]), "end"];
+  return [
+    `par ${escaped(`for each of ${each} ${quorumNote({ atLeast })}`)}`,
+    ...nested([note]),
+    "end",
+  ];
 }
 
 function callText({ callee, roles }: CallLike): string {
@@ -215,11 +224,11 @@ function receiverNote<Code>({ by, to, toOnly }: Send<Code>): string {
   return by === to ? " (to the other members)" : "";
 }
 
-function sealed(step: { readonly sealed?: true }): string {
+function sealedNote(step: { readonly sealed?: true }): string {
   return step.sealed === true ? " (sealed)" : "";
 }
 
-function quorum({ atLeast }: { readonly atLeast: unknown }): string {
+function quorumNote({ atLeast }: { readonly atLeast: unknown }): string {
   return atLeast === "all" ? "(all)" : `(at least ${amountText(atLeast)})`;
 }
 

@@ -32,24 +32,25 @@ export function scriptBinding(role: string, taken: readonly string[] = []): stri
 }
 
 /**
- * Returns the file name, without its extension, of the protocol for a single role. It cannot
- * collide, because protocol names have no dot.
+ * Returns the file name, without its extension, of the protocol module that loads only one role's
+ * code. It cannot collide, because protocol names have no dot.
  */
 export function roleProtocolFile(protocol: string, role: string, roles: readonly string[]): string {
   return `${scriptFile(protocol, role, roles)}.protocol`;
 }
 
 /**
- * Returns the file name, without its extension, of the outlines of all roles. It cannot collide,
- * because role names have no hyphen.
+ * Returns the file name, without its extension, of the module with every role's outline (its script
+ * without its own code). It cannot collide, because role names have no hyphen.
  */
 export function outlinesFile(protocol: string): string {
   return `${protocol}.role-outlines`;
 }
 
 /**
- * Returns the file name, without its extension, of a module with a fragment instance's values.
- * Number 0 holds those that roles share, and each higher number holds one other value.
+ * Returns the file name, without its extension, of a module that holds constants copied from a
+ * fragment (a function that returns a choreography). Number 0 holds the constants that roles share,
+ * and each higher number holds one constant that only a single role's code uses.
  */
 export function valuesFile(protocol: string, number: number): string {
   return `${protocol}.${number === 0 ? "shared-values" : `value-${number}`}`;

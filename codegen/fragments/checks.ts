@@ -13,11 +13,13 @@ import { originOf, unexpandable } from "./origin.ts";
 type Known = { readonly is: Literal } | undefined;
 
 /**
- * Fails if one of the argument checks of the fragment in `frame` would throw.
- * @param instance the outermost call, which has the author's arguments
+ * Reports an error if an `if (…) throw` check in the fragment call `frame` would throw. A condition
+ * that cannot be evaluated statically counts as passed.
+ * @param instance the outermost fragment call, where the error is reported because it has the
+ * author's arguments
  * @throws ProtocolError `NotProjectable` if a check of the frame's fragment would throw
  */
-export function requireChecks(frame: Frame, instance: Frame, evaluator: Evaluator): void {
+export function requireValidArguments(frame: Frame, instance: Frame, evaluator: Evaluator): void {
   const { code, name } = frame.fragment;
   for (const check of ts.isBlock(code.body) ? code.body.statements : []) {
     if (ts.isReturnStatement(check)) return;
@@ -38,17 +40,19 @@ function evaluateStatically(code: ts.Node, around: Frame | undefined, evaluator:
   const literal = evaluator.literal(known);
   if (literal !== undefined || known.kind !== "term") return literal;
   const node = unwrapped(known.node);
-  const of = (part: ts.Node): Known => evaluateStatically(part, known.frame, evaluator);
-  if (ts.isPrefixUnaryExpression(node)) return unary(node.operator, of(node.operand));
+  const evaluate = (part: ts.Node): Known => evaluateStatically(part, known.frame, evaluator);
+  if (ts.isPrefixUnaryExpression(node)) return unary(node.operator, evaluate(node.operand));
   if (ts.isBinaryExpression(node))
-    return binary(node.operatorToken.getText(), of(node.left), of(node.right));
+    return binary(node.operatorToken.getText(), evaluate(node.left), evaluate(node.right));
   const [argument] = ts.isCallExpression(node) ? node.arguments : [];
-  const test = ts.isCallExpression(node) ? tests.get(node.expression.getText()) : undefined;
-  const given = test && argument && of(argument);
-  return given && { is: test(given.is) };
+  const test = ts.isCallExpression(node)
+    ? numberPredicates.get(node.expression.getText())
+    : undefined;
+  const argumentValue = test && argument && evaluate(argument);
+  return argumentValue && { is: test(argumentValue.is) };
 }
 
-const tests: ReadonlyMap<string, (value: unknown) => boolean> = new Map([
+const numberPredicates: ReadonlyMap<string, (value: unknown) => boolean> = new Map([
   ["Number.isInteger", Number.isInteger],
   ["Number.isSafeInteger", Number.isSafeInteger],
   ["Number.isFinite", Number.isFinite],

@@ -5,7 +5,7 @@
  */
 import { ts } from "ts-morph";
 import { accessOn, unwrapped } from "../reach/syntax.ts";
-import { keyIn, localOf } from "./evaluate.ts";
+import { keyIn, fragmentLocalOf } from "./evaluate.ts";
 import type { Evaluator, Frame, Value } from "./evaluate.ts";
 import type { Imported, TopLevelNames } from "./imports.ts";
 import { declarationsOf, isInType, isUse } from "./names.ts";
@@ -15,24 +15,32 @@ import type { Piece } from "./origin.ts";
 /**
  * The top-level names that a piece of code uses, and for each whether it is used only as a type.
  */
-export type Uses = Map<Name, { readonly typeOnly: boolean }>;
+export type Uses = Map<TopLevelName, { readonly typeOnly: boolean }>;
 
 /** A top-level name of the instance: an import, or a declaration. */
-export interface Name {
+export interface TopLevelName {
+  /** The identifier in the generated source, with a numeric suffix if the original is taken. */
   readonly local: string;
+  /** The import that provides the name. Absent if the name is declared in the generated source. */
   readonly from?: Imported;
+  /** The source of the name's declaration. Empty for an import. */
   readonly declaration: Piece[];
+  /** The other top-level names that the declaration uses. */
   readonly uses: Uses;
 }
 
-/** The fragment call in which code is copied, or no `frame` for module-level code. */
+/**
+ * The fragment call whose arguments apply to the code being copied. `frame` is `undefined` for
+ * module-level code.
+ */
 export interface Context {
   readonly frame: Frame | undefined;
   /** Collects the names that the copied code uses. */
   readonly uses: Uses;
 }
 
-type Pieces = readonly Piece[];
+/** Source text in pieces, each of which maps back to a position in the user's code. */
+type SourcePieces = readonly Piece[];
 
 /**
  * Rewrites fragment code for one instance, and accumulates in `names` the declarations and imports
@@ -40,11 +48,11 @@ type Pieces = readonly Piece[];
  */
 export class Copier {
   /** The instance's top-level names, in dependency order. */
-  readonly names: Name[] = [];
+  readonly names: TopLevelName[] = [];
   readonly #evaluator: Evaluator;
   readonly #topLevel: TopLevelNames;
   readonly #taken: Set<string>;
-  readonly #known = new Map<unknown, Map<unknown, Map<string, Name>>>();
+  readonly #namesByOrigin = new Map<unknown, Map<unknown, Map<string, TopLevelName>>>();
 
   /** @param reserved names that the instance declares itself */
   constructor(evaluator: Evaluator, topLevel: TopLevelNames, reserved: readonly string[]) {
@@ -57,7 +65,11 @@ export class Copier {
    * Returns the text of `root`, rewritten to use the instance's names. `replace` can supply the
    * text for any node inside it.
    */
-  copy(root: ts.Node, context: Context, replace?: (node: ts.Node) => Pieces | undefined): Pieces {
+  copy(
+    root: ts.Node,
+    context: Context,
+    replace?: (node: ts.Node) => SourcePieces | undefined,
+  ): SourcePieces {
     const file = root.getSourceFile();
     const pieces: Piece[] = [];
     let start = root.getStart();
@@ -92,51 +104,56 @@ export class Copier {
    * Returns the node to replace for the identifier `use`, and its name in the instance, or
    * `undefined` if it stays unchanged.
    */
-  #renamed(use: ts.Identifier, { frame, uses }: Context): readonly [ts.Node, Pieces] | undefined {
+  #renamed(
+    use: ts.Identifier,
+    { frame, uses }: Context,
+  ): readonly [ts.Node, SourcePieces] | undefined {
     const [declaration] = declarationsOf(use);
     if (declaration === undefined) return undefined;
-    const as = (name: Name, node: ts.Node = use) =>
+    const renameTo = (name: TopLevelName, node: ts.Node = use) =>
       [node, [pieceFor(node, recordUse(name, uses, isInType(use)))]] as const;
     const scope = ts.findAncestor(declaration.parent, isInnerScope);
-    if (scope === undefined) return as(this.#moduleLevelName(use, true));
+    if (scope === undefined) return renameTo(this.#moduleLevelName(use, true));
     if (
       frame === undefined ||
       (scope !== frame.fragment.code && scope !== frame.fragment.code.body)
     )
       return undefined;
     if (ts.isTypeParameterDeclaration(declaration))
-      return as(this.#typeArgument(declaration, frame));
-    const local = ts.isTypeAliasDeclaration(declaration) ? undefined : localOf(use, frame);
+      return renameTo(this.#typeArgument(declaration, frame));
+    const local = ts.isTypeAliasDeclaration(declaration) ? undefined : fragmentLocalOf(use, frame);
     if (local === undefined || ts.isFunctionDeclaration(local))
-      return as(
+      return renameTo(
         this.#getOrDeclareName(
           [declaration, frame],
           use.text,
-          this.#declaring([declaration], frame),
+          this.#declarationWriter([declaration], frame),
         ),
       );
     const [node, keys] = this.#membersRead(use, local, frame);
     const name = this.#getOrDeclareName([local, frame], [use.text, ...keys].join("_"), (own) =>
       this.#declareConstant(local, keys, own, frame),
     );
-    return as(name, node);
+    return renameTo(name, node);
   }
 
   /**
-   * Follows the property accesses on `use`, as in `options.price`, and returns the outermost access
-   * with its keys. Each member gets its own name, so that a script need not import the others.
+   * Follows the property accesses on `use`, as in `options.price`, as far as their values are
+   * statically known. Returns the last such access and its keys. Each member gets its own top-level
+   * name, so that a script need not import the other members. Throws if the fragment assigns to the
+   * member.
    */
   #membersRead(use: ts.Identifier, local: ts.Node, frame: Frame): readonly [ts.Node, string[]] {
     const keys: string[] = [];
     let node: ts.Node = use;
-    const isMutable = ts.isVariableDeclaration(local) && !hasSpread(local.initializer);
-    if (isMutable) return [node, keys];
+    const isCopiedWhole = ts.isVariableDeclaration(local) && !hasSpread(local.initializer);
+    if (isCopiedWhole) return [node, keys];
     let value = this.#evaluator.declared(local, frame);
     while (ts.isPropertyAccessExpression(node.parent) && accessOn(node)?.key !== undefined) {
       const { text } = node.parent.name;
-      const isAbsent = this.#evaluator.resolved(value).kind === "undefined";
+      const isUndefined = this.#evaluator.resolved(value).kind === "undefined";
       value = this.#evaluator.member(value, text);
-      if (isAbsent || value.kind === "member") break;
+      if (isUndefined || value.kind === "member") break;
       keys.push(text);
       node = node.parent;
     }
@@ -149,14 +166,19 @@ export class Copier {
    * Returns the `export const` declaration for the fragment's parameter or constant `local`, or for
    * its member at the path `keys`.
    */
-  #declareConstant(local: ts.Node, keys: readonly string[], name: Name, frame: Frame): Pieces {
+  #declareConstant(
+    local: ts.Node,
+    keys: readonly string[],
+    name: TopLevelName,
+    frame: Frame,
+  ): SourcePieces {
     const context = { frame, uses: name.uses };
     const text = (words: string): Piece => pieceFor(local, words);
     const value = keys.reduce(
       (of, key) => this.#evaluator.member(of, key),
       this.#evaluator.declared(local, frame),
     );
-    const type = this.#typeOf(local, keys, value, context);
+    const type = this.#typeAnnotation(local, keys, value, context);
     return [
       text(`export const ${name.local}`),
       ...(type.length === 0 ? [] : [text(": "), ...type]),
@@ -167,36 +189,43 @@ export class Copier {
   }
 
   /**
-   * Returns the type annotation for a copied value that relies on contextual typing. Any other
-   * value gets none, since its inferred type is more exact.
+   * Returns the type annotation for the copy of `local`, or nothing. A constant keeps its written
+   * type. A literal, function, object or array that was passed as an argument gets the parameter's
+   * type, which it would lose outside the call. Other values get none, since their inferred type is
+   * more exact.
    */
-  #typeOf(local: ts.Node, keys: readonly string[], value: Value, context: Context): Pieces {
+  #typeAnnotation(
+    local: ts.Node,
+    keys: readonly string[],
+    value: Value,
+    context: Context,
+  ): SourcePieces {
     const text = (words: string): Piece => pieceFor(local, words);
     const path = [...keys];
     let root = local;
     for (; ts.isBindingElement(root); root = root.parent.parent) path.unshift(keyIn(root));
     const declared = ts.isParameter(root) || ts.isVariableDeclaration(root) ? root.type : undefined;
     const literal = this.#evaluator.literal(value);
-    const isContextual = value.kind === "term" && takesContext(unwrapped(value.node));
-    const isOwn = root === local && ts.isVariableDeclaration(root) && keys.length === 0;
+    const isContextual = value.kind === "term" && needsContextualType(unwrapped(value.node));
+    const isWholeConstant = root === local && ts.isVariableDeclaration(root) && keys.length === 0;
     if (declared === undefined) {
-      if (literal === undefined || isOwn) return [];
+      if (literal === undefined || isWholeConstant) return [];
       return [text(literal.is === undefined ? "any" : typeof literal.is)];
     }
-    if (literal === undefined && !isContextual && !isOwn) return [];
+    if (literal === undefined && !isContextual && !isWholeConstant) return [];
     const member = [
       text("NonNullable<".repeat(path.length)),
       ...this.copy(declared, context),
       ...path.map((key) => text(`>[${JSON.stringify(key)}]`)),
     ];
-    const isAbsent = literal !== undefined && literal.is === undefined;
-    return isOwn || isAbsent ? member : [text("NonNullable<"), ...member, text(">")];
+    const isUndefined = literal !== undefined && literal.is === undefined;
+    return isWholeConstant || isUndefined ? member : [text("NonNullable<"), ...member, text(">")];
   }
 
   /** Returns source text that evaluates to the symbolic `value`. */
-  #printValue(value: Value, at: ts.Node, uses: Uses): Pieces {
+  #printValue(value: Value, at: ts.Node, uses: Uses): SourcePieces {
     const text = (words: string): Piece => pieceFor(at, words);
-    const inner = (each: Value): Pieces => this.#printValue(each, at, uses);
+    const inner = (each: Value): SourcePieces => this.#printValue(each, at, uses);
     switch (value.kind) {
       case "undefined":
         return [text("undefined")];
@@ -223,7 +252,7 @@ export class Copier {
    * Declares an alias for a fragment's type parameter. An omitted type argument becomes `any`,
    * since only the compiler could infer it, and it has checked the fragment for all arguments.
    */
-  #typeArgument(parameter: ts.TypeParameterDeclaration, frame: Frame): Name {
+  #typeArgument(parameter: ts.TypeParameterDeclaration, frame: Frame): TopLevelName {
     const { fragment, call, caller } = frame;
     const given = call.typeArguments?.[fragment.code.typeParameters?.indexOf(parameter) ?? 0];
     return this.#getOrDeclareName([parameter, frame], parameter.name.text, ({ local, uses }) => [
@@ -234,27 +263,30 @@ export class Copier {
   }
 
   /**
-   * Returns the instance's name for the module-level identifier `use`, which is either imported or
-   * copied.
+   * Returns the instance's name for the module-level identifier `use`. With `mayCopy` false, the
+   * user's declaration is imported even if it could be copied.
    */
-  #moduleLevelName(use: ts.Identifier, isCopied: boolean): Name {
-    const source = this.#topLevel.sourceOf(use, isCopied);
+  #moduleLevelName(use: ts.Identifier, mayCopy: boolean): TopLevelName {
+    const source = this.#topLevel.sourceOf(use, mayCopy);
     if (source.kind === "import")
       return this.#getOrDeclareName([source.module, source.imported], use.text, source);
     const { declarations } = source;
     return this.#getOrDeclareName(
       [declarations[0], ""],
       use.text,
-      this.#declaring(declarations, undefined),
+      this.#declarationWriter(declarations, undefined),
     );
   }
 
   /** Returns a function that writes exported copies of `declarations` under a given name. */
-  #declaring(declarations: readonly ts.Node[], frame: Frame | undefined): (name: Name) => Pieces {
+  #declarationWriter(
+    declarations: readonly ts.Node[],
+    frame: Frame | undefined,
+  ): (name: TopLevelName) => SourcePieces {
     return ({ local, uses }) =>
       declarations.flatMap((declaration) => {
         const isVariable = ts.isVariableDeclaration(declaration);
-        const isTrusted = ts.getJSDocTags(declaration).some(isDeterministic);
+        const hasDeterministicTag = ts.getJSDocTags(declaration).some(isDeterministicTag);
         const keyword = isVariable ? `${declaration.parent.getFirstToken()?.getText()} ` : "";
         const own = "name" in declaration ? declaration.name : undefined;
         const code = this.copy(declaration, { frame, uses }, (node) => {
@@ -262,29 +294,36 @@ export class Copier {
           return node.parent === declaration && isExportWord(node) ? [] : undefined;
         });
         return [
-          pieceFor(declaration, `${isTrusted ? "/** @deterministic */\n" : ""}export ${keyword}`),
+          pieceFor(
+            declaration,
+            `${hasDeterministicTag ? "/** @deterministic */\n" : ""}export ${keyword}`,
+          ),
           ...code.flatMap((piece, at) => (at < 3 && piece.text.trim() === "" ? [] : piece)),
           pieceFor(declaration, isVariable ? ";\n" : "\n"),
         ];
       });
   }
 
-  /** Returns the instance's name for the given key, and declares or imports it on first use. */
+  /**
+   * Returns the top-level name for a value, and declares or imports it on first use. The first
+   * argument identifies the value: a declaration and its frame, or a module and its export.
+   * `wanted` is the preferred identifier.
+   */
   #getOrDeclareName(
     [first, second]: readonly [unknown, unknown],
     wanted: string,
-    source: Imported | ((name: Name) => Pieces),
-  ): Name {
-    const ofFirst = this.#known.get(first) ?? new Map<unknown, Map<string, Name>>();
-    const known = ofFirst.get(second) ?? new Map<string, Name>();
-    this.#known.set(first, ofFirst.set(second, known));
+    source: Imported | ((name: TopLevelName) => SourcePieces),
+  ): TopLevelName {
+    const ofFirst = this.#namesByOrigin.get(first) ?? new Map<unknown, Map<string, TopLevelName>>();
+    const known = ofFirst.get(second) ?? new Map<string, TopLevelName>();
+    this.#namesByOrigin.set(first, ofFirst.set(second, known));
     const found = known.get(wanted);
     if (found !== undefined) return found;
     let local = wanted;
     for (let count = 2; this.#taken.has(local); count += 1) local = `${wanted}_${count}`;
     this.#taken.add(local);
     const from = typeof source === "function" ? {} : { from: source };
-    const name: Name = { local, ...from, declaration: [], uses: new Map() };
+    const name: TopLevelName = { local, ...from, declaration: [], uses: new Map() };
     known.set(wanted, name);
     if (typeof source === "function") name.declaration.push(...source(name));
     this.names.push(name);
@@ -293,7 +332,7 @@ export class Copier {
 }
 
 /** Records in `uses` that `name` is used, and returns its identifier. */
-function recordUse(name: Name, uses: Uses, typeOnly: boolean): string {
+function recordUse(name: TopLevelName, uses: Uses, typeOnly: boolean): string {
   if (!typeOnly || !uses.has(name)) uses.set(name, { typeOnly });
   return name.local;
 }
@@ -313,7 +352,7 @@ function isInnerScope(node: ts.Node): boolean {
   );
 }
 
-function takesContext(node: ts.Node): boolean {
+function needsContextualType(node: ts.Node): boolean {
   return (
     ts.isFunctionLike(node) ||
     ts.isObjectLiteralExpression(node) ||
@@ -340,6 +379,6 @@ function isExportWord({ kind }: ts.Node): boolean {
   return kind === ts.SyntaxKind.ExportKeyword || kind === ts.SyntaxKind.DefaultKeyword;
 }
 
-function isDeterministic({ tagName }: ts.JSDocTag): boolean {
+function isDeterministicTag({ tagName }: ts.JSDocTag): boolean {
   return tagName.text === "deterministic";
 }

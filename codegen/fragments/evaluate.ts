@@ -13,7 +13,10 @@ import { targetsOf, valueOf } from "../reach/targets.ts";
 import type { Fragment } from "./fragment.ts";
 import { unexpandable } from "./origin.ts";
 
-/** One call of a fragment. */
+/**
+ * One call of a fragment. Like a stack frame, it binds the fragment's parameters to the call's
+ * arguments.
+ */
 export interface Frame {
   readonly fragment: Fragment;
   readonly call: ts.CallExpression;
@@ -29,8 +32,9 @@ export interface Term {
 }
 
 /**
- * A symbolic value. The kinds `member` and `default` remain if only running the code could resolve
- * a property access or a default.
+ * A symbolic value: an expression, `undefined`, or an operation that only running the code could
+ * resolve. `member` stands for `of[key]`, and `default` for the argument `given`, or `fallback` if
+ * that turns out to be undefined.
  */
 export type Value =
   | Term
@@ -40,14 +44,20 @@ export type Value =
 
 export type Literal = string | number | boolean | undefined;
 
-const nothing: Value = { kind: "undefined" };
+const undefinedValue: Value = { kind: "undefined" };
 
 export function termOf(node: ts.Node, frame: Frame | undefined): Term {
   return { kind: "term", node, frame };
 }
 
-/** The parameter, constant, function or destructured name of the frame's fragment that `name` refers to. */
-export function localOf(name: ts.Identifier, frame: Frame | undefined): ts.Node | undefined {
+/**
+ * Returns the declaration that `name` refers to, if it is a parameter, constant or function of the
+ * frame's fragment.
+ */
+export function fragmentLocalOf(
+  name: ts.Identifier,
+  frame: Frame | undefined,
+): ts.Node | undefined {
   const scope = scopeOf(name);
   const code = frame?.fragment.code;
   if (scope === undefined || (scope !== code && scope !== code?.body)) return undefined;
@@ -70,7 +80,10 @@ export class Evaluator {
     this.#graph = graph;
   }
 
-  /** Returns the value of a declaration that {@link localOf} found. */
+  /**
+   * Returns the value that a fragment's parameter, constant or function has in the call `frame`,
+   * with its default applied.
+   */
   declared(declaration: ts.Node, frame: Frame): Value {
     if (ts.isVariableDeclaration(declaration))
       return termOf(declaration.initializer ?? declaration, frame);
@@ -114,7 +127,7 @@ export class Evaluator {
     if (value.kind !== "term") return undefined;
     const node = unwrapped(value.node);
     const { frame } = value;
-    if (ts.isIdentifier(node) && localOf(node, frame) === undefined) return node;
+    if (ts.isIdentifier(node) && fragmentLocalOf(node, frame) === undefined) return node;
     const next = this.#reduceOnce(node, frame);
     return next && this.outerName(next);
   }
@@ -135,9 +148,9 @@ export class Evaluator {
   /** Simplifies `node` by one step, or returns `undefined` if no certain step applies. */
   #reduceOnce(node: ts.Node, frame: Frame | undefined): Value | undefined {
     if (ts.isIdentifier(node)) {
-      const local = localOf(node, frame);
+      const local = fragmentLocalOf(node, frame);
       if (local !== undefined && frame !== undefined) return this.declared(local, frame);
-      return node.text === "undefined" ? nothing : this.#constant(node);
+      return node.text === "undefined" ? undefinedValue : this.#constant(node);
     }
     if (ts.isPropertyAccessExpression(node))
       return this.#property(termOf(node.expression, frame), node.name.text);
@@ -187,12 +200,13 @@ export class Evaluator {
       const value = name === undefined ? undefined : (valueOf(property) ?? property);
       return value && this.#isSeparable(value, property) ? termOf(value, frame) : undefined;
     }
-    return nothing;
+    return undefinedValue;
   }
 
   /**
-   * Returns whether a property's value can be copied out of its object. It must not use `this`, and
-   * in a named object it must have no state that a copy would duplicate.
+   * Returns whether a property's value can be copied out of its object. It must not use `this`. If
+   * other code can reach the object too, because it is not written inline in a call, the value must
+   * also have no state that a copy would duplicate.
    */
   #isSeparable(value: ts.Node, property: ts.ObjectLiteralElementLike): boolean {
     if (ts.isAccessor(value)) return false;
@@ -203,19 +217,20 @@ export class Evaluator {
     return isNamed === undefined || isStateless(value, this.#graph, false);
   }
 
+  /** Returns true only if `value` is certainly not `undefined`. */
   #isDefined(value: Value): boolean {
     if (value.kind !== "term") return false;
     const { node } = value;
-    const isMade = ts.isObjectLiteralExpression(node) || ts.isArrayLiteralExpression(node);
-    return isMade || ts.isFunctionLike(node) || this.literal(value)?.is !== undefined;
+    const isObjectOrArray = ts.isObjectLiteralExpression(node) || ts.isArrayLiteralExpression(node);
+    return isObjectOrArray || ts.isFunctionLike(node) || this.literal(value)?.is !== undefined;
   }
 }
 
 function argumentFor(parameter: ts.ParameterDeclaration, { call, caller }: Frame): Value {
   const spread = parameter.dotDotDotToken ?? call.arguments.find(ts.isSpreadElement);
-  if (spread !== undefined) throw unmatchable(spread);
+  if (spread !== undefined) throw unmatchedArgumentError(spread);
   const given = call.arguments[parameter.parent.parameters.indexOf(parameter)];
-  return given === undefined ? nothing : termOf(given, caller);
+  return given === undefined ? undefinedValue : termOf(given, caller);
 }
 
 /** Returns the key or index that a destructuring element reads. */
@@ -224,11 +239,11 @@ export function keyIn(element: ts.BindingElement): string {
   const key = ts.isArrayBindingPattern(parent)
     ? String(parent.elements.indexOf(element))
     : keyOf(propertyName);
-  if (dotDotDotToken !== undefined || key === undefined) throw unmatchable(element);
+  if (dotDotDotToken !== undefined || key === undefined) throw unmatchedArgumentError(element);
   return key;
 }
 
-function unmatchable(node: ts.Node): Error {
+function unmatchedArgumentError(node: ts.Node): Error {
   const what = "a fragment's arguments cannot be matched through '...' or a computed key";
   return unexpandable(node, what, "Name each one");
 }
@@ -243,6 +258,10 @@ const arithmetic: Readonly<Record<string, (a: number, b: number) => number>> = {
   "*": (a, b) => a * b,
 };
 
+/**
+ * Evaluates a literal, a template, or `+`, `-` or `*` of operands that `of` evaluates. Returns
+ * `undefined` if the value is unknown.
+ */
 function literalOf(node: ts.Node, of: (part: ts.Node) => Literal): Literal {
   if (ts.isStringLiteralLike(node)) return node.text;
   if (ts.isNumericLiteral(node)) return Number(node.text);

@@ -6,20 +6,20 @@
 import { ts } from "ts-morph";
 import { keyOf, unwrapped } from "../reach/syntax.ts";
 import { valueOf } from "../reach/targets.ts";
-import { requireChecks } from "./checks.ts";
+import { requireValidArguments } from "./checks.ts";
 import { Copier } from "./copier.ts";
-import type { Name, Uses } from "./copier.ts";
-import { Evaluator, localOf, termOf } from "./evaluate.ts";
+import type { TopLevelName, Uses } from "./copier.ts";
+import { Evaluator, fragmentLocalOf, termOf } from "./evaluate.ts";
 import type { Frame, Term } from "./evaluate.ts";
-import { fragmentCalled, linksOf, resultOf } from "./fragment.ts";
+import { fragmentCalled, chainCalls, resultOf } from "./fragment.ts";
 import { TopLevelNames } from "./imports.ts";
 import type { Site } from "./imports.ts";
-import { exportOf, usesIn } from "./names.ts";
+import { exportedNameOf, usesIn } from "./names.ts";
 import { pieceFor, unexpandable } from "./origin.ts";
 import type { Piece } from "./origin.ts";
 
-/** The options that hold one role's code. */
-const roleCode: ReadonlySet<string> = new Set([
+/** The step options whose code only one role runs. */
+const singleRoleOptions: ReadonlySet<string> = new Set([
   "payload",
   "action",
   "decide",
@@ -31,7 +31,10 @@ const roleCode: ReadonlySet<string> = new Set([
 
 /** The expanded source of one instance, in parts. */
 export interface Expansion {
-  /** The protocol's name. */
+  /**
+   * The protocol's name: `declaredName`, usually with a suffix that tells this instance from
+   * others.
+   */
   readonly name: string;
   /**
    * The name that the fragment passes to `choreography`, which is also the name in the instance's
@@ -41,10 +44,16 @@ export interface Expansion {
   /** The source of `choreography(…)….returns(…)`, with the arguments substituted. */
   readonly chain: readonly Piece[];
   /** The top-level declarations and imports that `chain` needs. */
-  readonly names: readonly Name[];
-  /** The names that more than one role's code needs. */
-  readonly shared: ReadonlySet<Name>;
-  /** The unexported instances that this one calls, by their placeholder names in `chain`. */
+  readonly names: readonly TopLevelName[];
+  /**
+   * The subset of `names` that is used outside single roles' code, as by schemas, and that any
+   * role's script may therefore load.
+   */
+  readonly shared: ReadonlySet<TopLevelName>;
+  /**
+   * The unexported fragment calls that this instance runs as sub-protocols, by their placeholder
+   * names in `chain`.
+   */
   readonly callees: ReadonlyMap<string, Frame>;
   /**
    * For an instance that no file exports: the source of its type, and the names which that uses.
@@ -54,11 +63,14 @@ export interface Expansion {
   readonly isUntyped: boolean;
 }
 
-export interface Naming {
+export interface InstanceNaming {
   /** The constant that holds the instance, in its expansion and its generated protocol. */
   readonly constant: string;
   /** Appended to the name that the fragment declares, unless that name depends on an argument. */
   readonly suffix: string;
+  /**
+   * False for a fragment call that no file exports, which only another choreography's step runs.
+   */
   readonly isExported: boolean;
 }
 
@@ -81,8 +93,8 @@ export function framesTo(frame: Frame | undefined): readonly Frame[] {
 }
 
 /**
- * Returns the frame of the instance in a call's `choreography` option, unless a file exports that
- * instance.
+ * Returns the fragment call that a step's `choreography` option refers to. Returns `undefined` if
+ * it is no fragment call, or if a file exports it, since it is then generated from that file.
  */
 export function unexportedInstance(option: Term, site: Site): Frame | undefined {
   const value = new Evaluator(site.graph).resolved(option);
@@ -91,7 +103,7 @@ export function unexportedInstance(option: Term, site: Site): Frame | undefined 
   const isExported =
     value.frame === undefined &&
     ts.isVariableDeclaration(parent) &&
-    exportOf(parent.getSourceFile(), parent.name.getText()) !== undefined;
+    exportedNameOf(parent.getSourceFile(), parent.name.getText()) !== undefined;
   return isExported ? undefined : frameOf(value, site);
 }
 
@@ -99,12 +111,12 @@ export function unexportedInstance(option: Term, site: Site): Frame | undefined 
  * Expands the fragment call `first` into a chain and the top-level names that it needs.
  * @throws ProtocolError `NotProjectable` if expanding it would require running user code
  */
-export function expand(first: Frame, naming: Naming, site: Site): Expansion {
+export function expand(first: Frame, naming: InstanceNaming, site: Site): Expansion {
   // A fragment may return an instance of another.
   for (let frame: Frame | undefined = first; frame !== undefined;) {
     const result = resultOf(frame.fragment);
-    requireChecks(frame, first, new Evaluator(site.graph));
-    const links = linksOf(result, frame.fragment.code, site.graph);
+    requireValidArguments(frame, first, new Evaluator(site.graph));
+    const links = chainCalls(result, frame.fragment.code, site.graph);
     if (links !== undefined) return new Expander(frame, naming, site).run(links, first);
     frame = frameOf(termOf(result, frame), site);
   }
@@ -114,37 +126,48 @@ export function expand(first: Frame, naming: Naming, site: Site): Expansion {
 /** Copies the calls of a fragment's chain one by one, substituting the instance's arguments. */
 class Expander {
   readonly #frame: Frame;
-  readonly #naming: Naming;
+  readonly #naming: InstanceNaming;
   readonly #site: Site;
   readonly #evaluator: Evaluator;
   readonly #copier: Copier;
   readonly #sharedUses: Uses = new Map();
   readonly #callees = new Map<string, Frame>();
 
-  constructor(frame: Frame, naming: Naming, site: Site) {
+  constructor(frame: Frame, naming: InstanceNaming, site: Site) {
     this.#frame = frame;
     this.#naming = naming;
     this.#site = site;
     this.#evaluator = new Evaluator(site.graph);
     const entries = framesTo(frame).flatMap(({ fragment }) => fragment.entry ?? []);
     const topLevel = new TopLevelNames(site, entries);
-    // Reserve `given`, which the code emitted for a default value declares.
+    // Reserve the name `given`, because the code that applies a parameter's default declares it.
     this.#copier = new Copier(this.#evaluator, topLevel, [naming.constant, "given"]);
   }
 
+  /**
+   * Copies the chain's calls, from `choreography(…)` to `returns(…)`. `first` is the outermost
+   * fragment call, which the author wrote.
+   */
   run([opening, ...steps]: readonly ts.CallExpression[], first: Frame): Expansion {
-    const given = opening?.arguments[0];
-    const declaredName = given && this.#evaluator.literal(termOf(given, this.#frame))?.is;
-    if (opening === undefined || given === undefined || typeof declaredName !== "string") {
+    const nameArgument = opening?.arguments[0];
+    const declaredName =
+      nameArgument && this.#evaluator.literal(termOf(nameArgument, this.#frame))?.is;
+    if (opening === undefined || nameArgument === undefined || typeof declaredName !== "string") {
       const what = "the name of the fragment's choreography is not known without running your code";
-      throw unexpandable(given ?? first.call, what, "Write it, or pass it, as a string literal");
+      throw unexpandable(
+        nameArgument ?? first.call,
+        what,
+        "Write it, or pass it, as a string literal",
+      );
     }
-    const name = this.#usesFragmentLocal(given)
+    const name = this.#usesFragmentLocal(nameArgument)
       ? declaredName
       : `${declaredName}-${this.#naming.suffix}`;
     const chain = [
       ...this.#copy(opening, (node) =>
-        node === given ? [pieceFor(node, JSON.stringify(name))] : this.#copyArgument(node, opening),
+        node === nameArgument
+          ? [pieceFor(node, JSON.stringify(name))]
+          : this.#copyArgument(node, opening),
       ),
       ...steps.flatMap((step) => this.#copyStep(step)),
     ];
@@ -158,7 +181,7 @@ class Expander {
       shared,
       callees: this.#callees,
       names: this.#copier.names,
-      ...(this.#naming.isExported ? {} : { type: this.#typeOf(first) }),
+      ...(this.#naming.isExported ? {} : { type: this.#instanceType(first) }),
       isUntyped: this.#isUntyped,
     };
   }
@@ -167,7 +190,8 @@ class Expander {
     return /\.[cm]?js$/.test(this.#frame.fragment.code.getSourceFile().fileName);
   }
 
-  #typeOf({ fragment, call }: Frame): NonNullable<Expansion["type"]> {
+  /** Returns the type of an unexported instance, as `ReturnType<typeof fragment>`. */
+  #instanceType({ fragment, call }: Frame): NonNullable<Expansion["type"]> {
     const uses: Uses = new Map();
     const callee = unwrapped(call.expression);
     const [name] = usesIn(callee);
@@ -215,14 +239,15 @@ class Expander {
   }
 
   /**
-   * Copies an options object, omitting the options whose argument is absent.
-   * @param around the name of the option that holds this object, or `""` at the top level
+   * Copies an options object, omitting the options whose value is `undefined` in this instance.
+   * @param parentOption the name of the option that holds this object, or `""` at the top level
    */
-  #copyOptions(literal: ts.ObjectLiteralExpression, around: string): readonly Piece[] {
+  #copyOptions(literal: ts.ObjectLiteralExpression, parentOption: string): readonly Piece[] {
     const written = this.#properties(termOf(literal, this.#frame)).flatMap((property) => {
       const key = keyOf(property.name);
       const value = valueOf(property);
-      const option = key === undefined || !value ? undefined : this.#copyOption(key, value, around);
+      const option =
+        key === undefined || !value ? undefined : this.#copyOption(key, value, parentOption);
       if (option?.length === 0) return [];
       // Keep the comments, because one such as `@epochs` can mark an option.
       const comments = property.getFullText().slice(0, property.getLeadingTriviaWidth());
@@ -240,33 +265,37 @@ class Expander {
     return node.properties.flatMap((property) => {
       if (!ts.isSpreadAssignment(property)) return property;
       const spread = this.#evaluator.resolved(termOf(property.expression, this.#frame));
-      const isOwn = spread.kind === "term" && spread.frame === this.#frame;
-      return isOwn && ts.isObjectLiteralExpression(spread.node)
+      const isInThisFragment = spread.kind === "term" && spread.frame === this.#frame;
+      return isInThisFragment && ts.isObjectLiteralExpression(spread.node)
         ? this.#properties(spread)
         : property;
     });
   }
 
-  /** Returns the text of one option's value, which is empty if its argument is absent. */
-  #copyOption(key: string, value: ts.Node, around: string): readonly Piece[] {
-    if (around === "branches") return this.#copyPart(value);
-    if (around === "" && key === "choreography") return this.#callee(value);
-    if (around === "" && key === "last" && this.#isUntyped) {
+  /**
+   * Returns the text of one option's value, or no text if the value is `undefined` in this
+   * instance.
+   */
+  #copyOption(key: string, value: ts.Node, parentOption: string): readonly Piece[] {
+    if (parentOption === "branches") return this.#copyPart(value);
+    if (parentOption === "" && key === "choreography") return this.#copyCallee(value);
+    if (parentOption === "" && key === "last" && this.#isUntyped) {
       const what = "the fragment is compiled, and has lost the type that lists the steps of 'last'";
       throw unexpandable(value, what, "Copy its TypeScript source into your project");
     }
-    const isTable = around === "" && ["branches", "roles", "inputs"].includes(key);
-    if (isTable && ts.isObjectLiteralExpression(value)) return this.#copyOptions(value, key);
-    const isPrivate = roleCode.has(around || key);
-    const uses: Uses = isPrivate ? new Map() : this.#sharedUses;
+    const holdsNestedOptions = parentOption === "" && ["branches", "roles", "inputs"].includes(key);
+    if (holdsNestedOptions && ts.isObjectLiteralExpression(value))
+      return this.#copyOptions(value, key);
+    const isSingleRoleCode = singleRoleOptions.has(parentOption || key);
+    const uses: Uses = isSingleRoleCode ? new Map() : this.#sharedUses;
     return (
       this.#foldConstant(value) ??
-      this.#copier.copy(this.#selectBranch(value), { frame: this.#frame, uses })
+      this.#copier.copy(this.#selectOperand(value), { frame: this.#frame, uses })
     );
   }
 
   /** Returns the side of `a ?? b` or `c ? a : b` that applies in this instance. */
-  #selectBranch(option: ts.Node): ts.Node {
+  #selectOperand(option: ts.Node): ts.Node {
     const known = this.#evaluator.resolved(termOf(option, this.#frame));
     const isInside =
       known.kind === "term" && ts.findAncestor(known.node, (each) => each === option) !== undefined;
@@ -287,14 +316,14 @@ class Expander {
 
   /** Returns whether `node` uses a parameter or constant of the fragment. */
   #usesFragmentLocal(node: ts.Node): boolean {
-    return usesIn(node).some((use) => localOf(use, this.#frame) !== undefined);
+    return usesIn(node).some((use) => fragmentLocalOf(use, this.#frame) !== undefined);
   }
 
   /**
    * Returns the text of a call's `choreography` option: a placeholder for an unexported instance,
    * or else an imported name.
    */
-  #callee(option: ts.Node): readonly Piece[] {
+  #copyCallee(option: ts.Node): readonly Piece[] {
     const term = termOf(option, this.#frame);
     const frame = unexportedInstance(term, this.#site);
     if (frame !== undefined) {

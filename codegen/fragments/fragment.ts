@@ -1,4 +1,7 @@
-/** Recognises fragments: top-level functions that return a choreography. */
+/**
+ * Recognises fragments: top-level functions that return a choreography. A choreography is written
+ * as a chain of calls, `choreography(…).send(…)….returns(…)`.
+ */
 import { ts } from "ts-morph";
 import type { Binding, ModuleGraph } from "../reach/graph.ts";
 import { bindingsOf, scopeOf } from "../reach/scope.ts";
@@ -20,12 +23,12 @@ export interface PackageEntry {
 
 /**
  * Returns the fragment that `call` calls, if any.
- * @param open the functions that led here, to stop at a cycle
+ * @param callers the functions that led here, to stop at a cycle
  */
 export function fragmentCalled(
   call: ts.CallExpression,
   graph: ModuleGraph,
-  open: readonly ts.Node[] = [],
+  callers: readonly ts.Node[] = [],
 ): Fragment | undefined {
   const callee = unwrapped(call.expression);
   const name = ts.isPropertyAccessExpression(callee) ? callee.expression : callee;
@@ -37,7 +40,7 @@ export function fragmentCalled(
       ? { declaration: target.part, name: target.name }
       : findInPackage(target, member, name.getSourceFile(), graph);
   const code = found && functionOf(found.declaration);
-  if (found === undefined || code === undefined || !returnsChain(code, graph, open))
+  if (found === undefined || code === undefined || !returnsChain(code, graph, callers))
     return undefined;
   return { code, name: found.name, ...("entry" in found && { entry: found.entry }) };
 }
@@ -69,7 +72,7 @@ function hasBody(code: ts.FunctionLikeDeclaration): code is Fragment["code"] {
 
 /**
  * Returns whether `opening`, a call of `choreography`, is inside a fragment. The generator then
- * reads the fragment's instances instead.
+ * skips it, and reads each call of that fragment instead.
  */
 export function isInFragment(opening: ts.Node, graph: ModuleGraph): boolean {
   const around = ts.findAncestor(opening, ts.isFunctionLike);
@@ -78,19 +81,23 @@ export function isInFragment(opening: ts.Node, graph: ModuleGraph): boolean {
   return isTopLevel && returnsChain(code, graph, []);
 }
 
-function returnsChain(code: Fragment["code"], graph: ModuleGraph, open: readonly ts.Node[]) {
-  if (open.includes(code)) return false;
+/**
+ * Returns whether the function `code` can return a choreography chain, or the result of another
+ * fragment.
+ */
+function returnsChain(code: Fragment["code"], graph: ModuleGraph, callers: readonly ts.Node[]) {
+  if (callers.includes(code)) return false;
   const isChain = (result: ts.Node): boolean => {
     const value = resolveConstants(result, code);
     if (ts.isConditionalExpression(value)) return [value.whenTrue, value.whenFalse].some(isChain);
     if (!ts.isCallExpression(value)) return false;
-    if (linksOf(value, code, graph) !== undefined) return true;
-    return fragmentCalled(value, graph, [...open, code]) !== undefined;
+    if (chainCalls(value, code, graph) !== undefined) return true;
+    return fragmentCalled(value, graph, [...callers, code]) !== undefined;
   };
-  return resultsOf(code).some(isChain);
+  return returnedExpressions(code).some(isChain);
 }
 
-function resultsOf(code: Fragment["code"]): readonly ts.Node[] {
+function returnedExpressions(code: Fragment["code"]): readonly ts.Node[] {
   if (!ts.isBlock(code.body)) return [code.body];
   return nodesIn(code.body)
     .filter(ts.isReturnStatement)
@@ -112,7 +119,7 @@ function resolveConstants(expression: ts.Node, code: Fragment["code"]): ts.Node 
  * Returns the calls of the chain that ends in `last`, from `choreography(…)` to `returns(…)`, or
  * `undefined` if it is no such chain.
  */
-export function linksOf(
+export function chainCalls(
   last: ts.CallExpression,
   code: Fragment["code"],
   graph: ModuleGraph,
@@ -145,7 +152,7 @@ function isChoreographyFunction(callee: ts.Node, graph: ModuleGraph): boolean {
 export function resultOf({ code, name }: Fragment): ts.CallExpression {
   const statements = ts.isBlock(code.body) ? code.body.statements : [];
   const other = statements.find((each) => !isDeclarative(each));
-  const [result = code.body] = resultsOf(code);
+  const [result = code.body] = returnedExpressions(code);
   const value = resolveConstants(result, code);
   if (other === undefined && ts.isCallExpression(value)) return value;
   throw unexpandable(

@@ -12,7 +12,7 @@ import { isStateless } from "../reach/stateless.ts";
 import { specifierOf } from "../reach/syntax.ts";
 import { targetsOf } from "../reach/targets.ts";
 import type { PackageEntry } from "./fragment.ts";
-import { declarationsOf, exportOf, isInType, topLevel, usesIn } from "./names.ts";
+import { declarationsOf, exportedNameOf, isInType, topLevel, usesIn } from "./names.ts";
 import { unexpandable } from "./origin.ts";
 
 export interface Imported {
@@ -21,10 +21,11 @@ export interface Imported {
   readonly imported: string;
   /** The module specifier, as written from the instance's file. */
   readonly module: string;
+  /** The import's attributes, such as `with { type: "json" }`, or `""`. */
   readonly attributes: string;
 }
 
-export type Source =
+export type NameSource =
   | Imported
   | { readonly kind: "copy"; readonly declarations: readonly ts.Node[] };
 
@@ -36,6 +37,10 @@ export interface Site {
   readonly extension: string;
 }
 
+/**
+ * Chooses between import and copy for one instance. `entries` are the entry modules of the
+ * installed packages that its fragments come from.
+ */
 export class TopLevelNames {
   readonly #graph: ModuleGraph;
   readonly #file: ts.SourceFile;
@@ -50,22 +55,25 @@ export class TopLevelNames {
   }
 
   /**
-   * Returns how the instance gets the name `use`. Importing a file with a choreography would load
-   * every role's code, so its declarations are copied whenever a copy behaves the same.
-   * @param isCopied false for a choreography, of which only the scripts are used
+   * Returns whether the instance imports the name `use` or copies its declaration. Importing a file
+   * with a choreography would load every role's code, so that file's declarations are copied
+   * whenever a copy behaves the same.
+   * @param mayCopy false if `use` names a called choreography, which is needed only to find its
+   * scripts
    * @throws ProtocolError `NotProjectable` if generated code could not reach the name
    */
-  sourceOf(use: ts.Identifier, isCopied = true): Source {
+  sourceOf(use: ts.Identifier, mayCopy = true): NameSource {
     const [declaration = use] = declarationsOf(use);
     const statement = ts.findAncestor(declaration, ts.isImportDeclaration);
     if (statement === undefined)
-      return this.#declared(use.getSourceFile(), use.text, use, isCopied);
+      return this.#copyOrImport(use.getSourceFile(), use.text, use, mayCopy);
     const [binding] = isInType(use) ? [] : this.#graph.bindingsOf(use);
     if (binding?.kind === "code" && !ts.isSourceFile(binding.declaration)) {
       const file = binding.declaration.getSourceFile();
-      const isRead = this.#isInstalled(file) || (isCopied && this.#hasRoleCode(file));
-      if (isRead && topLevel(file, binding.name).length > 0)
-        return this.#declared(file, binding.name, use, isCopied);
+      const avoidsImportingFile =
+        this.#isInstalled(file) || (mayCopy && this.#mayHoldChoreography(file));
+      if (avoidsImportingFile && topLevel(file, binding.name).length > 0)
+        return this.#copyOrImport(file, binding.name, use, mayCopy);
     }
     return {
       kind: "import",
@@ -79,12 +87,12 @@ export class TopLevelNames {
    * Decides between copy and import for the `name` that `file` itself declares, and throws if
    * neither is possible.
    */
-  #declared(file: ts.SourceFile, name: string, use: ts.Node, isCopied: boolean): Source {
+  #copyOrImport(file: ts.SourceFile, name: string, use: ts.Node, mayCopy: boolean): NameSource {
     const declarations = topLevel(file, name);
     const copy = { kind: "copy", declarations } as const;
     if (this.#isInstalled(file)) return this.#importFromPackageEntry(declarations) ?? copy;
-    if (isCopied && this.#isCopiable(file, name, new Set())) return copy;
-    const imported = exportOf(file, name);
+    if (mayCopy && this.#isCopiable(file, name, new Set())) return copy;
+    const imported = exportedNameOf(file, name);
     if (imported !== undefined)
       return { kind: "import", imported, module: this.#moduleOf(file.fileName), attributes: "" };
     throw unexpandable(
@@ -120,14 +128,14 @@ export class TopLevelNames {
       isInType(use) ||
       !declarationsOf(use).some((each) => topLevel(file, use.text).includes(each)) ||
       declarationsOf(use).some((each) => ts.findAncestor(each, ts.isImportDeclaration)) ||
-      exportOf(file, use.text) !== undefined ||
-      (!this.#isWritten(use) && this.#isCopiable(file, use.text, seen));
+      exportedNameOf(file, use.text) !== undefined ||
+      (!this.#isMutableState(use) && this.#isCopiable(file, use.text, seen));
     return topLevel(file, name).every(
       (declaration) => this.#hasNoState(declaration) && usesIn(declaration).every(isReachable),
     );
   }
 
-  #isWritten(use: ts.Identifier): boolean {
+  #isMutableState(use: ts.Identifier): boolean {
     const mutations = mutationsIn(this.#graph);
     return targetsOf(use, this.#graph).some(
       (target) => target.kind === "code" && mutations.isState(target),
@@ -146,7 +154,7 @@ export class TopLevelNames {
     return isConstant && initializer !== undefined && isStateless(initializer, this.#graph, false);
   }
 
-  #hasRoleCode(file: ts.SourceFile): boolean {
+  #mayHoldChoreography(file: ts.SourceFile): boolean {
     return file === this.#file || /\bchoreography\s*\(/.test(file.text);
   }
 

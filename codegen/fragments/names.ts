@@ -11,6 +11,10 @@ export function isUse(node: ts.Node): node is ts.Identifier {
   return !ts.isImportTypeNode(parent);
 }
 
+/**
+ * Returns whether `name` is part of a type, including `typeof name`, and so is not needed at run
+ * time.
+ */
 export function isInType(name: ts.Identifier): boolean {
   const around = ts.findAncestor(name.parent, (each) => !ts.isQualifiedName(each));
   if (around !== undefined && ts.isTypeQueryNode(around)) return true;
@@ -51,7 +55,7 @@ function typesIn(scope: ts.Node, name: string): readonly ts.Node[] {
 }
 
 /** The name under which `file` exports its own top-level `name`. */
-export function exportOf(file: ts.SourceFile, name: string): string | undefined {
+export function exportedNameOf(file: ts.SourceFile, name: string): string | undefined {
   const statements = topLevel(file, name).map((each) =>
     ts.isVariableDeclaration(each) ? each.parent.parent : each,
   );

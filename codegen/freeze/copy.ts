@@ -1,6 +1,7 @@
 /**
  * Lays out the files of a frozen version (the self-contained copy of a protocol that `aura freeze`
- * writes), and rewrites their imports to point at each other.
+ * writes), and rewrites their imports to point at each other. Built JavaScript may be converted to
+ * unchecked TypeScript, because `tsc` would otherwise leave its copy out of the build.
  */
 import { posix } from "node:path";
 import { asCommonJs, asTypeScript, facade, isEsModule, isJavaScript } from "./javascript.ts";
@@ -15,7 +16,7 @@ const FACADE = ".typed.ts";
 
 export class Copies {
   /** Maps each original path to the path of its copy. */
-  readonly #places: ReadonlyMap<string, string>;
+  readonly #copyPaths: ReadonlyMap<string, string>;
   readonly #sources: readonly Source[];
   readonly #extension: string;
   /**
@@ -24,26 +25,29 @@ export class Copies {
   readonly #converted: ReadonlyMap<string, string>;
 
   /**
-   * @param extension how the project's imports name TypeScript modules
-   * @param built the JavaScript to copy as TypeScript
+   * @param extension the extension in the project's imports of TypeScript modules: `.ts` or `.js`
+   * @param toConvert the JavaScript files to copy as TypeScript
    */
   constructor(
     sources: readonly Source[],
     folder: string,
     extension: string,
-    built: readonly Source[],
+    toConvert: readonly Source[],
   ) {
     const paths = sources.map(({ path }) => path);
     const root = paths.reduce(commonFolder, posix.dirname(paths[0] ?? ""));
-    this.#places = new Map(
-      paths.map((path) => [path, posix.join(folder, unignored(posix.relative(root, path)))]),
+    this.#copyPaths = new Map(
+      paths.map((path) => [
+        path,
+        posix.join(folder, escapeIgnoredFolders(posix.relative(root, path))),
+      ]),
     );
     this.#sources = sources;
     this.#extension = extension;
     this.#converted = new Map(
-      built.map((each) => [
+      toConvert.map((each) => [
         each.path,
-        `${this.#placeOf(each.path)}.code.${isEsModule(each) ? "mts" : "cts"}`,
+        `${this.#copyPathOf(each.path)}.code.${isEsModule(each) ? "mts" : "cts"}`,
       ]),
     );
   }
@@ -52,7 +56,7 @@ export class Copies {
   files(): ReadonlyMap<string, string> {
     return new Map([
       ...this.#sources.flatMap((source) => [
-        ...this.#moduleType(source),
+        ...this.#packageJsonFor(source),
         ...this.#typeStubs(source),
       ]),
       ...this.#facades(),
@@ -65,7 +69,7 @@ export class Copies {
    * if it has no copy.
    */
   specifier(from: string, path: string): string {
-    const relative = posix.relative(posix.dirname(from), this.#placeOf(path));
+    const relative = posix.relative(posix.dirname(from), this.#copyPathOf(path));
     const name = relative.replace(
       this.#extension === ".ts" ? /\.d\.([cm]?)ts$/ : /(?:\.d)?\.([cm]?)tsx?$/,
       ".$1js",
@@ -73,18 +77,18 @@ export class Copies {
     return name.startsWith("../") ? name : `./${name}`;
   }
 
-  #placeOf(path: string): string {
-    return this.#places.get(path) ?? path;
+  #copyPathOf(path: string): string {
+    return this.#copyPaths.get(path) ?? path;
   }
 
   #file(source: Source): readonly [string, string] {
     const place = this.#converted.get(source.path);
-    if (place === undefined) return [this.#placeOf(source.path), this.#copy(source)];
-    if (isEsModule(source)) return [place, asTypeScript(this.#copy(source))];
+    if (place === undefined) return [this.#copyPathOf(source.path), this.#relinkedText(source)];
+    if (isEsModule(source)) return [place, asTypeScript(this.#relinkedText(source))];
     const required = source.imports
       .filter(({ target }) => target.kind === "own")
       .map((each) => this.#relink(each, source.path));
-    return [place, asCommonJs(this.#copy(source), required)];
+    return [place, asCommonJs(this.#relinkedText(source), required)];
   }
 
   #facades(): readonly (readonly [string, string])[] {
@@ -111,10 +115,10 @@ export class Copies {
     const code = this.#converted.get(path);
     if (code === undefined) return path;
     if (types === undefined || isJavaScript(from)) return code;
-    return /\.d\.[cm]?ts$/.test(from) ? types : this.#placeOf(path) + FACADE;
+    return /\.d\.[cm]?ts$/.test(from) ? types : this.#copyPathOf(path) + FACADE;
   }
 
-  #copy({ path, text, imports }: Source): string {
+  #relinkedText({ path, text, imports }: Source): string {
     const relinked = imports.reduceRight((result, each) => {
       const { specifier } = each;
       const moved = JSON.stringify(this.#relink(each, path));
@@ -129,9 +133,9 @@ export class Copies {
   /** Returns the specifier that the copy of `from` must use for one of its imports. */
   #relink({ specifier: { text }, target }: Import, from: string): string {
     const isRelative = text.startsWith(".");
-    if (target.kind === "own" && (isRelative || this.#places.has(target.path))) {
+    if (target.kind === "own" && (isRelative || this.#copyPaths.has(target.path))) {
       const module = this.#moduleFor(from, target.path, target.types);
-      const name = this.specifier(this.#placeOf(from), module);
+      const name = this.specifier(this.#copyPathOf(from), module);
       // tsc does not rewrite extensions inside `require`, so name the emitted JavaScript file.
       return this.#converted.get(from)?.endsWith(".cts") === true
         ? name.replace(/(?<=\.[cm])ts$/, "js")
@@ -139,16 +143,17 @@ export class Copies {
     }
     if (!isRelative) return text;
     return posix.relative(
-      posix.dirname(this.#placeOf(from)),
+      posix.dirname(this.#copyPathOf(from)),
       posix.join(posix.dirname(from), text),
     );
   }
 
   /**
-   * Returns a package.json for a copied `.js` file, since the original one, which set its module
-   * type, is not copied.
+   * Returns a package.json that sets the module type of a copied `.js` file, since the original one
+   * is not copied. Returns none if TypeScript is copied in or below that folder, whose module type
+   * it would change too.
    */
-  #moduleType(source: Source): readonly (readonly [string, string])[] {
+  #packageJsonFor(source: Source): readonly (readonly [string, string])[] {
     const { path } = source;
     const folder = posix.dirname(path);
     const hasTypeScript = this.#sources.some(
@@ -158,7 +163,7 @@ export class Copies {
     );
     if (!path.endsWith(".js") || hasTypeScript) return [];
     const type = isEsModule(source) ? "module" : "commonjs";
-    return [[posix.join(this.#placeOf(path), "../package.json"), `{ "type": "${type}" }\n`]];
+    return [[posix.join(this.#copyPathOf(path), "../package.json"), `{ "type": "${type}" }\n`]];
   }
 
   /**
@@ -169,8 +174,8 @@ export class Copies {
     return imports.flatMap(({ target }) => {
       if (target.kind !== "own" || this.#converted.has(target.path)) return [];
       const types = this.#sources.find(({ path }) => path === target.types);
-      const stub = this.#placeOf(target.path).replace(/\.([cm]?)js$/, ".d.$1ts");
-      if (types === undefined || stub === this.#placeOf(types.path)) return [];
+      const stub = this.#copyPathOf(target.path).replace(/\.([cm]?)js$/, ".d.$1ts");
+      if (types === undefined || stub === this.#copyPathOf(types.path)) return [];
       const exported = /\b(?:export|as) default\b/.test(types.text) ? ["*", "{ default }"] : ["*"];
       const from = JSON.stringify(this.specifier(stub, types.path));
       return [[stub, exported.map((names) => `export ${names} from ${from};\n`).join("")] as const];
@@ -186,6 +191,6 @@ function commonFolder(folder: string, path: string): string {
  * Prefixes `_` to folder names that projects usually ignore or clean, because a frozen version must
  * be committed.
  */
-function unignored(path: string): string {
+function escapeIgnoredFolders(path: string): string {
   return path.replaceAll(/(?<=^|\/)(generated|dist|build|out)(?=\/)/g, "_$1");
 }

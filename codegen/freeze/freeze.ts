@@ -9,7 +9,7 @@ import { optionsOfBuilds } from "../project/builds.ts";
 import { compile, openProject } from "../compile.ts";
 import { digestOf } from "../digest/digest.ts";
 import { hasLegacyScripts } from "../digest/legacy.ts";
-import { existing, generate, noChoreography } from "../generate.ts";
+import { resolveSourceFiles, generate, noChoreography } from "../generate.ts";
 import { generatedIn } from "../project/generated-files.ts";
 import { errorOf, withFiles } from "../problem.ts";
 import { frozenManifest } from "../project/project-files.ts";
@@ -22,14 +22,17 @@ import { makeFolder, onDisk } from "../files/text-file.ts";
 import { withResolvableImports } from "../project/turbopack.ts";
 import { requireReadableImports } from "../check/warnings.ts";
 import { Copies } from "./copy.ts";
-import { builtJavaScript, isJavaScript } from "./javascript.ts";
+import { javaScriptToConvert, isJavaScript } from "./javascript.ts";
 import { isWithin, sourcesFrom } from "./sources.ts";
 import type { Source } from "./sources.ts";
 
 interface FreezeOptions {
   readonly file: string;
   readonly version: string;
-  /** Files and folders that the frozen version imports from their current place. */
+  /**
+   * Files and folders that are not copied. The frozen version imports them from their current
+   * place.
+   */
   readonly share: readonly string[];
   readonly cwd: string;
 }
@@ -49,50 +52,52 @@ interface Frozen {
  * beside it.
  * @throws ProtocolError if the version exists, the scripts are not current, or the copy could behave differently
  */
-export function freeze({ file, version, share, cwd: given }: FreezeOptions): Frozen {
+export function freeze({ file, version, share, cwd: workingFolder }: FreezeOptions): Frozen {
   if (!/^\w[\w.-]*$/.test(version)) {
     throw invalid(
       `'${version}' cannot name a version`,
       "Use letters, digits, '.', '-' and '_', as in v1",
     );
   }
-  const cwd = realpathSync(given);
-  const named = (path: string): string => relative(cwd, path);
+  const cwd = realpathSync(workingFolder);
+  const displayPath = (path: string): string => relative(cwd, path);
   const real = (path: string): string =>
     onDisk(path, () => realpathSync(resolve(cwd, path)).replaceAll(sep, "/"));
-  const [path = ""] = existing([file], cwd).map(real);
+  const [path = ""] = resolveSourceFiles([file], cwd).map(real);
   const choreographies = currentChoreographies(path, cwd);
-  const home = posix.dirname(path);
-  const folder = posix.join(home, "frozen", `${choreographies[0]?.global.name}.${version}`);
+  const sourceFolder = posix.dirname(path);
+  const folder = posix.join(sourceFolder, "frozen", `${choreographies[0]?.global.name}.${version}`);
   if (existsSync(folder)) {
     throw invalid(
-      `${named(folder)} already exists`,
+      `${displayPath(folder)} already exists`,
       "Choose another name, or delete that folder if no session uses it",
     );
   }
   const shared = share.map(real);
   const isShared = (each: string): boolean => shared.some((place) => isWithin(place, each));
   const entries = choreographies.map(({ global }) =>
-    posix.join(home, generatedFolder, `${global.name}.protocol.ts`),
+    posix.join(sourceFolder, generatedFolder, `${global.name}.protocol.ts`),
   );
-  const agreed = [path, ...entries, ...choreographies.flatMap((each) => digestOf(each).files)].find(
-    isShared,
-  );
-  if (agreed !== undefined) {
+  const wronglyShared = [
+    path,
+    ...entries,
+    ...choreographies.flatMap((each) => digestOf(each).files),
+  ].find(isShared);
+  if (wronglyShared !== undefined) {
     throw invalid(
-      `${named(agreed)} cannot be shared, because the digest covers code in it`,
+      `${displayPath(wronglyShared)} cannot be shared, because the digest covers code in it`,
       "Move the part to share into its own module",
     );
   }
   const resolver = new Resolver();
-  const ofRoles = choreographies.flatMap(roleProtocolsOf);
-  const sources = sourcesFrom([...entries, ...ofRoles], resolver, isShared);
+  const roleProtocols = choreographies.flatMap(existingRoleProtocolFiles);
+  const sources = sourcesFrom([...entries, ...roleProtocols], resolver, isShared);
   for (const callee of choreographyFilesOf(sources))
     if (callee !== path) currentChoreographies(callee, cwd);
   const entry = posix.join(folder, "index.ts");
-  for (const source of sources) requireImports(source, entry, resolver, named);
+  for (const source of sources) requireResolvableImports(source, entry, resolver, displayPath);
   const hasOutDir = optionsOfBuilds(path).some(({ outDir }) => outDir !== undefined);
-  const built = hasOutDir ? builtJavaScript(sources) : [];
+  const built = hasOutDir ? javaScriptToConvert(sources) : [];
   const copies = new Copies(sources, posix.join(folder, "src"), moduleExtension(path), built);
   const exportOf = (each: string) =>
     `export * from ${JSON.stringify(copies.specifier(entry, each))};\n`;
@@ -100,37 +105,46 @@ export function freeze({ file, version, share, cwd: given }: FreezeOptions): Fro
   const files = new Map([
     [posix.join(folder, frozenManifest), manifest],
     [entry, entries.map(exportOf).join("")],
-    ...ofRoles.map((each) => [posix.join(folder, posix.basename(each)), exportOf(each)] as const),
+    ...roleProtocols.map(
+      (each) => [posix.join(folder, posix.basename(each)), exportOf(each)] as const,
+    ),
     ...copies.files(),
   ]);
-  onDisk(named(folder), () => writeAtomically(folder, files));
+  onDisk(displayPath(folder), () => writeAtomically(folder, files));
   return {
-    entry: named(entry),
-    copied: sources.map((each) => named(each.path)).sort(),
-    isContract: choreographies.some(({ global }) => hasOpenStep(global.steps)),
+    entry: displayPath(entry),
+    copied: sources.map((each) => displayPath(each.path)).sort(),
+    isContract: choreographies.some(({ global }) => hasPassedAction(global.steps)),
     warnings: sources.flatMap((each) =>
-      warningsOf(each, built.includes(each)).map((text) => `${named(each.path)} ${text}`),
+      warningsOf(each, built.includes(each)).map((text) => `${displayPath(each.path)} ${text}`),
     ),
   };
 }
 
-function roleProtocolsOf({ file, global: { name, roles } }: SourceChoreography): readonly string[] {
+function existingRoleProtocolFiles({
+  file,
+  global: { name, roles },
+}: SourceChoreography): readonly string[] {
   return Object.keys(roles)
     .map((role, _, all) => `${roleProtocolFile(name, role, all)}.ts`)
     .map((each) => posix.join(file, "..", generatedFolder, each))
     .filter((path) => existsSync(path));
 }
 
-function hasOpenStep(steps: Steps<unknown>): boolean {
+/**
+ * Returns whether any step, also in a callee, leaves its function for the role to pass at run time.
+ */
+function hasPassedAction(steps: Steps<unknown>): boolean {
   return allSteps(steps).some(
     (step) =>
-      optionsIn(step).some(isPassed) || ("callee" in step && hasOpenStep(step.callee.steps)),
+      optionsIn(step).some(isPassed) || ("callee" in step && hasPassedAction(step.callee.steps)),
   );
 }
 
 /**
  * Returns the choreographies of `path`, and throws if their scripts are stale. Stale scripts would
- * freeze new code under an old digest.
+ * freeze new code under an old digest (version hash). Scripts with the digest that version 0.1
+ * computes for this source count as current.
  */
 function currentChoreographies(path: string, cwd: string): readonly SourceChoreography[] {
   const file = relative(cwd, path);
@@ -161,17 +175,21 @@ function choreographyFilesOf(sources: readonly Source[]): ReadonlySet<string> {
   );
 }
 
-function requireImports(
+/**
+ * Throws if a relative import of `source` does not exist, or if a package that it imports cannot be
+ * resolved from the frozen `entry`.
+ */
+function requireResolvableImports(
   source: Source,
   entry: string,
   resolver: Resolver,
-  named: (path: string) => string,
+  displayPath: (path: string) => string,
 ): void {
   for (const {
     specifier: { text },
     target,
   } of source.imports) {
-    const imports = `${named(source.path)} imports "${text}"`;
+    const imports = `${displayPath(source.path)} imports "${text}"`;
     if (text.startsWith(".")) {
       if (target.kind !== "missing" || existsSync(posix.join(source.path, "..", text))) continue;
       throw invalid(

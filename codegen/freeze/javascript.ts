@@ -1,7 +1,7 @@
 /**
- * Converts built JavaScript for a frozen version. `tsc` would leave it out of its `outDir`, so it
- * is copied as unchecked TypeScript, and a facade gives that copy the types of its declaration
- * file.
+ * Converts built JavaScript for a frozen version, the copy of a protocol that `aura freeze` writes.
+ * `tsc` would leave JavaScript out of its `outDir`, so it is copied as unchecked TypeScript. A
+ * facade module then gives that copy the types of its declaration file.
  */
 import { ts } from "ts-morph";
 import { reservedWords } from "../write/imports.ts";
@@ -20,10 +20,13 @@ export function isEsModule({ path, text }: Source): boolean {
 
 /**
  * Returns the JavaScript files to convert: those with declaration files, and all that they load.
- * Other JavaScript is left alone, because it needs `allowJs`, which emits it, and converting it
- * would lose its JSDoc types.
+ * Returns none at all if any of them is not in strict mode, since conversion could change its
+ * behaviour.
+ *
+ * Other JavaScript is left alone. The project needs `allowJs` for it, so `tsc` emits it anyway, and
+ * converting it would lose its JSDoc types.
  */
-export function builtJavaScript(sources: readonly Source[]): readonly Source[] {
+export function javaScriptToConvert(sources: readonly Source[]): readonly Source[] {
   const targetsOf = ({ imports }: Source) =>
     imports.flatMap(({ target }) => (target.kind === "own" ? target : []));
   const sourceAt = ({ path }: { readonly path: string }): readonly Source[] =>
@@ -36,8 +39,8 @@ export function builtJavaScript(sources: readonly Source[]): readonly Source[] {
 }
 
 /**
- * Returns whether `source` runs in strict mode, as its TypeScript copy will. Compiled CommonJS has
- * the directive, and other code could change behaviour.
+ * Returns whether `source` runs in strict mode, as its TypeScript copy will: it is an ES module, or
+ * starts with `"use strict"`.
  */
 function isStrict(source: Source): boolean {
   if (isEsModule(source)) return true;
@@ -81,20 +84,20 @@ export function facade(source: Source, declarations: string, code: string, types
   const file = program.getSourceFile(declarations);
   const module = file && checker.getSymbolAtLocation(file);
   const exported = module === undefined ? [] : checker.getExportsOfModule(module);
-  const ofCode = JSON.stringify(code);
-  const ofTypes = JSON.stringify(types);
-  const main = exported.find(({ name }) => name === "default");
+  const codeSpecifier = JSON.stringify(code);
+  const typesSpecifier = JSON.stringify(types);
+  const defaultExport = exported.find(({ name }) => name === "default");
   const lines = [
-    `import type * as $types from ${ofTypes};`,
-    `export * from ${ofCode};`,
+    `import type * as $types from ${typesSpecifier};`,
+    `export * from ${codeSpecifier};`,
     ...exported.flatMap((symbol) => {
       const { name } = symbol;
-      if (symbol === main) return [];
-      if ((targetOf(symbol, checker).flags & ts.SymbolFlags.Value) === 0)
-        return `export type { ${name} } from ${ofTypes};`;
+      if (symbol === defaultExport) return [];
+      if ((resolveAlias(symbol, checker).flags & ts.SymbolFlags.Value) === 0)
+        return `export type { ${name} } from ${typesSpecifier};`;
       if (reservedWords.has(name))
         return [
-          `import { ${name} as $${name}Code } from ${ofCode};`,
+          `import { ${name} as $${name}Code } from ${codeSpecifier};`,
           `const $${name}: typeof $types.${name} = $${name}Code;`,
           `export { $${name} as ${name} };`,
         ];
@@ -104,18 +107,20 @@ export function facade(source: Source, declarations: string, code: string, types
       );
     }),
   ];
-  if (main !== undefined || !isEsModule(source))
+  if (defaultExport !== undefined || !isEsModule(source))
     lines.push(
-      `import $code from ${ofCode};`,
-      `import type $declared from ${ofTypes};`,
+      `import $code from ${codeSpecifier};`,
+      `import type $declared from ${typesSpecifier};`,
       "const $default: typeof $declared = $code;",
-      ...(main === undefined ? [] : typeAliases(main, "$default", "$declared", checker)),
+      ...(defaultExport === undefined
+        ? []
+        : typeAliases(defaultExport, "$default", "$declared", checker)),
       "export default $default;",
     );
   return `${UNCHECKED}${lines.join("\n")}\n`;
 }
 
-function targetOf(symbol: ts.Symbol, checker: ts.TypeChecker): ts.Symbol {
+function resolveAlias(symbol: ts.Symbol, checker: ts.TypeChecker): ts.Symbol {
   return symbol.flags & ts.SymbolFlags.Alias ? checker.getAliasedSymbol(symbol) : symbol;
 }
 
@@ -129,12 +134,14 @@ function typeAliases(
   original: string,
   checker: ts.TypeChecker,
 ): readonly string[] {
-  const target = targetOf(symbol, checker);
+  const target = resolveAlias(symbol, checker);
   const members = (
     target.flags & ts.SymbolFlags.Namespace ? checker.getExportsOfModule(target) : []
   )
     .filter((each) => /^[\w$]+$/.test(each.name) && each.name !== "default")
-    .flatMap((each) => typeAlias(targetOf(each, checker), each.name, `${original}.${each.name}`));
+    .flatMap((each) =>
+      typeAlias(resolveAlias(each, checker), each.name, `${original}.${each.name}`),
+    );
   return [
     ...typeAlias(target, name, original),
     ...(members.length > 0 ? [`declare namespace ${name} { ${members.join(" ")} }`] : []),

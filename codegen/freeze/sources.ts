@@ -23,8 +23,8 @@ export interface Source {
 }
 
 /**
- * Returns the entry files and all user files that they import transitively, stopping at shared
- * files.
+ * Returns the entry files and all user files that they import transitively, with their declaration
+ * files. An imported file for which `isShared` holds is neither included nor followed.
  */
 export function sourcesFrom(
   entries: readonly string[],
@@ -52,14 +52,14 @@ function readImports(path: string, resolver: Resolver): Source {
     if (ts.isStringLiteralLike(node) && isSpecifier(node)) {
       imports.push({ specifier: node, target: resolver.resolve(node.text, path) });
     }
-    usesLocation ||= isLocation(node);
+    usesLocation ||= dependsOnLocation(node);
     node.forEachChild(visit);
   };
   visit(ts.createSourceFile(path, text, ts.ScriptTarget.Latest, true));
   return { path, text, imports, usesLocation };
 }
 
-function isLocation(node: ts.Node): boolean {
+function dependsOnLocation(node: ts.Node): boolean {
   if (ts.isMetaProperty(node)) return node.keywordToken === ts.SyntaxKind.ImportKeyword;
   if (node.kind === ts.SyntaxKind.ImportKeyword) return specifierOf(node.parent) === undefined;
   return ts.isIdentifier(node) && /^__(?:dir|file)name$/.test(node.text);

@@ -14,12 +14,13 @@ export function esbuildHooks(build: PluginBuild, options: PluginOptions | undefi
   const { absWorkingDir = process.cwd(), outdir, outfile, platform } = build.initialOptions;
   const outputs = [outdir, outfile].flatMap((path) => path ?? []);
   const scripts = new LiveScripts(absWorkingDir, options, outputs);
-  let isWatched = false;
+  let hasListedWatchFiles = false;
   build.onStart(() => {
-    // Refresh again, because esbuild would miss a file that was saved while the generator ran.
+    // If the first refresh changed anything, the generator has run. Refresh again, because esbuild
+    // would miss a file that was saved meanwhile.
     const { changes, hasNews } = scripts.refresh();
     if (hasNews || changes.length > 0) scripts.refresh();
-    isWatched = false;
+    hasListedWatchFiles = false;
     return {
       errors: scripts.failures.map((failure) => messageOf(failure, scripts.root)),
       warnings: scripts.warnings.map((text) => ({ text })),
@@ -28,8 +29,8 @@ export function esbuildHooks(build: PluginBuild, options: PluginOptions | undefi
   // This hook only registers files to watch. Since it returns no contents, the next loader handles
   // the file.
   build.onLoad({ filter: /./ }, () => {
-    if (isWatched) return undefined;
-    isWatched = true;
+    if (hasListedWatchFiles) return undefined;
+    hasListedWatchFiles = true;
     // Watch only TypeScript sources. JavaScript may be the output of another build that watches
     // this one's, which would loop.
     const sources = scripts.sources.filter((path) => /\.[cm]?tsx?$/.test(path));
@@ -41,11 +42,12 @@ export function esbuildHooks(build: PluginBuild, options: PluginOptions | undefi
   const isBrowser = platform === undefined || platform === "browser";
   if (isBrowser) build.initialOptions.metafile = true;
   build.onEnd(async ({ metafile, warnings }) => {
-    const leaks = isBrowser ? scripts.leaks(Object.keys(metafile?.inputs ?? {})) : [];
-    // If a source changed before esbuild began to watch it, its new scripts start the next build.
+    const leakWarnings = isBrowser ? scripts.leaks(Object.keys(metafile?.inputs ?? {})) : [];
+    // esbuild misses a source that was saved before it began to watch it. Regenerating here changes
+    // the watched scripts, which starts the next build.
     scripts.refresh();
     // esbuild does not print the warnings that this hook returns, except in some modes.
-    const messages = leaks.map((text) => ({
+    const messages = leakWarnings.map((text) => ({
       id: "",
       pluginName: "aura",
       text,

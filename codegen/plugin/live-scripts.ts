@@ -1,7 +1,7 @@
 /** Keeps a project's generated scripts current. The plugin and `aura generate --watch` are built on it. */
 import { realpathSync } from "node:fs";
 import { dirname, join, relative, resolve, sep } from "node:path";
-import { existing, generateAll } from "../generate.ts";
+import { resolveSourceFiles, generateAll } from "../generate.ts";
 import type { GenerateOutcome, Generation } from "../generate.ts";
 import { sourcesIn } from "../project/generated-files.ts";
 import { problemLines, withFiles } from "../problem.ts";
@@ -15,7 +15,7 @@ import type { SourceLocation } from "../../dsl/errors/errors.ts";
 import type { PluginOptions } from "./options.ts";
 import { servedRoleWarnings, servedCode } from "./served-code.ts";
 import type { ServedCode } from "./served-code.ts";
-import { SourceIndex, stampOf } from "./sources.ts";
+import { SourceIndex, fileFingerprint } from "./sources.ts";
 
 /** An error that prevented scripts from being generated. */
 export interface Failure {
@@ -51,9 +51,13 @@ export class LiveScripts {
   readonly #index = new SourceIndex();
   #project: ProjectFiles = { folders: [], sources: [] };
   #generation = emptyGeneration;
+  /**
+   * The files with server-side actions. Computed by `leaks` on demand, and reset by each refresh.
+   */
   #served: readonly ServedCode[] | undefined;
-  /** The `stampOf` of each file that the last generation read or wrote. */
-  #stamps = new Map<string, string>();
+  /** A fingerprint of the metadata of each file that the last generation read or wrote, by path. */
+  #fingerprints = new Map<string, string>();
+  /** The paths of the choreographies and sources at the last generation, joined for comparison. */
   #listing: string | undefined;
 
   /** @param outputs the files and folders that the bundler writes */
@@ -69,7 +73,7 @@ export class LiveScripts {
 
   /** The generated files, and the files that they depend on. */
   get files(): readonly string[] {
-    return [...this.#stamps.keys()];
+    return [...this.#fingerprints.keys()];
   }
 
   /** The sources in which a choreography or a call of `serve` can appear. */
@@ -89,8 +93,11 @@ export class LiveScripts {
     if (!this.#project.folders.includes(this.root))
       this.#project = projectFiles(this.root, this.#outputs);
     const before = JSON.stringify([this.failures, this.warnings]);
-    // Take the stamps before generating, so that a file that is saved meanwhile counts as changed.
-    const stamps = new Map([...this.sources, ...this.files].map((path) => [path, stampOf(path)]));
+    // Take the fingerprints before generating, so that a file that is saved meanwhile counts as
+    // changed.
+    const stamps = new Map(
+      [...this.sources, ...this.files].map((path) => [path, fileFingerprint(path)]),
+    );
     let [paths, written]: (readonly string[])[] = [];
     try {
       paths =
@@ -98,8 +105,10 @@ export class LiveScripts {
         this.#findChoreographyFiles();
       // Compare the list of sources too, since a new file may resolve an import that was missing.
       const listing = [...paths, "", ...this.sources].join("\n");
-      const isSame = [...this.#stamps].every(([path, stamp]) => stamps.get(path) === stamp);
-      if (isSame && listing === this.#listing) return { changes: [], hasNews: false };
+      const areFilesUnchanged = [...this.#fingerprints].every(
+        ([path, stamp]) => stamps.get(path) === stamp,
+      );
+      if (areFilesUnchanged && listing === this.#listing) return { changes: [], hasNews: false };
       this.#listing = listing;
       written = this.#generate(paths);
     } catch (thrown) {
@@ -110,9 +119,9 @@ export class LiveScripts {
       this.failures = [{ message: error.message }];
     }
     const read = [...(paths ?? []), ...this.#dependencies()];
-    this.#stamps = new Map([
-      ...read.map((path) => [path, stamps.get(path) ?? stampOf(path)] as const),
-      ...(written ?? []).map((path) => [path, stampOf(path)] as const),
+    this.#fingerprints = new Map([
+      ...read.map((path) => [path, stamps.get(path) ?? fileFingerprint(path)] as const),
+      ...(written ?? []).map((path) => [path, fileFingerprint(path)] as const),
     ]);
     return {
       changes: this.#generation.outcomes.filter(({ status }) => status !== "current"),
@@ -120,7 +129,10 @@ export class LiveScripts {
     };
   }
 
-  /** One warning for each served role that has actions in `modules`, the files of a browser bundle. */
+  /**
+   * Returns a warning for each server-side role whose actions would leak to the browser, because
+   * they are in `modules`, the files of a browser bundle.
+   */
   leaks(modules: Iterable<string>): readonly string[] {
     this.#served ??= servedCode(
       this.#generation.locals,
@@ -146,10 +158,10 @@ export class LiveScripts {
     const declaring = [...own, ...outside.map(factsOf)].flatMap((facts) =>
       facts.declaresChoreography ? facts.path : [],
     );
-    return [...new Set([...declaring, ...this.#ownFolders().flatMap(sourcesIn)])].toSorted();
+    return [...new Set([...declaring, ...this.#foldersUnderRoot().flatMap(sourcesIn)])].toSorted();
   }
 
-  #ownFolders(): readonly string[] {
+  #foldersUnderRoot(): readonly string[] {
     return this.#project.folders.filter((each) => join(each, sep).startsWith(join(this.root, sep)));
   }
 
@@ -161,8 +173,10 @@ export class LiveScripts {
     const cwd = this.root;
     const isNamed = this.#options.files !== undefined;
     const named = (path: string) => relative(cwd, path);
-    const paths = existing(files.map(named), cwd);
-    const folders = [...new Set([...(isNamed ? [] : this.#ownFolders()), ...paths.map(dirname)])];
+    const paths = resolveSourceFiles(files.map(named), cwd);
+    const folders = [
+      ...new Set([...(isNamed ? [] : this.#foldersUnderRoot()), ...paths.map(dirname)]),
+    ];
     this.#generation = generateAll({ paths, folders, isNamed, cwd, check: false });
     this.failures = this.#generation.problems.map((problem) => ({
       message: problemLines(withFiles(problem, named)).join("\n"),

@@ -27,34 +27,38 @@ export interface ServedCode {
   readonly todo: string;
 }
 
-/** The roles that one call of `serve` plays, and the actions that it passes for them. */
+/**
+ * The roles that one call of `serve` runs on the server, and the files with the actions that it
+ * passes for them.
+ */
 interface ServeCall {
   readonly roles: readonly Role[];
   readonly passed: readonly ServedCode[];
 }
 
 /**
- * Returns the files that hold the inline and passed actions of each served role.
+ * Returns the files that hold each server-side role's actions, whether the choreography defines
+ * them inline or `serve` is passed them.
  * @param servers the sources that may call `serve`
- * @param named further served roles, as `ROLE` or `PROTOCOL.ROLE`
+ * @param named further server-side roles, as `ROLE` or `PROTOCOL.ROLE`
  */
 export function servedCode(
-  all: readonly Role[],
+  allRoles: readonly Role[],
   servers: readonly string[],
   named: readonly string[],
 ): readonly ServedCode[] {
   const project = openProject();
   const calls = servers
     .flatMap((path) => project.addSourceFileAtPathIfExists(path) ?? [])
-    .flatMap((file) => serveCallsIn(file, all));
-  const served = all.filter(
+    .flatMap((file) => serveCallsIn(file, allRoles));
+  const served = allRoles.filter(
     (each) =>
       calls.some(({ roles }) => roles.includes(each)) ||
       named.includes(each.role) ||
       named.includes(`${each.choreography.global.name}.${each.role}`),
   );
   const inline = served.map((role) => {
-    const others = all.filter((each) => each.choreography === role.choreography);
+    const others = allRoles.filter((each) => each.choreography === role.choreography);
     return inlineCode(
       role,
       others.filter((each) => !served.includes(each)),
@@ -63,7 +67,7 @@ export function servedCode(
   return [...inline, ...calls.flatMap(({ passed }) => passed)];
 }
 
-function serveCallsIn(file: SourceFile, all: readonly Role[]): readonly ServeCall[] {
+function serveCallsIn(file: SourceFile, allRoles: readonly Role[]): readonly ServeCall[] {
   const values = new Values(graphOf(file));
   const calls = nodesIn(file.compilerNode).filter(ts.isCallExpression);
   return calls.flatMap(({ expression, arguments: [protocol, settings] }) => {
@@ -78,7 +82,7 @@ function serveCallsIn(file: SourceFile, all: readonly Role[]): readonly ServeCal
       .flatMap((each) => [each, ...values.members(each)])
       .flatMap((each) => (isNode(each) && ts.isStringLiteralLike(each) ? each.text : []));
     const modules = values.of(protocol).flatMap(generatedModule);
-    const roles = all.filter(
+    const roles = allRoles.filter(
       ({ choreography, role }) =>
         (names.length > 0 ? names.includes(role) : actionsOf(role).length > 0) &&
         (modules.length === 0 || modules.some((path) => isModuleOf(choreography, path))),
@@ -121,7 +125,7 @@ function inlineCode(served: Role, clients: readonly Role[]): ServedCode {
     const functions = functionsOf(action);
     const own = functions.filter((each) => !shared.has(each));
     if (functions.length > 0 && own.length === 0) return [];
-    return [...modulesOf(action.owner), ...[action.node, ...own].map(fileOf)];
+    return [...generatedFilesOf(action.owner), ...[action.node, ...own].map(fileOf)];
   });
   const { name, roles } = choreography.global;
   const client = roleProtocolFile(name, clients[0]?.role ?? role, Object.keys(roles));
@@ -130,7 +134,7 @@ function inlineCode(served: Role, clients: readonly Role[]): ServedCode {
 }
 
 /** The generated files that can hold a copy of the role's inline actions. */
-function modulesOf({ choreography: { file, global }, role }: Role): readonly string[] {
+function generatedFilesOf({ choreography: { file, global }, role }: Role): readonly string[] {
   return [scriptFile, roleProtocolFile].map((nameOf) =>
     join(
       dirname(file),

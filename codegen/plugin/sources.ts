@@ -10,8 +10,10 @@ import type { SourceLocation } from "../../dsl/errors/errors.ts";
 
 export interface SourceFacts {
   readonly path: string;
+  /** The file's fingerprint when it was read. */
   readonly stamp: string;
   readonly declaresChoreography: boolean;
+  /** True if the file contains the word `serve`, and so may run a role on a server. */
   readonly mayServe: boolean;
   /**
    * The folders of the choreographies whose generated modules this file imports by a relative path.
@@ -23,7 +25,7 @@ export interface SourceFacts {
  * Returns a fingerprint of a file's metadata, which changes when the file is written, replaced or
  * deleted.
  */
-export function stampOf(path: string): string {
+export function fileFingerprint(path: string): string {
   if (!existsSync(path)) return "";
   const found = statSync(path, { throwIfNoEntry: false });
   return `${found?.ino} ${found?.mtimeMs} ${found?.ctimeMs} ${found?.size}`;
@@ -34,17 +36,17 @@ export class SourceIndex {
 
   factsOf(path: string): SourceFacts {
     const known = this.#known.get(path);
-    const stamp = stampOf(path);
+    const stamp = fileFingerprint(path);
     if (known?.stamp === stamp) return known;
     const read = readText(path);
     const text = typeof read === "string" ? read : "";
-    const isScript = /\.[cm]?[jt]sx?$/.test(path);
+    const isJsOrTs = /\.[cm]?[jt]sx?$/.test(path);
     const imports = text.matchAll(/["'](\.[^"'\n]*)\/generated\/[^"'\n/]+["']/g);
     const facts = {
       path,
       stamp,
       declaresChoreography: declaresChoreography(path, text),
-      mayServe: isScript && /\bserve\b/.test(text),
+      mayServe: isJsOrTs && /\bserve\b/.test(text),
       importsFrom: [...imports].map(([, folder = ""]) => resolve(dirname(path), folder)),
     };
     this.#known.set(path, facts);

@@ -6,13 +6,13 @@
  */
 import { Node } from "ts-morph";
 import type { CallExpression, Expression, SourceFile, ts } from "ts-morph";
-import type { Name } from "../fragments/copier.ts";
+import type { TopLevelName } from "../fragments/copier.ts";
 import { termOf } from "../fragments/evaluate.ts";
 import type { Frame } from "../fragments/evaluate.ts";
 import { expand, frameOf, framesTo, unexportedInstance } from "../fragments/expand.ts";
-import type { Expansion, Naming } from "../fragments/expand.ts";
+import type { Expansion, InstanceNaming } from "../fragments/expand.ts";
 import type { Imported, Site } from "../fragments/imports.ts";
-import { exportOf } from "../fragments/names.ts";
+import { exportedNameOf } from "../fragments/names.ts";
 import { pieceFor, setOrigin, textOf } from "../fragments/origin.ts";
 import { graphOf } from "../reach/graph.ts";
 import { valuesFile } from "../files/script-names.ts";
@@ -55,7 +55,7 @@ export function exportedInstance(declaration: Node | undefined): Instance | unde
   const value = Node.isVariableDeclaration(declaration) ? declaration.getInitializer() : undefined;
   if (!Node.isVariableDeclaration(declaration) || value === undefined) return undefined;
   const owner = declaration.getSourceFile();
-  const constant = exportOf(owner.compilerNode, declaration.getName());
+  const constant = exportedNameOf(owner.compilerNode, declaration.getName());
   if (constant === undefined || constant === "default" || expansions.has(owner)) return undefined;
   const frame = frameOf(termOf(value.compilerNode, undefined), siteOf(owner));
   return (
@@ -105,7 +105,7 @@ function siteOf(owner: SourceFile): Site {
 function getOrCreateInstance(
   place: object,
   frame: Frame,
-  naming: Naming,
+  naming: InstanceNaming,
   owner: SourceFile,
 ): Instance {
   const ofPlace = instanceCache.get(place) ?? new Map<string, Instance>();
@@ -119,7 +119,7 @@ function getOrCreateInstance(
  * Expands the fragment call `frame` into a new in-memory source file, with a source map back to the
  * user's code.
  */
-function createInstance(frame: Frame, naming: Naming, owner: SourceFile): Instance {
+function createInstance(frame: Frame, naming: InstanceNaming, owner: SourceFile): Instance {
   const expansion = expand(frame, naming, siteOf(owner));
   const { names, chain } = expansion;
   const text = (words: string) => pieceFor(frame.call, words);
@@ -153,7 +153,7 @@ function importOf(local: string, { imported, module, attributes }: Imported): st
  */
 function filesOf({ name, names, shared }: Expansion): ReadonlyMap<string, string> {
   const declared = names.filter(({ from }) => from === undefined);
-  const isOwn = (each: Name): boolean =>
+  const isOwn = (each: TopLevelName): boolean =>
     !shared.has(each) && !/^export (?:type|interface) /.test(textOf(each.declaration));
   const own = declared.filter(isOwn);
   return new Map(declared.map((each) => [each.local, valuesFile(name, own.indexOf(each) + 1)]));

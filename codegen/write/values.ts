@@ -3,7 +3,7 @@
  * choreography, and an instance is one call of it. The instance's scripts cannot import that call's
  * arguments or the function's local constants, so those are copied into generated modules.
  */
-import type { Name, Uses } from "../fragments/copier.ts";
+import type { TopLevelName, Uses } from "../fragments/copier.ts";
 import { textOf } from "../fragments/origin.ts";
 import type { SourceChoreography } from "../read/choreography.ts";
 import { moduleExtension } from "../read/extension.ts";
@@ -48,6 +48,6 @@ export function printValues(choreography: SourceChoreography): ReadonlyMap<strin
   return new Map([...all].map((name) => [name, print(name)]));
 }
 
-function printDeclaration({ declaration }: Name): string {
+function printDeclaration({ declaration }: TopLevelName): string {
   return textOf(declaration).replaceAll("\r\n", "\n").trimEnd();
 }
