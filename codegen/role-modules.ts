@@ -26,7 +26,7 @@ function pathOf({ file }: SourceChoreography, name: string): string {
 }
 
 /** Groups `locals` by choreography, keeping only the choreographies that need per-role modules. */
-export function withRoleModules(locals: readonly Role[]): readonly (readonly Role[])[] {
+export function groupsNeedingRoleModules(locals: readonly Role[]): readonly (readonly Role[])[] {
   return [...new Set(locals.map(({ choreography }) => choreography))]
     .filter(({ file }) => !isBuiltIn(file))
     .map((one) => locals.filter(({ choreography }) => choreography === one))
@@ -34,8 +34,8 @@ export function withRoleModules(locals: readonly Role[]): readonly (readonly Rol
 }
 
 /**
- * Returns the text, by path, of the per-role modules of `locals`, and of their callees if those are
- * missing.
+ * Returns the text, by path, of the per-role modules for the projected roles `locals`. A callee's
+ * modules are included if any of them is missing on disk.
  * @param check if true, skips a choreography that has none of these files, because version 0.2 did
  * not write them
  */
@@ -43,11 +43,11 @@ export function roleModulesOf(
   locals: readonly Role[],
   check: boolean,
 ): ReadonlyMap<string, string> {
-  const groups = withRoleModules(locals).filter(
+  const groups = groupsNeedingRoleModules(locals).filter(
     (roles) => !check || roles.flatMap(pathsOf).some((path) => existsSync(path)),
   );
   const called = groups
-    .flatMap(calleesOf)
+    .flatMap(calleesNeedingRoleModules)
     .filter((roles) => !roles.flatMap(pathsOf).every(existsSync));
   return new Map([...called.flatMap(filesOf), ...groups.flatMap(filesOf)]);
 }
@@ -57,6 +57,10 @@ function pathsOf(role: Role): readonly string[] {
   return [roleProtocolPath(role), pathOf(choreography, outlinesFile(choreography.global.name))];
 }
 
+/**
+ * Returns one protocol module per role, plus the module of outlines: each role's script without its
+ * own code.
+ */
 function filesOf(roles: readonly Role[]): readonly File[] {
   const choreography = roles[0]?.choreography;
   if (choreography === undefined) return [];
@@ -69,9 +73,11 @@ function filesOf(roles: readonly Role[]): readonly File[] {
   ];
 }
 
-function calleesOf(roles: readonly Role[]): readonly (readonly Role[])[] {
+function calleesNeedingRoleModules(roles: readonly Role[]): readonly (readonly Role[])[] {
   const called = roles.flatMap(({ choreography, body }) =>
     calleeScriptsIn(body).map(({ scripts }) => calleeRoles(choreography, scripts)),
   );
-  return [...new Set(called)].filter(hasPrivateCode).flatMap((each) => [each, ...calleesOf(each)]);
+  return [...new Set(called)]
+    .filter(hasPrivateCode)
+    .flatMap((each) => [each, ...calleesNeedingRoleModules(each)]);
 }

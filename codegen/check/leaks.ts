@@ -15,7 +15,7 @@ import { targetsOf } from "../reach/targets.ts";
 import { expressionOf, placeOfNode } from "../read/source.ts";
 import { actionsOnlyOf, rolesWithin, sourceFileOf } from "../write/role-code.ts";
 import type { Role } from "../write/role-code.ts";
-import { roleProtocolPath, withRoleModules } from "../role-modules.ts";
+import { roleProtocolPath, groupsNeedingRoleModules } from "../role-modules.ts";
 import { isCode } from "../read/option-text.ts";
 import { readText } from "../files/text-file.ts";
 
@@ -47,7 +47,7 @@ export function leakWarnings(
   named: (path: string) => string,
 ): readonly string[] {
   const imports = new ImportGraph(generated);
-  return withRoleModules(locals).flatMap((roles) => {
+  return groupsNeedingRoleModules(locals).flatMap((roles) => {
     const leaks = roles
       .filter((role) => generated.has(roleProtocolPath(role)))
       .flatMap((role) => leaksOf(role, roles, imports))

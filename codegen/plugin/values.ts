@@ -18,7 +18,7 @@ export function isNode(value: Value): value is ts.Node {
 export class Values {
   readonly #graph: ModuleGraph;
   /** The nodes that are being evaluated, to stop at a cycle. */
-  readonly #open = new Set<ts.Node>();
+  readonly #inProgress = new Set<ts.Node>();
 
   constructor(graph: ModuleGraph) {
     this.#graph = graph;
@@ -26,10 +26,10 @@ export class Values {
 
   /** Returns the values that the expression `node` can have. */
   of(node: ts.Node): readonly Value[] {
-    if (this.#open.has(node)) return [];
-    this.#open.add(node);
+    if (this.#inProgress.has(node)) return [];
+    this.#inProgress.add(node);
     const values = this.#evaluate(unwrapped(node));
-    this.#open.delete(node);
+    this.#inProgress.delete(node);
     return values;
   }
 
@@ -56,7 +56,7 @@ export class Values {
   /** Returns the possible results of calling `value`, if it is a function. */
   results(value: Value): readonly Value[] {
     if (!isNode(value) || !ts.isFunctionLike(value)) return [];
-    return resultsOf(value).flatMap((each) => this.of(each));
+    return returnedExpressions(value).flatMap((each) => this.of(each));
   }
 
   /** The functions in `values` and in their properties, at any depth. */
@@ -72,10 +72,10 @@ export class Values {
   }
 
   #membersOf(node: ts.Node, key: string | undefined): readonly Value[] {
-    if (this.#open.has(node.parent) && ts.isSpreadAssignment(node.parent)) return [];
-    if (ts.isSpreadAssignment(node.parent)) this.#open.add(node.parent);
+    if (this.#inProgress.has(node.parent) && ts.isSpreadAssignment(node.parent)) return [];
+    if (ts.isSpreadAssignment(node.parent)) this.#inProgress.add(node.parent);
     const members = this.of(node).flatMap((value) => this.members(value, key));
-    if (ts.isSpreadAssignment(node.parent)) this.#open.delete(node.parent);
+    if (ts.isSpreadAssignment(node.parent)) this.#inProgress.delete(node.parent);
     return members;
   }
 
@@ -114,8 +114,8 @@ export class Values {
   }
 
   /**
-   * Returns the possible results of `call`. A function that is not the user's, such as
-   * `withVersions`, is assumed to return its arguments.
+   * Returns the possible results of `call`. A function whose results are unknown, such as a
+   * library's wrapper, is assumed to return one of its arguments.
    */
   #valuesOfCall(call: ts.CallExpression): readonly Value[] {
     const module = specifierOf(call);
@@ -125,12 +125,12 @@ export class Values {
     if (ts.isPropertyAccessExpression(expression) && expression.name.text === "bind")
       return this.of(expression.expression);
     const results = this.of(expression).flatMap((callee) => this.results(callee));
-    const isKnown = results.some((each) => !isNode(each) || !ts.isParameter(each));
-    return isKnown ? results : call.arguments.flatMap((each) => this.of(each));
+    const hasUsefulResult = results.some((each) => !isNode(each) || !ts.isParameter(each));
+    return hasUsefulResult ? results : call.arguments.flatMap((each) => this.of(each));
   }
 }
 
-function resultsOf(callee: ts.SignatureDeclaration): readonly ts.Node[] {
+function returnedExpressions(callee: ts.SignatureDeclaration): readonly ts.Node[] {
   const body = "body" in callee ? callee.body : undefined;
   if (body === undefined) return [];
   if (!ts.isBlock(body)) return [body];

@@ -29,17 +29,18 @@ export class DevServer {
   /** False under Vitest, which runs both sides of a protocol in what Vite treats as a browser. */
   readonly #isBrowser: boolean;
   readonly #warned = new Set<string>();
+  /** True if the last refresh left errors. */
   #hasFailed = false;
 
   constructor(server: Server, scripts: LiveScripts) {
     this.#server = server;
     this.#scripts = scripts;
     this.#isBrowser = !server.config.plugins.some(({ name }) => name.startsWith("vitest"));
-    this.#show(scripts.refresh());
+    this.#report(scripts.refresh());
     server.ws.on("connection", () => this.#showOverlay());
     if (server.config.server.watch === null) return;
     const stop = watchScripts(scripts, {
-      refreshed: (result) => this.#show(result),
+      refreshed: (result) => this.#report(result),
       failed: (error) => server.config.logger.error(`[aura] ${String(error)}`),
     });
     // Stop with this server's own watcher. On a restart, the plugin's hooks already serve the next
@@ -59,7 +60,10 @@ export class DevServer {
     return basename(dirname(id)) === generatedFolder ? this.#scripts.failures : [];
   }
 
-  /** Warns if the module `id`, which the browser has requested, holds a served role's actions. */
+  /**
+   * Warns if the module `id`, which the browser has requested, holds the actions of a role that
+   * runs on the server.
+   */
   loaded(id: string): void {
     if (this.#isBrowser) this.#warn(this.#scripts.leaks([id]));
   }
@@ -72,11 +76,15 @@ export class DevServer {
   async changed(file: string, read: () => unknown): Promise<[] | undefined> {
     if (!this.#scripts.files.includes(resolve(file))) return undefined;
     await read();
-    this.#show(this.#scripts.refresh());
+    this.#report(this.#scripts.refresh());
     return this.#hasFailed ? [] : undefined;
   }
 
-  #show({ changes, hasNews }: Refreshed): void {
+  /**
+   * Logs new errors and warnings after a refresh. If the scripts or the errors changed, it
+   * invalidates Vite's modules, and shows the overlay or reloads the page.
+   */
+  #report({ changes, hasNews }: Refreshed): void {
     const { failures, warnings } = this.#scripts;
     const { config, moduleGraph, ws } = this.#server;
     if (hasNews) for (const { message } of failures) config.logger.error(`[aura] ${message}`);

@@ -32,15 +32,15 @@ export function viteHooks(options: PluginOptions | undefined): Partial<VitePlugi
       for (const warning of scripts.warnings) this.warn(warning);
       if (scripts.failures.length > 0) this.error(errorOf(scripts.failures));
     },
-    resolveId(id, _importer, how) {
+    resolveId(id, _importer, hookOptions) {
       // Fail the import with the generator's errors. Otherwise the page would run a stale script,
       // or Vite would only report a missing one.
       const failures =
-        dev === undefined || Reflect.get(how, "scan") === true ? [] : dev.failuresFor(id);
+        dev === undefined || Reflect.get(hookOptions, "scan") === true ? [] : dev.failuresFor(id);
       if (failures.length > 0) this.error(errorOf(failures));
     },
-    transform(_code, id, how) {
-      if (how?.ssr !== true) dev?.loaded(id);
+    transform(_code, id, hookOptions) {
+      if (hookOptions?.ssr !== true) dev?.loaded(id);
     },
     async handleHotUpdate({ file, read }) {
       return dev?.changed(file, read);

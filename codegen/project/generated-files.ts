@@ -35,8 +35,8 @@ export function generatedIn(folder: string): readonly Generated[] {
 }
 
 /**
- * Returns the sources of the generated files in `folder`. If one is missing it may have been
- * renamed, so every file there that declares a choreography is included.
+ * Returns the source files from which `folder`'s scripts were generated. If a source is missing it
+ * may have been renamed, so every file in `folder` that declares a choreography is then included.
  */
 export function sourcesIn(folder: string): readonly string[] {
   const sources = [...new Set(generatedIn(folder).map(({ source }) => source))];

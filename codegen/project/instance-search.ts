@@ -18,8 +18,8 @@ const exportedCall = /^export\s+const\s+[\w$]+[^=;]*=\s*([\w$]+)(?:\.[\w$]+)?\s*
 const libraries = /^(?:aura-choreography|zod|valibot|arktype|react|node:\w+)(?:\/|$)/;
 
 /**
- * Returns the protocol names of the fragment instances that a file exports. An instance that cannot
- * be expanded gives an empty name.
+ * Returns the protocol names of the fragment calls that a file exports. A call that the generator
+ * cannot expand gives `""`, so that the file is still compiled and its error reported.
  */
 export function instanceNames(path: string, text: string): readonly string[] {
   const mayBeFragment = (name: string): boolean => {

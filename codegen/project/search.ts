@@ -53,6 +53,10 @@ export function declaresChoreography(path: string, text: string): boolean {
   return declaresChain(path, text) || instanceNames(path, text).length > 0;
 }
 
+/**
+ * Returns whether the text assigns a `choreography(…)` call to a top-level constant. In JavaScript
+ * the constant must be exported, and build output does not count.
+ */
 function declaresChain(path: string, text: string): boolean {
   if (!/\.[cm]?[jt]sx?$/.test(path) || !/\bchoreography\b/.test(text)) return false;
   const alias = /\bchoreography\s+as\s+(\w+)/.exec(text)?.[1] ?? "choreography";

@@ -1,4 +1,7 @@
-/** The globals, methods and Node modules whose results depend on the device. */
+/**
+ * Recognises the globals, methods and Node modules whose results differ between devices. Code that
+ * every device must compute identically may not use them.
+ */
 import { ts } from "ts-morph";
 import { accessOn, wrapped } from "./syntax.ts";
 
@@ -31,8 +34,8 @@ export function describeAmbientUse(name: ts.Identifier): string | undefined {
   if (platformGlobals.has(text)) return text;
   if (text === "Math") return mayReadRandom(parent, member) ? "Math.random" : undefined;
   if (text !== "Date" || member === "UTC" || member === "parse") return undefined;
-  const isOfValue = ts.isNewExpression(parent) && (parent.arguments?.length ?? 0) > 0;
-  return isOfValue ? undefined : "the device's clock";
+  const isDateFromArguments = ts.isNewExpression(parent) && (parent.arguments?.length ?? 0) > 0;
+  return isDateFromArguments ? undefined : "the device's clock";
 }
 
 function mayReadRandom(parent: ts.Node, member: string | undefined): boolean {
@@ -72,6 +75,7 @@ export function localTimeAt(node: ts.Node): string | undefined {
   return isLocal ? "a Date made from a text without a zone" : undefined;
 }
 
+/** The exports of Node's modules that give the same result on every device. */
 const pureExports: Readonly<Record<string, RegExp>> = {
   "node:crypto":
     /^(?:create(?:Hash|Hmac|Verify|PublicKey|Cipheriv|Decipheriv)|hash|verify|timingSafeEqual|(?:hkdf|pbkdf2|scrypt)(?:Sync)?)$/,

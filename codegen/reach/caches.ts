@@ -1,19 +1,23 @@
-/** Recognises the usual forms of memoisation, which is state that does not change results. */
+/**
+ * Recognises the usual forms of memoisation. Code that every device runs may not use mutable module
+ * state, but a cache is allowed, since it does not change results.
+ */
 import { ts } from "ts-morph";
 import { accessOn, callOf, isReference, nodesIn, topLevelOf, wrapped } from "./syntax.ts";
 
 /**
- * Returns whether a variable is a cache: all its `uses` are in one function, which fills it once,
- * or once per key.
+ * Returns whether a variable is a cache. All its `uses` must be in one function, in one of two
+ * forms: a function without parameters that fills it with `??=` and returns it, or one that looks
+ * up a key with `get` and uses only `get`, `has` and `set`.
  */
 export function isCache(uses: readonly ts.Node[]): boolean {
   const [owner, other] = new Set(uses.map(topLevelOf));
   if (owner === undefined || other !== undefined) return false;
-  const isLazy = uses.every(
+  const isLazyInitialization = uses.every(
     (use) => ts.isReturnStatement(wrapped(use).parent) || operatorAround(use) === "??=",
   );
   const methods = uses.map((use) => accessOn(use)?.key ?? "");
-  if (isLazy)
+  if (isLazyInitialization)
     return !nodesIn(owner).some((node) => ts.isParameter(node) && isOutermost(node.parent));
   if (!methods.includes("get") || !methods.every((key) => /^(?:get|has|set)$/.test(key)))
     return false;

@@ -35,35 +35,36 @@ export function findNondeterminism(
 }
 
 /**
- * Searches like `findNondeterminism`, but reports only the nodes that the function `only`
- * describes.
+ * Walks the same code as `findNondeterminism`, but returns the first node for which `describeMatch`
+ * gives a description.
  */
 export function findMatchingCause(
   code: ts.Node,
   graph: ModuleGraph,
-  only: (node: ts.Node) => string | undefined,
+  describeMatch: (node: ts.Node) => string | undefined,
 ): Difference | undefined {
-  return new NondeterminismSearch(graph, () => false, only).from(code);
+  return new NondeterminismSearch(graph, () => false, describeMatch).from(code);
 }
 
 class NondeterminismSearch {
   readonly #graph: ModuleGraph;
   readonly #isExempt: (node: ts.Node) => boolean;
-  readonly #only: ((node: ts.Node) => string | undefined) | undefined;
+  readonly #describeMatch: ((node: ts.Node) => string | undefined) | undefined;
   readonly #seen = new Set<ts.Node>();
   /**
    * The names that the reached code mentions, plus the methods that JavaScript calls implicitly. A
    * class method is searched only once its name is here.
    */
   readonly #mentioned = new Set([undefined, "toString", "toJSON", "valueOf", "then", "next"]);
+  /** The class methods whose search is postponed until the reached code mentions their name. */
   readonly #methods: ts.MethodDeclaration[] = [];
 
   constructor(
     graph: ModuleGraph,
     isExempt: (node: ts.Node) => boolean,
-    only?: (node: ts.Node) => string | undefined,
+    describeMatch?: (node: ts.Node) => string | undefined,
   ) {
-    this.#only = only;
+    this.#describeMatch = describeMatch;
     this.#isExempt = isExempt;
     this.#graph = graph;
   }
@@ -90,9 +91,9 @@ class NondeterminismSearch {
     this.#seen.add(node);
     this.#mentioned.add(keyOf(node));
     if (isLogging(node) || this.#isExempt(node)) return undefined;
-    const targets = targetsOf(node, this.#graph).filter((target) => !isTrusted(target));
-    const causes = this.#only
-      ? [this.#only(node)]
+    const targets = targetsOf(node, this.#graph).filter((target) => !hasDeterministicTag(target));
+    const causes = this.#describeMatch
+      ? [this.#describeMatch(node)]
       : [causeAt(node), ...targets.map((target) => this.#causeIn(target, node))];
     const what = causes.find((cause) => cause !== undefined);
     if (what !== undefined) return { node, what, user: enclosingDeclarationName(node) };
@@ -121,9 +122,9 @@ class NondeterminismSearch {
     }
     const name = target.use.getText();
     const value = valueOf(target.declaration);
-    const isSticky =
+    const isStatefulRegExp =
       value !== undefined && ts.isRegularExpressionLiteral(value) && /[gy]\w*$/.test(value.text);
-    if (isSticky && /^(?:test|exec)$/.test(accessOn(target.use)?.key ?? "")) {
+    if (isStatefulRegExp && /^(?:test|exec)$/.test(accessOn(target.use)?.key ?? "")) {
       return `'${name}', which keeps its position between matches (lastIndex)`;
     }
     return mutationsIn(this.#graph).isState(target)
@@ -165,7 +166,7 @@ function isLogging(node: ts.Node): boolean {
  * Returns whether the author has exempted `target` with the JSDoc tag `deterministic`, as for a
  * cache or a logger.
  */
-function isTrusted(target: Target): boolean {
+function hasDeterministicTag(target: Target): boolean {
   if (target.kind !== "code") return false;
   return [target.declaration, target.part]
     .flatMap((node) => ts.getJSDocTags(node))

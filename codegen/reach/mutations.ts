@@ -48,7 +48,10 @@ class Mutations {
     );
   }
 
-  /** Returns the top-level statements that write to `target`, directly or through functions. */
+  /**
+   * Returns the top-level statements that write to `target` while modules load, directly or through
+   * functions.
+   */
   writers(target: CodeTarget): readonly ts.Node[] {
     return this.#usesOf(target)
       .filter(isWritten)
@@ -71,6 +74,10 @@ class Mutations {
     ];
   }
 
+  /**
+   * Returns the uses of a declaration. If the target is one member, uses that only read or write
+   * another member are left out.
+   */
   #usesOf({ declaration, member }: CodeTarget): readonly ts.Node[] {
     return (this.#uses.get(declaration) ?? []).filter((use) => {
       const access = accessOn(use);

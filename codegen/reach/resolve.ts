@@ -27,7 +27,10 @@ export function isBuiltIn(path: string): boolean {
 export type Resolution =
   /** The user's code: the file that runs, and its declaration file if it has one. */
   | { readonly kind: "own"; readonly path: string; readonly types?: string }
-  /** An installed package, Node, or this package. */
+  /**
+   * An installed package, Node, or this package. The kind is `missing` if the specifier does not
+   * resolve.
+   */
   | { readonly kind: "library" | "missing"; readonly name: string };
 
 const declarationEnding = /\.d\.([cm]?)ts$/;
@@ -60,7 +63,7 @@ export class Resolver {
   dependentPackage(specifier: string, from: string): string | undefined {
     if (specifier === packageName) return undefined;
     const [path = ""] = this.#optionsFor(from).flatMap(
-      (options) => fileOf(specifier, from, { ...options, noDtsResolution: true }) ?? [],
+      (options) => resolveModuleFile(specifier, from, { ...options, noDtsResolution: true }) ?? [],
     );
     const manifest = installRootOf(path) && ts.sys.readFile(`${installRootOf(path)}/package.json`);
     return manifest?.includes(`"${packageName}":`) === true ? path : undefined;
@@ -72,7 +75,7 @@ export class Resolver {
       return { kind: "library", name: specifier.replace(/^(?:node:)?/, "node:") };
     }
     for (const options of this.#optionsFor(from)) {
-      const path = fileOf(specifier, from, options);
+      const path = resolveModuleFile(specifier, from, options);
       if (path === undefined) continue;
       if (packageFolderOf(path) !== undefined && !(isBuiltIn(path) && isBuiltIn(from))) {
         return { kind: "library", name: packageName };
@@ -83,7 +86,7 @@ export class Resolver {
       }
       if (!declarationEnding.test(path)) return { kind: "own", path };
       const code = [
-        fileOf(specifier, from, { ...options, noDtsResolution: true }),
+        resolveModuleFile(specifier, from, { ...options, noDtsResolution: true }),
         path.replace(declarationEnding, ".$1js"),
       ].find((each) => each !== undefined && ts.sys.fileExists(each));
       return { kind: "own", path: code ?? path, types: path };
@@ -100,7 +103,9 @@ export class Resolver {
     const referenced = (config?.projectReferences ?? []).map((reference) =>
       readConfig(ts.resolveProjectReferencePath(reference)),
     );
-    const options = [config, ...referenced].map((each) => lenient(each?.options ?? {}));
+    const options = [config, ...referenced].map((each) =>
+      withBundlerResolution(each?.options ?? {}),
+    );
     this.#options.set(path, options);
     return options;
   }
@@ -120,7 +125,7 @@ export function readConfig(path: string): ts.ParsedCommandLine | undefined {
  * Returns `options` with bundler resolution, which accepts every specifier that the Node modes
  * accept.
  */
-function lenient(options: ts.CompilerOptions): ts.CompilerOptions {
+function withBundlerResolution(options: ts.CompilerOptions): ts.CompilerOptions {
   const isBundled = options.moduleResolution === ts.ModuleResolutionKind.Bundler;
   return {
     ...options,
@@ -133,7 +138,11 @@ function lenient(options: ts.CompilerOptions): ts.CompilerOptions {
   };
 }
 
-function fileOf(specifier: string, from: string, options: ts.CompilerOptions): string | undefined {
+function resolveModuleFile(
+  specifier: string,
+  from: string,
+  options: ts.CompilerOptions,
+): string | undefined {
   return ts.resolveModuleName(specifier, from, options, ts.sys).resolvedModule?.resolvedFileName;
 }
 

@@ -9,48 +9,53 @@ import { calleeName, targetsOf, valueOf } from "./targets.ts";
 
 /**
  * Returns whether evaluating `node` creates no mutable state.
- * @param isFixed whether an object or an array at this position is never mutated, as under
+ * @param isImmutable whether an object or an array at this position is never mutated, as under
  * `as const`
  */
-export function isStateless(node: ts.Node, graph: ModuleGraph, isFixed: boolean): boolean {
-  const inner = (fixed: boolean) =>
+export function isStateless(node: ts.Node, graph: ModuleGraph, isImmutable: boolean): boolean {
+  const areChildrenStateless = (fixed: boolean) =>
     childrenOf(node).every((each) => isStateless(each, graph, fixed));
   if (ts.isFunctionLike(node)) return true;
-  if (ts.isAsExpression(node) && ts.isConstTypeReference(node.type)) return inner(true);
+  if (ts.isAsExpression(node) && ts.isConstTypeReference(node.type))
+    return areChildrenStateless(true);
   if (ts.isCallExpression(node))
-    return (calleeName(node) === "Object.freeze" || isSchema(node, graph, [])) && inner(true);
-  if (ts.isObjectLiteralExpression(node) && !isFixed) {
+    return (
+      (calleeName(node) === "Object.freeze" || isSchema(node, graph, [])) &&
+      areChildrenStateless(true)
+    );
+  if (ts.isObjectLiteralExpression(node) && !isImmutable) {
     // A mutable object still passes if it holds only a schema's fields or a table of functions.
-    const isCode = (value: ts.Node) => ts.isFunctionLike(value) || isSchema(value, graph, []);
+    const isFunctionOrSchema = (value: ts.Node) =>
+      ts.isFunctionLike(value) || isSchema(value, graph, []);
     const { properties } = node;
     return (
       properties.length > 0 &&
-      properties.every((each) => isCode(valueOf(each) ?? each)) &&
-      inner(true)
+      properties.every((each) => isFunctionOrSchema(valueOf(each) ?? each)) &&
+      areChildrenStateless(true)
     );
   }
-  if (ts.isArrayLiteralExpression(node)) return isFixed && inner(true);
+  if (ts.isArrayLiteralExpression(node)) return isImmutable && areChildrenStateless(true);
   const makesState =
     ts.isNewExpression(node) ||
     ts.isAwaitExpression(node) ||
     ts.isClassExpression(node) ||
     ts.isTaggedTemplateExpression(node);
-  return !makesState && inner(isFixed);
+  return !makesState && areChildrenStateless(isImmutable);
 }
 
 const schemaLibraries = /^(?:aura-choreography|zod|valibot|arktype|@valibot)(?:\/|$)/;
 
 /** Returns whether `node` is a chain of calls that starts at an import from a schema library. */
-function isSchema(node: ts.Node, graph: ModuleGraph, open: readonly ts.Node[]): boolean {
+function isSchema(node: ts.Node, graph: ModuleGraph, visited: readonly ts.Node[]): boolean {
   const value = unwrapped(node);
-  if (open.includes(value)) return false;
+  if (visited.includes(value)) return false;
   if (ts.isCallExpression(value) || ts.isPropertyAccessExpression(value))
-    return isSchema(value.expression, graph, open);
-  if (ts.isArrowFunction(value)) return isSchema(value.body, graph, open);
+    return isSchema(value.expression, graph, visited);
+  if (ts.isArrowFunction(value)) return isSchema(value.body, graph, visited);
   if (!isReference(value)) return false;
   return targetsOf(value, graph).some((target) => {
     if (target.kind === "library") return schemaLibraries.test(target.module);
     const declared = valueOf(target.part);
-    return declared !== undefined && isSchema(declared, graph, [...open, value]);
+    return declared !== undefined && isSchema(declared, graph, [...visited, value]);
   });
 }

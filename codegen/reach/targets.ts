@@ -51,7 +51,7 @@ function follow(
   binding: Binding,
   use: ts.Node,
   graph: ModuleGraph,
-  open: readonly ts.SourceFile[],
+  visitedModules: readonly ts.SourceFile[],
 ): readonly Target[] {
   if (binding.kind === "library") return [binding];
   if (binding.kind === "code") {
@@ -63,14 +63,14 @@ function follow(
   const members = ts.isCallExpression(use) ? undefined : membersUsed(use);
   if (members !== undefined) {
     return members.flatMap(({ key, node }) =>
-      graph.exported(file, key).flatMap((each) => follow(each, node, graph, open)),
+      graph.exported(file, key).flatMap((each) => follow(each, node, graph, visitedModules)),
     );
   }
-  if (open.includes(file)) return [];
+  if (visitedModules.includes(file)) return [];
   return graph.exportNames(file).flatMap((key) =>
     graph
       .exported(file, key)
-      .flatMap((each) => follow(each, use, graph, [...open, file]))
+      .flatMap((each) => follow(each, use, graph, [...visitedModules, file]))
       .map((target) => ({ ...target, name: `${key}.${target.name}` })),
   );
 }
@@ -124,20 +124,25 @@ function membersOf(declaration: ts.Node): readonly ts.NamedDeclaration[] {
 /** The expression that a variable, a property or a default export is initialised with. */
 export function valueOf(declaration: ts.Node): ts.Node | undefined {
   if (ts.isShorthandPropertyAssignment(declaration)) return declaration.name;
-  if (ts.isExportAssignment(declaration)) return unfrozen(declaration.expression);
+  if (ts.isExportAssignment(declaration)) return withoutObjectFreeze(declaration.expression);
   const isPlain =
     ts.isPropertyAssignment(declaration) ||
     (ts.isVariableDeclaration(declaration) && ts.isIdentifier(declaration.name));
-  return isPlain ? declaration.initializer && unfrozen(declaration.initializer) : undefined;
+  return isPlain
+    ? declaration.initializer && withoutObjectFreeze(declaration.initializer)
+    : undefined;
 }
 
-function unfrozen(expression: ts.Node): ts.Node {
+function withoutObjectFreeze(expression: ts.Node): ts.Node {
   const value = unwrapped(expression);
   if (!ts.isCallExpression(value) || calleeName(value) !== "Object.freeze") return value;
   return unwrapped(value.arguments[0] ?? value);
 }
 
-/** Returns `"a.b"` for a method call `a.b(…)`, or `".b"` if the receiver is not a name. */
+/**
+ * Returns `"a.b"` for a method call `a.b(…)`, `".b"` if the receiver is not a name, and `""` for
+ * any other call.
+ */
 export function calleeName(call: ts.CallExpression): string {
   const callee = unwrapped(call.expression);
   if (!ts.isPropertyAccessExpression(callee)) return "";

@@ -1,6 +1,7 @@
 /**
- * Reads the callee of a `call`, `acquire` or `release` from its own source: its roles, steps and
- * result, and the location of its scripts.
+ * Reads the choreography that a `call`, `acquire` or `release` step runs, from that callee's own
+ * source: its roles, steps and result, and the location of its scripts. A chain is the expression
+ * `choreography(…).verb(…)….returns(…)`, and its opening is the first call.
  */
 import { posix } from "node:path";
 import { Node, SyntaxKind } from "ts-morph";
@@ -9,7 +10,7 @@ import type { Callee } from "../../dsl/model/global.ts";
 import { present } from "../../dsl/support/defined-fields.ts";
 import { Options, argument, callsAfter } from "./calls.ts";
 import { moduleExtension } from "./extension.ts";
-import { isEnd, nameOf, readEnd, readRoles } from "./header.ts";
+import { isEnd, protocolNameOf, readEnd, readRoles } from "./header.ts";
 import { calledInstance, exportedInstance, instanceAround, ownerFileOf } from "./instances.ts";
 import type { Instance } from "./instances.ts";
 import {
@@ -26,6 +27,10 @@ import { declarationOf, exportNameOf, generatedFolder, refuse } from "./source.t
 import type { CalleeScripts } from "./source.ts";
 
 export interface SourceCallee {
+  /**
+   * The callee's type. `declaredName` is set if a fragment (a function that returns a choreography)
+   * produced it, and is the name written in that fragment.
+   */
   readonly callee: Callee & { readonly declaredName?: string };
   readonly scripts: CalleeScripts;
 }
@@ -52,7 +57,7 @@ export function readCallee(expression: Expression, readChain: ReadChain): Source
   if (typeof found === "string") throw refuse(expression, found, CALLEE_ADVICE);
   const { opening, language, ...rest } = found;
   const last = callsAfter(opening).at(-1);
-  const name = nameOf(opening);
+  const name = protocolNameOf(opening);
   const instance = instanceAround(opening);
   const callee = {
     name,
@@ -92,9 +97,9 @@ function findChain(name: Expression): FoundChain | string {
     return chainOf(declaration, extension) ?? `'${name.getText()}' is not an exported choreography`;
   }
   const specifier = module.getModuleSpecifierValue();
-  const isPackaged = specifier === protocolsModule;
+  const isBuiltInModule = specifier === protocolsModule;
   const from = name.getSourceFile();
-  const file = isPackaged ? protocolsFile(from) : moduleFile(from, specifier);
+  const file = isBuiltInModule ? protocolsFile(from) : moduleFile(from, specifier);
   if (file === undefined)
     return `there is no source of "${specifier}" beside this file (the generator needs a relative path to its TypeScript file)`;
   const imported = Node.isImportSpecifier(declaration) ? declaration.getName() : undefined;
@@ -102,7 +107,7 @@ function findChain(name: Expression): FoundChain | string {
   const extension = specifier.endsWith(".js") ? ".js" : moduleExtension(from.getFilePath());
   const chain = chainOf(variable, extension);
   if (chain === undefined) return `"${specifier}" exports no choreography '${imported ?? "*"}'`;
-  return isPackaged ? { ...chain, protocol: `${imported}Protocol` } : chain;
+  return isBuiltInModule ? { ...chain, protocol: `${imported}Protocol` } : chain;
 }
 
 /** The chain that is the value of the exported constant `declaration`. */

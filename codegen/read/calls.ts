@@ -29,7 +29,7 @@ const PART_ADVICE = "Write it as (b) => b.send(…), one chain on the function's
  * Returns the verb calls of a branch, block or loop body, which must be written as
  * `(b) => b.verb(…)…`.
  */
-export function callsOfPart(part: Expression): readonly CallExpression[] {
+export function callsOfBody(part: Expression): readonly CallExpression[] {
   if (!Node.isArrowFunction(part))
     throw refuse(part, "the steps are not an arrow function", PART_ADVICE);
   const [parameter, ...more] = part.getParameters();
@@ -42,7 +42,7 @@ export function callsOfPart(part: Expression): readonly CallExpression[] {
     );
   }
   const calls: CallExpression[] = [];
-  let link = valueOf(part.getBody());
+  let link = returnedExpression(part.getBody());
   while (Node.isCallExpression(link)) {
     const callee = link.getExpression();
     if (!Node.isPropertyAccessExpression(callee)) break;
@@ -70,12 +70,12 @@ function isOuterBuilder(name: string, part: Node): boolean {
 }
 
 /** The value of a function's body: the expression itself, or what its only statement returns. */
-function valueOf(body: Node): Node {
-  if (Node.isParenthesizedExpression(body)) return valueOf(body.getExpression());
+function returnedExpression(body: Node): Node {
+  if (Node.isParenthesizedExpression(body)) return returnedExpression(body.getExpression());
   if (!Node.isBlock(body)) return body;
   const [statement, ...more] = body.getStatements();
   const value = Node.isReturnStatement(statement) ? statement.getExpression() : undefined;
-  if (value !== undefined && more.length === 0) return valueOf(value);
+  if (value !== undefined && more.length === 0) return returnedExpression(value);
   throw refuse(body, "the steps are a block that does more than return one chain", PART_ADVICE);
 }
 
@@ -189,7 +189,7 @@ export class Options {
   }
 
   /**
-   * Returns the option `name` as an amount: its value if it is a number or string literal, and
+   * Returns a count or duration option: its value if it is a number or string literal, and
    * otherwise its source.
    */
   amount(name: string): AmountCode<SourceCode> {
@@ -226,6 +226,8 @@ function nameOfKey(key: PropertyName): string {
 
 /**
  * Reads the options of a step from its second argument, and throws if one is missing or unknown.
+ * `hasHeaderWithin` means that the choreography's header sets a default timeout, so the step may
+ * omit `within`.
  */
 export function stepOptions(call: CallExpression, hasHeaderWithin = false): Options {
   return optionsOf(verbOf(call), argument(call, 1), hasHeaderWithin);

@@ -32,7 +32,7 @@ export interface SourceChoreography extends PlacedChoreography {
   readonly params?: SourceCode;
   /** Set if the header has `rerun: false`. */
   readonly rerun?: false;
-  /** Set if the choreography is an instance of a fragment. */
+  /** Set if the choreography is the result of calling a fragment. */
   readonly instance?: Instance;
 }
 
@@ -61,8 +61,8 @@ export function readChoreographies(
 }
 
 /**
- * Returns the unexported fragment instances that this choreography calls. Their scripts are
- * generated along with its own.
+ * Returns the fragment calls that this choreography runs as sub-protocols and that no file exports.
+ * Their scripts are generated along with its own.
  */
 function unexportedCallees({ global }: SourceChoreography): readonly Instance[] {
   return allSteps(global.steps)

@@ -21,6 +21,7 @@ import type { ImportedName, SourceCode } from "./source.ts";
 export interface Defaults {
   readonly protocol: string;
   readonly language: Language;
+  /** The default timeout of the steps, if the header sets one. */
   readonly within: AmountCode<SourceCode> | undefined;
 }
 
@@ -32,7 +33,7 @@ type Implied = NonNullable<SourceCode["implied"]>;
 export const impliedName = "stepEvents";
 
 /** Returns the placeholder for an action that the role passes at run time. */
-export function passedCode(
+export function passedActionCode(
   place: SourceLocation,
   { module }: Pick<Language, "module">,
 ): SourceCode {
@@ -66,8 +67,9 @@ export function stepEvent(call: CallExpression, options: Options, defaults: Defa
 }
 
 /**
- * Returns the standard abort event. It is linked to the syntax node of the protocol's name, because
- * other code finds the source file through the abort event.
+ * Returns the standard abort event, for a header that declares none. Other code finds a
+ * choreography's source file through the abort event's syntax node, so this event is linked to the
+ * node of the protocol's name.
  */
 export function abortEvent(opening: CallExpression, defaults: Defaults): SourceCode {
   const name = argument(opening, 0);

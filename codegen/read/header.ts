@@ -16,6 +16,7 @@ import type { SourceCode } from "./source.ts";
 
 export interface SourceHeader {
   readonly global: Omit<GlobalType<SourceCode>, "steps" | "result">;
+  /** The position of the `session` option, which holds the session type. */
   readonly sessionPlace: SourceLocation;
   /** The schema of the choreography's params, if it has one. */
   readonly params?: SourceCode;
@@ -27,7 +28,7 @@ export function readHeader(opening: CallExpression, language: Language): SourceH
   const options = new Options(argument(opening, 1));
   return {
     global: {
-      name: nameOf(opening),
+      name: protocolNameOf(opening),
       roles: readRoles(options, language),
       session: options.text("session"),
       abort: options.has("abort") ? options.code("abort") : abortEvent(opening, defaults),
@@ -71,11 +72,11 @@ export function headerDefaults(opening: CallExpression, language: Language): Def
       WRITE_DURATION,
       "AURA1604",
     );
-  return { protocol: nameOf(opening), language, within };
+  return { protocol: protocolNameOf(opening), language, within };
 }
 
 /** The protocol's name, which becomes part of its scripts' file names. */
-export function nameOf(opening: CallExpression): string {
+export function protocolNameOf(opening: CallExpression): string {
   const name = labelOf(opening);
   if (/^[A-Za-z][A-Za-z0-9_-]*$/.test(name)) return name;
   const what = `the protocol's name '${name}' cannot be part of a file's name`;

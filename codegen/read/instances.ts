@@ -20,8 +20,8 @@ import { moduleExtension } from "./extension.ts";
 
 export interface Instance extends Expansion {
   /**
-   * The file that declares the instance, or the choreography that calls it. The instance's scripts
-   * are generated beside that file.
+   * The user's file that exports the instance or, if none does, the file of the choreography that
+   * calls it. The instance's scripts are generated beside that file.
    */
   readonly owner: SourceFile;
   /** The `choreography(…)` call in the expanded source. */
@@ -29,7 +29,8 @@ export interface Instance extends Expansion {
   /** The arguments of the fragment calls that produce the instance. */
   readonly arguments: readonly ts.Node[];
   /**
-   * Maps each parameter and constant to the generated file that declares it, without the extension.
+   * Maps each of the fragment's parameters and constants to the generated file that declares it,
+   * without the extension.
    */
   readonly files: ReadonlyMap<string, string>;
 }
@@ -78,17 +79,17 @@ export function calledInstance(option: Expression): Instance | undefined {
   if (frame === undefined) return undefined;
   const step = option.getFirstAncestor(Node.isCallExpression);
   const chain = option.getAncestors().findLast(Node.isCallExpression);
-  const [label, caller] = [step, chain && firstOf(chain)].map((call) =>
+  const [label, caller] = [step, chain && firstCallOf(chain)].map((call) =>
     call?.getArguments()[0]?.getText().slice(1, -1),
   );
   const naming = { constant: `called${label}`, suffix: `${caller}-${label}`, isExported: false };
   return getOrCreateInstance(around ?? owner, frame, naming, owner);
 }
 
-function firstOf(chain: CallExpression): CallExpression {
+function firstCallOf(chain: CallExpression): CallExpression {
   const callee = chain.getExpression();
   const before = Node.isPropertyAccessExpression(callee) ? callee.getExpression() : undefined;
-  return Node.isCallExpression(before) ? firstOf(before) : chain;
+  return Node.isCallExpression(before) ? firstCallOf(before) : chain;
 }
 
 function siteOf(owner: SourceFile): Site {
@@ -102,6 +103,10 @@ function siteOf(owner: SourceFile): Site {
   };
 }
 
+/**
+ * Returns the cached instance for a fragment call, and expands it on first use. `place` is the
+ * syntax node, file or enclosing instance under which it is cached.
+ */
 function getOrCreateInstance(
   place: object,
   frame: Frame,
@@ -136,8 +141,14 @@ function createInstance(frame: Frame, naming: InstanceNaming, owner: SourceFile)
   setOrigin(file.compilerNode, pieces);
   const opening = file.getDescendantAtPos(start)?.getFirstAncestor(Node.isCallExpression);
   if (opening === undefined) throw new TypeError("an expansion has no chain");
-  const given = framesTo(frame).flatMap(({ call }) => call.arguments);
-  const instance = { ...expansion, owner, opening, arguments: given, files: filesOf(expansion) };
+  const callArguments = framesTo(frame).flatMap(({ call }) => call.arguments);
+  const instance = {
+    ...expansion,
+    owner,
+    opening,
+    arguments: callArguments,
+    files: assignValueFiles(expansion),
+  };
   expansions.set(file, instance);
   return instance;
 }
@@ -151,10 +162,10 @@ function importOf(local: string, { imported, module, attributes }: Imported): st
  * Assigns each of an instance's declarations to a generated file. One that only a single role's
  * code uses gets its own file, so that other roles' bundles exclude it.
  */
-function filesOf({ name, names, shared }: Expansion): ReadonlyMap<string, string> {
+function assignValueFiles({ name, names, shared }: Expansion): ReadonlyMap<string, string> {
   const declared = names.filter(({ from }) => from === undefined);
-  const isOwn = (each: TopLevelName): boolean =>
+  const needsOwnFile = (each: TopLevelName): boolean =>
     !shared.has(each) && !/^export (?:type|interface) /.test(textOf(each.declaration));
-  const own = declared.filter(isOwn);
+  const own = declared.filter(needsOwnFile);
   return new Map(declared.map((each) => [each.local, valuesFile(name, own.indexOf(each) + 1)]));
 }

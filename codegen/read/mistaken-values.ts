@@ -59,8 +59,8 @@ function isTypeMarker(node: ts.Node): boolean {
 }
 
 /**
- * Returns whether `node` is a plain value that cannot be a schema, because it cannot have the
- * property `~standard`.
+ * Returns whether `node` is a plain value that cannot be a schema, because it cannot have
+ * `~standard`, the property that marks a Standard Schema.
  */
 function isLiteral(node: ts.Node): boolean {
   if (ts.isObjectLiteralExpression(node))

@@ -25,19 +25,21 @@ export function ownEvents({ abort }: Pick<GlobalType<SourceCode>, "abort">): Own
   if (file === undefined || instanceAround(file) !== undefined) return none;
   const known = ownEventsCache.get(file);
   if (known !== undefined) return known;
-  const events = new Map(file.getVariableDeclarations().flatMap(eventIn));
+  const events = new Map(file.getVariableDeclarations().flatMap(copiableEventIn));
   ownEventsCache.set(file, events);
   return events;
 }
 
-function eventIn(declaration: VariableDeclaration): readonly (readonly [string, SourceCode])[] {
-  const made = declaration.getInitializer();
+function copiableEventIn(
+  declaration: VariableDeclaration,
+): readonly (readonly [string, SourceCode])[] {
+  const initializer = declaration.getInitializer();
   const name = exportNameOf(declaration);
-  if (!Node.isCallExpression(made) || name === undefined) return [];
+  if (!Node.isCallExpression(initializer) || name === undefined) return [];
   const language = languageOf(declaration.getSourceFile());
-  if (language?.nameOf(made.getExpression()) !== "event") return [];
+  if (language?.nameOf(initializer.getExpression()) !== "event") return [];
   try {
-    const code = readCode(made);
+    const code = readCode(initializer);
     // An event that uses other names from this file is not copied, since it would have to import
     // the file anyway.
     return code.names.some(({ module }) => module === "") ? [] : [[name, code]];

@@ -1,7 +1,7 @@
 /**
  * Resolves the names in a choreography's code statically, following imports only within its own
- * folder. The legacy digest is defined over that folder; `codegen/reach/` follows imports
- * everywhere.
+ * folder. The version hash of script format 1 (the legacy digest) covers exactly that code.
+ * `codegen/reach/` follows imports everywhere.
  */
 import { posix } from "node:path";
 import { Node, SyntaxKind } from "ts-morph";

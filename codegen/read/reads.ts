@@ -43,6 +43,10 @@ class ReadFinder {
     this.#graph = graph;
   }
 
+  /**
+   * Records the fields that the function `callee` reads from its parameter at `index`. Returns
+   * false if some reads may have been missed.
+   */
   of(callee: ts.Node, index: number): boolean {
     const found = this.#functionAt(callee, []);
     if (found === undefined) return false;

@@ -1,5 +1,6 @@
 /**
- * Reads a step's `retry` option. It counts as a single role's code, and so is outside the digest.
+ * Reads a step's `retry` option. Only the role that runs the step uses it, so it is not part of the
+ * protocol's digest (version hash).
  */
 import { Node } from "ts-morph";
 import { retryFault } from "../../dsl/model/retry.ts";
@@ -30,8 +31,8 @@ function literalsOf(retry: Node): unknown {
     const name = field.getFirstChild();
     return value !== undefined && Node.isIdentifier(name) ? [[name.getText(), value] as const] : [];
   });
-  const isWhole = fields.length === retry.getProperties().length;
-  return { ...(!isWhole && { attempts: 1 }), ...Object.fromEntries(fields) };
+  const areAllFieldsLiteral = fields.length === retry.getProperties().length;
+  return { ...(!areAllFieldsLiteral && { attempts: 1 }), ...Object.fromEntries(fields) };
 }
 
 function literalOf(node: Node | undefined): unknown {

@@ -34,7 +34,8 @@ export interface SourceCode {
   /** For a nested choreography, the location of its scripts. */
   readonly scripts?: CalleeScripts;
   /**
-   * For an implied event: its schema's source, and its key and name in the generated events file.
+   * Set for an event that the author did not declare, and that the generator derives from a step.
+   * It holds the schema's source, and the event's key and name in the generated events file.
    */
   readonly implied?: Pick<SourceCode, "text" | "names"> & {
     readonly key: string;
@@ -65,7 +66,9 @@ export interface CalleeScripts {
    * its scripts.
    */
   readonly protocol?: string;
-  /** Set if the callee is an instance of a fragment. */
+  /**
+   * Set if the callee is the result of calling a fragment (a function that returns a choreography).
+   */
   readonly instance?: Instance;
 }
 
@@ -74,9 +77,11 @@ export interface PlacedChoreography {
   readonly global: GlobalType<SourceCode>;
   /** The source position of the label of each step, branch and block. */
   readonly places: ReadonlyMap<object, SourceLocation>;
+  /** The position of the choreography's header. */
   readonly headPlace: SourceLocation;
   /** The position of the session type. A Scribble source has none. */
   readonly sessionPlace?: SourceLocation;
+  /** The position of the choreography's end: its `returns`, or Scribble's closing brace. */
   readonly endPlace: SourceLocation;
 }
 
@@ -97,8 +102,8 @@ export function placeOfNode(node: Node | ts.Node): SourceLocation {
 const nodeByPlace = new WeakMap<SourceLocation, Node>();
 
 /**
- * Returns the node from which `place` was computed. In a fragment instance, that is the expanded
- * copy of the code at that position.
+ * Returns the node from which `place` was computed. For code in a fragment (a function that returns
+ * a choreography), it is the copy that the generator made for one call.
  */
 export function nodeAt(place: SourceLocation): Node | undefined {
   return nodeByPlace.get(place);
@@ -176,18 +181,18 @@ export function identifiersIn(expression: Node): readonly Identifier[] {
 }
 
 /**
- * Returns the import that a copy of `within` needs for `identifier`, or `undefined` for a local or
- * global name.
+ * Returns the import that a copy of `copiedNode` needs for `identifier`, or `undefined` for a local
+ * or global name.
  * @param nameOfOwn the name under which another module imports a declaration of this file
  */
 export function importedName(
   identifier: Identifier,
-  within: Node,
+  copiedNode: Node,
   nameOfOwn = reachableName,
 ): ImportedName | undefined {
   const declaration = declarationOf(identifier);
-  if (declaration === undefined || isInside(declaration, within)) return undefined;
-  if (declaration.getSourceFile() !== within.getSourceFile()) return undefined;
+  if (declaration === undefined || isInside(declaration, copiedNode)) return undefined;
+  if (declaration.getSourceFile() !== copiedNode.getSourceFile()) return undefined;
   const local = identifier.getText();
   const statement = declaration.getFirstAncestorByKind(SyntaxKind.ImportDeclaration);
   if (statement !== undefined) {
@@ -196,14 +201,14 @@ export function importedName(
   }
   const typeOnly = isTypePosition(identifier);
   const imported = nameOfOwn(declaration, identifier);
-  const instance = instanceAround(within);
+  const instance = instanceAround(copiedNode);
   const module = instance ? valuesModule(instance, instance.files.get(local)) : "";
   return { local, typeOnly, imported, module, attributes: "" };
 }
 
 /**
- * Returns the specifier of one of an instance's generated value files, relative to the file that
- * declares the instance.
+ * Returns the specifier of a generated file that holds constants copied from a fragment, relative
+ * to the file that calls the fragment.
  */
 export function valuesModule({ owner }: Instance, file: string | undefined): string {
   return `./${generatedFolder}/${file}${moduleExtension(owner.getFilePath())}`;
@@ -222,11 +227,11 @@ export function declarationOf(identifier: Identifier): Node | undefined {
   const symbol = Node.isShorthandPropertyAssignment(parent)
     ? parent.getValueSymbol()
     : identifier.getSymbol();
-  if (symbol === undefined || (symbol.getFlags() & members) !== 0) return undefined;
+  if (symbol === undefined || (symbol.getFlags() & memberFlags) !== 0) return undefined;
   return symbol.getDeclarations()[0];
 }
 
-const members = SymbolFlags.ClassMember | SymbolFlags.EnumMember;
+const memberFlags = SymbolFlags.ClassMember | SymbolFlags.EnumMember;
 
 function isInside(node: Node, ancestor: Node): boolean {
   return node === ancestor || node.getAncestors().includes(ancestor);
@@ -273,6 +278,7 @@ function reachableName(declaration: Node, use: Identifier): string {
 
 /**
  * Returns the text of `node`, with the indentation of its first line removed from the other lines.
+ * Throws if the text would mean something else when copied into a script.
  */
 function outdented(node: Node): string {
   refuseSplitLiterals(node);

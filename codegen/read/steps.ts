@@ -16,14 +16,14 @@ import {
   Options,
   argument,
   callsAfter,
-  callsOfPart,
+  callsOfBody,
   labelOf,
   optionsOf,
   stepOptions,
   verbNode,
   verbOf,
 } from "./calls.ts";
-import { passedCode, stepEvent } from "./contract.ts";
+import { passedActionCode, stepEvent } from "./contract.ts";
 import type { Defaults } from "./contract.ts";
 import { headerDefaults } from "./header.ts";
 import { requireResultType } from "./mistaken-values.ts";
@@ -33,7 +33,7 @@ import { placeOfNode, refuse } from "./source.ts";
 import type { SourceCode } from "./source.ts";
 
 /** The state shared by all steps of the choreography that is being read. */
-interface Reading {
+interface ReadContext {
   readonly language: Language;
   readonly defaults: Defaults;
   /** Collects the read errors, so that one run reports all of them. */
@@ -76,7 +76,7 @@ export function defaultsOf(opening: CallExpression, language: Language): Default
  */
 export function readSteps(
   calls: readonly CallExpression[],
-  reading: Reading,
+  reading: ReadContext,
 ): readonly GlobalStep<SourceCode>[] {
   return calls.flatMap((call) => {
     const step = attempt(reading.refused, () => readStep(call, reading));
@@ -99,7 +99,7 @@ function adviceFor(nonVerb: string): string {
   return known === undefined ? `Use ${verbs}` : `Instead, ${known}`;
 }
 
-function readStep(call: CallExpression, reading: Reading): GlobalStep<SourceCode> {
+function readStep(call: CallExpression, reading: ReadContext): GlobalStep<SourceCode> {
   const verb = verbOf(call);
   switch (verb) {
     case "broadcast":
@@ -111,7 +111,7 @@ function readStep(call: CallExpression, reading: Reading): GlobalStep<SourceCode
       return readLocal(call, reading);
     case "wait": {
       const options = stepOptions(call);
-      const at = readPlace(options, "at", reading);
+      const at = readRoleOrEveryone(options, "at", reading);
       const vetoedBy = options.has("vetoedBy") ? { vetoedBy: options.text("vetoedBy") } : {};
       const atLeast = options.has("atLeast") ? { atLeast: options.amount("atLeast") } : {};
       const length = options.has("until")
@@ -122,7 +122,7 @@ function readStep(call: CallExpression, reading: Reading): GlobalStep<SourceCode
     case "check": {
       const options = stepOptions(call);
       const of = options.text("of");
-      return { verb, label: labelOf(call), at: readPlace(options, "at", reading), of };
+      return { verb, label: labelOf(call), at: readRoleOrEveryone(options, "at", reading), of };
     }
     case "choice":
       return readChoice(call, reading);
@@ -130,13 +130,13 @@ function readStep(call: CallExpression, reading: Reading): GlobalStep<SourceCode
       const options = stepOptions(call);
       const atMost = readBound(options);
       const last = readLast(options);
-      const steps = readSteps(callsOfPart(argument(call, 2)), reading);
+      const steps = readSteps(callsOfBody(argument(call, 2)), reading);
       return { verb, label: labelOf(call), atMost, ...last, steps };
     }
     case "again":
       return { verb, label: labelOf(call) };
     case "parallel": {
-      const blocks = readParts(argument(call, 1), reading);
+      const blocks = readBranches(argument(call, 1), reading);
       return { verb, label: labelOf(call), ...readArbiter(call, reading), blocks };
     }
     case "call": {
@@ -168,18 +168,18 @@ function readStep(call: CallExpression, reading: Reading): GlobalStep<SourceCode
  */
 function readArbiter(
   call: CallExpression,
-  { defaults }: Reading,
+  { defaults }: ReadContext,
 ): Pick<Parallel<SourceCode>, "first" | "margin"> {
   if (call.getArguments().length < 3) return {};
   const first = optionsOf("parallel", argument(call, 2), false).text("first");
   return { first, ...present({ margin: defaults.within }) };
 }
 
-function readLocal(call: CallExpression, reading: Reading): GlobalStep<SourceCode> {
+function readLocal(call: CallExpression, reading: ReadContext): GlobalStep<SourceCode> {
   const options = stepOptions(call);
   if (options.has("result")) requireResultType(options.value("result"));
   const combines = options.has("combines") ? options.text("combines") : undefined;
-  const at = readPlace(options, "at", reading);
+  const at = readRoleOrEveryone(options, "at", reading);
   const action = readFunction(call, options, "action", at, reading);
   const unblinds = readFlag(options, "unblinds");
   const once = readFlag(options, "once");
@@ -193,12 +193,12 @@ function readLocal(call: CallExpression, reading: Reading): GlobalStep<SourceCod
   return { verb: "local", label: labelOf(call), at, action, ...more };
 }
 
-function readChoice(call: CallExpression, reading: Reading): GlobalStep<SourceCode> {
+function readChoice(call: CallExpression, reading: ReadContext): GlobalStep<SourceCode> {
   const options = stepOptions(call);
   const label = labelOf(call);
-  const by = readPlace(options, "by", reading);
+  const by = readRoleOrEveryone(options, "by", reading);
   const decide = readFunction(call, options, "decide", by, reading);
-  const branches = readParts(options.value("branches"), reading);
+  const branches = readBranches(options.value("branches"), reading);
   return {
     verb: "choice",
     label,
@@ -214,16 +214,16 @@ function readChoice(call: CallExpression, reading: Reading): GlobalStep<SourceCo
 function readEventStep(
   verb: "broadcast" | "send" | "collect" | "distribute",
   call: CallExpression,
-  reading: Reading,
+  reading: ReadContext,
 ): GlobalStep<SourceCode> {
   const options = stepOptions(call, reading.defaults.within !== undefined);
   switch (verb) {
     case "broadcast": {
-      const said = options.has("pins")
+      const message = options.has("pins")
         ? readPin(options, reading)
         : readEvent(call, options, reading);
       const failover = present({ failover: readFlag(options, "failover") });
-      return { verb, label: labelOf(call), ...said, ...readOnly(options), ...failover };
+      return { verb, label: labelOf(call), ...message, ...readOnly(options), ...failover };
     }
     case "send": {
       const to = options.text("to");
@@ -252,14 +252,14 @@ function readEventStep(
   }
 }
 
-function readEvent(call: CallExpression, options: Options, reading: Reading) {
+function readEvent(call: CallExpression, options: Options, reading: ReadContext) {
   const { language, defaults } = reading;
   const event = options.has("event") ? options.code("event") : stepEvent(call, options, defaults);
   const place = placeOfNode(argument(call, 0));
   const isEmpty = !options.has("event") && !options.has("schema");
   const implied = isEmpty
     ? { text: "() => ({})", names: [], place, isEmpty }
-    : passedCode(place, language);
+    : passedActionCode(place, language);
   const payload = options.has("payload") ? options.code("payload") : implied;
   const once = readFlag(options, "once");
   return {
@@ -281,10 +281,10 @@ function readFunction(
   options: Options,
   name: "action" | "decide",
   owner: string,
-  { language }: Reading,
+  { language }: ReadContext,
 ): SourceCode {
   if (options.has(name)) return options.code(name);
-  if (owner !== everyone) return passedCode(placeOfNode(argument(call, 0)), language);
+  if (owner !== everyone) return passedActionCode(placeOfNode(argument(call, 0)), language);
   const { what, todo } = sharedWithout(name);
   throw refuse(argument(call, 1), what, todo, "AURA1020");
 }
@@ -293,13 +293,13 @@ function readFunction(
  * Reads a pin: a broadcast with `pins`, which fixes the messages of an earlier `collect` that count
  * for everyone. It synthesizes the built-in event, and the payload that lists their hashes.
  */
-function readPin(options: Options, reading: Reading) {
-  const stray = ["undo", "retry"].find((option) => options.has(option));
-  if (stray !== undefined)
+function readPin(options: Options, reading: ReadContext) {
+  const invalidOption = ["undo", "retry"].find((option) => options.has(option));
+  if (invalidOption !== undefined)
     throw refuse(
-      options.key(stray),
-      `a pin has no action to ${stray}`,
-      `Leave ${stray} out`,
+      options.key(invalidOption),
+      `a pin has no action to ${invalidOption}`,
+      `Leave ${invalidOption} out`,
       "AURA1020",
     );
   const { module } = reading.language;
@@ -319,7 +319,7 @@ function readPin(options: Options, reading: Reading) {
  * Reads the options that all message steps share: the sender, the deadline, `onTimeout`, `accept`
  * and `commits`.
  */
-function readMessageOptions(options: Options, reading: Reading) {
+function readMessageOptions(options: Options, reading: ReadContext) {
   const accept = options.has("accept") ? options.code("accept") : undefined;
   const by = options.text("by");
   const within = readWithin(options, reading);
@@ -331,7 +331,7 @@ function readMessageOptions(options: Options, reading: Reading) {
 /**
  * Reads a step's deadline: a date, `interrupts`, its own `within`, or else the header's default.
  */
-function readWithin(options: Options, { defaults: { within } }: Reading) {
+function readWithin(options: Options, { defaults: { within } }: ReadContext) {
   if (options.has("until")) return { within: 0, until: readUntil(options) };
   if (readFlag(options, "interrupts")) return { within: 0, interrupts: true as const };
   if (options.has("within") || within === undefined) return { within: options.amount("within") };
@@ -346,6 +346,7 @@ function readUntil(options: Options): SourceCode {
   throw refuse(value, "the option 'until' is not a function", todo, "AURA1020");
 }
 
+/** Reads a loop's bound: `atMost`, or `until: "cancelled"`. */
 function readBound(options: Options): AmountCode<SourceCode> {
   if (!options.has("until")) return options.amount("atMost");
   if (options.text("until") === "cancelled") return UNTIL_CANCELLED;
@@ -353,7 +354,10 @@ function readBound(options: Options): AmountCode<SourceCode> {
   throw refuse(options.value("until"), "the option 'until' has only one value", todo);
 }
 
-/** Reads the labels listed in a loop's `last: type<{ readonly Total: number }>()`. */
+/**
+ * Reads a loop's option `last: type<{ readonly Total: number }>()`, whose keys name the steps whose
+ * values the next iteration can read.
+ */
 function readLast(options: Options): { readonly last?: readonly string[] } {
   if (!options.has("last")) return {};
   const value = options.value("last");
@@ -387,21 +391,26 @@ function readFlag(options: Options, name: string): true | undefined {
 }
 
 /** Reads the option `at` or `by`, which is a role's name or `everyone`. */
-function readPlace(options: Options, name: "at" | "by", { language }: Reading): string {
+function readRoleOrEveryone(
+  options: Options,
+  name: "at" | "by",
+  { language }: ReadContext,
+): string {
   return language.nameOf(options.value(name)) === everyone ? everyone : options.text(name);
 }
 
 /** Reads the branches or blocks in `{ Label: (b) => … }`. */
-function readParts(expression: Expression, reading: Reading): readonly Branch<SourceCode>[] {
+function readBranches(expression: Expression, reading: ReadContext): readonly Branch<SourceCode>[] {
   const parts = new Options(expression);
   return parts.names.map((label) => {
-    const calls = attempt(reading.refused, () => callsOfPart(parts.value(label))) ?? [];
+    const calls = attempt(reading.refused, () => callsOfBody(parts.value(label))) ?? [];
     const part = { label, steps: readSteps(calls, reading) };
     reading.places.set(part, placeOfNode(parts.key(label)));
     return part;
   });
 }
 
+/** Reads the options of a `call` that runs once for each member of a role. */
 function readEach(options: Options) {
   const [atLeast, within] = ["atLeast", "within"].map((name) =>
     options.has(name) ? options.amount(name) : undefined,
@@ -410,13 +419,14 @@ function readEach(options: Options) {
   return present({ each, atLeast, within, onTimeout: options.absent("onTimeout") });
 }
 
-function readInputs(options: Options, { language }: Reading) {
+/** Reads the functions that compute the private inputs of a `call`, by role. */
+function readInputs(options: Options, { language }: ReadContext) {
   if (!options.has("inputs")) return {};
   const byRole = new Options(options.value("inputs"));
   const codeOf = (role: string): SourceCode => {
     const value = byRole.value(role);
     if (!Node.isStringLiteral(value)) return byRole.code(role);
-    if (value.getLiteralValue() === "passed") return passedCode(placeOfNode(value), language);
+    if (value.getLiteralValue() === "passed") return passedActionCode(placeOfNode(value), language);
     const todo = 'Write a function, or "passed" if the role passes it in actions';
     throw refuse(value, `the inputs of '${role}' are a string`, todo, "AURA1020");
   };
@@ -424,7 +434,7 @@ function readInputs(options: Options, { language }: Reading) {
 }
 
 /** Reads the callee, role mapping and params of a `call`, `acquire` or `release`. */
-function readCallOptions(options: Options, { openings }: Reading) {
+function readCallOptions(options: Options, { openings }: ReadContext) {
   const choreography = options.value("choreography");
   const { callee, scripts } = readCallee(choreography, (opening, language) => {
     // Stop at a recursive call. The checker reports it.
@@ -449,7 +459,7 @@ function readCallOptions(options: Options, { openings }: Reading) {
 }
 
 /** Reads `abort("abort", options)`, whose label may be omitted. */
-function readAbort(call: CallExpression, reading: Reading): Abort<SourceCode> {
+function readAbort(call: CallExpression, reading: ReadContext): Abort<SourceCode> {
   const [first, second] = call.getArguments();
   if (second === undefined && (first === undefined || Node.isStringLiteral(first))) {
     const todo = "Write .abort('abort', { by: ROLE, reason: '…' })";

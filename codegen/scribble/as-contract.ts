@@ -30,7 +30,7 @@ export function asContract(imported: ImportedChoreography): Contents {
       .filter(({ label, event }) => event.text !== label || label === standardAbort)
       .map(({ event }) => event.text),
   );
-  const open = (step: Send<SourceCode>): Step => {
+  const convertSend = (step: Send<SourceCode>): Step => {
     const { text: name } = step.event;
     const text = schemas.get(name) ?? "";
     const isDeclared = declared.has(name);
@@ -48,30 +48,30 @@ export function asContract(imported: ImportedChoreography): Contents {
       ...[...declared].map((name) => writeEvent(name, schemas.get(name) ?? "")),
     ],
     head: ['within: "10m"'],
-    steps: withoutInlineCode(imported.global.steps, open),
+    steps: withoutInlineCode(imported.global.steps, convertSend),
   };
 }
 
 /**
- * Returns `steps` with each send mapped through `open`, and each decision marked as passed at run
- * time.
+ * Returns `steps` with each send mapped through `convertSend`, and each decision marked as passed
+ * at run time.
  */
 function withoutInlineCode(
   steps: readonly Step[],
-  open: (step: Send<SourceCode>) => Step,
+  convertSend: (step: Send<SourceCode>) => Step,
 ): readonly Step[] {
   const inside = (parts: readonly Branch<SourceCode>[]) =>
-    parts.map((part) => ({ ...part, steps: withoutInlineCode(part.steps, open) }));
+    parts.map((part) => ({ ...part, steps: withoutInlineCode(part.steps, convertSend) }));
   return steps.map((step) => {
     switch (step.verb) {
       case "send":
-        return open(step);
+        return convertSend(step);
       case "choice":
         return { ...step, decide: markAsPassed(step.decide), branches: inside(step.branches) };
       case "parallel":
         return { ...step, blocks: inside(step.blocks) };
       case "rec":
-        return { ...step, steps: withoutInlineCode(step.steps, open) };
+        return { ...step, steps: withoutInlineCode(step.steps, convertSend) };
       default:
         return step;
     }

@@ -102,6 +102,10 @@ export interface ProtocolCall {
   readonly key: string;
   /** The loop that a recursive call with the same `key` jumps to. */
   readonly target: { readonly name: string };
+  /**
+   * Returns the choreography's role for a role of this protocol, and throws if there is no such
+   * role.
+   */
   role(name: Name): string;
   typeOf(name: string): ValueType | undefined;
   messageOf(signature: Signature): Message;
@@ -144,7 +148,7 @@ export function startCall(
   const named = (kind: "type" | "sig") =>
     root.parameters.filter((each) => each.kind === kind).map(({ name }) => name.text);
   const payload = (name: string) => [{ type: opaque(name) }];
-  return openCall(
+  return createFrame(
     { module, protocol: root, isTailCall: true },
     {
       roleOf: withUndeclared(declared),
@@ -170,35 +174,44 @@ function withUndeclared(declared: ReadonlyMap<string, string>): Arguments["roleO
 /** The result of resolving a `do` call. */
 interface Entry {
   /**
-   * A new frame or, for a recursive call, the open frame of the same protocol with the same
-   * arguments.
+   * A new frame or, for a recursive call, the frame further up the stack that has the same protocol
+   * and arguments.
    */
   readonly call: ProtocolCall;
+  /** False if the call is recursive, so that `call` is an existing frame. */
   readonly isNew: boolean;
   /** True if the call is in tail position, and so are all calls between it and `call`. */
   readonly isTail: boolean;
 }
 
+/**
+ * Resolves a `do` call made in `caller`. If it is recursive, the frame that it returns to is marked
+ * to become a loop.
+ */
 export function enterCall(call: Do, caller: ProtocolCall, isTailCall: boolean): Entry {
   const { module } = caller;
   const protocol = calleeOf(call, module);
   const roles = boundRoles(call, protocol, caller);
-  const entered = openCall(
+  const entered = createFrame(
     { module, protocol, parent: caller, isTailCall },
     { roleOf: (name) => roles.get(name), ...boundParameters(call, protocol, caller) },
   );
   let isTail = isTailCall;
-  for (let open: ProtocolCall | undefined = caller; open !== undefined; open = open.parent) {
-    if (open.key === entered.key) {
-      open.callAgain();
-      return { call: open, isNew: false, isTail };
+  for (
+    let ancestor: ProtocolCall | undefined = caller;
+    ancestor !== undefined;
+    ancestor = ancestor.parent
+  ) {
+    if (ancestor.key === entered.key) {
+      ancestor.callAgain();
+      return { call: ancestor, isNew: false, isTail };
     }
-    isTail &&= open.isTailCall;
+    isTail &&= ancestor.isTailCall;
   }
   return { call: entered, isNew: true, isTail: isTailCall };
 }
 
-function openCall(
+function createFrame(
   call: Pick<ProtocolCall, "module" | "protocol" | "parent" | "isTailCall">,
   given: Arguments,
 ): ProtocolCall {
@@ -209,7 +222,7 @@ function openCall(
   return {
     ...call,
     typeOf,
-    key: keyOf(protocol, given),
+    key: callKey(protocol, given),
     target: { name: protocol.name.text },
     role: ({ text, place }) => {
       const role = given.roleOf(text);
@@ -239,7 +252,7 @@ function openCall(
   };
 }
 
-function keyOf(protocol: GlobalProtocol, { roleOf, types, signatures }: Arguments): string {
+function callKey(protocol: GlobalProtocol, { roleOf, types, signatures }: Arguments): string {
   const roles = protocol.roles.map(({ text }) => roleOf(text));
   return JSON.stringify([protocol.name.text, roles, [...types], [...signatures]]);
 }
@@ -261,7 +274,7 @@ function boundRoles(
   protocol: GlobalProtocol,
   caller: ProtocolCall,
 ): ReadonlyMap<string, string> {
-  refuseCount(call, protocol, "role", call.roles.length, protocol.roles.length);
+  requireArgumentCount(call, protocol, "role", call.roles.length, protocol.roles.length);
   const bound = new Map(
     protocol.roles.map(({ text }, index) => {
       const argument = argumentFor(text, index, call.roles);
@@ -301,7 +314,7 @@ function boundParameters(
   { parameters, ...protocol }: GlobalProtocol,
   caller: ProtocolCall,
 ): Pick<Arguments, "types" | "signatures"> {
-  refuseCount(call, protocol, "parameter", call.types.length, parameters.length);
+  requireArgumentCount(call, protocol, "parameter", call.types.length, parameters.length);
   const types = new Map<string, ValueType | undefined>();
   const signatures = new Map<string, Message>();
   for (const [index, { kind, name }] of parameters.entries()) {
@@ -313,7 +326,7 @@ function boundParameters(
   return { types, signatures };
 }
 
-function refuseCount(
+function requireArgumentCount(
   call: Do,
   { name }: Pick<GlobalProtocol, "name">,
   what: string,

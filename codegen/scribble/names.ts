@@ -106,7 +106,7 @@ export function uncapitalized(word: string): string {
   return `${word.charAt(0).toLowerCase()}${word.slice(1)}`;
 }
 
-/** The labels already used on the path to a step. */
+/** The labels already used on the control-flow path from the protocol's start to a step. */
 export type Path = Set<string>;
 
 interface MessageIdentity {
@@ -129,8 +129,9 @@ export interface LabelGiver {
 }
 
 /**
- * Returns an allocator of labels that are unique on each path. The labels in `wanted` are reserved
- * for the messages of those names.
+ * Returns an allocator of labels that are unique on each control-flow path. It adds each label to
+ * the path that it is given. The labels in `wanted` are reserved for the messages of those names,
+ * so that a loop or a numbered duplicate does not take one.
  */
 export function labelGiver(wanted: readonly string[]): LabelGiver {
   const owners = new Map<string, string>();
@@ -141,14 +142,14 @@ export function labelGiver(wanted: readonly string[]): LabelGiver {
     groups.set(key, group);
     return group;
   };
-  const own = new Set(wanted);
+  const reservedForMessages = new Set(wanted);
   const give = (base: string, isMessage: boolean, identity: readonly unknown[], path: Path) => {
     const key = JSON.stringify(identity);
     const label = firstFree(base, (candidate) => {
       if (path.has(candidate)) return false;
       const owner = owners.get(candidate);
       if (owner !== undefined) return owner === key;
-      return !own.has(candidate) || (isMessage && candidate === base);
+      return !reservedForMessages.has(candidate) || (isMessage && candidate === base);
     });
     owners.set(label, key);
     path.add(label);

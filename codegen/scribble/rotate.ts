@@ -15,6 +15,7 @@ type Rec = Extract<FlowNode, { readonly kind: "rec" }>;
  * that remain.
  */
 const MAX_REWRITES = 16;
+/** The protocol size at which rotation stops, since each rotation copies steps. */
 const MAX_NODES = 2000;
 
 export function rotateLoops(nodes: readonly FlowNode[]): readonly FlowNode[] {

@@ -1,7 +1,7 @@
 /**
- * Converts an inlined Scribble protocol to a global type, and assigns labels. A label is unique on
- * each path. The same message (same name, sender and receivers) in different branches of a choice
- * gets the same label, which merging relies on.
+ * Converts an inlined Scribble protocol to a global type, and assigns labels that are unique on
+ * each control-flow path. The same message (same name, sender and receivers) in different branches
+ * of a choice gets the same label, so that projection can merge those branches.
  */
 import type { SourceLocation } from "../../dsl/errors/errors.ts";
 import { isEndless } from "../../dsl/check/recursion.ts";
@@ -24,7 +24,7 @@ export interface ScribbleSteps {
 }
 
 /** The state shared while one protocol is converted. */
-interface Reading {
+interface ConversionState {
   readonly labels: LabelGiver;
   readonly names: Declarations;
   readonly places: Map<object, SourceLocation>;
@@ -37,7 +37,7 @@ interface Scope {
 }
 
 /** The default bound of an imported loop, which the author is expected to adjust. */
-const atMost = 100;
+const defaultLoopBound = 100;
 
 export function stepsOf(nodes: readonly FlowNode[]): ScribbleSteps {
   const labels = labelGiver(messageNamesIn(nodes).map(labelFrom));
@@ -71,7 +71,7 @@ function messageNamesIn(nodes: readonly FlowNode[]): readonly string[] {
 function readNodes(
   nodes: readonly FlowNode[],
   scope: Scope,
-  reading: Reading,
+  reading: ConversionState,
 ): readonly GlobalStep<SourceCode>[] {
   return nodes.flatMap((node) => {
     const steps = readNode(node, scope, reading);
@@ -83,7 +83,7 @@ function readNodes(
 function readNode(
   node: FlowNode,
   scope: Scope,
-  reading: Reading,
+  reading: ConversionState,
 ): readonly GlobalStep<SourceCode>[] {
   switch (node.kind) {
     case "message":
@@ -99,7 +99,7 @@ function readNode(
       const label = reading.labels.loop(node.target.name, scope.path);
       const loops = new Map([...scope.loops, [node.target, label]]);
       const steps = readNodes(node.nodes, { ...scope, loops }, reading);
-      const rec = { verb: "rec", label, atMost, steps } as const;
+      const rec = { verb: "rec", label, atMost: defaultLoopBound, steps } as const;
       return [isEndless(rec) ? { ...rec, atMost: UNTIL_CANCELLED } : rec];
     }
     case "again": {
@@ -122,7 +122,7 @@ function readNode(
 function readMessage(
   { name, payload, from: by, to: all, place }: MessageNode,
   scope: Scope,
-  reading: Reading,
+  reading: ConversionState,
 ): readonly Send<SourceCode>[] {
   let first: EventCode | undefined;
   return all.map((to) => {
@@ -140,7 +140,7 @@ function readMessage(
 function readBranches(
   blocks: readonly NodeBlock[],
   scope: Scope,
-  reading: Reading,
+  reading: ConversionState,
 ): readonly Branch<SourceCode>[] {
   const before = [...scope.path];
   return blocks.map((block) => {
@@ -151,7 +151,7 @@ function readBranches(
   });
 }
 
-function readBlock(block: NodeBlock, scope: Scope, reading: Reading): Branch<SourceCode> {
+function readBlock(block: NodeBlock, scope: Scope, reading: ConversionState): Branch<SourceCode> {
   const steps = readNodes(block.nodes, scope, reading);
   const branch = branchOf(steps);
   reading.places.set(branch, block.place);
@@ -178,8 +178,9 @@ export interface DeclaredChoice {
 }
 
 /**
- * Collects the events, and the functions on `device` ("answers"), that the written file declares
- * for the programmer to implement.
+ * Collects the declarations of the TypeScript file that will be written: its events, and its
+ * answers. An answer is a function on `device`, left for the programmer to implement, that computes
+ * a payload or decides a choice.
  */
 interface Declarations {
   readonly events: readonly DeclaredEvent[];

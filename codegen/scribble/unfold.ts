@@ -264,16 +264,20 @@ function joinBranches(
 function flattenBranch(at: string, branch: NodeBlock, budget: Budget): readonly NodeBlock[] {
   const [first, ...rest] = branch.nodes;
   if (first?.kind !== "choice" || first.at !== at) return [branch];
-  const leavesAll = first.branches.every(({ nodes }) => !fallsThrough(nodes));
+  const noneFallsThrough = first.branches.every(({ nodes }) => !fallsThrough(nodes));
   return first.branches.map(({ place, nodes }) => {
     // If no inner branch falls through, keep the following steps anyway, so that the checker
     // reports them as unreachable.
-    const after = fallsThrough(nodes) || leavesAll ? rest : [];
+    const after = fallsThrough(nodes) || noneFallsThrough ? rest : [];
     budget.spend(after.length);
     return { place, nodes: [...nodes, ...after] };
   });
 }
 
+/**
+ * Returns whether some path through `nodes` reaches their end, instead of jumping to a loop's
+ * start.
+ */
 function fallsThrough(nodes: readonly FlowNode[]): boolean {
   const last = nodes.at(-1);
   switch (last?.kind) {

@@ -1,6 +1,7 @@
 /**
- * Prints the payload types, the events and the `Answers` interface of a choreography imported from
- * Scribble.
+ * Prints the declarations of a choreography imported from Scribble: its payload types, its events,
+ * and `Answers`, the interface of the functions that the author implements to compute payloads and
+ * decide choices.
  */
 import type { DeclaredChoice, DeclaredEvent } from "./to-global.ts";
 import { labelFrom, nameGiver, takenTypes, uncapitalized } from "./names.ts";
@@ -42,8 +43,9 @@ export function writeDeclarations(imported: ImportedChoreography): readonly stri
 }
 
 /**
- * Returns each event's schema by name, and the declarations that those use. It is for a contract,
- * which infers its types from the schemas.
+ * Returns each event's schema by name, and the declarations that those use. They are for a contract
+ * (a choreography without inline actions), which infers its types from the schemas and needs no
+ * interfaces.
  */
 export function writeSchemas(imported: ImportedChoreography): {
   readonly declarations: readonly string[];
@@ -191,8 +193,8 @@ export function writeEvent(name: string, schema: string): string {
   const head = `export const ${name} = event(`;
   const line = `${head}"${name}", ${schema}, "device");`;
   if (fitsLine(line)) return line;
-  const arms = fitsLine(`  ${schema},`) ? schema : multilineRecord(schema, "  ");
-  return [head, `  "${name}",`, `  ${arms},`, `  "device",`, ");"].join("\n");
+  const schemaText = fitsLine(`  ${schema},`) ? schema : multilineRecord(schema, "  ");
+  return [head, `  "${name}",`, `  ${schemaText},`, `  "device",`, ");"].join("\n");
 }
 
 /** Reformats `record<Payload>({ a: …, b: … })` with one field per line. */

@@ -26,8 +26,9 @@ export interface Copies {
 }
 
 /**
- * Copies every declaration that `names` would import from the choreography's file, or none if any
- * of them cannot be copied.
+ * Replaces the imports in `names` that come from the choreography's file with copies of their
+ * declarations. Exported types stay imported, and so do events, which have a generated file of
+ * their own. If any declaration cannot be copied, none is, and `names` is returned unchanged.
  * @param taken the names that the generated module declares
  */
 export function withCopies(
@@ -37,12 +38,12 @@ export function withCopies(
 ): Copies {
   const file = sourceFileOf(choreography);
   const events = ownEvents(choreography.global);
-  const isCopied = ({ module, typeOnly, imported }: ImportedName): boolean =>
+  const needsCopy = ({ module, typeOnly, imported }: ImportedName): boolean =>
     module === "" && (typeOnly ? imported === "" : !events.has(imported));
   const all = [...names];
   const copies = new Map<Node, string>();
   for (const name of all) {
-    if (!isCopied(name)) continue;
+    if (!needsCopy(name)) continue;
     const declarations = topLevel(file, name.local);
     if (declarations.length === 0) return { names, lines: [] };
     for (const declaration of declarations.filter((each) => !copies.has(each))) {
@@ -59,7 +60,7 @@ export function withCopies(
   const lines = [...copies]
     .toSorted(([a], [b]) => a.getStart() - b.getStart())
     .map(([, text]) => text);
-  const declared = new Set(all.filter(isCopied).map(({ local }) => local));
+  const declared = new Set(all.filter(needsCopy).map(({ local }) => local));
   return {
     names: all.filter(({ local }) => !declared.has(local)),
     lines: lines.length === 0 ? [] : [...lines, ""],

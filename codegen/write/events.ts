@@ -7,7 +7,7 @@ import { impliedEvents, impliedName } from "../read/contract.ts";
 import { ownEvents } from "../read/own-events.ts";
 import type { SourceCode } from "../read/source.ts";
 import { withCopies } from "./copies.ts";
-import { ownModule, printNames, relocate } from "./imports.ts";
+import { choreographyFileSpecifier, printNames, relocate } from "./imports.ts";
 import { fitsLine, indented } from "./layout.ts";
 import { markLine } from "./script.ts";
 
@@ -25,7 +25,8 @@ export function printEvents(choreography: SourceChoreography): string | undefine
   const names = copies.names.filter(
     ({ module, local }) => module !== "" || !ownEvents(global).has(local),
   );
-  const placed = (module: string): string => (module === "" ? ownModule(file) : relocate(module));
+  const placed = (module: string): string =>
+    module === "" ? choreographyFileSpecifier(file) : relocate(module);
   const fields = implied.map(printImplied);
   return [
     markLine(choreography),

@@ -73,7 +73,7 @@ export function printRelocatedImports(
   return printNames(placed, types);
 }
 
-export function typeName(imported: string, module: string, local = imported): ImportedName {
+export function typeImport(imported: string, module: string, local = imported): ImportedName {
   return { local, imported, module, attributes: "", typeOnly: true };
 }
 
@@ -103,16 +103,17 @@ export function printNames(
 }
 
 /**
- * Returns the specifier of the module that exports the choreography. For an unexported fragment
- * instance, that is a generated module with only its type.
+ * Returns the specifier of the module that exports the choreography. If it comes from an unexported
+ * call of a fragment (a function that returns a choreography), that is a generated module with only
+ * its type.
  */
 export function sourceModule({ file, instance }: SourceChoreography): string {
-  if (instance?.type === undefined) return ownModule(file);
+  if (instance?.type === undefined) return choreographyFileSpecifier(file);
   return relocate(valuesModule(instance, valuesFile(instance.name, 0)));
 }
 
 /** Returns the specifier with which generated scripts import the choreography's own file. */
-export function ownModule(file: string): string {
+export function choreographyFileSpecifier(file: string): string {
   const source = `../${posix.basename(file)}`;
   return moduleExtension(file) === ".ts" ? source : source.replace(/\.([cm]?)tsx?$/, ".$1js");
 }
@@ -252,14 +253,14 @@ export function nameScripts(
   const used = new Set([...taken, ...commonJsNames]);
   const found = new Map<string, ImportedName>();
   const keyOf = (scripts: CalleeScripts, role: string) =>
-    scripts.protocol ?? moduleOf(scripts, role);
+    scripts.protocol ?? calleeScriptSpecifier(scripts, role);
   for (const { scripts, role } of runs) {
     const key = keyOf(scripts, role);
     if (found.has(key)) continue;
     const { protocol: imported = role } = scripts;
     const local = freeName(scripts.name, imported, used);
     used.add(local);
-    const module = moduleOf(scripts, role);
+    const module = calleeScriptSpecifier(scripts, role);
     found.set(key, { local, imported, module, attributes: "", typeOnly: false });
   }
   return {
@@ -272,7 +273,7 @@ export function nameScripts(
 }
 
 /** Returns the specifier of a callee's script for `role`, relative to the caller's file. */
-export function moduleOf(
+export function calleeScriptSpecifier(
   { folder, name, roles, extension, protocol }: CalleeScripts,
   role: string,
 ): string {

@@ -7,7 +7,7 @@ import type { ProjectedBody, ProjectedNode } from "../../dsl/projection/local.ts
 import { streamsOf } from "../../dsl/projection/streams.ts";
 import { recursionsOf } from "../../dsl/projection/iterations.ts";
 import type { SourceChoreography } from "../read/choreography.ts";
-import { passedCode } from "../read/contract.ts";
+import { passedActionCode } from "../read/contract.ts";
 import type { CalleeScripts, ImportedName, SourceCode } from "../read/source.ts";
 import { actionFields, calleeRoles, hasPrivateCode } from "./role-code.ts";
 import type { Role } from "./role-code.ts";
@@ -22,7 +22,7 @@ import {
   nameScripts,
   importsOfUserCode,
   printRelocatedImports,
-  typeName,
+  typeImport,
 } from "./imports.ts";
 import { calleeScriptsIn, writeBody } from "./instructions.ts";
 import type { NameOfScript } from "./instructions.ts";
@@ -59,10 +59,10 @@ export function printOutlines(choreography: SourceChoreography, roles: readonly 
   );
   const imports = [
     ...callees.names,
-    typeName("Outlines", languageModule),
-    ...(hasFunction ? [typeName("AmountsOf", languageModule)] : []),
-    ...(dates.length === 0 ? [] : [typeName("ScriptOf", languageModule)]),
-    ...(hasFunction || dates.length > 0 ? [typeName(exportName, "", source)] : []),
+    typeImport("Outlines", languageModule),
+    ...(hasFunction ? [typeImport("AmountsOf", languageModule)] : []),
+    ...(dates.length === 0 ? [] : [typeImport("ScriptOf", languageModule)]),
+    ...(hasFunction || dates.length > 0 ? [typeImport(exportName, "", source)] : []),
   ];
   const copies = withCopies(userImports, choreography, [
     shared,
@@ -119,7 +119,7 @@ function outlineOf(
   body: ProjectedBody<SourceCode>,
   choreography: SourceChoreography,
 ): ProjectedBody<SourceCode> {
-  const standIn = passedCode(choreography.headPlace, { module: choreography.languageModule });
+  const standIn = passedActionCode(choreography.headPlace, { module: choreography.languageModule });
   const inner = (steps: ProjectedBody<SourceCode>) => outlineOf(steps, choreography);
   const each = (parts: Readonly<Record<string, ProjectedBody<SourceCode>>>) =>
     Object.fromEntries(Object.entries(parts).map(([label, steps]) => [label, inner(steps)]));

@@ -7,7 +7,7 @@ import { moduleExtension } from "../read/extension.ts";
 import type { SourceCode } from "../read/source.ts";
 import {
   capitalized,
-  ownModule,
+  choreographyFileSpecifier,
   printImport,
   printNames,
   relocate,
@@ -78,7 +78,7 @@ function printSchemaNames({ names }: SourceCode, file: string): string {
   return printNames(
     names.map((name) => ({
       ...name,
-      module: name.module === "" ? ownModule(file) : relocate(name.module),
+      module: name.module === "" ? choreographyFileSpecifier(file) : relocate(name.module),
     })),
   );
 }

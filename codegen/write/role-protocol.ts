@@ -20,10 +20,10 @@ import type { Copies } from "./copies.ts";
 import {
   capitalized,
   freeName,
-  moduleOf,
+  calleeScriptSpecifier,
   printRelocatedImports,
   scriptTypes,
-  typeName,
+  typeImport,
   typesOfScript,
 } from "./imports.ts";
 import { calleeScriptsIn } from "./instructions.ts";
@@ -36,7 +36,7 @@ export function printRoleProtocol(local: Role): string {
   const { file, global, exportName, languageModule, params } = choreography;
   const script = scriptBinding(role);
   const generatedImport = (name: string, imported: string, as: string): ImportedName => ({
-    ...typeName(imported, `./${generatedFolder}/${name}${moduleExtension(file)}`, as),
+    ...typeImport(imported, `./${generatedFolder}/${name}${moduleExtension(file)}`, as),
     typeOnly: false,
   });
   const ownScript = inlinedScript(local) ?? {
@@ -57,8 +57,8 @@ export function printRoleProtocol(local: Role): string {
   const names = [
     ...ownScript.names,
     generatedImport(outlinesFile(global.name), "outlines", outlines),
-    typeName("RoleProtocolOf", languageModule),
-    typeName(exportName, "", source),
+    typeImport("RoleProtocolOf", languageModule),
+    typeImport(exportName, "", source),
   ];
   const type = `RoleProtocolOf<${[`typeof ${source}`, `"${role}"`, ...uncountedLoops(choreography)].join(", ")}>`;
   return [
@@ -99,7 +99,7 @@ function inlinedScript(local: Role): Copies | undefined {
         scripts.folder,
         roleProtocolFile(scripts.name, played, scripts.roles),
       );
-      return [[moduleOf(scripts, played), `./${file}${scripts.extension}`] as const];
+      return [[calleeScriptSpecifier(scripts, played), `./${file}${scripts.extension}`] as const];
     }),
   );
   const taken = [role, choreography.exportName, "RoleProtocolOf", ...typesOfScript];
@@ -111,7 +111,7 @@ function inlinedScript(local: Role): Copies | undefined {
         ...name,
         module: calleeModules.get(name.module) ?? name.module,
       })),
-      ...scriptTypes.map((name) => typeName(name, choreography.languageModule)),
+      ...scriptTypes.map((name) => typeImport(name, choreography.languageModule)),
     ],
     lines: [...copies.lines, ...lines, ""],
   };

@@ -1,7 +1,7 @@
 /** Choreographies in source text as the mutations see them: spans that can be exchanged. */
 import { Node, SyntaxKind } from "ts-morph";
 import type { CallExpression, Expression, SourceFile } from "ts-morph";
-import { callsAfter, callsOfPart, labelOf, verbOf } from "../../codegen/read/calls.ts";
+import { callsAfter, callsOfBody, labelOf, verbOf } from "../../codegen/read/calls.ts";
 import { languageOf, opener } from "../../codegen/read/modules.ts";
 
 /** From `from` up to and without `to`. */
@@ -135,6 +135,6 @@ function keyEnd(value: Expression): number {
 
 function partOf(label: string, value: Node): Part {
   const span = { from: value.getStart(), to: value.getEnd() };
-  const steps = Node.isArrowFunction(value) ? callsOfPart(value).map(stepOf) : [];
+  const steps = Node.isArrowFunction(value) ? callsOfBody(value).map(stepOf) : [];
   return { label, whole: span, body: span, steps };
 }
