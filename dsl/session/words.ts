@@ -1,4 +1,7 @@
-/** The tokenizer of the run-time session parser, and the parser for the braces of a long form. */
+/**
+ * The tokenizer of the run-time parser for session types. It also parses a step's long form, which
+ * names the step's roles and event, as in `Ask{app → server}(Question)`.
+ */
 import type { LongForm } from "./tree.ts";
 
 export interface NotationToken {
@@ -44,16 +47,16 @@ export function tokenAt(notation: string, at: number): NotationToken {
   return { kind: marks.get(text) ?? "word", text, after: start + text.length };
 }
 
-const braces = /[^}]*\}/y;
+const upToClosingBrace = /[^}]*\}/y;
 
-const named = /[ \n\t\r]*([^ \n\t\r.→{}()|,*?∈]+)[ \n\t\r]*\)/y;
+const eventNameAndParen = /[ \n\t\r]*([^ \n\t\r.→{}()|,*?∈]+)[ \n\t\r]*\)/y;
 
 /** Returns the text from `at` up to the next `}`, and the offset just past that brace. */
 export function upToBrace(
   notation: string,
   at: number,
 ): { readonly text: string; readonly after: number } | undefined {
-  const found = match(braces, notation, at)?.[0];
+  const found = match(upToClosingBrace, notation, at)?.[0];
   return found === undefined ? undefined : { text: found.slice(0, -1), after: at + found.length };
 }
 
@@ -62,7 +65,7 @@ export function eventAt(
   notation: string,
   at: number,
 ): { readonly name: string; readonly after: number } | undefined {
-  const found = match(named, notation, at);
+  const found = match(eventNameAndParen, notation, at);
   const name = found?.[1];
   return found === null || name === undefined ? undefined : { name, after: at + found[0].length };
 }
@@ -74,7 +77,7 @@ function match(pattern: RegExp, text: string, at: number): RegExpExecArray | nul
 
 const roleName = /^[^ \n\t\r.→{}()|,*?∈:]+$/;
 
-const edges = /^[ \n\t\r]+|[ \n\t\r]+$/g;
+const outerBlanks = /^[ \n\t\r]+|[ \n\t\r]+$/g;
 
 const membership = /∈|[ \n\t\r]in[ \n\t\r](?![^∈]*∈)/;
 const quantified = /^(all|any)[ \n\t\r]+([^ \n\t\r]+)$/;
@@ -97,12 +100,17 @@ export function readLongForm(
     if (!isRole(member)) return undefined;
     return { long: { role: member, ...receiver }, isFamily: false };
   }
-  const [, says, name = member] = quantified.exec(member) ?? [];
+  const [, quantifier, name = member] = quantified.exec(member) ?? [];
   if (!roleName.test(name) || !roleName.test(family)) return undefined;
-  const quorum: LongForm = says === "all" || says === "any" ? { quorum: says } : {};
+  const quorum: LongForm =
+    quantifier === "all" || quantifier === "any" ? { quorum: quantifier } : {};
   return { long: { role: family, ...receiver, ...quorum }, isFamily: true };
 }
 
+/**
+ * Parses a call's role mapping, `calleeRole: role, …`. Returns `undefined` if it is malformed or
+ * maps a callee's role twice.
+ */
 function readPlayers(
   text: string,
 ): { readonly long: LongForm; readonly isFamily: false } | undefined {
@@ -126,5 +134,5 @@ function isRole(text: string): boolean {
 }
 
 function trimmed(text: string): string {
-  return text.replaceAll(edges, "");
+  return text.replaceAll(outerBlanks, "");
 }

@@ -1,6 +1,7 @@
 /**
  * Prepares the keys and `hello` frame with which a client asks the server for admission. They are
- * new, or restored from the client's folder.
+ * new, or restored from the folder in which the client stores its sessions. A digest is the hash
+ * that identifies a protocol's version, and a room is a session that several clients share.
  */
 import { present } from "../../dsl/support/defined-fields.ts";
 import { signatures } from "../../runtime/crypto/signature.ts";
@@ -40,11 +41,12 @@ export async function applicantFor(
   sealingKeyOf: (secret: Uint8Array) => Promise<Uint8Array | undefined>,
   wanted?: string,
 ): Promise<Applicant> {
-  // A room (a session of several clients) may have admitted this client even though its welcome was
-  // lost, so keep the version that it asked for then.
-  const seated = room === undefined ? undefined : versionOf(protocol, stored?.identity?.digest);
-  const { token, seed, sealingSecret, digest } = await identityFor(
-    wanted ?? (seated ?? protocol).digest,
+  // A room may have admitted this client in an earlier run even though the welcome was lost. So
+  // keep the version that the earlier run asked for.
+  const earlierVersion =
+    room === undefined ? undefined : versionOf(protocol, stored?.identity?.digest);
+  const { token, seed, sealingSecret, digest } = await loadOrCreateIdentity(
+    wanted ?? (earlierVersion ?? protocol).digest,
     stored,
   );
   const version = versionOf(protocol, digest) ?? protocol;
@@ -87,7 +89,10 @@ export function versionOf(
  * Reuses the stored identity, or creates one and stores it before the server sees it. A client that
  * was never admitted gets a new identity if its version has changed.
  */
-async function identityFor(digest: string, stored: StoredSession | undefined): Promise<Identity> {
+async function loadOrCreateIdentity(
+  digest: string,
+  stored: StoredSession | undefined,
+): Promise<Identity> {
   const earlier = stored?.identity;
   if (earlier !== undefined && (stored?.welcome !== undefined || earlier.digest === digest))
     return earlier;

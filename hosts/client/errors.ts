@@ -1,4 +1,4 @@
-/** The errors of `connect`. Text that the server chose is made printable. */
+/** The errors of `connect`. Control characters in text from the server are made printable. */
 import { ProtocolError } from "../../dsl/errors/errors.ts";
 import { reasonNamed } from "../../dsl/errors/reasons.ts";
 import { translateRefusal } from "../../runtime/compat/abort-reasons.ts";
@@ -33,10 +33,10 @@ export function finalError(error: unknown, mayHaveActed: boolean): ProtocolError
       error,
     );
   const { code, reason, detail, what, where, blamed, missing, cause } = error;
-  const isLost = OUTCOME_UNSEEN_REASONS.has(reason);
-  if (!mayHaveActed || !(isLost || ENDINGS.has(code))) return error;
+  const isOutcomeUnseen = OUTCOME_UNSEEN_REASONS.has(reason);
+  if (!mayHaveActed || !(isOutcomeUnseen || ENDINGS.has(code))) return error;
   const rest = { detail, what, where, blamed, missing, cause, todo: CHECK_FIRST };
-  return new ProtocolError({ ...rest, code, reason: isLost ? "OutcomeUnknown" : reason });
+  return new ProtocolError({ ...rest, code, reason: isOutcomeUnseen ? "OutcomeUnknown" : reason });
 }
 
 /** Converts the server's refusal frame to an error. */
@@ -96,6 +96,7 @@ export function otherVersion(protocol: string, hasBegun: boolean): ProtocolError
   });
 }
 
+/** The error of a run that was closed, and whose session stays in its folder to be resumed. */
 export function paused(): ProtocolError {
   return new ProtocolError({
     code: "Aborted",

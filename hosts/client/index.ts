@@ -60,8 +60,8 @@ interface ClientSettings<Who> {
   /** How long the server has to admit this client: a duration, or seconds. Defaults to `"60s"`. */
   readonly handshakeTimeout?: number | Duration;
   /**
-   * Called for each of the client's actions that no session result accounts for. By default,
-   * orphans of `once` steps are logged.
+   * Called for each orphan: an action of this client whose side effect may have happened, but which
+   * no session result accounts for. By default, orphans of `once` steps are logged.
    */
   readonly onOrphan?: (orphan: Orphan) => Awaitable<void>;
   /**
@@ -134,8 +134,8 @@ export interface ConnectedRun<
 >
   extends ClientRun<Result>, FollowedRun<Asked, Known, Entry>, RunConnection {
   /**
-   * Resolves once `isStored` is true. Rejects if the run fails first, or with `InvalidState` if the
-   * server has no store.
+   * Resolves once the server has stored everything that the client has sent (`isStored`). Rejects
+   * if the run fails first, or with `InvalidState` if the server has no store.
    */
   readonly stored: () => Promise<void>;
   /**

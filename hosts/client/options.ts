@@ -15,6 +15,7 @@ import { invalid } from "./errors.ts";
 import { otherRoles } from "../wire/roles.ts";
 import { MAX_ROOM_NAME } from "../wire/web-frames.ts";
 
+/** The options of `connect` as the caller passed them. `ConnectOptions` documents each. */
 export interface GivenOptions extends OrphanHandlers {
   readonly url: string | URL;
   readonly role: string | readonly string[];
@@ -30,6 +31,7 @@ export interface GivenOptions extends OrphanHandlers {
   readonly time?: TimeSource;
 }
 
+/** The options of `connect` after validation and normalization. */
 export interface ClientOptions extends GivenOptions {
   readonly url: string;
   /** The client's roles, sorted. */
@@ -42,6 +44,10 @@ export interface ClientOptions extends GivenOptions {
 
 const MAX_CREDENTIAL = 16_384;
 
+/**
+ * Validates and normalizes the options of `connect`. The returned `signal` also fires when `cancel`
+ * does.
+ */
 export function checked(
   protocol: AnyProtocol,
   options: GivenOptions,

@@ -58,6 +58,7 @@ interface ClientRolesOptions {
 }
 
 export class ClientRoles {
+  /** The client's copy of the session's ledger. */
   readonly party: PartyLedger;
   readonly host: SessionHost;
   /**
@@ -70,18 +71,22 @@ export class ClientRoles {
   readonly reportWait: (() => void) | undefined;
   run: SessionRun<unknown> | undefined;
   readonly #options: ClientRolesOptions;
-  readonly #opened: Session;
+  /** The session with its params as they were sent, before any conversion between versions. */
+  readonly #sessionAsOpened: Session;
   /**
    * The deadlines of the current waits, by session, role and step. Roles announce each wait again
    * after every event, and whenever it is extended.
    */
   readonly #deadlines = new Map<string, number>();
   /**
-   * The time of the last reconnection that delivered events late, and the number of events written
-   * by then.
+   * The time of the last reconnection at which the server lacked some of this client's events, and
+   * the number of events that the client had written by then.
    */
   #lateDelivery = { at: -Infinity, offered: 0 };
-  /** The server's latest report of a stall, converted to this client's clock. */
+  /**
+   * The server's latest report of a stall, a failed step that waits for an operator's retry. `at`
+   * is when the session was last stalled, on this client's clock.
+   */
   #stall = { at: -Infinity, isOngoing: false, isPaused: false };
   #stallPeriods: readonly StallPeriod[] = [];
   readonly #pauses = new Notifier();
@@ -99,8 +104,8 @@ export class ClientRoles {
     }));
     for (const bytes of stored?.events ?? []) party.restore(bytes);
     party.dropped = stored?.dropped;
-    this.#offerKept();
-    const session = (this.#opened = sessionOf(
+    this.#resetOutgoing();
+    const session = (this.#sessionAsOpened = sessionOf(
       version,
       party.ledger,
       roster,
@@ -126,8 +131,8 @@ export class ClientRoles {
         lateDelivery: () => this.#lateDelivery.at,
         lastStall: () =>
           this.#stall.isOngoing && !isOffline() ? nowOf(options.time) : this.#stall.at,
-        // With a folder, hold timeouts back while offline. Otherwise they would abort a session
-        // whose outcome a later connection can still fetch.
+        // With a folder, an expired deadline does not count while the client is offline. The
+        // timeout would abort a session whose outcome a later connection can still fetch.
         isUnread: () =>
           link.backlog.isUnread() || (stored !== undefined && isOffline() && this.isOverdue),
       },
@@ -142,9 +147,13 @@ export class ClientRoles {
 
   /** True once the client's roles have returned, and only wait for the server. */
   get haveReturned(): boolean {
-    return this.host.hasReturned(this.#opened);
+    return this.host.hasReturned(this.#sessionAsOpened);
   }
 
+  /**
+   * How the server's roles have ended according to the ledger, or `undefined` if it does not show
+   * that.
+   */
   get serverEnd(): "completed" | ProtocolError | undefined {
     return serverEnd({
       ledger: this.party.ledger,
@@ -153,6 +162,7 @@ export class ClientRoles {
     });
   }
 
+  /** True if the deadline of some current wait has passed. */
   get isOverdue(): boolean {
     return this.#options.options.time.epoch() >= Math.min(...this.#deadlines.values());
   }
@@ -173,11 +183,12 @@ export class ClientRoles {
     return events.flatMap((event) => (abortCauseOf(event) ? event.author : []));
   }
 
-  /** Returns true if every party selected by `isMeant` has completed all its roles. */
-  haveCompleted(isMeant: (id: string) => boolean): boolean {
+  /** Returns true if every party selected by `isIncluded` has completed all its roles. */
+  haveCompleted(isIncluded: (id: string) => boolean): boolean {
     const records = recordsIn(this.party.ledger, this.session.id);
     return this.roster.parties.every(
-      ({ id, roles }) => !isMeant(id) || roles.every((role) => records.endOf(role, id).isCompleted),
+      ({ id, roles }) =>
+        !isIncluded(id) || roles.every((role) => records.endOf(role, id).isCompleted),
     );
   }
 
@@ -205,8 +216,8 @@ export class ClientRoles {
   }
 
   /**
-   * Prunes the finished segments of streams, once the server has acknowledged this client's events
-   * in them.
+   * Prunes the events of streams' finished segments (batches of iterations), once the server has
+   * acknowledged this client's events in them.
    */
   dropPassed(): void {
     const { party } = this;
@@ -217,11 +228,11 @@ export class ClientRoles {
     };
     if (party.dropPassed(delivered).length === 0) return;
     stored?.replaceEvents(party);
-    this.#offerKept();
+    this.#resetOutgoing();
   }
 
   /** Resets the link's outgoing queue to this client's events that have not been pruned. */
-  #offerKept(): void {
+  #resetOutgoing(): void {
     const { events, dropped } = this.party;
     const { link, device } = this.#options;
     link.rebase(
@@ -238,7 +249,7 @@ export class ClientRoles {
     const params = version === protocol ? undefined : this.session.params;
     const actions =
       protocol.versions?.actionsFor(version.scripts, options.actions, params) ?? options.actions;
-    return (this.run = this.host.play(version, this.#opened, {
+    return (this.run = this.host.play(version, this.#sessionAsOpened, {
       inputs,
       actions,
       onOrphan,
@@ -282,9 +293,9 @@ function reportWaits(progress: Progress, link: Link): () => void {
   let lastReported = "";
   const report = (): void => {
     const [wait] = progress.waits;
-    const news = String([link.isPeerDone, wait?.step, wait?.epoch, wait?.from]);
-    if (link.isPeerDone && !link.isDone && news !== lastReported) link.flush();
-    lastReported = news;
+    const waitSummary = String([link.isPeerDone, wait?.step, wait?.epoch, wait?.from]);
+    if (link.isPeerDone && !link.isDone && waitSummary !== lastReported) link.flush();
+    lastReported = waitSummary;
   };
   progress.watch(report);
   return report;

@@ -70,9 +70,14 @@ const REFUSED_SECONDS = 4;
 /** The minimum time for which a `resume` is retried after temporary refusals. */
 const REFUSED_RESUME_SECONDS = 15;
 const MAX_SILENT_INTERVALS = 4;
+/** The number of consecutive failed connections before which the client never stops trying. */
 const FIRST_ATTEMPTS = 3;
 const MAX_RETRY_SECONDS = 2;
-const OPTIONS = { maxPayload: MAX_FRAME_BYTES, perMessageDeflate: false, closeTimeout: 1000 };
+const WEBSOCKET_SETTINGS = {
+  maxPayload: MAX_FRAME_BYTES,
+  perMessageDeflate: false,
+  closeTimeout: 1000,
+};
 
 export class ClientSocket {
   /** The latest greeting that was sent. */
@@ -81,11 +86,13 @@ export class ClientSocket {
   readonly #socket: ReconnectingSocket;
   #connection: Connection | undefined;
   #credentialError: ProtocolError | undefined;
+  /** The time of the last frame from the server, other than a temporary refusal. */
   #heardAt = -Infinity;
   /** The time at which the current series of consecutive temporary refusals began. */
   #refusedAt: number | undefined;
   /** The reason why the latest connection failed. */
   #cause = "";
+  /** The server's latest temporary refusal. */
   #refusal: Frame<"refusal"> | undefined;
 
   constructor(options: ClientSocketOptions) {
@@ -94,7 +101,7 @@ export class ClientSocket {
     this.#socket = new ReconnectingSocket({
       url,
       subprotocols: [subprotocol],
-      settings: OPTIONS,
+      settings: WEBSOCKET_SETTINGS,
       time,
       pingInterval: PING_SECONDS,
       // Tolerate any silence before the first frame, since the server sends nothing while it
@@ -217,8 +224,9 @@ export class ClientSocket {
    */
   #onConnectionLost({ cause = "" }: ConnectionLoss, credentialError?: ProtocolError): void {
     const { time, isPatient, onLoss } = this.#options;
-    const isUnanswered = this.#connection !== undefined && this.#connection.login === undefined;
-    this.#cause = isUnanswered ? "the credential function did not answer in time" : cause;
+    const isCredentialPending =
+      this.#connection !== undefined && this.#connection.login === undefined;
+    this.#cause = isCredentialPending ? "the credential function did not answer in time" : cause;
     this.#credentialError = credentialError;
     this.#refusedAt = undefined;
     this.#connection = undefined;

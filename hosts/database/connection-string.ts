@@ -6,8 +6,8 @@ const SCHEMES =
   "postgres(?:ql)?|pg|pgsql|jdbc|odbc|prisma|mysql2?|mariadb|mssql|sqlserver|cockroachdb|mongodb|rediss?|libsql|sqlite3?|file|socket";
 const KEYWORDS = "host|hostaddr|dbname|service|server|database|data ?source|driver|dsn|filename";
 /**
- * Patterns that identify a connection string anywhere in the text. `path.resolve` turns a URL into
- * a path with a folder before it and one slash after the scheme.
+ * Patterns that identify a connection string anywhere in the text. They also catch a URL that
+ * `path.resolve` has mangled, as in `/app/postgres:/host/db`.
  */
 const ANYWHERE = [
   new RegExp(`[\\\\/][\\s"']*(?:${SCHEMES})(?:[+:][\\w+:-]*)?:[\\\\/]`, "i"),

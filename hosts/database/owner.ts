@@ -19,9 +19,11 @@ export interface DatabaseOwner {
   readonly postgres: string;
   /** Advice on another way to free disk space, as in "or delete the messages". */
   readonly freeSpace: string;
+  /** The message and advice for a call after the database has been closed. */
   readonly closed: Fault;
   /** How long to wait for another process to release a SQLite folder's lock. */
   readonly lockWaitMs: number;
+  /** Builds the error for a SQLite folder that the process `holder` has locked. */
   readonly inUse: (holder: string, folder: string) => ProtocolError;
 }
 

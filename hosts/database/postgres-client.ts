@@ -23,6 +23,9 @@ const TIMEOUTS = [
   "idle_in_transaction_session_timeout",
 ];
 
+/**
+ * A client whose constructor never throws. With an invalid configuration, `connect` fails instead.
+ */
 export class IsolatedClient extends Client {
   // These internal fields are overwritten directly, because no option disables binary results or
   // timeouts that `pg.defaults` has enabled.
@@ -30,7 +33,7 @@ export class IsolatedClient extends Client {
   declare readonly connectionParameters: Record<string, unknown>;
 
   constructor(config: ClientConfig = {}) {
-    const failure = failureOf(config);
+    const failure = constructionError(config);
     super(failure === undefined ? { ...config, types: TYPES } : {});
     this.binary = false;
     for (const name of TIMEOUTS) this.connectionParameters[name] = false;
@@ -46,7 +49,7 @@ export class IsolatedClient extends Client {
  * must be caught early, because a pool creates clients in callbacks where a throw would end the
  * process.
  */
-function failureOf({ connectionString = "" }: ClientConfig): Error | undefined {
+function constructionError({ connectionString = "" }: ClientConfig): Error | undefined {
   try {
     return void new Client(connectionString);
   } catch (error) {

@@ -74,8 +74,8 @@ function adviceFor(owner: DatabaseOwner): readonly Advice[] {
 
 export class PostgresErrors {
   /**
-   * The database and server name for errors. Undefined if the URL is ambiguous, so that they may be
-   * part of the password.
+   * The database and server name for errors. Undefined if the URL has an unencoded password, in
+   * which case the parsed name may contain part of that password.
    */
   readonly #name: string | undefined;
   readonly #owner: DatabaseOwner;
@@ -83,7 +83,7 @@ export class PostgresErrors {
 
   constructor(url: string, name: string, owner: DatabaseOwner) {
     this.#owner = owner;
-    this.#name = isAmbiguous(url) ? undefined : name;
+    this.#name = mayHaveUnencodedPassword(url) ? undefined : name;
   }
 
   /** Converts anything that the driver threw to a `Storage` error with advice. */
@@ -172,7 +172,7 @@ export function urlError(url: string, cause: unknown): ProtocolError {
  * Detects a password with an unencoded `/`, `?` or `#`, which ends the URL's authority before the
  * real `@`.
  */
-function isAmbiguous(url: string): boolean {
+function mayHaveUnencodedPassword(url: string): boolean {
   return /^[a-z]+:\/\/[^/?#]*:[^/?#]*[/?#].*@/s.test(
     url.replace(/[?&](?:user|password)=[^&]*/g, ""),
   );

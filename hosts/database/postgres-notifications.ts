@@ -22,8 +22,9 @@ import { NOT_DURABLE } from "./postgres-settings.ts";
  * polling.
  */
 const MAX_NOTICES = 4096;
-const CHECK_MS = 2000;
+const HEALTH_CHECK_MS = 2000;
 const RETRY_MS = 500;
+/** How long `close` waits for the last notices to be sent. */
 const FLUSH_MS = 250;
 export const NOTIFY = `SELECT count(pg_notify($1, payload)) FROM ${NOT_DURABLE}, unnest($2::text[]) AS payload`;
 
@@ -45,7 +46,10 @@ export interface SideChannel {
 }
 
 export interface Subscriber extends Watch {
-  /** Called for each notice from another process. A notice's payload is "SENDER WORD TEXT". */
+  /**
+   * Called for each notice from another process. `sender` is that process's id, `word` the first
+   * word of the announced notice, and `text` the rest.
+   */
   readonly onNotice: (word: string, text: string, sender: string) => void;
   /** Called after each new connection, because notifications may have been missed. */
   readonly onReconnect: () => void;
@@ -53,8 +57,10 @@ export interface Subscriber extends Watch {
 }
 
 export class Notifications {
+  /** This process's random id, by which it recognizes and ignores its own notices. */
   readonly process: string = toHex(systemEntropy(6));
-  readonly #probe = `aura_probe_${this.process}`;
+  /** A channel of this process alone, on which it tests whether notifications arrive. */
+  readonly #probeChannel = `aura_probe_${this.process}`;
   readonly #pool: PostgresPool;
   readonly #clock: TimeSource;
   readonly #channel: string;
@@ -131,8 +137,8 @@ export class Notifications {
     if (!(await keepsBackend(session, this.#pool))) return false;
     // Some proxies refuse `LISTEN`. If the connection has failed instead, its next statement will
     // fail too.
-    return session.query(`LISTEN ${this.#probe}`).then(
-      () => hearsWhileIdle(session, this.#pool, this.#probe, this.#clock),
+    return session.query(`LISTEN ${this.#probeChannel}`).then(
+      () => hearsWhileIdle(session, this.#pool, this.#probeChannel, this.#clock),
       () => false,
     );
   }
@@ -140,7 +146,7 @@ export class Notifications {
   async #stayConnected(first: PostgresSession, listener: Subscriber): Promise<void> {
     const use = async (session: PostgresSession): Promise<void> => {
       this.#isConnected = true;
-      await this.#send(session, listener.side).catch(() => undefined);
+      await this.#sendUntilLost(session, listener.side).catch(() => undefined);
       session.discard();
       listener.side?.disconnect();
       this.#isConnected = false;
@@ -155,30 +161,31 @@ export class Notifications {
    * Sends batches of notices until the connection is lost or closed. An idle connection sends empty
    * batches to detect that it is half-open.
    */
-  async #send(session: PostgresSession, side: SideChannel | undefined): Promise<void> {
+  async #sendUntilLost(session: PostgresSession, side: SideChannel | undefined): Promise<void> {
     const clock = this.#clock;
     let isLost = false;
     session.client.once("end", () => {
       isLost = true;
       this.wake();
     });
-    const isOver = (): boolean => isLost || (this.#isClosed && this.#notices.size === 0);
+    const shouldStop = (): boolean => isLost || (this.#isClosed && this.#notices.size === 0);
     const sideAt = (): number => side?.dueAt() ?? Infinity;
     const hasWork = (): boolean => this.#notices.size > 0 || sideAt() <= clock.epoch();
-    for (let checkAt = clock.epoch() + CHECK_MS; ;) {
-      await this.#wait(Math.min(checkAt, sideAt()), () => isOver() || hasWork());
-      if (isOver()) return;
-      const isCheck = checkAt <= clock.epoch();
+    for (let checkAt = clock.epoch() + HEALTH_CHECK_MS; ;) {
+      await this.#wait(Math.min(checkAt, sideAt()), () => shouldStop() || hasWork());
+      if (shouldStop()) return;
+      const isHealthCheckDue = checkAt <= clock.epoch();
       const batch = [...this.#notices];
       this.#notices.clear();
-      if (isCheck || batch.length > 0) await session.query(NOTIFY, [this.#channel, batch]);
+      if (isHealthCheckDue || batch.length > 0) await session.query(NOTIFY, [this.#channel, batch]);
       if (sideAt() <= clock.epoch()) await side?.exchange(session);
-      if (!isCheck) continue;
+      if (!isHealthCheckDue) continue;
       // Check again that notifications arrive, because a pooler's mode can change while its
       // connections stay open.
       const needsRecheck = this.#isListening && !session.isDirect;
-      if (needsRecheck && !(await hearsWhileIdle(session, this.#pool, this.#probe, clock))) return;
-      checkAt = clock.epoch() + CHECK_MS;
+      if (needsRecheck && !(await hearsWhileIdle(session, this.#pool, this.#probeChannel, clock)))
+        return;
+      checkAt = clock.epoch() + HEALTH_CHECK_MS;
     }
   }
 

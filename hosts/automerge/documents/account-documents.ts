@@ -1,6 +1,7 @@
 /**
- * Connects one open `Home`'s document sync to the application's `Repo`s. All adapters of that
- * `Home` share one instance.
+ * Connects the document sync of one open `Home` to the application's automerge-repo `Repo`s.
+ * Changes pass through the library, the device's own copy of the documents, which the sync loop
+ * exchanges with the relay. All adapters of that `Home` share one instance.
  */
 import type { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { Notifier } from "../../../runtime/time/notifier.ts";
@@ -64,22 +65,28 @@ export class AccountDocuments {
     this.sync.alarm.set();
   }
 
+  /**
+   * Passes a `Repo`'s ephemeral message to the other local `Repo`s and, once the account's members
+   * are known, to the other devices.
+   */
   broadcast(from: RepoPeer, id: string, message: EphemeralMessage): void {
     if (this.sync.logs.knowsMembers) this.#presence?.publish(id, message);
     this.repos.broadcast(id, message, from);
   }
 
+  /** Deletes a document from the whole account, by replacing its history with a tombstone. */
   remove(id: string): void {
     this.open.requireOpen();
     this.sync.library.add({ id, part: TOMBSTONE }, "repo");
     this.sync.stepNow();
   }
 
+  /** Resolves once every change that the `Repo`s have made so far is on this device's disk. */
   async save(): Promise<void> {
     const { open, repos, sync } = this;
     open.requireOpen();
-    // Poll every document. Each edit restarts a `Repo`'s send timer, so waiting alone might never
-    // get its changes.
+    // Poll the `Repo`s however many documents they have open. Each edit restarts a `Repo`'s send
+    // timer, so waiting alone might never get its changes.
     await repos.collect(open.closing, Infinity);
     open.requireOpen();
     await sync.persist();
@@ -94,15 +101,15 @@ export class AccountDocuments {
     open.requireOpen();
     const ended = anySignal(signal === undefined ? [open.closing] : [open.closing, signal]);
     await this.repos.collect(ended);
-    const isCollected = this.repos.areConnected;
+    const wereAllReposConnected = this.repos.areConnected;
     const refusal = sync.stepNow();
     const failure = (): ProtocolError | undefined => sync.lastingError ?? refusal();
     const isSent = sync.sentCheck();
-    const isOver = (): boolean => isSent() || failure() !== undefined || this.sync.isClosed;
-    await waitUntil(isOver, { watch: this.sync.steps.watch, signal });
+    const canStopWaiting = (): boolean => isSent() || failure() !== undefined || this.sync.isClosed;
+    await waitUntil(canStopWaiting, { watch: this.sync.steps.watch, signal });
     const error = failure();
     if (error !== undefined) throw error;
-    if (isCollected && isSent()) return open.storage.disk.settle();
+    if (wereAllReposConnected && isSent()) return open.storage.disk.settle();
     open.requireOpen();
     throw open.aborted(
       "Cancelled",
@@ -118,15 +125,18 @@ export class AccountDocuments {
   #afterStep(): void {
     const { library, logs, keys, obstacles, alarm, hasRead, isClosed } = this.sync;
     if (isClosed) return;
-    this.#followPresence();
+    this.#switchPresenceChannel();
     for (const id of library.takeChanged()) this.repos.update(id);
-    const isFinal = (hasRead && !keys.isAwaited) || obstacles.error !== undefined;
-    alarm.set(this.repos.answer(isFinal, logs.current));
-    this.#publish();
+    const isNothingMoreExpected = (hasRead && !keys.isAwaited) || obstacles.error !== undefined;
+    alarm.set(this.repos.answer(isNothingMoreExpected, logs.current));
+    this.#updateStatus();
   }
 
-  /** Moves ephemeral broadcasts to the current data key's log, after that key has changed. */
-  #followPresence(): void {
+  /**
+   * Moves ephemeral messages (`handle.broadcast`) to the relay channel of the current data key,
+   * after the account has replaced that key.
+   */
+  #switchPresenceChannel(): void {
     const log = this.sync.logs.current;
     if (this.#presence?.log === log) return;
     this.#presence?.close();
@@ -135,7 +145,11 @@ export class AccountDocuments {
     this.#presence = log && new Presence(log, this.open.device.random, deliver);
   }
 
-  #publish(): void {
+  /**
+   * Recomputes `status`, notifies its subscribers if it has changed, and reports a new error to
+   * `onError`.
+   */
+  #updateStatus(): void {
     const before = this.status;
     const { isCurrent, error } = this.sync;
     this.status = nextStatus(before, this.sync.library, { isCurrent, error });

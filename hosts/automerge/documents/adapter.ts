@@ -38,8 +38,8 @@ export interface DocumentsAdapter extends NetworkAdapterInterface {
   readonly save: () => Promise<void>;
   /**
    * Resolves once the relay has every change made so far. While the relay is unreachable, it waits.
-   * If the `Repo` has opened more than 32 documents, and one changes on every turn of the event loop, await `save` first.
-   *
+   * A `Repo` with more than 32 open documents is not polled, and holds back the changes of a
+   * document that is edited without pause. In that case, await `save` first.
    * @throws ProtocolError an `error` of `status()` that prevents this, such as `Storage` over the quota
    */
   readonly flush: (options?: { readonly signal?: AbortSignal | undefined }) => Promise<void>;
@@ -66,13 +66,13 @@ export interface DocumentsAdapter extends NetworkAdapterInterface {
    */
   readonly remove: (url: AutomergeUrl) => void;
   /**
-   * Ends an `error` with the reason `Unverified`, for the whole account. `accept` merges the changes, and `discard` lets
-   * the relay delete them.
+   * Resolves a `status().error` with the reason `Unverified`, for the whole account. `accept`
+   * merges the unverified changes, and `discard` lets the relay delete them.
    */
   readonly resolveUnverified: (decision: "accept" | "discard") => void;
 }
 
-const opened = new WeakMap<OpenDevice, AccountDocuments>();
+const documentsByDevice = new WeakMap<OpenDevice, AccountDocuments>();
 
 /**
  * Syncs the documents of an automerge-repo `Repo` with the account's other devices, end-to-end encrypted, also when
@@ -84,16 +84,16 @@ const opened = new WeakMap<OpenDevice, AccountDocuments>();
 export function documents(home: Home): DocumentsAdapter {
   const open = requireHome(home, "documents");
   open.requireOpen();
-  const account = opened.get(open) ?? new AccountDocuments(open);
-  opened.set(open, account);
+  const account = documentsByDevice.get(open) ?? new AccountDocuments(open);
+  documentsByDevice.set(open, account);
   return new RepoAdapter(account);
 }
 
 class RepoAdapter extends EventEmitter<NetworkAdapterEvents> implements DocumentsAdapter {
   readonly #account: AccountDocuments;
   /** The peer id under which the `Repo` knows this adapter. */
-  readonly #name: PeerId;
-  #repo: PeerId | undefined;
+  readonly #ownPeerId: PeerId;
+  #repoPeerId: PeerId | undefined;
   #peer: RepoPeer | undefined;
   /**
    * True if `disconnect` came before `connect`. A `Repo` connects its adapters a moment after it is
@@ -101,14 +101,18 @@ class RepoAdapter extends EventEmitter<NetworkAdapterEvents> implements Document
    */
   #isShutDownEarly = false;
   #isUnreadableReported = false;
-  #leaving: Promise<void> = Promise.resolve();
+  /**
+   * The queue of disconnects and reconnects. A disconnect first collects the `Repo`'s last changes,
+   * and a reconnect must wait for that.
+   */
+  #transitions: Promise<void> = Promise.resolve();
 
   constructor(account: AccountDocuments) {
     super();
     const { ledger, device } = account.open;
     this.#account = account;
     account.repos.connecting.add(this.#isConnecting);
-    this.#name = branded(`aura-${ledger.account.slice(0, 8)}-${device.id}`);
+    this.#ownPeerId = branded(`aura-${ledger.account.slice(0, 8)}-${device.id}`);
   }
 
   /**
@@ -151,7 +155,7 @@ class RepoAdapter extends EventEmitter<NetworkAdapterEvents> implements Document
     importDocuments(this.#account, file, options);
 
   isReady(): boolean {
-    return this.#repo !== undefined;
+    return this.#repoPeerId !== undefined;
   }
 
   /**
@@ -163,24 +167,27 @@ class RepoAdapter extends EventEmitter<NetworkAdapterEvents> implements Document
   }
 
   connect(peerId: PeerId): void {
-    if (this.#repo !== undefined && this.#repo !== peerId)
-      return this.#refuse("one adapter was passed to two Repos", "Call documents(home) for each");
-    const isFirst = this.#repo === undefined;
-    this.#repo = peerId;
+    if (this.#repoPeerId !== undefined && this.#repoPeerId !== peerId)
+      return this.#reportMisuse(
+        "one adapter was passed to two Repos",
+        "Call documents(home) for each",
+      );
+    const isFirst = this.#repoPeerId === undefined;
+    this.#repoPeerId = peerId;
     this.#account.repos.connecting.delete(this.#isConnecting);
     if (isFirst) this.#join(peerId);
-    else this.#leaving = this.#leaving.then(() => this.#join(peerId));
+    else this.#transitions = this.#transitions.then(() => this.#join(peerId));
     if (isFirst && this.#isShutDownEarly) this.disconnect();
   }
 
   disconnect(): void {
     this.#isShutDownEarly = true;
-    if (this.#repo === undefined) return;
+    if (this.#repoPeerId === undefined) return;
     const leave = async (): Promise<void> => {
       const peer = this.#peer;
       if (peer !== undefined) await this.#account.repos.detach(peer);
     };
-    this.#leaving = this.#leaving.then(leave).catch(this.#account.open.options.onError);
+    this.#transitions = this.#transitions.then(leave).catch(this.#account.open.options.onError);
   }
 
   send(message: Message): void {
@@ -195,13 +202,20 @@ class RepoAdapter extends EventEmitter<NetworkAdapterEvents> implements Document
     const decoded = decodeSync(data);
     if (decoded !== undefined) return this.#account.receive(peer, id, decoded);
     if (!this.#isUnreadableReported)
-      this.#refuse("the Repo's sync messages have an unknown format", "Use Automerge 2.2 or 3");
+      this.#reportMisuse(
+        "the Repo's sync messages have an unknown format",
+        "Use Automerge 2.2 or 3",
+      );
     this.#isUnreadableReported = true;
   }
 
+  /**
+   * Announces this adapter to the `Repo` as a peer, and attaches the `Repo` to the account's
+   * documents.
+   */
   #join(repo: PeerId): void {
     if (this.#peer !== undefined) return;
-    const peerId = this.#name;
+    const peerId = this.#ownPeerId;
     const send = (id: string, fields: Pick<Message, "type" | "data">): void => {
       const route = { senderId: peerId, targetId: repo, documentId: branded(id) };
       this.emit("message", { ...route, ...fields });
@@ -219,7 +233,7 @@ class RepoAdapter extends EventEmitter<NetworkAdapterEvents> implements Document
     this.#peer = this.#account.attach(port);
   }
 
-  #refuse(what: string, todo: string): void {
+  #reportMisuse(what: string, todo: string): void {
     const { open } = this.#account;
     open.options.onError(open.error("InvalidInput", `documents are not syncing: ${what}`, todo));
   }

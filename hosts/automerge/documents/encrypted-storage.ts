@@ -1,6 +1,7 @@
 /**
- * Encrypts the values that a `Repo` stores. Each is a data key's id, followed by XChaCha20-Poly1305
- * output that is bound to its storage key.
+ * Encrypts the values that an automerge-repo `Repo` stores, with a data key: a symmetric key that
+ * the account's devices share. Each stored value is that key's id, followed by XChaCha20-Poly1305
+ * output. The value's storage key (its name) is the associated data, so values cannot be swapped.
  */
 import type { StorageAdapterInterface, StorageKey } from "@automerge/automerge-repo/slim";
 import type { ProtocolError } from "../../../dsl/errors/errors.ts";
@@ -72,24 +73,24 @@ interface ClosableStorage extends StorageAdapterInterface {
  * `Repo` saves with a delay.
  */
 class StorageCipher {
-  readonly #open: OpenDevice;
+  readonly #openDevice: OpenDevice;
   /**
    * The fallback key, derived from the device's identity. It is used while the device has no
    * current data key, as just after joining or after its removal.
    */
-  readonly #own: DataKey;
+  readonly #fallbackKey: DataKey;
   #isReported = false;
 
   constructor(open: OpenDevice) {
     const { id, signing } = open.device;
     const key = hkdf(signing.secretKey, "aura/documents/own-storage/v1", id, 32);
-    this.#open = open;
-    this.#own = { id: "0".repeat(2 * KEY_ID_BYTES), key };
+    this.#openDevice = open;
+    this.#fallbackKey = { id: "0".repeat(2 * KEY_ID_BYTES), key };
   }
 
   async seal(name: StorageKey, data: Uint8Array): Promise<Uint8Array> {
-    const key = (await partsOf(this.#open.account).dataKeys.current()) ?? this.#own;
-    const { random } = this.#open.device;
+    const key = (await partsOf(this.#openDevice.account).dataKeys.current()) ?? this.#fallbackKey;
+    const { random } = this.#openDevice.device;
     return concatBytes(
       fromHex(key.id),
       sealAtRest(data, subkey(key), lengthPrefixed(...name), random),
@@ -97,7 +98,8 @@ class StorageCipher {
   }
 
   /**
-   * Decrypts a stored value, or returns `undefined` and reports it if that fails.
+   * Decrypts a stored value. Returns `undefined` if that fails, and reports the first such failure
+   * to `onError`.
    * @throws ProtocolError `Outdated` for a value of a newer release
    */
   async open(name: StorageKey, value: Uint8Array | undefined): Promise<Uint8Array | undefined> {
@@ -105,20 +107,20 @@ class StorageCipher {
     const id = toHex(value.subarray(0, KEY_ID_BYTES));
     const sealed = value.subarray(KEY_ID_BYTES);
     refuseNewerSealed("a value in the Repo's storage", sealed);
-    const keys = [this.#own, ...(await partsOf(this.#open.account).dataKeys.all())];
+    const keys = [this.#fallbackKey, ...(await partsOf(this.#openDevice.account).dataKeys.all())];
     const key = keys.find((one) => one.id === id);
     const data = key && tryOpening(sealed, subkey(key), lengthPrefixed(...name));
     // An unreadable storage id is not worth reporting, since the Repo replaces it with a new random
     // one.
     if (data === undefined && name[0] !== "storage-adapter-id" && !this.#isReported) {
       this.#isReported = true;
-      this.#open.options.onError(this.#unreadable());
+      this.#openDevice.options.onError(this.#unreadable());
     }
     return data;
   }
 
   #unreadable(): ProtocolError {
-    return this.#open.error(
+    return this.#openDevice.error(
       "Storage",
       "the Repo's storage has values that this device cannot decrypt: they are unencrypted, damaged, or of another account or device",
       "Give encryptedStorage a storage of its own. To keep unencrypted documents, first find each in a Repo that has the unwrapped storage and documents(home)",

@@ -1,4 +1,8 @@
-/** The file that `export` writes and `import` reads. `docs/internals/documents.md` specifies it. */
+/**
+ * The format of the file that `documents(home).export` writes and `import` reads: a header, the
+ * encoded documents (encrypted if there is a passphrase), and a checksum.
+ * `docs/internals/documents.md` specifies it.
+ */
 import type { RandomBytes } from "../../../dsl/model/action.ts";
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { equalBytes, joinBytes, sha256, utf8ToBytes } from "../../../runtime/crypto/hash.ts";
@@ -13,7 +17,12 @@ import { tryDecoding, tryOpening } from "../../device/home/documents/sealed.ts";
 
 export interface ExportedDocument {
   readonly id: string;
+  /** The document's history, as opaque chunks of Automerge changes. */
   readonly parts: readonly Part[];
+  /**
+   * Chunks whose place in the history is unknown, because the changes that they build on are
+   * missing or inside a snapshot.
+   */
   readonly detached: readonly Part[];
 }
 
@@ -30,8 +39,8 @@ const SALT_BYTES = 16;
 const CHECKSUM_BYTES = 32;
 
 /**
- * The schema of a list of change hashes. It excludes the tombstone's all-zero hash, with which a
- * file could remove a document.
+ * The schema of a list of change hashes. It excludes the all-zero hash, which marks a deleted
+ * document, so that importing a file cannot delete anything.
  */
 const hashes: Schema<readonly string[]> = list(text({ matches: /^(?!0+$)[0-9a-f]{64}$/ }));
 const parts: Schema<readonly Part[]> = list(
@@ -75,7 +84,8 @@ export function readExport(
   if (version !== VERSION || !equalBytes(sha256(checked), file.subarray(-CHECKSUM_BYTES)))
     throw damaged();
   if (protection !== PLAIN && protection !== ENCRYPTED) throw damaged();
-  // Anyone can write a plain file, so it must not pass for one that the passphrase authenticates.
+  // Refuse an unencrypted file if the caller passed a passphrase. Anyone can write such a file, and
+  // the caller would take it as authenticated.
   if (protection === PLAIN && passphrase !== undefined)
     throw invalid(
       "has no passphrase",

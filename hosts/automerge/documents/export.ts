@@ -1,4 +1,8 @@
-/** Copies a device's documents into a file, and merges such a file into them. */
+/**
+ * Copies a device's documents into a file, and merges such a file into them. The device's library
+ * stores each document as parts: opaque chunks of Automerge changes, labelled with their heads. A
+ * part is detached if the library does not know the changes that it builds on.
+ */
 import type { AutomergeUrl } from "@automerge/automerge-repo/slim";
 import { isArrayBuffer } from "../../../dsl/support/built-ins.ts";
 import type { DocumentLibrary } from "../../device/home/documents/library.ts";
@@ -40,7 +44,7 @@ export async function importDocuments(
   const { library } = sync;
   const documents = readExport(bytesIn(open, file), passphraseIn(open, options));
   await catchUp(account);
-  for (const document of documents) merge(library, document);
+  for (const document of documents) mergeIntoLibrary(library, document);
   // Have a `Repo` open each document with detached parts, since those are uploaded only after it
   // has found their place in the history.
   for (const { id, detached } of documents) if (detached.length > 0) repos.update(id, true);
@@ -76,13 +80,20 @@ async function catchUp({ open, repos, sync }: AccountDocuments): Promise<void> {
   sync.stepNow();
 }
 
-function merge(library: DocumentLibrary, { id, parts, detached }: ExportedDocument): void {
+/**
+ * Adds the parts of an exported document that the library lacks. It never replaces a local part.
+ */
+function mergeIntoLibrary(
+  library: DocumentLibrary,
+  { id, parts, detached }: ExportedDocument,
+): void {
   const hashes = parts.flatMap(({ heads, base }) => [...heads, ...base]);
   const known = hashes.filter((hash) => library.documents.get(id)?.knows([hash]) === true);
   const held = new Set(partsUpTo(parts, known));
   for (const part of parts.filter((one) => !held.has(one))) {
-    // Clear `isWhole` if the part would replace local parts that it claims to contain, since only
-    // Automerge can check that claim.
+    // A part with `isWhole` claims to contain all earlier history, and would replace the local
+    // parts that it covers. Only Automerge could check that claim, so clear the flag if there are
+    // such parts.
     const own = library.documents.get(id)?.parts ?? [];
     const isWhole = part.isWhole && partsUpTo(own, [...part.heads, ...part.base]).length === 0;
     library.add({ id, part: { ...part, isWhole } }, "repo");

@@ -36,7 +36,9 @@ export class PacedPort implements RepoPort {
   /** The delayed message of each document, by document id, oldest first. */
   readonly #waiting = new Map<string, () => void>();
   readonly #ticks = new Notifier();
+  /** The number of messages sent in the current tick. */
   #sent = 0;
+  /** True from when a message is delayed until the first tick that starts with none waiting. */
   #isBehind = false;
   #cancelTick: (() => void) | undefined;
 
@@ -71,8 +73,9 @@ export class PacedPort implements RepoPort {
   }
 
   /**
-   * Sends a message now, or delays it if this tick's budget is spent. A document's second message
-   * releases its first, so that a document in use neither waits nor seems to stall.
+   * Sends a message now, or delays it if this tick's budget is spent. If the document already has a
+   * delayed message, both are sent at once, in order. So a document in active use is not held up
+   * behind a burst.
    */
   #pace(id: string, send: () => void): void {
     this.#cancelTick ??= this.#clock.at(this.#clock.epoch(), () => this.#tick());

@@ -1,4 +1,7 @@
-/** Carries the messages of `handle.broadcast` to the devices that are online. The relay stores none. */
+/**
+ * Carries the ephemeral messages of automerge-repo's `handle.broadcast`, such as cursor positions,
+ * to the account's devices that are online. They are encrypted, and the relay stores none.
+ */
 import { utf8ToBytes } from "../../../runtime/crypto/hash.ts";
 import { hkdf } from "../../../runtime/crypto/kdf.ts";
 import { sealAtRest } from "../../../runtime/crypto/vault.ts";
@@ -39,6 +42,10 @@ export function ephemeralMessage(
 }
 
 export class Presence {
+  /**
+   * The relay's log of document changes under one data key. The topic and the encryption key for
+   * ephemeral messages derive from that key.
+   */
   readonly log: DocumentLog;
   readonly #random: RandomBytes;
   readonly #key: Uint8Array;

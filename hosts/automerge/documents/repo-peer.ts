@@ -19,6 +19,7 @@ import {
 } from "./sync-message.ts";
 import type { SyncMessage } from "./sync-message.ts";
 
+/** The state of the sync protocol with the `Repo`, for one document. */
 interface Session {
   /** The document parts that the `Repo` has, or has been sent. */
   delivered: WeakSet<Part>;
@@ -27,7 +28,8 @@ interface Session {
   /** The heads in the last message sent to the `Repo`, joined by commas. */
   claimed: string | undefined;
   /**
-   * Hashes of the changes that the `Repo` was asked about, because they may be inside a snapshot.
+   * Hashes of the changes that the `Repo` was asked about. They may be inside a snapshot (a whole
+   * saved document), which only Automerge can read.
    */
   asked: readonly string[];
   /**
@@ -36,8 +38,9 @@ interface Session {
    */
   stalls: number;
   /**
-   * True if the `Repo` could not reach the library's heads, which means that some device has posted
-   * a damaged part.
+   * True if the `Repo` could not reach the library's heads, which suggests that some device has
+   * posted a damaged part. The peer then claims only the heads that the `Repo` has reported, so
+   * that the exchange can end.
    */
   isDoubtful: boolean;
 }
@@ -84,7 +87,7 @@ export class RepoPeer {
    * A message without heads is a request for the document, which waits for `answer`.
    */
   receive(id: string, message: SyncMessage, epoch: number): void {
-    const session = this.#session(id);
+    const session = this.#syncState(id);
     if (message.heads.length === 0) {
       if (!this.#requests.has(id)) this.#requests.set(id, epoch);
       return;
@@ -98,7 +101,7 @@ export class RepoPeer {
       history.noteAncestors(session.asked.filter((hash) => message.shared.includes(hash)));
     }
     if (history !== undefined && isInSync(history, session, message)) {
-      this.#follow(id, history, session, message);
+      this.#handleInSync(id, history, session, message);
       return;
     }
     for (const part of partsUpTo(history?.parts ?? [], message.heads)) session.delivered.add(part);
@@ -110,7 +113,7 @@ export class RepoPeer {
 
   /** Answers a request by sending the document, or by reporting it as unavailable. */
   answer(id: string): void {
-    const session = this.#session(id);
+    const session = this.#syncState(id);
     const history = this.#library.documents.get(id);
     this.#requests.delete(id);
     session.heads = [];
@@ -122,7 +125,7 @@ export class RepoPeer {
 
   /** Sends the parts that the `Repo` lacks, which makes it open the document if it has not yet. */
   update(id: string): void {
-    const session = this.#session(id);
+    const session = this.#syncState(id);
     const history = this.#library.documents.get(id);
     if (history === undefined || history.isRemoved || this.#requests.has(id)) return;
     for (const part of partsUpTo(history.parts, session.heads)) session.delivered.add(part);
@@ -136,7 +139,7 @@ export class RepoPeer {
    * those that it shares.
    */
   ask(id: string, changes: readonly string[]): void {
-    const session = this.#session(id);
+    const session = this.#syncState(id);
     session.asked = [...session.asked, ...changes];
     this.#send(id, session, changes);
   }
@@ -153,21 +156,21 @@ export class RepoPeer {
   #store(id: string, session: Session, { heads, shared, chunks }: SyncMessage): void {
     const history = this.#library.documents.get(id);
     const isKnown = history?.knows(heads) === true;
-    const isSaved = isSavedDocument(chunks[0]);
+    const isSnapshot = isSavedDocument(chunks[0]);
     if (chunks.length === 0 && !isKnown) return;
     // Build on the previous heads only if the message has changes. Without any, it may come from a
     // document that was reloaded in an older state.
     const before = chunks.length > 0 ? session.heads : [];
-    const data = joinBytes(isKnown && !isSaved ? [] : chunks);
+    const data = joinBytes(isKnown && !isSnapshot ? [] : chunks);
     const part = {
       heads,
       base: [...new Set([...shared, ...before])],
-      isWhole: isSaved || (!isKnown && (history?.parts.length ?? 0) === 0),
+      isWhole: isSnapshot || (!isKnown && (history?.parts.length ?? 0) === 0),
       changes: countChanges(data),
       data,
     };
     if (chunks.length > 0) session.stalls = 0;
-    if (isKnown && isSaved) return this.#library.offer({ id, part });
+    if (isKnown && isSnapshot) return this.#library.offer({ id, part });
     const kept = this.#library.add({ id, part }, "repo");
     if (kept !== undefined) session.delivered.add(kept);
   }
@@ -176,12 +179,12 @@ export class RepoPeer {
    * Handles a message from a `Repo` that is in sync: acknowledges its changes, and requests a
    * snapshot if one is due.
    */
-  #follow(id: string, history: PartHistory, session: Session, message: SyncMessage): void {
+  #handleInSync(id: string, history: PartHistory, session: Session, message: SyncMessage): void {
     session.stalls = 0;
     if (!session.isDoubtful) for (const part of history.parts) session.delivered.add(part);
-    const isClaimed = session.claimed === headsToClaim(history, session).join();
+    const areHeadsAlreadySent = session.claimed === headsToClaim(history, session).join();
     const { needsSnapshot } = history;
-    if (message.chunks.length > 0 || !isClaimed || needsSnapshot) this.#send(id, session);
+    if (message.chunks.length > 0 || !areHeadsAlreadySent || needsSnapshot) this.#send(id, session);
     if (!needsSnapshot) return;
     history.noteSnapshotRequest();
     session.claimed = undefined;
@@ -199,7 +202,7 @@ export class RepoPeer {
     this.port.sync(id, encodeSync(claim, chunks));
   }
 
-  #session(id: string): Session {
+  #syncState(id: string): Session {
     return getOrMake(this.#sessions, id, () => ({
       delivered: new WeakSet(),
       heads: [],

@@ -1,6 +1,8 @@
 /**
- * Manages the `Repo`s that use a device's documents: decides when each is sent a document, and
- * collects their latest changes.
+ * Manages the automerge-repo `Repo`s that use a device's documents: decides when each is sent a
+ * document, and collects their latest changes into the library, the device's own copy. A
+ * `repo.find` may be kept waiting while the relay can still deliver the document or a newer state
+ * of it.
  */
 import { Notifier } from "../../../runtime/time/notifier.ts";
 import { waitUntil } from "../../../runtime/time/wait-until.ts";
@@ -12,23 +14,32 @@ import { RepoPeer } from "./repo-peer.ts";
 import type { EphemeralMessage, RepoPort } from "./paced-port.ts";
 
 /**
- * Epochs that `find` waits for the relay: if the device has a copy, if it is offline without one,
- * and if only part of the document has arrived. A `Repo` times out after a minute.
+ * How many epochs (seconds by default) `repo.find` waits for the relay. `copy` applies if the
+ * device has a copy, `offline` if it is offline without one, and `part` if only some of the
+ * document has arrived. A `Repo` times out after a minute.
  */
 const FIND_WAIT_EPOCHS = { copy: 2, offline: 5, part: 45 };
-/** Epochs that `find` waits for the next piece of an upload, and for an upload to begin after a change that may link to it. */
-const NEXT_PIECE = 30;
-const NEXT_UPLOAD = 3;
+/**
+ * How many epochs `repo.find` waits for the next piece of another device's upload that is under
+ * way.
+ */
+const NEXT_PIECE_EPOCHS = 30;
+/**
+ * How many epochs `repo.find` waits for an upload to begin, after a change from another device that
+ * may link to the document.
+ */
+const NEXT_UPLOAD_EPOCHS = 3;
 /**
  * Milliseconds to wait for a new `Repo` to connect, which it does only after loading its storage's
  * id.
  */
 const CONNECT_WAIT_MS = 3000;
-/**
- * Milliseconds to wait for a `Repo` to ask its `sharePolicy` about a new document, and (below) to
- * send a change, which it does within 100 ms.
- */
+/** Milliseconds to wait for a `Repo` to ask its `sharePolicy` about a new document. */
 const POLICY_WAIT_MS = 50;
+/**
+ * Milliseconds to wait for a `Repo` that is not polled to send a change, which it does within 100
+ * ms.
+ */
 const CHANGE_WAIT_MS = 120;
 /**
  * A `Repo` with more open documents than this is polled only by `save`, since polling blocks the
@@ -47,15 +58,17 @@ export class Repos {
   readonly #peers = new Set<RepoPeer>();
   readonly #arrivals = new Notifier();
   /** The ids of the documents that the device had before it began to read the relay. */
-  readonly #copies: ReadonlySet<string>;
+  readonly #heldAtStart: ReadonlySet<string>;
+  /** True once the device has stopped expecting more from the relay at least once. */
   #wasCurrent = false;
 
   constructor(open: OpenDevice, library: DocumentLibrary) {
     this.#open = open;
     this.#library = library;
-    this.#copies = new Set([...library.documents.keys()].filter((id) => this.#isHeld(id)));
+    this.#heldAtStart = new Set([...library.documents.keys()].filter((id) => this.#hasParts(id)));
   }
 
+  /** True if every `Repo` that has taken an adapter has also connected it. */
   get areConnected(): boolean {
     return ![...this.connecting].some((isPending) => isPending());
   }
@@ -105,7 +118,7 @@ export class Repos {
    * no such document.
    */
   ask(id: string, changes: readonly string[]): boolean {
-    const [peer] = this.#isHeld(id) ? this.#peers : [];
+    const [peer] = this.#hasParts(id) ? this.#peers : [];
     peer?.ask(id, changes);
     return peer !== undefined;
   }
@@ -126,7 +139,7 @@ export class Repos {
       for (const [id, since] of peer.requests()) {
         const isConnected = relay?.isConnected() === true;
         const isDue = isFinal || now >= since + this.#epochsToWaitFor(id, isConnected);
-        const mayArrive = isConnected && !this.#isHeld(id) && now < expectedUntil(log, id, since);
+        const mayArrive = isConnected && !this.#hasParts(id) && now < expectedUntil(log, id, since);
         if (isDue && !mayArrive) peer.answer(id);
         else next = now + 1;
       }
@@ -144,20 +157,20 @@ export class Repos {
   }
 
   #epochsToWaitFor(id: string, isConnected: boolean): number {
-    const isHeld = this.#isHeld(id);
-    if (isHeld && (this.#wasCurrent || this.#copies.has(id))) return FIND_WAIT_EPOCHS.copy;
+    const isHeld = this.#hasParts(id);
+    if (isHeld && (this.#wasCurrent || this.#heldAtStart.has(id))) return FIND_WAIT_EPOCHS.copy;
     if (!isConnected) return FIND_WAIT_EPOCHS.offline;
     return isHeld ? FIND_WAIT_EPOCHS.part : Infinity;
   }
 
-  #isHeld(id: string): boolean {
+  #hasParts(id: string): boolean {
     return (this.#library.documents.get(id)?.parts.length ?? 0) > 0;
   }
 
   async #collectFrom(peers: readonly RepoPeer[], maxPolled: number): Promise<void> {
-    const few = peers.filter(({ documentCount }) => documentCount <= maxPolled);
-    for (const peer of few) peer.poll();
-    const end = this.#epochAfterMs(few.length < peers.length ? CHANGE_WAIT_MS : POLICY_WAIT_MS);
+    const polled = peers.filter(({ documentCount }) => documentCount <= maxPolled);
+    for (const peer of polled) peer.poll();
+    const end = this.#epochAfterMs(polled.length < peers.length ? CHANGE_WAIT_MS : POLICY_WAIT_MS);
     await new Promise<void>((resolve) => this.#open.clock.at(end, resolve, "deadline"));
     for (const { port } of peers) await port.drained();
   }
@@ -176,6 +189,6 @@ function expectedUntil(log: DocumentLog | undefined, id: string, requestedAt: nu
   if (log === undefined) return -Infinity;
   const isUnderWay = log.announced.has(id) || !log.isBetweenUploads;
   return isUnderWay
-    ? log.lastForeignAt + NEXT_PIECE
-    : Math.min(log.lastForeignAt, requestedAt) + NEXT_UPLOAD;
+    ? log.lastForeignAt + NEXT_PIECE_EPOCHS
+    : Math.min(log.lastForeignAt, requestedAt) + NEXT_UPLOAD_EPOCHS;
 }

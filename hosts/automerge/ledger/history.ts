@@ -1,6 +1,6 @@
 /**
- * Searches an Automerge document's history for ledger entries that it does not show: deleted ones,
- * and the losers of conflicts.
+ * Searches an Automerge document's history for ledger entries (events, stored under their hashes)
+ * that its current state does not show: deleted ones, and the losers of conflicts.
  */
 
 import { BinaryReader } from "../../../runtime/ledger/automerge/binary-reader.ts";
@@ -36,6 +36,7 @@ const KEYS = /(?<=@)[0-9a-f]{64}|closed\/[0-9a-f]{64}/g;
 const latin1 = new TextDecoder("latin1");
 
 export class DocumentHistory {
+  /** The document's heads at the last `read`. */
   #heads: string[] = [];
 
   /**

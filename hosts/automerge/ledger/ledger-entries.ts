@@ -1,6 +1,7 @@
 /**
- * Presents a ledger as the key-value entries that `replicateWith` stores: one per event, and one
- * list of event hashes per closed session.
+ * Presents a ledger as the key-value entries that `replicateWith` stores in an Automerge document.
+ * Each event is an entry, under its hash. Each closed session also has a list of its events'
+ * hashes, which the receiving ledger checks against the session's root hash.
  */
 
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
@@ -37,9 +38,9 @@ export class LedgerEntries {
    */
   readonly #memory: MemoryLedger | undefined;
   /** Maps the key of each closed-session list returned so far to its session id. */
-  readonly #lists = new Map<string, string>();
+  readonly #sessionByListKey = new Map<string, string>();
   /** The root hash that each closed session had when its list was returned, by session id. */
-  readonly #listed = new Map<string, Uint8Array>();
+  readonly #listedRoots = new Map<string, Uint8Array>();
 
   constructor(ledger: Ledger) {
     this.#ledger = ledger;
@@ -51,13 +52,13 @@ export class LedgerEntries {
    * admission, was compacted or has expired.
    */
   lacks(key: string): boolean {
-    if (key.startsWith(CLOSED_PREFIX)) return !this.#lists.has(key);
+    if (key.startsWith(CLOSED_PREFIX)) return !this.#sessionByListKey.has(key);
     return this.#ledger.lacks?.(key) ?? this.#ledger.get(key) === undefined;
   }
 
   /** Returns the ledger's entry for a key, if that entry is admitted and stored. */
   find(key: string): Entry | undefined {
-    const session = this.#lists.get(key);
+    const session = this.#sessionByListKey.get(key);
     if (session !== undefined) return this.#listOf(session);
     const event = this.#memory === undefined ? this.#ledger.get(key) : this.#memory.find(key);
     return event && { key, bytes: event.bytes };
@@ -74,7 +75,11 @@ export class LedgerEntries {
     // still links in their author's hash chain.
     const shared = this.#memory?.shared().below("") ?? [];
     this.newLists(sessions);
-    return new Set([...events.map(({ hash }) => hash), ...shared, ...this.#lists.keys()]);
+    return new Set([
+      ...events.map(({ hash }) => hash),
+      ...shared,
+      ...this.#sessionByListKey.keys(),
+    ]);
   }
 
   /** Calls back with events once they are stored. Returns a function that unsubscribes. */
@@ -87,8 +92,8 @@ export class LedgerEntries {
 
   /** Returns true if this event may make the ledger admit entries that it has refused before. */
   mayAdmitOthers({ type, author }: SignedEvent): boolean {
-    const isFormer = this.#ledger.state.member(author) === undefined;
-    return isFormer || type === "AdoptConstitution" || type === "CommitSnapshot";
+    const isNotMember = this.#ledger.state.member(author) === undefined;
+    return isNotMember || type === "AdoptConstitution" || type === "CommitSnapshot";
   }
 
   /**
@@ -98,11 +103,11 @@ export class LedgerEntries {
   newLists(sessions: Iterable<string> = this.#sessions()): readonly string[] {
     return [...sessions].flatMap((session) => {
       const root = this.#ledger.state.closedRoot(session);
-      if (root === undefined || this.#listed.get(session) === root) return [];
+      if (root === undefined || this.#listedRoots.get(session) === root) return [];
       const list = this.#listOf(session);
       if (list === undefined) return [];
-      this.#listed.set(session, root);
-      this.#lists.set(list.key, session);
+      this.#listedRoots.set(session, root);
+      this.#sessionByListKey.set(list.key, session);
       return [list.key];
     });
   }
@@ -119,15 +124,20 @@ export class LedgerEntries {
     if (this.#memory !== undefined) this.#memory.receive(events, []);
     else for (const bytes of events) this.#ledger.append(bytes);
     return entries.flatMap(({ key, bytes }) =>
-      key.startsWith(CLOSED_PREFIX) ? this.#learn(bytes) : [],
+      key.startsWith(CLOSED_PREFIX) ? this.#offerClosedList(bytes) : [],
     );
   }
 
+  /** Records in the ledger's refusals that entries could not be stored. */
   noteUnstored(detail: string): void {
     this.#memory?.refuse("NotStored", detail);
   }
 
-  #learn(bytes: Uint8Array): readonly string[] {
+  /**
+   * Offers a closed session's list to the ledger. Returns that session's id if the ledger accepts
+   * the list, and otherwise nothing.
+   */
+  #offerClosedList(bytes: Uint8Array): readonly string[] {
     const reading = readFrame(bytes);
     if (!reading.ok || reading.frame.kind !== "closed") return [];
     const { session, leaves } = reading.frame;

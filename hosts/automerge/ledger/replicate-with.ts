@@ -1,6 +1,7 @@
 /**
  * Replicates a ledger through an application's Automerge document. The document is only a
- * transport: the ledger validates every entry.
+ * transport: the ledger validates every entry. An entry is an event under its hash, or the list of
+ * a closed session's event hashes.
  */
 
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
@@ -69,7 +70,7 @@ class DocumentReplicator {
   readonly #ledger: LedgerEntries;
   readonly #handle: LedgerHandle;
   readonly #time: TimeSource;
-  readonly #stops: (() => void)[];
+  readonly #unsubscribers: (() => void)[];
   /**
    * The reader of the document's history. Absent until the whole document has been compared with
    * the ledger.
@@ -79,9 +80,10 @@ class DocumentReplicator {
   readonly #touched = new Set<string>();
   /** Entries from the document that have yet to be offered to the ledger, by key. */
   readonly #incoming = new Map<string, Entry>();
-  /** The keys of new ledger entries to write to the document. `#sessions` has their session ids. */
+  /** The keys of new ledger entries to write to the document. */
   readonly #outgoing = new Set<string>();
-  readonly #sessions = new Set<string>();
+  /** The sessions with new entries, which may have closed and so need their list written. */
+  readonly #changedSessions = new Set<string>();
   /**
    * The keys of entries that were deleted or overwritten in the document, and must be written
    * again.
@@ -92,10 +94,16 @@ class DocumentReplicator {
    * limited number waiting, so it may have to be offered again.
    */
   #hasRefused = false;
+  /**
+   * True if a new event, such as a membership change, may make the ledger admit entries that it has
+   * refused.
+   */
   #mayAdmitRefused = false;
+  /** True after a snapshot, which can close any session, so that all of them must be checked. */
   #mayHaveClosed = false;
   #isDiskFull = false;
   #isQueued = false;
+  /** The earliest epoch for the next round of repairs and retries. */
   #nextRound = Number.NEGATIVE_INFINITY;
   #cancelTimer: (() => void) | undefined;
 
@@ -110,13 +118,13 @@ class DocumentReplicator {
       // Compare everything again later, since an unloaded document may come back with different
       // changes.
       if (!handle.isReady()) this.#history = undefined;
-      this.#queue();
+      this.#scheduleStep();
     };
     const stop = (): void => this.#stop();
     handle.on("change", onChange);
     handle.on("heads-changed", onHeads);
     handle.on("delete", stop);
-    this.#stops = [
+    this.#unsubscribers = [
       () => handle.off("change", onChange),
       () => handle.off("heads-changed", onHeads),
       () => handle.off("delete", stop),
@@ -139,24 +147,24 @@ class DocumentReplicator {
 
   #stop(): void {
     this.#cancelTimer?.();
-    for (const stop of this.#stops.splice(0)) stop();
+    for (const stop of this.#unsubscribers.splice(0)) stop();
   }
 
   #onEvents(events: readonly SignedEvent[]): void {
     for (const event of events) {
       this.#outgoing.add(event.hash);
-      this.#sessions.add(event.session);
+      this.#changedSessions.add(event.session);
       this.#mayHaveClosed ||= event.type === "CommitSnapshot";
       this.#mayAdmitRefused ||= this.#ledger.mayAdmitOthers(event);
     }
-    this.#queue();
+    this.#scheduleStep();
   }
 
   /**
    * Schedules a step in a microtask, so that neither side is changed from within its own callback,
    * and events that come together share one change.
    */
-  #queue(): void {
+  #scheduleStep(): void {
     if (this.#isQueued) return;
     this.#isQueued = true;
     void Promise.resolve().then(() => {
@@ -165,8 +173,8 @@ class DocumentReplicator {
     });
   }
 
-  #isOpen(): boolean {
-    return this.#stops.length > 0 && this.#handle.isReady();
+  #isActive(): boolean {
+    return this.#unsubscribers.length > 0 && this.#handle.isReady();
   }
 
   /**
@@ -174,17 +182,17 @@ class DocumentReplicator {
    * retries, at most once per epoch.
    */
   #step(): void {
-    if (!this.#isOpen()) return;
+    if (!this.#isActive()) return;
     if (this.#history === undefined) {
       for (const key of this.#ledger.keys()) this.#outgoing.add(key);
       this.#rewind();
     }
     this.#exchange();
-    if (!this.#isOpen() || !this.#hasRateLimitedWork() || this.#cancelTimer !== undefined) return;
+    if (!this.#isActive() || !this.#hasRateLimitedWork() || this.#cancelTimer !== undefined) return;
     if (nowOf(this.#time) >= this.#nextRound) return this.#runRateLimitedWork();
     this.#cancelTimer = this.#time.at(this.#nextRound, () => {
       this.#cancelTimer = undefined;
-      if (this.#isOpen()) this.#runRateLimitedWork();
+      if (this.#isActive()) this.#runRateLimitedWork();
     });
   }
 
@@ -216,11 +224,11 @@ class DocumentReplicator {
   #exchange(): void {
     this.#read();
     this.#admit();
-    const sessions = drain(this.#sessions);
+    const sessions = drain(this.#changedSessions);
     const lists = this.#ledger.newLists(this.#mayHaveClosed ? undefined : sessions);
     this.#mayHaveClosed = false;
     // A subscriber of the ledger may have closed this replicator, or unloaded the document.
-    if (!this.#isOpen()) return;
+    if (!this.#isActive()) return;
     this.#write(
       [...drain(this.#outgoing), ...lists].flatMap((key) => this.#entryIfNotShown(key) ?? []),
     );
@@ -253,7 +261,7 @@ class DocumentReplicator {
     const all = [...this.#incoming.values()].sort((a, b) => a.key.length - b.key.length);
     for (const entries of inBatches(all)) {
       try {
-        for (const session of this.#ledger.take(entries)) this.#sessions.add(session);
+        for (const session of this.#ledger.take(entries)) this.#changedSessions.add(session);
       } catch (error) {
         if (!(error instanceof ProtocolError) || error.code !== "Storage") throw error;
         this.#ledger.noteUnstored(error.message);
@@ -295,7 +303,7 @@ class DocumentReplicator {
 
   #write(entries: readonly Entry[]): void {
     for (const some of inBatches(entries)) {
-      if (!this.#isOpen() || this.#handle.isReadOnly()) return;
+      if (!this.#isActive() || this.#handle.isReadOnly()) return;
       this.#handle.change((root) => putEntries(root, some));
     }
   }

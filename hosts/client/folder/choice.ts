@@ -36,34 +36,35 @@ export async function chooseStored(
   options: FolderOptions,
 ): Promise<StoredSession> {
   const { folder, protocol, room, roles, params, foreign } = options;
-  const nameOf = (given: unknown): string =>
+  const hashWithParams = (given: unknown): string =>
     sha256Hex(encode(canonicalText([protocol, room, roles, given ?? {}]))).slice(0, 32);
-  const name = nameOf(params);
+  const name = hashWithParams(params);
   const rankOf = (stored: StoredSession | undefined): number => {
     if (stored?.welcome !== undefined)
       return stored.hasCredential(options.credential) ? RANKS.sameCredential : RANKS.admitted;
-    return stored?.identity && isNamed(stored.key) ? RANKS.applied : RANKS.none;
+    return stored?.identity && hasExactName(stored.key) ? RANKS.applied : RANKS.none;
   };
-  const isNamed = (key: string): boolean => key.startsWith(`session-${name}`);
+  const hasExactName = (key: string): boolean => key.startsWith(`session-${name}`);
   const keys = (await storage.keys(folder)).filter((key) => !foreign.has(key)).toSorted();
-  const inRoom = keys.filter((key) => params === undefined && key.endsWith(`.${name}`));
+  const keysWithParams = keys.filter((key) => params === undefined && key.endsWith(`.${name}`));
   const failures: unknown[] = [];
   let best: StoredSession | undefined;
-  for (const key of [...keys.filter(isNamed), ...inRoom]) {
+  for (const key of [...keys.filter(hasExactName), ...keysWithParams]) {
     const stored = await openStored(storage.open, key, options).catch(
-      (error: unknown) => void (isNamed(key) && failures.push(error)),
+      (error: unknown) => void (hasExactName(key) && failures.push(error)),
     );
     const worse = rankOf(stored) > rankOf(best) ? best : stored;
     if (worse === best) best = stored;
     await worse?.close(worse.identity === undefined);
     if (rankOf(best) === RANKS.sameCredential) break;
   }
-  // A locked or damaged session may be this user's, so fail instead of starting a duplicate.
+  // A session that failed to open, because it is locked or damaged, may be this user's. Unless an
+  // admitted one was found, fail instead of starting a duplicate.
   if (failures.length > 0 && rankOf(best) < RANKS.admitted) {
     await best?.close(false);
     throw failures[0];
   }
-  const suffix = room === undefined || name === nameOf({}) ? "" : `.${nameOf({})}`;
+  const suffix = room === undefined || name === hashWithParams({}) ? "" : `.${hashWithParams({})}`;
   for (let number = 0; best === undefined; number += 1) {
     const key = `session-${name}${number === 0 ? "" : `-${number}`}${suffix}`;
     if (!foreign.has(key)) best = await openStored(storage.open, key, options);

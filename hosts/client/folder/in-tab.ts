@@ -23,7 +23,7 @@ export const inTab: Storage = {
   open: openTabLog,
   keys: async (folder) => {
     try {
-      const database = new TabDatabase(nameOf(folder));
+      const database = new TabDatabase(databaseName(folder));
       const parts = await database.read().finally(() => database.close());
       return [...new Set(parts.map(({ path }) => path))];
     } catch (cause) {
@@ -32,20 +32,24 @@ export const inTab: Storage = {
   },
 };
 
+/**
+ * Locks the session `key` and reads its records. It also deletes the folder's other sessions that
+ * are unlocked and have not been written for `UNUSED_MS`.
+ */
 async function openTabLog(
   folder: string,
   key: string,
   time: TimeSource,
   listener?: LossListener,
 ): Promise<SessionLog> {
-  const name = nameOf(folder);
+  const name = databaseName(folder);
   const clock = wallClock({ epochMs: 1 });
-  const late = new AbortController();
-  const cancelTimer = time.at(time.epoch() + RELOAD_SECONDS, () => late.abort());
+  const lockTimeout = new AbortController();
+  const cancelTimer = time.at(time.epoch() + RELOAD_SECONDS, () => lockTimeout.abort());
   let unlock: (() => Promise<void>) | undefined;
   const database = new TabDatabase(name, listener, key);
   try {
-    unlock = await lock(`${name}/${key}`, { ifOpen: "wait", signal: late.signal }).finally(
+    unlock = await lock(`${name}/${key}`, { ifOpen: "wait", signal: lockTimeout.signal }).finally(
       cancelTimer,
     );
     const parts = await database.read();
@@ -82,7 +86,7 @@ async function openTabLog(
   } catch (cause) {
     database.close();
     await unlock?.();
-    if (late.signal.aborted) throw alreadyOpen("another tab or run", folder);
+    if (lockTimeout.signal.aborted) throw alreadyOpen("another tab or run", folder);
     throw unusable(cause);
   }
 }
@@ -98,7 +102,7 @@ function removalIfUnused(path: string, last: number): FileChange {
   };
 }
 
-function nameOf(folder: string): string {
+function databaseName(folder: string): string {
   return `aura-client/${folder}`;
 }
 

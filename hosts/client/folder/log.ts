@@ -3,7 +3,10 @@ import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { LossListener } from "../../../runtime/platform/files.ts";
 import type { TimeSource } from "../../../runtime/time/time-source.ts";
 
-/** The append-only record log of one client session. It is locked until it is closed. */
+/**
+ * The record log of one client session. Records are appended, except that compaction replaces the
+ * whole log. It is locked until it is closed.
+ */
 export interface SessionLog {
   /** The records that the log held when it was opened. */
   readonly records: readonly Uint8Array[];
@@ -13,6 +16,7 @@ export interface SessionLog {
    * new log.
    */
   write(records: readonly Uint8Array[], isReplacement: boolean): Promise<void>;
+  /** Releases the lock, after deleting the log if `isRemoved` is true. */
   close(isRemoved: boolean): Promise<void>;
 }
 
@@ -34,6 +38,7 @@ export interface Storage {
   readonly keys: (folder: string) => Promise<readonly string[]>;
 }
 
+/** How long a stored session may go unwritten before another run deletes it: 90 days. */
 export const UNUSED_MS: number = 90 * 86_400_000;
 
 export function damaged(folder: string, key: string): ProtocolError {

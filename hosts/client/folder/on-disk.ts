@@ -37,17 +37,17 @@ function unusable(folder: string, error: unknown): Error {
 
 async function openDiskLog(given: string, key: string): Promise<SessionLog> {
   const folder = requireNodeModule("node:path").resolve(given);
-  const own = `${folder}/${key}`;
+  const sessionFolder = `${folder}/${key}`;
   let unlock: (() => void) | undefined;
   try {
-    files.makeFolder(own);
-    const release = (unlock = lockFolder(own, (holder) => alreadyOpen(holder, given)));
-    const file = new RecordFile(files, own, LOG);
-    const found = files.list(own).includes(LOG)
+    files.makeFolder(sessionFolder);
+    const release = (unlock = lockFolder(sessionFolder, (holder) => alreadyOpen(holder, given)));
+    const file = new RecordFile(files, sessionFolder, LOG);
+    const found = files.list(sessionFolder).includes(LOG)
       ? file.recover(`the stored ${key} in ${folder}`)
       : undefined;
     if (found?.isDamaged === true) throw damaged(folder, key);
-    removeUnused(folder, lastUse(own));
+    removeUnused(folder, lastUse(sessionFolder));
     return {
       records: found?.payloads ?? [],
       write: async (added, isReplacement) => {
@@ -59,7 +59,7 @@ async function openDiskLog(given: string, key: string): Promise<SessionLog> {
           throw unusable(given, error);
         }
       },
-      close: async (isRemoved) => (isRemoved ? remove(own, release) : release()),
+      close: async (isRemoved) => (isRemoved ? remove(sessionFolder, release) : release()),
     };
   } catch (error) {
     unlock?.();
@@ -67,14 +67,14 @@ async function openDiskLog(given: string, key: string): Promise<SessionLog> {
   }
 }
 
-function remove(own: string, unlock: () => void): void {
+function remove(sessionFolder: string, unlock: () => void): void {
   try {
-    fs().rmSync(`${own}/${LOG}`, { force: true });
-    files.syncFolder(own);
+    fs().rmSync(`${sessionFolder}/${LOG}`, { force: true });
+    files.syncFolder(sessionFolder);
     // Windows cannot remove an open file, so unlock first there. Elsewhere keep the lock, or this
     // call could delete the next run's files.
     if (process.platform === "win32") unlock();
-    fs().rmSync(own, { recursive: true });
+    fs().rmSync(sessionFolder, { recursive: true });
   } finally {
     unlock();
   }
@@ -84,10 +84,14 @@ function remove(own: string, unlock: () => void): void {
  * Returns the latest modification time in a session's folder. Taking the lock writes a file, so for
  * an open session this is the file system's current time.
  */
-function lastUse(own: string): number {
-  return Math.max(0, ...files.list(own).map((name) => fs().statSync(`${own}/${name}`).mtimeMs));
+function lastUse(sessionFolder: string): number {
+  return Math.max(
+    0,
+    ...files.list(sessionFolder).map((name) => fs().statSync(`${sessionFolder}/${name}`).mtimeMs),
+  );
 }
 
+/** Deletes the folder's sessions that are unlocked and have not been modified for `UNUSED_MS`. */
 function removeUnused(folder: string, now: number): void {
   for (const name of keysIn(folder)) {
     const other = `${folder}/${name}`;

@@ -1,6 +1,7 @@
 /**
- * The state that a client with a `folder` stores for one session, so that it can resume. It is a
- * key-value store on top of an append-only log.
+ * The state that a client with a `folder` stores for one session, so that a later run (call of
+ * `connect`) can resume it. It is a key-value store on top of a log, which is appended to and
+ * occasionally compacted.
  */
 import * as v from "valibot";
 import { isError } from "../../../dsl/support/built-ins.ts";
@@ -56,8 +57,11 @@ export interface StoredSessionOptions {
 
 /** A client's secrets for one session, and the digest of the protocol version that it runs. */
 export interface Identity {
+  /** The secret with which the client resumes its session on the server. */
   readonly token: Uint8Array;
+  /** The seed of the client's signing key. */
   readonly seed: Uint8Array;
+  /** The secret of the key to which other parties encrypt messages for this client. */
   readonly sealingSecret: Uint8Array;
   readonly digest: string;
 }
@@ -134,8 +138,8 @@ export async function openStored(
 export class StoredSession {
   readonly key: string;
   /**
-   * The identity that an earlier run stored. This and the next five fields hold the values read at
-   * opening, and are not updated.
+   * The identity that an earlier run stored. Like `welcome`, `roster`, `refusal`, `events` and
+   * `dropped`, it holds the value read at opening, and is not updated.
    */
   readonly identity: Identity | undefined;
   readonly welcome: Frame<"welcome"> | undefined;
@@ -146,10 +150,12 @@ export class StoredSession {
    */
   readonly refusal: Frame<"refusal"> | undefined;
   readonly events: readonly Uint8Array[];
+  /** The record of old events that were pruned from a stream, with their count per author. */
   readonly dropped: Dropped | undefined;
   /**
-   * Stores the roles' secrets and journals. `erase` does nothing until the whole session is
-   * removed, because a missed result is recomputed from the journal.
+   * Stores the roles' secrets and journals (the recorded answers of their actions). `erase` does
+   * nothing, because a run that missed the result recomputes it from the journal. The data goes
+   * when the whole session is removed.
    */
   readonly erasable: ErasableSecrets = {
     load: (name) => this.#values.get(name),
@@ -163,7 +169,9 @@ export class StoredSession {
   readonly #time: TimeSource;
   readonly #values = new Map<string, Uint8Array>();
   readonly #writing: WriteBehind<Uint8Array>;
+  /** The bytes of the current values. */
   #size = 0;
+  /** The bytes of the values in the log that were overwritten or deleted. */
   #waste = 0;
   /** True if the next write must replace the log instead of appending to it. */
   #mustRewrite: boolean;
@@ -263,7 +271,11 @@ export class StoredSession {
     return this.#writing.settle().catch(() => undefined);
   }
 
-  /** Aborts a session whose version the client lacks, and reports its `once` actions. Returns all of the client's events. */
+  /**
+   * Aborts a stored session whose protocol version this client does not have, and reports its
+   * `once` actions as orphans: side effects that no result accounts for. Returns the client's own
+   * events, including the abort, for delivery to the server.
+   */
   async decline(
     { device, version }: { readonly device: Omit<Device, "id">; readonly version: AnyProtocol },
     { time, onOrphan, onError }: ClientOptions,
@@ -289,9 +301,9 @@ export class StoredSession {
   }
 
   /**
-   * Flushes pending writes and releases the lock. Never rejects.
-   * If steps remain to be undone, the session is removed and unlocked in the background afterwards,
-   * so that the next run can finish the compensation if this process stops first.
+   * Flushes pending writes, removes the session if `isRemoved`, and releases the lock. Never
+   * rejects. If steps remain to be undone, removal and unlocking wait for that in the background.
+   * The next run can then finish the undoing if this process stops first.
    */
   async close(isRemoved: boolean, settlement?: Settlement): Promise<void> {
     if (isRemoved && settlement?.hasUndo === true) {

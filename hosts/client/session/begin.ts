@@ -21,6 +21,10 @@ export function restoreStoredSession(seat: ClientSeat, applicant: Applicant): vo
   if (refusal !== undefined) closeRefused(seat, refusal);
 }
 
+/**
+ * Creates `seat.roles` for the roster, and stores the roster in the folder. It does not start the
+ * roles.
+ */
 export function beginRoles(
   seat: ClientSeat,
   { version, device }: Applicant,

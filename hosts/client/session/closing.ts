@@ -1,7 +1,7 @@
 /**
- * The ways in which a client's connection ends, and their effect on the run. `pause` keeps the
- * stored session for a later run, `close` is final, and `leave` closes gracefully after the run has
- * ended. `seat` is the session's mutable state.
+ * The ways in which a client's connection ends, and their effect on the run (one call of
+ * `connect`). `pause` keeps the session in the client's folder for a later run, `close` is final,
+ * and `leave` closes gracefully after the run has ended. `seat` is the session's mutable state.
  */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { isScheduled } from "../../../runtime/session/role/scheduled.ts";
@@ -19,24 +19,28 @@ import type { CloseCause } from "./state.ts";
  */
 export const FAREWELL_SECONDS = 10;
 /**
- * How long the roles get to fail with a peer's recorded abort, which is more informative than the
- * refusal that follows it.
+ * How long the roles get to notice a peer's abort on the ledger and fail with it. That error is
+ * more informative than the server's refusal, which follows it.
  */
 export const ABORT_SECONDS = 3;
 
 /**
- * Handles a connection failure that will not be retried. Pauses the run if it can be resumed, and
- * fails it otherwise.
+ * Handles a connection failure that will not be retried. It pauses the run if the session is in a
+ * folder and may still be running, or if the stored session may be another user's. Otherwise it
+ * closes the connection, as `lockedOut` if the client could not log in to a session that may still
+ * be running.
  * @param isTemporary true if the server may still have the session
  */
 export function handleFailure(seat: ClientSeat, failure: unknown, isTemporary: boolean): void {
-  const isAborted = seat.roles?.aborted.includes(SERVER) === true;
-  const isOpen = isTemporary && !seat.isEnded && !seat.hasAllEvents() && !isAborted;
-  const isKept = seat.isUnconfirmed || (isOpen && seat.options.folder !== undefined);
+  const hasServerAborted = seat.roles?.aborted.includes(SERVER) === true;
+  const mayStillBeRunning =
+    isTemporary && !seat.isEnded && !seat.hasAllEvents() && !hasServerAborted;
+  const shouldKeepStored =
+    seat.isUnconfirmed || (mayStillBeRunning && seat.options.folder !== undefined);
   if (!(failure instanceof ProtocolError)) return close(seat, "failed", failure);
-  if (isKept) return pause(seat, withResumeAdvice(failure));
+  if (shouldKeepStored) return pause(seat, withResumeAdvice(failure));
   const isLockedOut =
-    isOpen &&
+    mayStillBeRunning &&
     (failure.code === "NotAdmitted" ||
       failure.code === "InvalidInput" ||
       failure.reason === "HandshakeTimeout");
@@ -52,13 +56,18 @@ export function pause(seat: ClientSeat, error: ProtocolError): void {
   seat.changes.notify();
 }
 
+/**
+ * Closes the connection after the server's refusal, and notes whether the server reports having had
+ * a side effect.
+ */
 export function closeRefused(seat: ClientSeat, refusal: Frame<"refusal">): void {
   seat.hasEffects = refusal.hasActed ?? seat.hasEffects;
   close(seat, refusal.hasFailed === true ? "serverFailed" : "failed", refused(refusal));
 }
 
 /**
- * Closes the connection for good. An `error` fails the run only if the run still needs the server.
+ * Closes the connection for good. An `error` fails the run, unless the run has already ended or has
+ * all the other parties' events.
  */
 export function close(seat: ClientSeat, cause: CloseCause, error?: unknown): void {
   if (seat.isClosed) return;
@@ -98,19 +107,27 @@ export function hangUp(seat: ClientSeat): void {
 }
 
 /**
- * Closes the connection of an ended run, after waiting for the server to receive its abort. A lost
- * connection is re-established for that only if the abort matters: the session has side effects, is
- * stored on either side, or has other clients.
+ * Disconnects an ended run, after giving the server up to `FAREWELL_SECONDS` to learn of the end.
+ * It waits for a lost connection to return only if the end matters: the session has side effects,
+ * is stored on either side, or has other clients.
+ *
+ * If the roles never finished writing (`link.isDone` is false), being online is enough, since the
+ * greeting or the close code tells the server. Otherwise, outside a room, it returns once the
+ * server has acknowledged the last events, and leaves the connection open for the server's own last
+ * events. The frame handler then closes it. In a room, it waits for the connection to close.
  */
 export async function leave(seat: ClientSeat): Promise<void> {
   const { link } = seat;
   const { room, time, folder } = seat.options;
-  const isAwaited =
+  const isWorthReconnecting =
     seat.hasEffects === true || seat.welcome?.isDurable === true || (room ?? folder) !== undefined;
-  if (seat.welcome && seat.socket && (isAwaited || seat.socket.isOpen)) {
-    const isTold = (): boolean =>
+  if (seat.welcome && seat.socket && (isWorthReconnecting || seat.socket.isOpen)) {
+    const isServerInformed = (): boolean =>
       link.isDone ? room === undefined && link.isDelivered : seat.isOnline;
-    if ((await seat.until(isTold, undefined, time.epoch() + FAREWELL_SECONDS)) && link.isDone)
+    if (
+      (await seat.until(isServerInformed, undefined, time.epoch() + FAREWELL_SECONDS)) &&
+      link.isDone
+    )
       return;
   }
   close(seat, "finished");
@@ -120,7 +137,7 @@ export async function leave(seat: ClientSeat): Promise<void> {
  * Returns true if the server must learn of this client's abort. A stream (an unbounded loop) that
  * the server runs on a schedule continues without its client, so no timeout would end it.
  */
-export function mustDeliverEnd(seat: ClientSeat): boolean {
+export function mustDeliverAbort(seat: ClientSeat): boolean {
   const { participants = {} } = seat.roles?.session ?? {};
   const served = Object.values(seat.protocol.scripts).filter(
     ({ role }) => participants[role] === SERVER,
@@ -134,12 +151,12 @@ export function mustDeliverEnd(seat: ClientSeat): boolean {
 }
 
 /**
- * Waits for the server to acknowledge the abort. If that takes too long, the session stays in the
- * folder for a later run to deliver it.
+ * Waits for the server to acknowledge this client's abort, or to abort too. After
+ * `FAREWELL_SECONDS` it pauses instead, so that a later run can deliver the abort from the folder.
  */
-export async function deliverEnd(seat: ClientSeat): Promise<void> {
-  const isKnown = (): boolean =>
+export async function awaitAbortAcknowledged(seat: ClientSeat): Promise<void> {
+  const doesServerKnow = (): boolean =>
     seat.link.isDelivered || seat.roles?.aborted.includes(SERVER) === true;
-  if (!(await seat.until(isKnown, undefined, seat.options.time.epoch() + FAREWELL_SECONDS)))
+  if (!(await seat.until(doesServerKnow, undefined, seat.options.time.epoch() + FAREWELL_SECONDS)))
     pause(seat, withResumeAdvice(undeliveredEndError()));
 }

@@ -16,6 +16,10 @@ import { close, hangUp, handleFailure } from "./closing.ts";
 import { onDenied, receive } from "./frames.ts";
 import type { ClientSeat } from "./seat.ts";
 
+/**
+ * Connects to the server, or sends a new greeting if a socket already exists. Does nothing once the
+ * connection is closed for good.
+ */
 export function dial(seat: ClientSeat, applicant: Applicant): void {
   if (seat.isClosed) return;
   seat.applicant = applicant;
@@ -102,8 +106,13 @@ function applyAgain(seat: ClientSeat, { digest }: AnyProtocol): void {
     .catch((error: unknown) => close(seat, "failed", error));
 }
 
-/** Returns true while the roles are still running and can meet their deadlines. */
+/**
+ * Returns true while the roles are still running. A session in a folder stops counting as running
+ * once a deadline has passed, since a later run can resume it.
+ */
 function areRolesRunning(seat: ClientSeat): boolean {
-  const isHeld = seat.stored !== undefined && seat.roles?.isOverdue === true;
-  return seat.roles !== undefined && !seat.link.isDone && !seat.roles.haveReturned && !isHeld;
+  const isOverdueInFolder = seat.stored !== undefined && seat.roles?.isOverdue === true;
+  return (
+    seat.roles !== undefined && !seat.link.isDone && !seat.roles.haveReturned && !isOverdueInFolder
+  );
 }

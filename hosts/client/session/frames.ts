@@ -65,8 +65,10 @@ export function receive(
 }
 
 /**
- * Handles a denied login before the run has begun, leaving the stored session untouched. Returns
- * false if the run has begun or has no stored session.
+ * Handles a login that the server denies before a stored session's roles have started. The stored
+ * session stays untouched. If it is another user's, the handshake tries the next one, and otherwise
+ * the run pauses. Returns false, and does nothing, if there is no stored session or the run was
+ * already admitted, started or ended.
  */
 export function onDenied(seat: ClientSeat, refusal: Frame<"refusal">): boolean {
   if (!seat.stored || seat.wasAdmitted || seat.roles?.run || seat.isEnded) return false;
@@ -126,12 +128,13 @@ function onEvents(seat: ClientSeat, frame: Frame<"events">): void {
   if (frame.events.length > 0 && roles?.party.receiveBytes(frame.events) !== true)
     throw invalidMessage("event");
   roles?.dropPassed();
-  // Accept `isOver` only now that the frame's events have been validated.
+  // Believe that every party has ended (`isOver`) only after the frame's events have been
+  // validated.
   const isOver = frame.isOver === true && frame.hasMore !== true;
   seat.moveConnection({ type: "received", heard: isOver ? "end" : "events" });
   // A resumed session starts only here, after catching up, so that it does not act on stale state.
   roles?.start();
   roles?.reportWait?.();
-  const isLast = seat.options.room === undefined ? link.isPeerDone : isOver;
-  if (link.isDone && link.isDelivered && isLast) close(seat, "finished");
+  const haveOthersFinished = seat.options.room === undefined ? link.isPeerDone : isOver;
+  if (link.isDone && link.isDelivered && haveOthersFinished) close(seat, "finished");
 }

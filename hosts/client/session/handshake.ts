@@ -55,7 +55,8 @@ async function requestAdmission(seat: ClientSeat, attempt: HandshakeState): Prom
   const applicant = await applicantFor(seat.protocol, seat.options, seat.stored, (secret) =>
     sealingKey(seat, secret, attempt.deadline),
   );
-  if (isOutdated(applicant) && !seat.isClosed) return endOutdated(seat, applicant, attempt);
+  if (isOutdated(applicant) && !seat.isClosed)
+    return abortOutdatedSession(seat, applicant, attempt);
   if (!seat.isUnconfirmed) restoreStoredSession(seat, applicant);
   // Connect even if the run is already cancelled, so that the server learns that the stored session
   // is aborted.
@@ -77,12 +78,13 @@ async function connectAndAwaitAnswer(
   dial(seat, applicant);
   if (await seat.until(isAnswered, signal, attempt.deadline)) return;
   if (signal.aborted) {
-    // Wait briefly for the server to confirm the user, since only a session's own user may cancel
-    // it. Without a credential, the server may have begun to check a cookie since the last run.
+    // The run was cancelled, but only a session's own user may cancel it, so wait briefly for the
+    // server to confirm the user. Even without a credential, the server may identify users by a
+    // cookie.
     const mayBeForeign = seat.stored?.welcome !== undefined && credential === undefined;
     const wait = seat.isUnconfirmed ? FAREWELL_SECONDS : mayBeForeign ? ABORT_SECONDS : 0;
-    const isDecided = (): boolean => isAnswered() || seat.connection.phase === "redialling";
-    if (wait > 0) await seat.until(isDecided, undefined, time.epoch() + wait);
+    const isAnsweredOrLost = (): boolean => isAnswered() || seat.connection.phase === "redialling";
+    if (wait > 0) await seat.until(isAnsweredOrLost, undefined, time.epoch() + wait);
     if (seat.run === "unconfirmed") handleFailure(seat, cancelled(signal), true);
     return;
   }
@@ -94,7 +96,7 @@ async function connectAndAwaitAnswer(
  * Aborts a stored session whose version this client lacks, and notifies the server. Otherwise a
  * server with a store would keep waiting for the client.
  */
-async function endOutdated(
+async function abortOutdatedSession(
   seat: ClientSeat,
   applicant: Applicant,
   attempt: HandshakeState,

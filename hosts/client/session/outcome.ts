@@ -13,20 +13,21 @@ import type { ClientSeat } from "./seat.ts";
  * Returns the error with which the run rejects. If a side effect may have happened, the error says
  * to check the outcome before repeating the request.
  */
-export function errorFor(seat: ClientSeat, thrown: unknown): ProtocolError {
+export function runError(seat: ClientSeat, thrown: unknown): ProtocolError {
   const roles = seat.roles;
-  const hasOthersActions = seat.options.room !== undefined || seat.stored?.roster !== undefined;
+  const mayHaveActedElsewhere =
+    seat.options.room !== undefined || seat.stored?.roster !== undefined;
   const mayHaveActed =
     roles?.party.session !== undefined &&
     (seat.hasEffects !== false ||
       roles.host.settlement.hasBegun ||
-      (hasOthersActions && hasOnceStep(Object.values(seat.protocol.scripts))));
+      (mayHaveActedElsewhere && hasOnceStep(Object.values(seat.protocol.scripts))));
   if (mayHaveActed && seat.closeCause === "lockedOut" && seat.failure)
     return lockedOutError(seat.failure);
-  // Prefer a recorded abort or a missing version to the connection's failure, because they explain
-  // more.
-  const isExplained = seat.cancelAbortGrace !== undefined || seat.run === "declining";
-  return finalError(isExplained ? thrown : (seat.failure ?? thrown), mayHaveActed);
+  // Prefer the thrown error to the connection's failure if it is a peer's abort or a missing
+  // protocol version, because those explain more.
+  const isThrownMoreSpecific = seat.cancelAbortGrace !== undefined || seat.run === "declining";
+  return finalError(isThrownMoreSpecific ? thrown : (seat.failure ?? thrown), mayHaveActed);
 }
 
 /** Throws unless the ledger shows that the server's roles have completed. */
@@ -38,8 +39,10 @@ export function requireServerCompleted(seat: ClientSeat): void {
 }
 
 /**
- * Returns the server's state for the outcome rule, for use when no record shows how the server
- * ended.
+ * Returns what the client knows of a server whose end is not on the ledger, which decides whether
+ * the client undoes its steps. The result is `stopped` if the server will write nothing more. If
+ * the server may have saved a result, it is `reconnecting` while the client can still find out, and
+ * `unknown` afterwards. Otherwise it is `undefined`.
  */
 export function serverState(seat: ClientSeat): ServerState | undefined {
   if (seat.link.isPeerDone || seat.closeCause === "serverFailed") return "stopped";

@@ -1,6 +1,7 @@
 /**
- * The mutable state of one client session: its connection and run state machines, and the objects
- * that the other files in this folder share.
+ * The mutable state of one client's part in a session, called its seat: the state machines of its
+ * connection and of its run (one call of `connect`), and the objects that the other files in this
+ * folder share.
  */
 import type { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { AnyProtocol } from "../../../runtime/session/parties/requirements.ts";
@@ -44,6 +45,7 @@ export class ClientSeat {
    * The server's welcome frame. Until the server answers, this is the copy stored in the folder.
    */
   welcome: Frame<"welcome"> | undefined;
+  /** The client's roles. Absent until the session's parties are known. */
   roles: ClientRoles | undefined;
   /**
    * True if the server's session can have a side effect, or has had one. Undefined for a server of
@@ -93,10 +95,12 @@ export class ClientSeat {
     return this.#connection.phase === "closed" ? this.#connection.cause : undefined;
   }
 
+  /** The connection's error, if it closed while the run still needed it. */
   get failure(): ProtocolError | undefined {
     return this.#connection.phase === "closed" ? this.#connection.failure : undefined;
   }
 
+  /** True once the server has welcomed this run on any connection. */
   get wasAdmitted(): boolean {
     return this.#connection.heard !== "nothing";
   }
@@ -128,8 +132,9 @@ export class ClientSeat {
   }
 
   /**
-   * Returns true if the credential differs from the stored session's. A call without the
-   * `credential` option relies on the session's token instead.
+   * Returns true if the credential differs from the one that the server last accepted for the
+   * stored session. It is false for a call without the `credential` option, which relies on the
+   * session's token.
    */
   isOtherLogin(credential: ClientOptions["credential"]): boolean {
     return this.options.credential !== undefined && this.stored?.hasCredential(credential) !== true;

@@ -10,9 +10,16 @@ import type { RunConnection } from "../../../runtime/session/observe/progress.ts
 import { waitUntil } from "../../../runtime/time/wait-until.ts";
 import { cancelled, noStore, paused } from "../errors.ts";
 import type { ClientOptions } from "../options.ts";
-import { ABORT_SECONDS, close, deliverEnd, leave, mustDeliverEnd, pause } from "./closing.ts";
+import {
+  ABORT_SECONDS,
+  close,
+  awaitAbortAcknowledged,
+  leave,
+  mustDeliverAbort,
+  pause,
+} from "./closing.ts";
 import { handshake } from "./handshake.ts";
-import { errorFor, requireServerCompleted } from "./outcome.ts";
+import { runError, requireServerCompleted } from "./outcome.ts";
 import { ClientSeat } from "./seat.ts";
 
 /**
@@ -36,7 +43,7 @@ export class ClientSession {
 
   constructor(protocol: AnyProtocol, options: ClientOptions) {
     this.#seat = new ClientSeat(protocol, options);
-    const update = (): void => options.progress.connect(shownConnection(this.#seat));
+    const update = (): void => options.progress.connect(connectionFlags(this.#seat));
     this.#seat.changes.watch(update);
     options.progress.watch(update);
   }
@@ -51,23 +58,23 @@ export class ClientSession {
       await handshake(seat);
       return await play(seat);
     } catch (thrown) {
-      const error = errorFor(seat, thrown);
-      if (mustDeliverEnd(seat)) await deliverEnd(seat);
+      const error = runError(seat, thrown);
+      if (mustDeliverAbort(seat)) await awaitAbortAcknowledged(seat);
       throw seat.pausing.signal.reason ?? error;
     } finally {
       // Keep a stored session that this call never used, for example because one of its options was
       // invalid.
-      const isUntouched =
+      const isStoredUnused =
         seat.isUnconfirmed ||
         (!seat.applicant && seat.welcome !== undefined && seat.closeCause !== "serverFailed");
       seat.moveRun("settled");
       seat.cancelAbortGrace?.();
       seat.changes.notify();
-      if (isUntouched) pause(seat, paused());
+      if (isStoredUnused) pause(seat, paused());
       void leave(seat);
       if (seat.stored !== undefined)
         await seat.stored.close(
-          !seat.pausing.signal.aborted && !isUntouched,
+          !seat.pausing.signal.aborted && !isStoredUnused,
           seat.roles?.host.settlement,
         );
     }
@@ -85,7 +92,8 @@ export class ClientSession {
   }
 
   /**
-   * Reports the actions that have not answered as orphans. Call this after a closed run has ended.
+   * Reports the actions that are still running as orphans: possible side effects that no result
+   * accounts for. Call this after a closed run has ended.
    */
   reportUnanswered(): void {
     void this.#seat.roles?.host.settlement.reportUnanswered();
@@ -140,32 +148,34 @@ export class ClientSession {
 async function play(seat: ClientSeat): Promise<unknown> {
   const { link } = seat;
   const { signal, room } = seat.options;
-  const isNew = (): boolean => seat.roles !== undefined && seat.roles.party.session === undefined;
-  await seat.until(() => isNew() || seat.roles?.run !== undefined, signal);
+  const isUnopened = (): boolean =>
+    seat.roles !== undefined && seat.roles.party.session === undefined;
+  await seat.until(() => isUnopened() || seat.roles?.run !== undefined, signal);
   // The room may have started since the last run. Wait briefly to find out, because its other
   // clients would then need this client's abort.
   if (room !== undefined && seat.stored?.welcome !== undefined && seat.roles === undefined)
     await seat.until(() => seat.hasHeard, undefined, seat.options.time.epoch() + ABORT_SECONDS);
   seat.pausing.signal.throwIfAborted();
-  if (seat.roles === undefined || (isNew() && seat.isClosed)) throw cancelled(signal);
+  if (seat.roles === undefined || (isUnopened() && seat.isClosed)) throw cancelled(signal);
   const run = seat.roles.start();
   seat.changes.notify();
   const result = await run.result.finally(() => link.finish());
-  const isAccepted = (): boolean => room !== undefined && link.isDelivered;
-  await seat.until(() => isAccepted() && link.isPeerDone, signal);
+  const isDeliveredToRoom = (): boolean => room !== undefined && link.isDelivered;
+  await seat.until(() => isDeliveredToRoom() && link.isPeerDone, signal);
   seat.pausing.signal.throwIfAborted();
   // This side has completed and cannot write an abort any more, so disconnecting is the only way to
   // stop the server.
   if (room === undefined) close(seat, "finished");
   requireServerCompleted(seat);
-  if (!isAccepted() && !seat.hasAllEvents()) throw seat.failure ?? cancelled(signal);
+  if (!isDeliveredToRoom() && !seat.hasAllEvents()) throw seat.failure ?? cancelled(signal);
   return result;
 }
 
 /** Computes the `isStored` and `isReconnecting` flags that the application sees. */
-function shownConnection(seat: ClientSeat): RunConnection {
+function connectionFlags(seat: ClientSeat): RunConnection {
   const link = seat.link;
-  // In a room that is still filling, the server has only the client's seat to store.
+  // In a room that still waits for other clients, there are no roles yet, and the server has only
+  // this client's admission to store.
   const hasNothingToSend = (): boolean =>
     seat.roles === undefined ? seat.hasHeard : link.isDone || seat.options.progress.isIdle;
   const hasStore = seat.wasAdmitted && seat.welcome?.isDurable === true;

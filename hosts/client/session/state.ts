@@ -6,8 +6,8 @@
 import type { ProtocolError } from "../../../dsl/errors/errors.ts";
 
 /**
- * The furthest that the server's replies have got, over all of a run's connections. `end` means
- * that every party in the room has ended.
+ * The latest stage that the server's replies have reached, over all of a run's connections. `end`
+ * means that every party in the room has ended.
  */
 type Heard = "nothing" | "welcome" | "events" | "end";
 
@@ -99,7 +99,7 @@ export type RunEvent =
 /**
  * The run's transition table. An event that is not listed for a state leaves the state unchanged.
  */
-const RUN: Readonly<Record<RunState, Partial<Record<RunEvent, RunState>>>> = {
+const RUN_TRANSITIONS: Readonly<Record<RunState, Partial<Record<RunEvent, RunState>>>> = {
   active: {
     openedUnchecked: "unconfirmed",
     loginDenied: "unconfirmed",
@@ -114,5 +114,5 @@ const RUN: Readonly<Record<RunState, Partial<Record<RunEvent, RunState>>>> = {
 };
 
 export function nextRun(state: RunState, event: RunEvent): RunState {
-  return RUN[state][event] ?? state;
+  return RUN_TRANSITIONS[state][event] ?? state;
 }
