@@ -15,7 +15,10 @@ export interface Pause {
    * local work.
    */
   readonly wake?: () => readonly WakeCondition[];
-  /** Set if a user's function is also running, and is itself waiting for input. */
+  /**
+   * Set if the task also waits for a user's function that is waiting for input, such as a person's
+   * answer. The device then does not count as busy.
+   */
   readonly isAsking?: true;
   /** @internal The promises of the user's functions that the task waits for. */
   readonly calls?: readonly Promise<unknown>[] | undefined;
@@ -64,13 +67,14 @@ export interface WakeCondition {
 }
 
 /**
- * Whether the wait is for something in this process, such as its store or its queue of unread
- * messages.
+ * Checks whether the wait is for something in this process, such as its store or its queue of
+ * unread messages, rather than for a device or an epoch.
  */
 export function isLocal({ epoch, from }: WakeCondition): boolean {
   return epoch === Infinity && from.length === 0;
 }
 
+/** A computation that yields a `Pause` whenever it has to wait, and returns a `Result`. */
 export type Task<Result> = Generator<Pause, Result, void>;
 
 /** Awaits the value. The task pauses only for a promise. */
@@ -97,7 +101,10 @@ export function stored(write: Awaitable<void>): Task<void> {
   return settled(write, { isWriting: true });
 }
 
-/** Runs the task, and names the attempt in its pauses. */
+/**
+ * Runs the task, and sets `attempts` to this attempt in each of its pauses, so that observers see
+ * which action is running.
+ */
 export function* attempting<Result>(
   attempt: Attempt,
   task: Iterator<Pause, Result, void>,
@@ -145,32 +152,34 @@ export async function flushMicrotasks(): Promise<void> {
 
 /**
  * Runs the task to its end. It starts asynchronously.
- *
- * @param off drops the task at its next resumption
+ * @param dropSignal once it has fired, the task is closed at the end of its current pause instead
+ * of continuing
  * @param onWake called when a pause ends, before the task continues
  * @throws ProtocolError `Aborted` if it is dropped
  */
 export async function drive<Result>(
   task: Task<Result>,
-  off?: AbortSignal,
+  dropSignal?: AbortSignal,
   onPause?: (pause: Pause) => void,
   onWake?: () => void,
 ): Promise<Result> {
   let take = (): Result => {
     throw new TypeError("a task has ended without a result");
   };
-  const running = keep(task, (result) => void (take = () => result));
+  const running = withResultCallback(task, (result) => void (take = () => result));
   await Promise.resolve();
   for (let next = running.next(); next.done !== true; next = running.next()) {
     const { until } = next.value;
     onPause?.(next.value);
     await new Promise<void>((resolve) => until(() => resolve(onWake?.())));
-    if (off?.aborted !== true) continue;
+    if (dropSignal?.aborted !== true) continue;
     running.return();
     throw new ProtocolError({
       code: "Aborted",
       // A signal that fires with an error says why the task will not resume.
-      reason: (off.reason instanceof ProtocolError ? off.reason.reason : undefined) ?? "Paused",
+      reason:
+        (dropSignal.reason instanceof ProtocolError ? dropSignal.reason.reason : undefined) ??
+        "Paused",
       what: "this device was closed",
       todo: "Open it again to resume; a session of your own comes back as an invitation",
     });
@@ -181,7 +190,9 @@ export async function drive<Result>(
 /** Runs tasks concurrently until all have ended. If one throws, the others are dropped. */
 export function* sideBySide<Result>(tasks: readonly Task<Result>[]): Task<readonly Result[]> {
   const results: Result[] = [];
-  const running = tasks.map((task, index) => keep(task, (result) => (results[index] = result)));
+  const running = tasks.map((task, index) =>
+    withResultCallback(task, (result) => (results[index] = result)),
+  );
   const paused = new Map<Task<void>, Pause>();
   const ready = new Set(running);
   let wake = (): void => undefined;
@@ -201,7 +212,7 @@ export function* sideBySide<Result>(tasks: readonly Task<Result>[]): Task<readon
         });
       }
       if (paused.size === 0) return results;
-      yield pauseOf([...paused.values()], (resume) => {
+      yield combinePauses([...paused.values()], (resume) => {
         // One event can wake several tasks, but the driver must resume only once.
         wake = () => {
           wake = () => undefined;
@@ -214,12 +225,18 @@ export function* sideBySide<Result>(tasks: readonly Task<Result>[]): Task<readon
   }
 }
 
-function* keep<Result>(task: Task<Result>, into: (result: Result) => void): Task<void> {
+function* withResultCallback<Result>(
+  task: Task<Result>,
+  into: (result: Result) => void,
+): Task<void> {
   into(yield* task);
 }
 
-/** The pause of a group of tasks. It is busy while any of them is. */
-function pauseOf(pauses: readonly Pause[], until: Pause["until"]): Pause {
+/**
+ * Combines the pauses of concurrent tasks into one. If any of them is busy with local work, which
+ * means that it has no `wake`, so is the result.
+ */
+function combinePauses(pauses: readonly Pause[], until: Pause["until"]): Pause {
   const wakes = pauses.flatMap(({ wake }) => wake ?? []);
   const acting = pauses.find((pause) => pause.acting !== undefined)?.acting;
   const calls = pauses.flatMap((pause) => pause.calls ?? []);

@@ -39,8 +39,8 @@ export { trialOf };
 export type { Trial } from "./index.ts";
 
 /**
- * The options that `play` and `start` share: the session's participants, params, actions and each
- * device's private inputs.
+ * The options that `play` and `start` share: the session's participants (`Who`), params, actions
+ * and each device's private inputs (`Brought`).
  */
 type Setup<Params, Who, Brought, Actions> = Passing<Actions> & {
   readonly participants: Who;
@@ -52,9 +52,10 @@ type Setup<Params, Who, Brought, Actions> = Passing<Actions> & {
    */
   readonly server?: string;
   /**
-   * How much real time an action may take, such as a query of a slow database: a duration, or seconds. Defaults to
-   * `"2s"`. In `play`, a slower action fails unless it has read its `signal`. Otherwise virtual time moves on, so
-   * pass 0 to `start` to hold an action while time passes.
+   * How much real time an action may take, such as a query of a slow database: a duration, or
+   * seconds. Defaults to `"2s"`. In `play`, a slower action fails unless it has read its `signal`.
+   * If it has, and always in `start`, virtual time moves on without the action. So pass 0 to
+   * `start` to keep an action pending while time passes.
    */
   readonly actionTimeout?: number | Duration;
 } & (object extends Params ? { readonly params?: Params } : { readonly params: Params }) &
@@ -65,12 +66,13 @@ type Setup<Params, Who, Brought, Actions> = Passing<Actions> & {
 /** The options of `play`. @tier everyday */
 export type Play<Params, Who, Brought, Actions = unknown> = Setup<Params, Who, Brought, Actions> & {
   /**
-   * The session is cancelled after this many iterations of a stream. Defaults to 20, or to 1,000 if
-   * the stream has an exit.
+   * The session is cancelled after this many iterations of a stream, which is an unbounded loop.
+   * Defaults to 20, or to 1,000 if the stream has an exit.
    */
   readonly streamIterations?: number;
 };
 
+/** The options that only `start` has, which control how a session ends. */
 interface Ending<Result> extends Pick<Joining<unknown, Result>, "confirmWithin"> {
   /** Stores the result: on the `server`, or else on each device. A `server` without a role saves nothing. */
   readonly save?: (result: Result, device: string) => Awaitable<void>;
@@ -162,6 +164,7 @@ export interface Fleet {
    * but starts no action.
    */
   readonly offline: (device: string) => Promise<void>;
+  /** Reconnects a device after `offline`. */
   readonly online: (device: string) => Promise<void>;
 }
 
@@ -210,6 +213,7 @@ export function fleet(...devices: readonly string[]): Record<keyof Fleet, unknow
  */
 const HEARTBEATS_UNTIL = 10_000;
 
+/** Implements `Fleet.play`. Each call runs in a fresh simulation. */
 async function play(
   devices: readonly string[],
   protocol: AnyProtocol,

@@ -75,8 +75,8 @@ export interface TrialFor<Scripts extends ScriptsByRole> {
    */
   readonly server?: string;
   /**
-   * The session is cancelled after this many iterations of a stream. Defaults to 20, or to 1,000 if
-   * the stream has an exit.
+   * The session is cancelled after this many iterations of a stream, which is an unbounded loop.
+   * Defaults to 20, or to 1,000 if the stream has an exit.
    */
   readonly streamIterations?: number;
   /** Returns the participants, params and inputs of a session. Called once for each session. */
@@ -159,23 +159,24 @@ export function participantsOf(
 }
 
 /**
- * Infers from the scripts which roles are families. A family that only receives looks like a
- * single-device role.
+ * Infers from the scripts which roles are families, played by several devices. A family that only
+ * receives looks like a single-device role.
  */
 export function familiesIn(scripts: ScriptsByRole): ReadonlySet<string> {
   const nodes = Object.values(scripts).flatMap(({ role, steps }) =>
     allNodes(steps).map((node) => ({ node, role })),
   );
-  const single = new Set(nodes.flatMap(({ node }) => singleIn(node)));
-  const several = nodes.flatMap(({ node, role }) => severalIn(node, role));
+  const single = new Set(nodes.flatMap(({ node }) => singleRolesShownBy(node)));
+  const several = nodes.flatMap(({ node, role }) => familiesShownBy(node, role));
   return new Set(several.filter((role) => !single.has(role)));
 }
 
 /**
- * Returns the roles that `node`, in the script of role `own`, treats as families. In a call, a
- * single device can play a family too.
+ * Returns the roles that `node`, in the script of role `own`, treats as families: roles played by
+ * several devices. That is not proof, because a sub-protocol call can pass a single device as a
+ * family.
  */
-function severalIn(node: ScriptNode, own: string): readonly string[] {
+function familiesShownBy(node: ScriptNode, own: string): readonly string[] {
   switch (node.instruction) {
     case "AwaitThreshold":
       return [node.from];
@@ -199,7 +200,7 @@ function severalIn(node: ScriptNode, own: string): readonly string[] {
 }
 
 /** Returns the roles that `node` treats as played by a single device. */
-function singleIn(node: ScriptNode): readonly string[] {
+function singleRolesShownBy(node: ScriptNode): readonly string[] {
   switch (node.instruction) {
     case "AwaitEvent":
       return node.only === undefined ? [node.from] : [];

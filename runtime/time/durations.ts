@@ -1,4 +1,7 @@
-/** Converts options that take a number of epochs or a duration such as `"10m"`. */
+/**
+ * Converts options that take a number of epochs or a duration such as `"10m"`. An epoch is the
+ * clock's unit of time, one second by default.
+ */
 import { secondsOf } from "../../dsl/model/duration.ts";
 import type { Duration } from "../../dsl/model/duration.ts";
 import { ProtocolError } from "../../dsl/errors/errors.ts";

@@ -1,4 +1,7 @@
-/** The interface of a device's clock, which is either the wall clock or a simulated one. */
+/**
+ * The interface of a device's clock, which is either the wall clock or a simulated one. It counts
+ * epochs: units of time that last one second by default.
+ */
 
 /**
  * The order of callbacks within one epoch. A `deadline` runs after all `work`, so an event that

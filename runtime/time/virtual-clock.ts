@@ -23,6 +23,7 @@ export interface VirtualClock extends TimeSource {
 
 interface Timer {
   readonly epoch: number;
+  /** Orders timers within an epoch: 0 for work, 1 for a deadline. */
   readonly rank: number;
   readonly callback: () => void;
 }
@@ -79,7 +80,7 @@ class SimulatedTime implements VirtualClock {
         todo: "advance to the current epoch or a later one",
       });
     }
-    for (let timer = this.#due(epoch); timer !== undefined; timer = this.#due(epoch)) {
+    for (let timer = this.#takeDue(epoch); timer !== undefined; timer = this.#takeDue(epoch)) {
       this.#now = timer.epoch;
       timer.callback();
     }
@@ -94,7 +95,7 @@ class SimulatedTime implements VirtualClock {
   }
 
   /** Removes and returns the first timer, if it is due by `epoch`. */
-  #due(epoch: number): Timer | undefined {
+  #takeDue(epoch: number): Timer | undefined {
     const next = this.next();
     return next !== undefined && next <= epoch ? this.#timers.shift() : undefined;
   }

@@ -38,11 +38,11 @@ export function wallClock({ epochMs }: WallClockOptions): TimeSource {
     });
   }
   let latest = Date.now();
-  let read = performance.now();
+  let lastMonotonic = performance.now();
   const now = (): number => {
     const monotonic = performance.now();
-    latest = Math.max(Date.now(), latest + (monotonic - read) * PACE_AHEAD);
-    read = monotonic;
+    latest = Math.max(Date.now(), latest + (monotonic - lastMonotonic) * PACE_AHEAD);
+    lastMonotonic = monotonic;
     return latest;
   };
   const epoch = (): number => Math.floor(now() / epochMs);
@@ -51,16 +51,16 @@ export function wallClock({ epochMs }: WallClockOptions): TimeSource {
     const arm = (delay: number): void => {
       timer = setTimeout(fire, Math.min(Math.max(delay, 0), LONGEST_TIMER_MS));
     };
-    let waited = order === "work";
+    let mayFire = order === "work";
     const fire = (): void => {
       if (now() / epochMs < target) {
         arm(target * epochMs - now());
-      } else if (waited) {
+      } else if (mayFire) {
         callback();
       } else {
         // A deadline waits one more event-loop iteration, so that input that arrived with it is
         // handled first.
-        waited = true;
+        mayFire = true;
         arm(0);
       }
     };

@@ -21,6 +21,10 @@ import { isSecret } from "./secret.ts";
 const MAX_VISITS = 10_000;
 const MAX_DEPTH = 200;
 
+/**
+ * Checks whether two values have the same {@link canonicalText}, which includes the content of
+ * secrets.
+ */
 export function sameValue(a: unknown, b: unknown): boolean {
   return a === b || isSameFlatRecord(a, b) || canonicalText(a) === canonicalText(b);
 }
@@ -77,10 +81,15 @@ export function hasHiddenState(value: unknown): boolean {
   return false;
 }
 
+/** The number of objects that may still be visited inside a class instance. */
 interface Budget {
   left: number;
 }
 
+/**
+ * Returns the canonical text of one part. A cycle, or a part beyond the depth limit or the budget,
+ * becomes "…", so differences there go unnoticed.
+ */
 function textOf(value: unknown, ancestors: object[], budget: Budget | undefined): string {
   if (typeof value === "string") return JSON.stringify(value);
   if (typeof value === "bigint") return `${value}n`;
@@ -103,7 +112,7 @@ function containerText(value: object, ancestors: object[], budget: Budget | unde
   if (isSet(value)) return `Set(${Array.from(value, inner).sort().join(", ")})`;
   if (isSecret(value)) return `Secret(${inner(value.reveal())})`;
   if (!isPlainObject(value))
-    return `Object(${textOf(contentOf(value), ancestors, budget ?? { left: MAX_VISITS })})`;
+    return `Object(${textOf(instanceContent(value), ancestors, budget ?? { left: MAX_VISITS })})`;
   const fields = Object.keys(value)
     .sort()
     .flatMap((key) => {
@@ -114,7 +123,7 @@ function containerText(value: object, ancestors: object[], budget: Budget | unde
   return `{${fields.join(", ")}}`;
 }
 
-function contentOf(instance: object): unknown {
+function instanceContent(instance: object): unknown {
   if (isArrayBuffer(instance)) return new Uint8Array(instance);
   try {
     for (const name of ["toJSON", "toString"]) {

@@ -81,7 +81,7 @@ export class CborReader {
       throw new Error("a tag is not read");
     }
     if (major === UNSIGNED) return argument;
-    if (major === NEGATIVE) return narrowed(-1n - BigInt(argument));
+    if (major === NEGATIVE) return numberIfSafe(-1n - BigInt(argument));
     const length = Number(argument);
     if (major === TEXT) return this.#text(length);
     if (major === BYTES) return this.#bytes.slice(this.#skip(length), this.#at);
@@ -102,6 +102,10 @@ export class CborReader {
     return null;
   }
 
+  /**
+   * Reads an item's argument: the integer value, length or tag number that `minor`, the low five
+   * bits of its first byte, holds or announces.
+   */
   #argument(major: number, minor: number): number | bigint {
     if (minor < 24) return minor;
     if (minor === INDEFINITE && major >= BYTES)
@@ -110,7 +114,7 @@ export class CborReader {
     const size = 1 << (minor - 24);
     const argument =
       size === 8
-        ? narrowed((BigInt(this.#unsigned(4)) << 32n) + BigInt(this.#unsigned(4)))
+        ? numberIfSafe((BigInt(this.#unsigned(4)) << 32n) + BigInt(this.#unsigned(4)))
         : this.#unsigned(size);
     if (this.#isStrict && argumentSize(argument) < size)
       throw new NotCanonical("an integer or a length that has a shorter form");
@@ -184,6 +188,6 @@ export class CborReader {
   }
 }
 
-function narrowed(value: bigint): number | bigint {
+function numberIfSafe(value: bigint): number | bigint {
   return value <= MAX_SAFE && value >= -MAX_SAFE ? Number(value) : value;
 }

@@ -17,8 +17,9 @@ interface Pair {
 }
 
 /**
- * Adds to `input` the defaults that the schema chose for `output`, since another device might
- * choose others (a random id, the time).
+ * Adds to `input`, in place, the defaults that the schema chose for `output`, since another device
+ * might choose others (a random id, the time). A field that only the output has counts as a default
+ * if, once added to the input, it parses to the same value.
  * @param canSend checks whether a default value can be encoded
  */
 export function* addDefaults(
@@ -37,20 +38,26 @@ export function* addDefaults(
   }
 }
 
+/** A field that the output has and the input lacks. */
 interface Missing {
+  /** The object in the input that lacks the field. */
   readonly owner: Record<string, unknown>;
   readonly key: string;
   readonly path: readonly string[];
   readonly value: unknown;
+  /** Takes the field out of the input again after a failed try. */
   readonly restore: () => void;
 }
 
-type Placed = Pair & Pick<Missing, "path">;
+type PairAtPath = Pair & Pick<Missing, "path">;
 
-/** Fields that only the output has, grouped by their path without array indices and the keys of large records. */
-function missingFields(pairs: readonly Placed[]): readonly (readonly Missing[])[] {
+/**
+ * Returns the fields that only the output has, in groups that are tried together. The same field in
+ * all items of an array, or in all entries of a large record, forms one group.
+ */
+function missingFields(pairs: readonly PairAtPath[]): readonly (readonly Missing[])[] {
   const missing = new Map<string, Missing[]>();
-  const below = new Map<string, Placed[]>();
+  const below = new Map<string, PairAtPath[]>();
   for (const { input: owner, output, path: above } of pairs) {
     if (!isContainer(owner) || !isContainer(output) || above.length > MAX_DEPTH) continue;
     const isCollection = Array.isArray(owner) || Object.keys(owner).length > MAX_SINGLE_TRIES;

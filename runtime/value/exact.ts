@@ -37,14 +37,19 @@ export interface Description {
   readonly isComplete: boolean;
 }
 
+/** The other parts of a `Description`, which are updated while its text is built. */
 type Notes = { -readonly [Key in Exclude<keyof Description, "text">]: Description[Key] };
 
 /**
- * How to treat an instance that was described earlier, and that a role may have changed since.
+ * When a value is described, relative to a shared computation: a step that every role runs and
+ * whose results the devices compare. A role's private changes to a class instance must not make
+ * those results differ, so an instance normally keeps its first description.
  *
- * - `recall`: it keeps its description.
- * - `before`: the same, and its present state is noted, before a shared computation gets it.
- * - `after`: it gets a new description if that computation changed it.
+ * - `recall`: outside such a step. A known instance is not inspected again.
+ * - `before`: just before the step. The instance keeps its description, and its present state is
+ *   noted.
+ * - `after`: just after the step. The instance gets a new description if its state differs from the
+ *   noted one.
  */
 type Moment = "recall" | "before" | "after";
 
@@ -58,8 +63,14 @@ const MAX_DEPTH = 200;
 /** The properties in which JavaScript engines record where an error was thrown. */
 const TRACE = /^(?:stack|fileName|sourceURL|(?:line|column)(?:Number)?)$/;
 
+/** The remembered state of one class instance. */
 interface InstanceRecord {
+  /**
+   * The description that is reported: the first, or the one after the last change by a shared
+   * computation.
+   */
   readonly first: Description;
+  /** The instance's text and detail when it was last inspected, used to detect changes. */
   readonly latest: string;
   /** True if the role's own code has mutated the instance. */
   readonly isTouched: boolean;
@@ -127,7 +138,7 @@ export class Describer {
   #fields(owner: object, keys: readonly (string | symbol)[], notes: Notes): string {
     const sorted = keys.toSorted((a, b) => (String(a) < String(b) ? -1 : 1));
     const fields = sorted.flatMap((key) => {
-      const field = attempt(() => Reflect.get(owner, key));
+      const field = tryRead(() => Reflect.get(owner, key));
       return field === undefined ? [] : `${this.#text(key, notes)}:${this.#text(field, notes)}`;
     });
     return `{${fields.join()}}`;
@@ -144,9 +155,10 @@ export class Describer {
     this.#instancesLeft -= 1;
     const now = buildDescription((notes) => this.#instance(instance, notes));
     const latest = now.text + now.detail;
-    const isKept = known !== undefined && (this.#moment === "before" || known.latest === latest);
-    const first = isKept ? known.first : now;
-    const isTouched = isKept && (known.isTouched || known.latest !== latest);
+    const keepsDescription =
+      known !== undefined && (this.#moment === "before" || known.latest === latest);
+    const first = keepsDescription ? known.first : now;
+    const isTouched = keepsDescription && (known.isTouched || known.latest !== latest);
     this.hasTouched ||= this.#moment === "after" && known?.isTouched === true;
     this.#instances.set(instance, { first, latest, isTouched });
     return first;
@@ -163,10 +175,10 @@ export class Describer {
     const keys = own.filter(
       (key) => "value" in (Object.getOwnPropertyDescriptor(instance, key) ?? {}),
     );
-    const { getters, hasHiddenState } = classOf(instance);
-    const json = attempt(() => invoke(instance, "toJSON"));
+    const { getters, hasHiddenState } = inspectClass(instance);
+    const json = tryRead(() => invoke(instance, "toJSON"));
     const state = buildDescription((inner) => {
-      const label = attempt(() => invoke(instance, "toString"));
+      const label = tryRead(() => invoke(instance, "toString"));
       const isEmpty = keys.length + getters.length === 0;
       if (hasHiddenState || isEmpty || keys.length < own.length) markHidden(inner);
       const fields = this.#fields(instance, [...new Set([...keys, ...getters])], inner);
@@ -225,7 +237,7 @@ function isTrace(instance: object, key: string | symbol): boolean {
  * Matches class source that has hidden state: native code, WeakMaps, and the helpers that compilers
  * emit for private fields.
  */
-const OPAQUE = /\[native code\]|[pP]rivate(?:Add|Get|Field)|\.[gs]et\(this[,)]/;
+const HIDDEN_STATE_SOURCE = /\[native code\]|[pP]rivate(?:Add|Get|Field)|\.[gs]et\(this[,)]/;
 
 /**
  * Matches a getter that only returns a private field, and captures the field's name. It also
@@ -238,9 +250,9 @@ const ACCESSOR =
  * Inspects the source of an instance's classes for getters that return a private field, and for any
  * other private state.
  */
-function classOf(instance: object): { getters: readonly string[]; hasHiddenState: boolean } {
+function inspectClass(instance: object): { getters: readonly string[]; hasHiddenState: boolean } {
   const getters: string[] = [];
-  const shown: (string | undefined)[] = [];
+  const exposedFields: (string | undefined)[] = [];
   let source = "";
   for (let at = Reflect.getPrototypeOf(instance); at !== null; at = Reflect.getPrototypeOf(at)) {
     if (isObjectPrototype(at)) break;
@@ -249,7 +261,7 @@ function classOf(instance: object): { getters: readonly string[]; hasHiddenState
       const match = ACCESSOR.exec(code.slice(code.indexOf("{")));
       if (match?.index !== 0) continue;
       getters.push(name);
-      shown.push(match[1]);
+      exposedFields.push(match[1]);
     }
     const isErrorClass = isError(instance) && Object.hasOwn(at, "message");
     if (!isErrorClass) source += Object.hasOwn(at, "constructor") ? String(at.constructor) : "";
@@ -257,7 +269,8 @@ function classOf(instance: object): { getters: readonly string[]; hasHiddenState
   const privates = Array.from(source.matchAll(/\.#([\w$]+)\b(?!\()/g), ([, name]) => name);
   return {
     getters,
-    hasHiddenState: OPAQUE.test(source) || privates.some((name) => !shown.includes(name)),
+    hasHiddenState:
+      HIDDEN_STATE_SOURCE.test(source) || privates.some((name) => !exposedFields.includes(name)),
   };
 }
 
@@ -267,19 +280,20 @@ function classOf(instance: object): { getters: readonly string[]; hasHiddenState
  */
 function invoke(instance: object, name: string): unknown {
   const method: unknown = Reflect.get(instance, name);
-  const isOwn = typeof method === "function" && method !== Reflect.get(rootOf(instance), name);
+  const isOwn =
+    typeof method === "function" && method !== Reflect.get(objectPrototypeOf(instance), name);
   return isOwn ? Reflect.apply(method, instance, []) : undefined;
 }
 
 /** The `Object.prototype` of the value's realm. */
-function rootOf(value: object): object {
+function objectPrototypeOf(value: object): object {
   return isObjectPrototype(value)
     ? value
-    : rootOf(Reflect.getPrototypeOf(value) ?? Object.prototype);
+    : objectPrototypeOf(Reflect.getPrototypeOf(value) ?? Object.prototype);
 }
 
 /** Runs a user's getter or method, and swallows an exception or rejection. */
-function attempt(read: () => unknown): unknown {
+function tryRead(read: () => unknown): unknown {
   try {
     const value = read();
     if (isNativePromise(value)) value.catch(() => undefined);

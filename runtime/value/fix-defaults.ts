@@ -1,9 +1,11 @@
 /**
- * Writes a schema's defaults into its input, even if a transform later moves them. A receiver then
- * evaluates no default of its own, which could give another time or id.
+ * Writes a schema's defaults into its input before that is sent, so that a receiver evaluates no
+ * default of its own, which could give another time or id. It walks the schema's structure, and so
+ * also finds defaults that a transform later moves.
  *
- * Receivers validate everything, so a default that replaces an output must be sent as an input that
- * parses to that output.
+ * Some defaults are outputs, which bypass parsing, such as Zod 4's `default` and `catch`. Receivers
+ * parse everything that they get, so such a default is sent as an input that parses to it: for
+ * example, a string for a Date.
  */
 import { isSet } from "../../dsl/support/built-ins.ts";
 import { settled } from "../task.ts";
@@ -15,6 +17,7 @@ import { MAX_DEPTH, isContainer, isPlainObject, mutableCopy, partOf } from "./pl
 import { nodeOf } from "./schema-node.ts";
 import type { Schema, SchemaNode } from "./schema-node.ts";
 
+/** Checks whether a value can be encoded in a message. */
 type CanSend = (value: unknown) => boolean;
 
 /**
@@ -43,25 +46,29 @@ function* fillDefaults(
 ): Task<unknown> {
   if (depth > 8 * MAX_DEPTH) return input;
   const node = nodeOf(schema);
-  const below = (part: Schema, value: unknown): Task<unknown> =>
+  const fillPart = (part: Schema, value: unknown): Task<unknown> =>
     fillDefaults(part, value, canSend, depth + 1);
   let value = input;
   if (value === undefined || value === null) {
     const parsed = yield* parseCopy(schema, value);
     if ("value" in parsed && parsed.value === value) return value;
     const isMissing = value === undefined || isNullable(schema);
-    const standIn = isMissing ? yield* settled(node.defaultInput?.()) : undefined;
-    if (standIn !== undefined && canSend(standIn)) value = standIn;
+    const defaultInput = isMissing ? yield* settled(node.defaultInput?.()) : undefined;
+    if (defaultInput !== undefined && canSend(defaultInput)) value = defaultInput;
   }
   const { withoutDefault } = node;
-  const own = withoutDefault && (yield* parseCopy(withoutDefault, value));
-  if (withoutDefault && own && ("issue" in own || value === undefined || own.value === undefined)) {
+  const withoutFallback = withoutDefault && (yield* parseCopy(withoutDefault, value));
+  if (
+    withoutDefault &&
+    withoutFallback &&
+    ("issue" in withoutFallback || value === undefined || withoutFallback.value === undefined)
+  ) {
     const parsed = yield* parseCopy(schema, value);
     if ("issue" in parsed) return input;
-    const found = yield* inputFor(withoutDefault, parsed.value, formsOf(parsed.value), canSend);
+    const found = yield* inputFor(withoutDefault, parsed.value, guessInputs(parsed.value), canSend);
     return found === undefined ? input : found.value;
   }
-  return yield* fillParts(node, value, below, canSend);
+  return yield* fillParts(node, value, fillPart, canSend);
 }
 
 /**
@@ -71,14 +78,14 @@ function* fillDefaults(
 function* fillParts(
   { inner, options, fields, rest, stages }: SchemaNode,
   input: unknown,
-  below: (schema: Schema, value: unknown) => Task<unknown>,
+  fillPart: (schema: Schema, value: unknown) => Task<unknown>,
   canSend: CanSend,
 ): Task<unknown> {
   let value = input;
-  for (const schema of inner) value = yield* below(schema, value);
+  for (const schema of inner) value = yield* fillPart(schema, value);
   for (const schema of options) {
     if ("issue" in (yield* parseCopy(schema, value))) continue;
-    value = yield* below(schema, value);
+    value = yield* fillPart(schema, value);
     break;
   }
   if (isContainer(value)) {
@@ -86,7 +93,7 @@ function* fillParts(
     for (const key of new Set([...fields.keys(), ...Object.keys(value)])) {
       const schema = fields.get(key) ?? rest;
       const part = partOf(value, key);
-      const next = schema === undefined ? part : yield* below(schema, part);
+      const next = schema === undefined ? part : yield* fillPart(schema, part);
       if (!Object.is(next, part)) changes.push([key, next]);
     }
     const changed = Object.fromEntries(changes);
@@ -98,10 +105,10 @@ function* fillParts(
   for (const [before, stage] of stages) {
     const parsed = yield* parseCopy(before, value);
     if ("issue" in parsed) break;
-    const wanted = yield* below(stage, parsed.value);
+    const wanted = yield* fillPart(stage, parsed.value);
     if (Object.is(wanted, parsed.value)) continue;
     const merged = isPlainObject(value) && isPlainObject(wanted) ? [{ ...wanted, ...value }] : [];
-    const found = yield* inputFor(before, wanted, [...merged, ...formsOf(wanted)], canSend);
+    const found = yield* inputFor(before, wanted, [...merged, ...guessInputs(wanted)], canSend);
     if (found !== undefined) ({ value } = found);
   }
   return value;
@@ -112,7 +119,10 @@ function isNullable(schema: Schema): boolean {
   return "type" in schema && String(schema.type).startsWith("null");
 }
 
-/** Returns the first candidate input that parses to `output`. */
+/**
+ * Returns the first sendable candidate that parses to `output`. Returns `undefined` if there is
+ * none, or if `output` has hidden state and so cannot be compared.
+ */
 function* inputFor(
   schema: Schema,
   output: unknown,
@@ -133,7 +143,7 @@ function* inputFor(
  * Guesses the inputs from which common transforms would produce this output. The last two are a
  * Date's seconds and its day.
  */
-function formsOf(output: unknown): readonly unknown[] {
+function guessInputs(output: unknown): readonly unknown[] {
   const items = isSet(output) ? [...output] : output;
   const json = JSON.stringify(items ?? null, (_, part: unknown) =>
     typeof part === "bigint" ? `${part}` : part,

@@ -40,14 +40,14 @@ export interface Sending extends CborLimits, Pick<WireOptions, "format1"> {
   readonly schema: PayloadSchema<unknown> | undefined;
   /**
    * Set if every device computes the value, and must produce the same bytes even if it runs an
-   * earlier release.
+   * earlier release. `fixDefaults` is then skipped.
    */
   readonly isShared?: boolean;
   /** Set if the value is encrypted to its receiver, and so may hold secrets. */
   readonly isSealed?: boolean;
   /**
-   * The schema's output, set if the value holds secrets. An error names only the fields that are
-   * visible outside the secrets.
+   * The schema's output with its secrets still in their opaque boxes. Set only if it holds secrets,
+   * so that an error can avoid naming the keys inside them.
    */
   readonly boxed?: unknown;
 }
@@ -59,8 +59,9 @@ const UNSTABLE_SCHEMA: Unparsed = {
 };
 
 /**
- * The synchronous form of {@link outgoingTask}, for params: they determine the session id, which
- * `start` returns synchronously.
+ * The synchronous form of {@link outgoingTask}, which returns an issue if the schema is
+ * asynchronous. Params need it, because they determine the session id, which `start` returns
+ * synchronously.
  */
 export function outgoing(value: unknown, sending: Sending): Outgoing {
   const step = outgoingTask(value, sending).next();
@@ -75,9 +76,9 @@ export function* outgoingTask(given: unknown, sending: Sending): Task<Outgoing> 
   const { schema, isSealed } = sending;
   const before = boxes.count;
   const started = parse(schema, mutableCopy(given));
-  // The `secret` schema wraps its value in a box. Count the boxes that this parse made, because a
-  // transform may have unwrapped one. The output then shows no secret, but the input that is sent
-  // still has it.
+  // The `secret` schema wraps its value in an opaque box, but a later transform may unwrap it. The
+  // output then shows no secret, although the input, which may be sent, has one. So detect secrets
+  // by counting the boxes that this parse made.
   const madeSecret = boxes.count > before;
   const parsed = yield* settled(awaited(started));
   if ("issue" in parsed) return parsed;

@@ -11,15 +11,18 @@ export type Parsed = { readonly value: unknown } | Unparsed;
 /** The type of {@link parse}, for functions that replace it. */
 export type Parser = typeof parse;
 
+/** A parse that has no value: it failed or, if `pending` is set, has not finished. */
 export interface Unparsed {
+  /** The problem, as a clause for an error message. */
   readonly issue: string;
+  /** Advice on how to fix the problem. */
   readonly todo?: string;
   readonly cause?: unknown;
   /** The result of an asynchronous validator, for callers that can wait. It never rejects. */
   readonly pending?: Promise<Parsed>;
   /**
-   * Set if the validator was asynchronous. It may have consulted a service, so its rejection proves
-   * nothing about the author.
+   * Set if the rejection came from an asynchronous validator. It may have consulted a service, so
+   * its rejection is no proof that the value's sender misbehaved.
    */
   readonly wasAsync?: true;
 }
@@ -29,7 +32,7 @@ export const NOT_SYNCHRONOUS: Unparsed = {
   todo: "Only payloads can have asynchronous schemas. Make this check before starting or joining the session",
 };
 
-const MAX_EXPECTED = 100;
+const MAX_EXPECTED_CHARS = 100;
 
 /**
  * Returns the schema's output or its first issue, and never throws. The issue names the field but
@@ -41,9 +44,9 @@ export function parse(schema: PayloadSchema<unknown> | undefined, value: unknown
   if (schema === undefined) return { value };
   try {
     const result = validate(schema, value);
-    if (!isPromise(result)) return parsedOf(result);
+    if (!isPromise(result)) return toParsed(result);
     const pending = Promise.resolve(result)
-      .then(parsedOf)
+      .then(toParsed)
       .then(inKeyOrder)
       .catch((cause: unknown) => exceptionIssue(cause, value));
     return {
@@ -98,6 +101,7 @@ export function isRefused(parsed: Parsed): boolean {
   return "issue" in parsed && parsed.pending === undefined;
 }
 
+/** Like {@link parse}, but waits for an asynchronous validator. */
 export function parseTask(
   schema: PayloadSchema<unknown> | undefined,
   value: unknown,
@@ -133,7 +137,7 @@ export function validate(schema: MaybeZod, value: unknown): Awaitable<SchemaResu
   );
 }
 
-function parsedOf(result: SchemaResult<unknown>): Parsed {
+function toParsed(result: SchemaResult<unknown>): Parsed {
   if (!result.issues) return { value: result.value };
   const [issue] = result.issues;
   const path = Array.from(issue?.path ?? [], (part) =>
@@ -165,6 +169,6 @@ export function expectedBy(
 ): string {
   // ArkType's description of several errors at once quotes the value.
   const expected = issue?.errors === undefined ? issue?.expected : undefined;
-  if (typeof expected === "string") return `, which takes ${expected.slice(0, MAX_EXPECTED)}`;
-  return typeof issue?.code === "string" ? ` (${issue.code.slice(0, MAX_EXPECTED)})` : "";
+  if (typeof expected === "string") return `, which takes ${expected.slice(0, MAX_EXPECTED_CHARS)}`;
+  return typeof issue?.code === "string" ? ` (${issue.code.slice(0, MAX_EXPECTED_CHARS)})` : "";
 }

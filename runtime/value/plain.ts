@@ -1,4 +1,4 @@
-/** Helpers for walking plain data. */
+/** Helpers for inspecting, comparing and copying plain data: arrays, plain objects and scalars. */
 import { isBytes, isDate, isMap, isObjectPrototype } from "../../dsl/support/built-ins.ts";
 import { isSecret } from "./secret.ts";
 
@@ -41,6 +41,10 @@ export class Unencodable extends Error {
   }
 }
 
+/**
+ * Names the type of an unencodable value for an error message, such as "a Date", without quoting
+ * it. Every finite number is called "a float".
+ */
 export function kindOf(value: unknown): string {
   if (typeof value === "number") return Number.isFinite(value) ? "a float" : "not a finite number";
   if (isDate(value)) return Number.isNaN(value.getTime()) ? "an invalid Date" : "a Date";
@@ -74,12 +78,19 @@ export function isTooDeep(value: unknown): boolean {
   return level.length > 0;
 }
 
+/**
+ * Returns a Map's entry, or an own field of an array or plain object. Returns `undefined` for any
+ * other value.
+ */
 export function partOf(value: unknown, key: string): unknown {
   if (isMap(value)) return value.get(key);
   return isContainer(value) && Object.hasOwn(value, key) ? Reflect.get(value, key) : undefined;
 }
 
-/** Checks whether `value` equals `source`, apart from fields that it omits. */
+/**
+ * Checks whether `value` deeply equals `source`, apart from fields and trailing items that it
+ * omits. A secret in `value` is revealed, and its content is compared.
+ */
 export function isCopyOf(value: unknown, source: unknown): boolean {
   if (Object.is(value, source)) return true;
   if (isSecret(value)) return isCopyOf(value.reveal(), source);
@@ -90,11 +101,11 @@ export function isCopyOf(value: unknown, source: unknown): boolean {
       value.length === source.length &&
       value.every((byte, at) => byte === source[at])
     );
-  const isAlike = Array.isArray(value)
+  const isSameShape = Array.isArray(value)
     ? Array.isArray(source) && value.length <= source.length
     : isPlainObject(value) && isPlainObject(source);
   return (
-    isAlike &&
+    isSameShape &&
     isContainer(value) &&
     Object.entries(value).every(([key, part]) => isCopyOf(part, partOf(source, key)))
   );
@@ -146,11 +157,11 @@ export function mutableCopy(
     if (ancestors.has(part) || !(Array.isArray(part) || isPlainObject(part))) return part;
     if (ancestors.size >= MAX_COPIED_DEPTH) return part;
     ancestors.add(part);
-    const copy = Array.isArray(part) ? Array.from(part, copyOf) : fieldsOf(part);
+    const copy = Array.isArray(part) ? Array.from(part, copyOf) : copyFields(part);
     ancestors.delete(part);
     return copy;
   };
-  const fieldsOf = (part: Record<string, unknown>): unknown => {
+  const copyFields = (part: Record<string, unknown>): unknown => {
     const keys = order === undefined ? Object.keys(part) : Object.keys(part).sort(order);
     const copy: Record<string, unknown> = {};
     for (const key of keys) setField(copy, key, copyOf(part[key]));

@@ -30,10 +30,14 @@ const nodes = new WeakMap<Schema, SchemaNode>();
 
 /** Returns a schema's structure. A schema of any other library appears to have no parts. */
 export function nodeOf(schema: Schema): SchemaNode {
-  return getOrMake(nodes, schema, () => read(schema));
+  return getOrMake(nodes, schema, () => readNode(schema));
 }
 
-function read(schema: Schema): SchemaNode {
+/**
+ * Builds a schema's node from the internal fields of its library. Each list of field names covers
+ * the spellings of all three libraries.
+ */
+function readNode(schema: Schema): SchemaNode {
   const zod4 = fieldOf(fieldOf(schema, "_zod"), "def");
   const pipe: unknown = fieldOf(schema, "pipe");
   // A Valibot pipe copies the fields of its first item, so treat it as a wrapper of that item.
@@ -42,32 +46,34 @@ function read(schema: Schema): SchemaNode {
   const own = first === undefined ? schema : { schema: first };
   const definition = fieldOf(schema, "kind") === "schema" ? own : (zod4 ?? fieldOf(schema, "_def"));
   const get = (name: string): unknown => fieldOf(definition, name);
-  const all = (...names: string[]): readonly Schema[] => names.flatMap(get).filter(isSchema);
+  const schemasIn = (...names: string[]): readonly Schema[] => names.flatMap(get).filter(isSchema);
   const has = (name: string): boolean => name in Object(definition);
-  const isOutput = zod4 !== undefined && get("type") === "default";
-  const hasInput = !isOutput && (has("defaultValue") || has("wrapped"));
+  const hasOutputDefault = zod4 !== undefined && get("type") === "default";
+  const hasInputDefault = !hasOutputDefault && (has("defaultValue") || has("wrapped"));
   const hasFallback = fieldOf(schema, "fallback") !== fieldOf(first, "fallback");
   const isIntersection = get("type") === "intersect";
   // In Zod 3, `type` is the item of an array, or the schema under a brand.
   const isBrand = get("typeName") === "ZodBranded";
-  const fields = called(get("shape") ?? get("entries") ?? get("items"));
+  const fields = callIfFunction(get("shape") ?? get("entries") ?? get("items"));
   const inner = [
-    ...all("innerType", "wrapped", "schema", "in", "left", "right"),
-    ...all(isBrand ? "type" : isIntersection ? "options" : ""),
-    ...[called(get("getter"))].filter(isSchema),
+    ...schemasIn("innerType", "wrapped", "schema", "in", "left", "right"),
+    ...schemasIn(isBrand ? "type" : isIntersection ? "options" : ""),
+    ...[callIfFunction(get("getter"))].filter(isSchema),
   ];
-  const wrapped = isOutput || has("catchValue") ? inner[0] : undefined;
+  const wrapped = hasOutputDefault || has("catchValue") ? inner[0] : undefined;
   return {
-    defaultInput: hasInput ? () => called(get("defaultValue") ?? get("default")) : undefined,
+    defaultInput: hasInputDefault
+      ? () => callIfFunction(get("defaultValue") ?? get("default"))
+      : undefined,
     withoutDefault: hasFallback ? withoutFallback(schema) : wrapped,
     inner,
-    options: isIntersection ? [] : all("options"),
+    options: isIntersection ? [] : schemasIn("options"),
     fields: new Map(
       Object.entries(isContainer(fields) ? fields : {}).flatMap(([key, each]) =>
         isSchema(each) ? [[key, each]] : [],
       ),
     ),
-    rest: all(
+    rest: schemasIn(
       "element",
       "item",
       "valueType",
@@ -76,8 +82,8 @@ function read(schema: Schema): SchemaNode {
       "catchall",
       isBrand ? "" : "type",
     )[0],
-    key: all("key", "keyType")[0],
-    stages: [all("in", "out"), ...valibotStages(items)].flatMap(([before, stage]) =>
+    key: schemasIn("key", "keyType")[0],
+    stages: [schemasIn("in", "out"), ...valibotStages(items)].flatMap(([before, stage]) =>
       before && stage ? [[before, stage]] : [],
     ),
   };
@@ -101,6 +107,10 @@ function withoutFallback(schema: Schema): Schema {
   return { "~standard": { version: 1, vendor: "valibot", validate } };
 }
 
+/**
+ * Returns each later schema of a Valibot pipe, paired with a pipe of the items before it. It skips
+ * a schema that follows an asynchronous item.
+ */
 function valibotStages(items: readonly unknown[]): readonly (readonly Schema[])[] {
   return items.flatMap((item, at) => {
     const before = items.slice(0, at);
@@ -118,6 +128,6 @@ export function fieldOf(owner: unknown, name: string): unknown {
   return Reflect.get(Object(owner), name);
 }
 
-function called(value: unknown): unknown {
+function callIfFunction(value: unknown): unknown {
   return typeof value === "function" ? Reflect.apply(value, undefined, []) : value;
 }

@@ -23,7 +23,7 @@ export function secretFields(schema: Schema | undefined): SecretFields {
  */
 function search(root: Schema): SecretFields {
   const found = Array<string[]>();
-  const unread = Array<string[]>();
+  const unexplored = Array<string[]>();
   const parts = [{ schema: root, path: Array<string>(), above: Array<Schema>(), isInput: true }];
   for (const { schema, path, above, isInput } of parts) {
     const add = (part: Schema, keys: readonly string[], readsInput = isInput): void => {
@@ -31,7 +31,7 @@ function search(root: Schema): SecretFields {
       parts.push({ schema: part, path: at, above: [...above, schema], isInput: readsInput });
     };
     if (fieldOf(schema, "type") === "secret") found.push(path);
-    else if (above.includes(schema) || parts.length > MAX_PARTS) unread.push(path);
+    else if (above.includes(schema) || parts.length > MAX_PARTS) unexplored.push(path);
     else {
       const { inner, options, fields, rest, stages } = nodeOf(schema);
       for (const part of [...inner, ...options]) add(part, []);
@@ -41,7 +41,7 @@ function search(root: Schema): SecretFields {
       for (const [, stage] of stages) add(stage, [], false);
     }
   }
-  return found.length === 0 ? [] : [...found, ...unread];
+  return found.length === 0 ? [] : [...found, ...unexplored];
 }
 
 /**

@@ -1,6 +1,7 @@
 /**
- * Implements the `secret` schema, so that it works on its own and nested in a Valibot or Zod 4
- * schema.
+ * Implements the `secret` schema, which validates a value with an inner schema and wraps it in a
+ * box that hides it from logs. It imitates the internals of Valibot and Zod 4, so that it also
+ * works nested in their schemas.
  */
 import type { Awaitable } from "../../dsl/model/action.ts";
 import { ProtocolError } from "../../dsl/errors/errors.ts";
@@ -24,12 +25,12 @@ export function secretSchema(schema: PayloadSchema<unknown>): PayloadSchema<unkn
     async: false,
     // `schema-node.ts` looks for the inner schema's defaults in this field.
     schema,
-    "~run": ({ value }: Dataset) => inValibot(check(value)),
+    "~run": ({ value }: Dataset) => toValibotResult(check(value)),
     _zod: {
       traits: new Set(["$ZodType"]),
       def: { type: "custom" },
       bag: {},
-      run: (given: Dataset) => andThen(check(given.value), (result) => inZod(result, given)),
+      run: (given: Dataset) => andThen(check(given.value), (result) => toZodResult(result, given)),
     },
     _parse: (): never => refuseNesting("Zod 3 cannot hold a secret as a field"),
   };
@@ -42,9 +43,11 @@ function validateAndBox(
 ): Awaitable<SchemaResult<unknown>> {
   try {
     const result = validate(schema, isSecret(given) ? given.reveal() : given);
-    return isPromise(result) ? Promise.resolve(result).then(redacted, withhold) : redacted(result);
+    return isPromise(result)
+      ? Promise.resolve(result).then(boxOrRedact, throwRedacted)
+      : boxOrRedact(result);
   } catch (error) {
-    return withhold(error);
+    return throwRedacted(error);
   }
 }
 
@@ -52,14 +55,15 @@ function validateAndBox(
  * Boxes a valid value, or replaces the validator's issues, whose messages and paths may quote the
  * secret.
  */
-function redacted(result: SchemaResult<unknown>): SchemaResult<unknown> {
+function boxOrRedact(result: SchemaResult<unknown>): SchemaResult<unknown> {
   if (!result.issues) return { value: conceal(result.value) };
   return { issues: [{ message: `invalid secret${expectedBy(result.issues[0])}` }] };
 }
 
+/** The errors of `refuseNesting`. They quote no value, so they may be rethrown as they are. */
 const nestingErrors = new WeakSet<object>();
 
-function withhold(error: unknown): never {
+function throwRedacted(error: unknown): never {
   if (error instanceof ProtocolError && nestingErrors.has(error)) throw error;
   throw new ProtocolError({
     code: "InvalidInput",
@@ -68,7 +72,7 @@ function withhold(error: unknown): never {
   });
 }
 
-function inValibot(result: Awaitable<SchemaResult<unknown>>): Dataset & { typed: boolean } {
+function toValibotResult(result: Awaitable<SchemaResult<unknown>>): Dataset & { typed: boolean } {
   if (isPromise(result)) {
     result.catch(() => undefined);
     return refuseNesting("a secret with an asynchronous schema cannot be a field of this schema");
@@ -79,7 +83,7 @@ function inValibot(result: Awaitable<SchemaResult<unknown>>): Dataset & { typed:
   return { typed: false, value: undefined, issues };
 }
 
-function inZod(result: SchemaResult<unknown>, { issues = [] }: Dataset): Dataset {
+function toZodResult(result: SchemaResult<unknown>, { issues = [] }: Dataset): Dataset {
   const own = (result.issues ?? []).map(({ message }) => ({
     code: "custom",
     expected: "a valid secret",

@@ -1,4 +1,7 @@
-/** The box that holds a secret, and the search for boxes in other values. */
+/**
+ * A secret is kept in a box: an object that prints and serialises as `[secret]`, and gives its
+ * content only through `reveal`. This file creates boxes, and finds them in other values.
+ */
 import { isMap, isSet } from "../../dsl/support/built-ins.ts";
 import type { Secret } from "../../dsl/model/secret.ts";
 import { acrossCopies } from "../../dsl/support/across-copies.ts";

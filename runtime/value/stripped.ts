@@ -17,8 +17,8 @@ import { MAX_DEPTH, isPlainObject, mutableCopy, partOf, setField } from "./plain
 import type { Path } from "./plain.ts";
 
 /**
- * The most similar fields that are tried one by one. More are only tried together, because a parse
- * for each would take quadratic time.
+ * The largest group of fields that is also tried one field at a time. A larger group is only tried
+ * as a whole, because a parse for each field would take quadratic time.
  */
 export const MAX_SINGLE_TRIES = 32;
 
@@ -27,6 +27,7 @@ const INVALID: unknown = Object.setPrototypeOf(() => undefined, null);
 
 type MayOmit = (input: unknown) => Task<boolean>;
 
+/** A field of the input that the schema may strip. */
 interface Field {
   readonly owner: Record<string, unknown>;
   readonly key: string;
@@ -83,12 +84,12 @@ function candidatesIn(root: unknown, result: unknown, reads: FieldReads | undefi
     if (!isPlainObject(input)) return;
     const keys = Object.keys(input);
     const read = new Set(reads?.get(input));
-    const isTakenApart = reads !== undefined && (read.size > 0 || isPlainObject(output));
+    const isReadByField = reads !== undefined && (read.size > 0 || isPlainObject(output));
     const kind = [above, reads?.get(input), isPlainObject(output) && Object.keys(output)];
     const byKey = getOrMake(byOwner, JSON.stringify(kind), () => new Map<string, Field[]>());
     for (const key of keys) {
       const part = partOf(output, key);
-      const isUnread = isTakenApart && !read.has(key);
+      const isUnread = isReadByField && !read.has(key);
       if (!isUnread && sameValue(input[key], part)) continue;
       const name = keys.length > MAX_SINGLE_TRIES && part !== undefined ? "*" : key;
       const field = { owner: input, key, path: [...above, name], isUnread };
@@ -102,11 +103,14 @@ function candidatesIn(root: unknown, result: unknown, reads: FieldReads | undefi
 
 /** Experiments on a schema's input, and reverts each change that affects the output. */
 class Experiments {
+  /**
+   * The path of the first field for which the experiments could not tell whether it is stripped.
+   */
   undecided: Path | undefined;
   readonly #schema: PayloadSchema<unknown>;
   readonly #input: unknown;
   readonly #expected: string;
-  readonly #isOpaque: boolean;
+  readonly #outputHasHiddenState: boolean;
   readonly #mayOmit: MayOmit;
 
   constructor(schema: PayloadSchema<unknown>, input: unknown, output: unknown, mayOmit: MayOmit) {
@@ -114,17 +118,19 @@ class Experiments {
     this.#schema = schema;
     this.#input = input;
     this.#expected = canonicalText(output);
-    this.#isOpaque = hasHiddenState(output);
+    this.#outputHasHiddenState = hasHiddenState(output);
   }
 
+  /** Parses the input in its current state, and checks that the output is unchanged. */
   *isSame(): Task<boolean> {
     const parsed = yield* parseTask(this.#schema, mutableCopy(this.#input));
     return "value" in parsed && canonicalText(parsed.value) === this.#expected;
   }
 
   /**
-   * Deletes the fields if the output stays the same without them. Returns true if they were
-   * deleted.
+   * Deletes the fields if the output stays the same without them, and returns true if it did. If
+   * the output has hidden state, fields that the validator read always stay. If it also accepts
+   * invalid values in them, they may be stripped or merely hidden, which sets `undecided`.
    */
   *remove(fields: readonly Field[]): Task<boolean> {
     if (fields.length === 0) return true;
@@ -135,7 +141,7 @@ class Experiments {
     }
     const isUnused = fields.every(({ isUnread }) => isUnread);
     if ((yield* this.isSame()) && (isUnused || (yield* this.#mayOmit(this.#input)))) {
-      if (!this.#isOpaque || isUnused) return true;
+      if (!this.#outputHasHiddenState || isUnused) return true;
       for (const { owner, key } of fields) setField(owner, key, INVALID);
       if (yield* this.isSame()) this.undecided ??= fields[0]?.path;
     }
@@ -153,14 +159,18 @@ class Experiments {
   *truncate(items: unknown[]): Task<void> {
     // With hidden state, truncate only if the schema checks the first item, as a tuple does.
     // Otherwise all items may be part of that state.
-    if (this.#isOpaque && (items.length === 0 || (yield* this.#ignores(items, 0)))) return;
+    if (this.#outputHasHiddenState && (items.length === 0 || (yield* this.#ignores(items, 0))))
+      return;
     while (items.length > 0) {
-      if (this.#isOpaque && !(yield* this.#ignores(items, items.length - 1))) return;
+      if (this.#outputHasHiddenState && !(yield* this.#ignores(items, items.length - 1))) return;
       const last = items.pop();
       if (!(yield* this.isSame())) return void items.push(last);
     }
   }
 
+  /**
+   * Checks whether the output is unchanged when the item at `at` is replaced with an invalid value.
+   */
   *#ignores(items: unknown[], at: number): Task<boolean> {
     const [item] = items.splice(at, 1, INVALID);
     const isSame = yield* this.isSame();

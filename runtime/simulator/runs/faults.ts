@@ -1,7 +1,8 @@
 /**
  * Fault injection: builds the simulation of a scenario, and schedules the start and end of each
  * fault. A fault begins at an epoch or, if it is aimed, at a protocol step. An aimed fault can be
- * held: kept active until a number of deadlines have passed.
+ * held: kept active until a number of deadlines have passed. Healing ends the faulty phase of a
+ * run, after which the healthy devices must finish.
  */
 import type { Script } from "../../../dsl/projection/script.ts";
 import type { Notice } from "../../session/observe/notices.ts";
@@ -17,14 +18,14 @@ import type { SimulationOptions } from "../world/simulation.ts";
 /** Receives a description of a fault's start or end on a device, such as "loses power". */
 export type FaultListener = (device: string, what: string) => void;
 
-interface Effect {
+interface FaultImplementation {
   /** The trace messages for the start and the end of the fault. */
   readonly words: readonly [string, string];
   /** Starts the fault, and returns a function that ends it. */
   readonly begin: (world: Simulation, fault: DeviceFault, segments: Segments) => () => void;
 }
 
-const effects: Readonly<Record<FaultKind, Effect>> = {
+const faultImplementations: Readonly<Record<FaultKind, FaultImplementation>> = {
   crash: {
     words: ["loses power", "restarts"],
     begin: (world, { devices }) => {
@@ -97,6 +98,10 @@ const effects: Readonly<Record<FaultKind, Effect>> = {
   },
 };
 
+/**
+ * Drops all messages from, or to, the fault's devices. Messages among those devices still arrive.
+ * Returns a function that restores the links.
+ */
 function cut(
   { devices, network }: Simulation,
   fault: DeviceFault,
@@ -115,35 +120,43 @@ export class Faults {
   /** The active faults, each with the function that ends it. */
   readonly #active = new Map<DeviceFault, () => void>();
   /** Aimed faults that have not begun. */
-  readonly #armed = new Set<DeviceFault>();
+  readonly #untriggered = new Set<DeviceFault>();
+  /** The deadline counters of the faults that are being held. */
   readonly #holds = new Set<Hold>();
   #isHealed = false;
   /** True once a fault has been held past a deadline, after which long waits are expected. */
   hasHeld = false;
 
-  constructor(world: Simulation, scenario: Scenario, say: FaultListener) {
+  constructor(world: Simulation, scenario: Scenario, onFault: FaultListener) {
     this.#world = world;
     this.#scenario = scenario;
-    this.#onFault = say;
+    this.#onFault = onFault;
     this.segments = new Segments(world);
   }
 
+  /**
+   * Schedules the scenario's faults. A fault with `aim` is left for `take` to start, and a fault
+   * with `step` for `scriptOf`.
+   */
   plan(): void {
     for (const fault of this.#scenario.faults) {
       const { kind, at, step, aim } = fault;
-      if (aim !== undefined) this.#armed.add(fault);
+      if (aim !== undefined) this.#untriggered.add(fault);
       // Start at once, so that the device is Byzantine from its first step under any schedule.
       else if (kind === "corrupt" && at === 0 && step === undefined) this.#begin(fault);
       else if (step === undefined) this.#planAt(at, fault, () => this.#begin(fault));
     }
   }
 
-  /** Starts the aimed faults that a role's notice triggers. */
+  /**
+   * Handles a role's progress notice: updates the held faults, and starts the aimed faults that the
+   * notice triggers.
+   */
   take(notice: Notice): void {
     for (const hold of this.#holds) hold.review();
-    for (const fault of this.#armed) {
+    for (const fault of this.#untriggered) {
       if (!isTriggered(fault, notice, this.segments)) continue;
-      this.#armed.delete(fault);
+      this.#untriggered.delete(fault);
       if (fault.kind === "crash") this.#crashSoon(fault);
       else this.#begin(fault);
     }
@@ -161,7 +174,7 @@ export class Faults {
   #crashSoon(fault: DeviceFault): void {
     if (!this.#canBegin(fault)) return;
     const world = this.#world;
-    const ends = [effects.pause, effects.mute].map(({ begin }) =>
+    const ends = [faultImplementations.pause, faultImplementations.mute].map(({ begin }) =>
       begin(world, fault, this.segments),
     );
     world.scheduler.plan({ kind: "fault", actor: fault.devices[0] ?? "" }, () => {
@@ -179,18 +192,18 @@ export class Faults {
    * devices' scripts are returned unchanged.
    */
   scriptOf(device: string, script: Script): Script {
-    const own = this.#scenario.faults.filter(
+    const deviceFaults = this.#scenario.faults.filter(
       ({ kind, step, devices }) =>
         devices.includes(device) && (kind === "corrupt" || step !== undefined),
     );
-    if (own.length === 0) return script;
+    if (deviceFaults.length === 0) return script;
     const chance = new Chance(this.#scenario.seed, "corrupt", device);
     return mapPayloads(script, ({ label: step, event }, honest) => {
-      for (const fault of own) {
+      for (const fault of deviceFaults) {
         if (fault.step === step && !this.#active.has(fault)) this.#begin(fault);
       }
-      const errs = own.some((fault) => this.#shouldCorrupt(fault, step, chance));
-      if (!errs) return honest;
+      const isCorrupted = deviceFaults.some((fault) => this.#shouldCorrupt(fault, step, chance));
+      if (!isCorrupted) return honest;
       // Use only forgeries that fit the schema, or the sender's own validation would fail.
       const lies = forgeriesOf(event, honest, this.#scenario.devices).filter(
         ({ kind }) => kind === "other",
@@ -221,7 +234,7 @@ export class Faults {
 
   #begin(fault: DeviceFault): void {
     if (!this.#canBegin(fault)) return;
-    const { words, begin } = effects[fault.kind];
+    const { words, begin } = faultImplementations[fault.kind];
     this.#report(fault, words[0]);
     this.#active.set(fault, begin(this.#world, fault, this.segments));
     if (fault.until !== undefined) this.#planAt(fault.until, fault, () => this.#end(fault));
@@ -241,7 +254,7 @@ export class Faults {
     const end = this.#active.get(fault);
     if (end === undefined) return;
     this.#active.delete(fault);
-    this.#report(fault, effects[fault.kind].words[1]);
+    this.#report(fault, faultImplementations[fault.kind].words[1]);
     end();
   }
 
@@ -256,7 +269,7 @@ export class Faults {
   }
 }
 
-type Watching = Omit<SimulationOptions, "network" | "disks" | "scriptOf">;
+type ObservingOptions = Omit<SimulationOptions, "network" | "disks" | "scriptOf">;
 
 /**
  * Creates the simulation of a scenario. The returned `heal` repairs the network and ends all
@@ -264,8 +277,8 @@ type Watching = Omit<SimulationOptions, "network" | "disks" | "scriptOf">;
  */
 export function faultyWorld(
   scenario: Scenario,
-  say: FaultListener,
-  options: Watching,
+  onFault: FaultListener,
+  options: ObservingOptions,
 ): { readonly world: Simulation; readonly faults: Faults; readonly heal: () => void } {
   const { seed, devices, network, faults } = scenario;
   const world: Simulation = new Simulation(seed, {
@@ -279,7 +292,7 @@ export function faultyWorld(
     disks: faults.some(({ kind }) => kind === "crash" || kind === "disk" || kind === "full"),
     scriptOf: (script, { id }) => all.scriptOf(id, script),
   });
-  const all = new Faults(world, scenario, say);
+  const all = new Faults(world, scenario, onFault);
   world.addAccountWithDevices(devices);
   all.plan();
   const heal = (): void => {

@@ -15,11 +15,12 @@ import type { Trial } from "../trial.ts";
 export class FinalityWitness {
   readonly #trial: Trial;
   /**
-   * The highest number of undos on one device, by role and step. A restart may repeat an undo, so
-   * each fault resets the device's count.
+   * The highest number of times that a step was undone, keyed by role and step. It is taken from
+   * `#undosSinceFault`, so that an undo repeated after a restart does not count twice.
    */
   readonly #maxUndos = new Map<string, number>();
-  #recent: Notice[] = [];
+  /** The undo notices of each device since its latest fault. */
+  #undosSinceFault: Notice[] = [];
 
   constructor(trial: Trial) {
     this.#trial = trial;
@@ -29,14 +30,14 @@ export class FinalityWitness {
   take(notice: Notice): void {
     if (notice.kind !== "computed" || notice.undone !== true) return;
     const key = `${notice.role} ${notice.step}`;
-    this.#recent.push(notice);
-    const { length } = this.#recent.filter(({ role, step }) => `${role} ${step}` === key);
+    this.#undosSinceFault.push(notice);
+    const { length } = this.#undosSinceFault.filter(({ role, step }) => `${role} ${step}` === key);
     this.#maxUndos.set(key, Math.max(length, this.#maxUndos.get(key) ?? 0));
   }
 
   /** Resets a device's count of undos, because it may repeat them after a fault. */
   fault(device: string): void {
-    this.#recent = this.#recent.filter((notice) => notice.device !== device);
+    this.#undosSinceFault = this.#undosSinceFault.filter((notice) => notice.device !== device);
   }
 
   /**
@@ -63,24 +64,31 @@ export class FinalityWitness {
 
   /**
    * Lists the undone steps that causally precede the step `label`, following received messages back
-   * to their senders. Inside a loop, an undo may belong to a later iteration that has not
-   * committed. One such undo is allowed for the commit point's sender among peers, and any number
-   * for other roles or with a server.
+   * to their senders. Optional and per-member messages are not followed.
+   *
+   * Notices do not name the iteration, so an undo inside a loop may belong to a later iteration
+   * that never committed. Without a server, the commit point's sender can be in only one such
+   * iteration, and so may undo a step once. For other roles, or with a server, undos inside loops
+   * are not checked.
+   * @param seen the labels visited so far, of which the first is the commit point
    */
   #undoneBefore(role: string, label: string, seen: Set<string>): readonly string[] {
     const { scripts, server } = this.#trial;
     if (seen.has(label) || !this.#isUnique(role, label)) return [];
     const last = seen.add(label).size === 1 && server === undefined ? 1 : Infinity;
-    return pathTo(scripts[role]?.steps ?? [], label, 0, last).flatMap(({ node, allowed }) => {
-      if (
-        node.label === undefined ||
-        ["onTimeout", "only", "toEach"].some((option) => option in node)
-      )
-        return [];
-      if (node.instruction === "AwaitEvent") return this.#undoneBefore(node.from, node.label, seen);
-      const isUndone = (this.#maxUndos.get(`${role} ${node.label}`) ?? 0) > allowed;
-      return isUndone && this.#isUnique(role, node.label) ? `${role} undid ${node.label}` : [];
-    });
+    return nodesLeadingTo(scripts[role]?.steps ?? [], label, 0, last).flatMap(
+      ({ node, allowed }) => {
+        if (
+          node.label === undefined ||
+          ["onTimeout", "only", "toEach"].some((option) => option in node)
+        )
+          return [];
+        if (node.instruction === "AwaitEvent")
+          return this.#undoneBefore(node.from, node.label, seen);
+        const isUndone = (this.#maxUndos.get(`${role} ${node.label}`) ?? 0) > allowed;
+        return isUndone && this.#isUnique(role, node.label) ? `${role} undid ${node.label}` : [];
+      },
+    );
   }
 
   /**
@@ -95,9 +103,11 @@ export class FinalityWitness {
 
 /**
  * Returns the nodes that lead to the step `label`, each with the number of times that it may be
- * undone.
+ * undone without violating finality.
+ * @param allowed that number for the nodes of `body` itself
+ * @param inLoop that number for the nodes inside a loop that contains the step
  */
-function pathTo(
+function nodesLeadingTo(
   body: ScriptBody,
   label: string,
   allowed: number,
@@ -112,7 +122,7 @@ function pathTo(
   const inner = last.instruction === "Loop" ? inLoop : allowed;
   return [
     ...body.slice(0, at + 1).map((node) => ({ node, allowed: limit })),
-    ...bodiesIn(last).flatMap((each) => pathTo(each, label, inner, inLoop)),
+    ...bodiesIn(last).flatMap((each) => nodesLeadingTo(each, label, inner, inLoop)),
   ];
 }
 

@@ -19,12 +19,11 @@ import type { End, Trial } from "../trial.ts";
 /** The observations of a finished run, on which the properties are checked. */
 export interface Run {
   readonly trial: Trial;
+  /** The outcome of each role that ended: its result or its error. */
   readonly ends: readonly End[];
-  /**
-   * The ids of the devices that were not Byzantine. `healthy` has those that also had no permanent
-   * fault.
-   */
+  /** The ids of the devices that were not Byzantine. */
   readonly honest: ReadonlySet<string>;
+  /** The honest devices that had no permanent fault. */
   readonly healthy: readonly SimulatedDevice[];
   /** Roles of healthy devices that would never have ended. */
   readonly stuck: readonly Waiter[];
@@ -48,31 +47,31 @@ type Property = (run: Run) => readonly string[];
 /**
  * Error codes that indicate a bug in the protocol's own code, or in the trial's params and inputs.
  */
-const ownFailures: ReadonlySet<string> = new Set(["ActionFailed", "InvalidInput", "InvalidState"]);
+const ownBugCodes: ReadonlySet<string> = new Set(["ActionFailed", "InvalidInput", "InvalidState"]);
 
 export const properties = Object.freeze({
   /**
    * All honest devices that return have the same result, and the same value for each agreed step.
    */
   agreement: ({ ends, honest, trial }) => {
-    const own = ends.filter(({ device, error }) => honest.has(device) && error === undefined);
+    const returned = ends.filter(({ device, error }) => honest.has(device) && error === undefined);
     // A missing result counts as different from a present one.
-    const results = own
+    const results = returned
       .filter(({ role }) => namesResult(trial, role))
       .map(({ device, result }) => ({ device, value: result ?? null }));
-    const values = [...agreedIn(trial)].map((label) => ({
+    const values = [...agreedLabelsIn(trial)].map((label) => ({
       what: `value of ${label}`,
-      all: own.map(({ device, facts }) => ({ device, value: valueIn(facts, label) })),
+      all: returned.map(({ device, facts }) => ({ device, value: valueIn(facts, label) })),
     }));
     const found = [{ what: "result", all: results }, ...values].flatMap(({ what, all }) =>
       differing(what, all),
     );
     // `Disagreement` is a violation only if all devices are honest, because a Byzantine device can
     // provoke it.
-    const caught = ends.every(({ device }) => honest.has(device))
+    const disagreementError = ends.every(({ device }) => honest.has(device))
       ? ends.find(({ error }) => error?.code === "Disagreement")?.error
       : undefined;
-    return caught === undefined ? found : [...found, caught.what];
+    return disagreementError === undefined ? found : [...found, disagreementError.what];
   },
 
   /** After a restart, each action's answer comes from the journal or is the same again. */
@@ -133,7 +132,7 @@ export const properties = Object.freeze({
   /** An honest role never aborts because its own code failed or its inputs were invalid. */
   reasons: ({ ends, honest }) =>
     ends.flatMap(({ device, error }) =>
-      honest.has(device) && error !== undefined && ownFailures.has(error.code)
+      honest.has(device) && error !== undefined && ownBugCodes.has(error.code)
         ? [`${device} failed: ${withCause(error).replace(/\.$/, "")}`]
         : [],
     ),
@@ -164,6 +163,7 @@ function thrownText(thrown: unknown): string {
     : "an object that is not an Error";
 }
 
+/** Checks whether the role's script returns a named value as the session's result. */
 export function namesResult({ scripts }: Trial, role: string): boolean {
   return allNodes(scripts[role]?.steps ?? []).some(
     ({ instruction, label }) => instruction === "Return" && label !== undefined,
@@ -206,13 +206,13 @@ function valueIn(facts: End["facts"], label: string): unknown {
  * Returns the labels of the values that must be equal on all devices: broadcasts, complete
  * collects, and values that every role computes.
  */
-function agreedIn({ scripts }: Trial): ReadonlySet<string> {
+function agreedLabelsIn({ scripts }: Trial): ReadonlySet<string> {
   const nodes = Object.values(scripts).flatMap(({ steps }) => allNodes(steps));
   const waits = nodes.filter(isEventWait);
-  const views = new Set(waits.filter(mayDiffer).map(({ label }) => label));
+  const perDeviceLabels = new Set(waits.filter(mayDiffer).map(({ label }) => label));
   const common = nodes.filter((node) => node.instruction === "Compute" && node.given !== undefined);
   const labels = [...waits, ...common].flatMap(({ label }) => label ?? []);
-  return new Set(labels.filter((label) => !views.has(label)));
+  return new Set(labels.filter((label) => !perDeviceLabels.has(label)));
 }
 
 /** Checks whether devices may legitimately get different values from this wait. */

@@ -1,6 +1,8 @@
 /**
- * Checks that a combined value does not depend on the quorum. After a run, each combining action is
- * called again with other contributions to the same `collect`.
+ * Checks that a combined value does not depend on the quorum. A `collect` step gathers one
+ * contribution from each of several devices, and may end once a quorum has sent. A combining action
+ * turns those contributions into one value, such as a signature. After a run, each such action is
+ * called again with other quorums.
  */
 import { accepted } from "../../../dsl/model/action.ts";
 import type { AnyAccept, Awaitable, Contribution, Verdict } from "../../../dsl/model/action.ts";
@@ -15,6 +17,9 @@ import { callAuthor } from "../../interpreter/instruction.ts";
 import type { Action } from "../../interpreter/instruction.ts";
 import type { ScriptsByRole } from "../../monitor/local-types.ts";
 
+/**
+ * One recorded call of a combining action: its step, its argument and the value that it returned.
+ */
 interface Combination {
   readonly label: string;
   /** The label of the `collect` whose contributions are combined. */
@@ -23,19 +28,23 @@ interface Combination {
   readonly context: Readonly<Record<string, unknown>>;
   readonly value: unknown;
   /** The `accept` check of the `collect`. Absent if all contributions count. */
-  readonly judge: Judge | undefined;
+  readonly judge: AcceptCheck | undefined;
 }
 
 /** Runs a device's `accept` check on another device's contribution. */
-type Judge = (event: SignedEvent) => Awaitable<Verdict>;
+type AcceptCheck = (event: SignedEvent) => Awaitable<Verdict>;
 
+/**
+ * Records the calls of combining actions during a run, and repeats them afterwards with other
+ * quorums.
+ */
 export class QuorumWitness {
   readonly #combinations: Combination[] = [];
   /**
    * The `accept` checks by session, collect and iteration. The key without an iteration has the
    * latest check.
    */
-  readonly #judges = new Map<string, Judge>();
+  readonly #acceptChecks = new Map<string, AcceptCheck>();
   /** The event types of collects, by label and name. */
   readonly #types = new Map<string, AnyEvent>();
 
@@ -80,7 +89,7 @@ export class QuorumWitness {
 
   #watchScript(script: Script): Script {
     // Keep the identity of a script that combines nothing, so that its cached analyses stay valid.
-    if (!combinesIn(script)) return script;
+    if (!hasCombiningStep(script)) return script;
     const steps = changedBody(script.steps, (body) => body.map((node) => this.#watchNode(node)));
     return { ...script, steps };
   }
@@ -98,7 +107,9 @@ export class QuorumWitness {
     const { label, combines: of, action } = node;
     const watched = (context: Combination["context"]): unknown => {
       const value = callAuthor(action, context);
-      const judge = judgeKeys(of, context).flatMap((key) => this.#judges.get(key) ?? [])[0];
+      const judge = acceptCheckKeys(of, context).flatMap(
+        (key) => this.#acceptChecks.get(key) ?? [],
+      )[0];
       this.#combinations.push({ label, of, action, context, value, judge });
       return value;
     };
@@ -107,22 +118,25 @@ export class QuorumWitness {
 
   #recordingAccept(label: string, accept: AnyAccept) {
     return (payload: unknown, context: Combination["context"]): Awaitable<Verdict> => {
-      const judge: Judge = (event) =>
+      const judge: AcceptCheck = (event) =>
         callAuthor(accept, detached(event.payload), withField(context, "author", event.author));
-      for (const key of judgeKeys(label, context)) this.#judges.set(key, judge);
+      for (const key of acceptCheckKeys(label, context)) this.#acceptChecks.set(key, judge);
       return callAuthor(accept, payload, context);
     };
   }
 }
 
-function judgeKeys(collect: string, { session, turn }: Combination["context"]): readonly string[] {
+function acceptCheckKeys(
+  collect: string,
+  { session, turn }: Combination["context"],
+): readonly string[] {
   return [[session, collect, turn].join(), [session, collect].join()];
 }
 
-function combinesIn({ steps }: Script): boolean {
+function hasCombiningStep({ steps }: Script): boolean {
   return allNodes(steps).some((node) =>
     node.instruction === "RunSubProtocol"
-      ? combinesIn(node.script)
+      ? hasCombiningStep(node.script)
       : node.instruction === "Compute" && node.combines !== undefined,
   );
 }
@@ -147,16 +161,17 @@ async function otherQuorums(
   const used: unknown = context[of];
   if (!Array.isArray(used)) return [];
   const hashes = new Set(used.map(({ hash }: Contribution<unknown>) => hash));
-  const own = events.filter(({ hash }) => hashes.has(hash));
-  const [one] = own;
+  const usedEvents = events.filter(({ hash }) => hashes.has(hash));
+  const [one] = usedEvents;
   const others: SignedEvent[] = [];
   for (const event of events) {
     const { session, step, iteration, hash } = event;
-    const isPeer = session === one?.session && step === one.step && iteration === one.iteration;
-    if (isPeer && !hashes.has(hash) && (await judge(event)).accepted) others.push(event);
+    const isSameCollect =
+      session === one?.session && step === one.step && iteration === one.iteration;
+    if (isSameCollect && !hashes.has(hash) && (await judge(event)).accepted) others.push(event);
   }
   const quorums: (readonly SignedEvent[])[] = [];
-  for (const quorum of subsets([...others, ...own], used.length)) {
+  for (const quorum of subsets([...others, ...usedEvents], used.length)) {
     if (quorum.every(({ hash }) => hashes.has(hash))) continue;
     if (quorums.push(quorum) === MAX_QUORUMS) break;
   }

@@ -52,6 +52,7 @@ export interface Report {
   readonly decisions: readonly number[];
   readonly counts: {
     readonly epochs: number;
+    /** The number of pieces of work that the scheduler ran. */
     readonly happenings: number;
     readonly events: number;
     readonly messages: number;
@@ -136,16 +137,16 @@ export async function runScenario(
   observer.world = world;
   observer.segments = faults.segments;
   const roles = await world.start(observer.watch(trial), threshold);
-  const well = healthyIn(scenario);
-  const core = roles.filter(({ place }) => well.includes(place.device));
+  const healthyIds = healthyIn(scenario);
+  const core = roles.filter(({ place }) => healthyIds.includes(place.device));
   await world.run(core, scenario.healed);
   if (scenario.awaitsFaults === true)
     await world.run(roles, Math.max(0, ...scenario.faults.map(({ at }) => at)));
   heal();
-  const stuck = await finish(world, core, faults);
+  const stuck = await runUntilEndedOrStuck(world, core, faults);
   const { trace, blames, secrets, honest, replays } = observer;
   const ends = roles.flatMap(({ end }) => end ?? []);
-  const healthy = world.devices.filter(({ id }) => well.includes(id));
+  const healthy = world.devices.filter(({ id }) => healthyIds.includes(id));
   const events = eventsIn(world);
   const honestEvents = events.filter(({ author }) => honest.has(author));
   const quorums = await observer.quorums.differing(honestEvents);
@@ -184,8 +185,12 @@ function violatedProperties(run: Run): readonly Broken[] {
   );
 }
 
-/** Runs until all the given roles have ended or are stuck. Returns the stuck waits. */
-async function finish(
+/**
+ * Runs the healed simulation until all the given roles have ended or are stuck, and returns the
+ * stuck waits. A wait is stuck once it has lasted `STUCK_AFTER` epochs, unless it is a sleep or
+ * some role's deadline can still end it.
+ */
+async function runUntilEndedOrStuck(
   world: Simulation,
   roles: readonly SimulatedRole[],
   faults: Faults,
@@ -199,23 +204,23 @@ async function finish(
     const { epoch } = world.scheduler;
     const waiting = withoutStreamWaits(roles.flatMap((role) => role.waiting()));
     // After a fault has made one wait time out, other waits may have to time out too.
-    const isExpected = ({ kind, epoch: end }: Waiter): boolean =>
+    const mayLastLong = ({ kind, epoch: end }: Waiter): boolean =>
       kind === "EpochReached" ||
       (faults.hasHeld && end >= epoch - STUCK_AFTER && Number.isFinite(end));
-    const stuck = waiting.filter((each) => !isExpected(each) && each.since + STUCK_AFTER <= epoch);
+    const stuck = waiting.filter((each) => !mayLastLong(each) && each.since + STUCK_AFTER <= epoch);
     // A contract may give a person days. Such a deadline will end its own wait, and so those of
     // other roles.
-    const timed = waiting.filter(
+    const withDeadline = waiting.filter(
       ({ since, epoch: end }) => end >= epoch - STUCK_AFTER && end - since <= MAX_WAIT,
     );
-    if (stuck.length > 0 && timed.length === 0) return stuck;
+    if (stuck.length > 0 && withDeadline.length === 0) return stuck;
     if (waiting.length === 0) throw new TypeError("a role neither waits nor ends");
     // Jump to the next deadline, but by at least one epoch, because a device's clock may be behind.
     const next = Math.max(
       epoch + 1,
-      Math.min(...(stuck.length > 0 ? timed : waiting).map((each) => each.epoch)),
+      Math.min(...(stuck.length > 0 ? withDeadline : waiting).map((each) => each.epoch)),
     );
-    const until = stuck.length > 0 || waiting.every(isExpected) ? next : epoch + STUCK_AFTER;
+    const until = stuck.length > 0 || waiting.every(mayLastLong) ? next : epoch + STUCK_AFTER;
     await world.run(roles, until);
     if (!isOver()) world.scheduler.advanceTo(until);
   }
@@ -261,6 +266,7 @@ class RunObserver {
     this.honest = new Set(scenario.devices.filter((device) => !byzantine.has(device)));
   }
 
+  /** Returns the record that opened a session, from any of the device's ledgers. */
   #openingOf(device: string, session: string): SignedEvent | undefined {
     return [...(this.world?.device(device).ledgers.values() ?? [])]
       .flatMap((ledger) => ledger.events({ session, step: openedStep }))
@@ -279,6 +285,9 @@ class RunObserver {
     return [...this.#pathOf(device, site.parent), ...("segment" in site ? [] : [site.label])];
   }
 
+  /**
+   * Appends a step to the trace. `event` is the hash of the event that the device wrote, if any.
+   */
   say(device: string, text: string, event?: string): void {
     const epoch = this.world?.scheduler.epoch ?? 0;
     this.trace.push(event === undefined ? { epoch, device, text } : { epoch, device, text, event });
@@ -290,6 +299,7 @@ class RunObserver {
     this.say(device, what);
   }
 
+  /** Passes a role's progress notice to the checks, the onlooker and the trace. */
   take(notice: Notice): void {
     const { kind, device, step } = notice;
     // Ignore a device whose disk has lost power, because nothing that it does will persist.

@@ -43,8 +43,9 @@ export interface Aim {
   /** The fault begins when one of its devices writes the event, or has received it. Defaults to either. */
   readonly on?: "write" | "receive";
   /**
-   * The fault ends in the epoch after this many deadlines have passed on any device, even after `healed`. With 0, a
-   * `crash` is an immediate restart.
+   * Keeps the fault active until this many of the session's deadlines have passed on any device,
+   * and ends it in the next epoch, even if that is after `Scenario.healed`. With 0, a `crash` is an
+   * immediate restart.
    */
   readonly deadlines?: number;
 }
@@ -56,8 +57,8 @@ export interface DeviceFault {
   /** The epoch at which the fault begins. */
   readonly at: number;
   /**
-   * The epoch at which the fault ends. If omitted, the fault is permanent, and the device's roles
-   * need not finish.
+   * The epoch at which the fault ends. Without this or `aim.deadlines`, the fault is permanent, and
+   * the device's roles need not finish unless the fault is a wrong clock.
    */
   readonly until?: number;
   /** For a `clock` fault, the offset in epochs. A negative offset sets the clock back. */

@@ -49,8 +49,11 @@ export async function runSeries(
 
 /** One run's contribution to a series, as plain data. */
 export interface RunSummary {
+  /** The outcome of each role in words, such as "a result" or "Timeout at Vote". */
   readonly ends: readonly string[];
+  /** The outcomes that are timeouts, if the run had no device fault. */
   readonly hasty: readonly string[];
+  /** The branches, timeouts and aborts that the run reached. */
   readonly reached: readonly string[];
   readonly broken: readonly Broken[];
 }
@@ -60,13 +63,13 @@ export function summaryOf({ scripts }: Trial, report: Report): RunSummary {
     // Count only the outermost choreography's errors, because a callee can use the same labels and
     // reasons.
     error?.where.protocol === undefined || !isCalled(error.where.protocol, scripts);
-  const isHasty = ({ error }: End): boolean =>
+  const isTimeoutWithoutFault = ({ error }: End): boolean =>
     error?.code === "Timeout" && report.scenario.faults.length === 0;
   return {
-    ends: report.ends.map(outcomeOf),
-    hasty: report.ends.filter(isHasty).map(outcomeOf),
-    reached: [...report.reached, ...report.ends.filter(isOwn).map(outcomeOf)],
-    broken: firstOfEach(report.broken),
+    ends: report.ends.map(outcomeInWords),
+    hasty: report.ends.filter(isTimeoutWithoutFault).map(outcomeInWords),
+    reached: [...report.reached, ...report.ends.filter(isOwn).map(outcomeInWords)],
+    broken: firstPerProperty(report.broken),
   };
 }
 
@@ -111,13 +114,13 @@ export class SeriesTally {
   }
 }
 
-function firstOfEach(broken: readonly Broken[]): readonly Broken[] {
+function firstPerProperty(broken: readonly Broken[]): readonly Broken[] {
   return broken.filter(
     ({ property }, index) => broken.findIndex((each) => each.property === property) === index,
   );
 }
 
-function outcomeOf({ error }: End): string {
+function outcomeInWords({ error }: End): string {
   if (error === undefined) return "a result";
   const { code, what, where } = error;
   // Show the reason only for the script's own `abort` step. Other aborts quote a peer's error,

@@ -11,8 +11,9 @@ import type { DeviceFault, Scenario } from "./scenario.ts";
 const SEEDS_TRIED = 4;
 
 /**
- * Searches for a smaller scenario that violates the same property as `first`, and returns the
- * report of the smallest found.
+ * Searches for a smaller scenario that violates the same property as the run `first`, and returns
+ * the report of the smallest found. It tries fewer devices, fewer and simpler faults, a simpler
+ * network, and then a schedule closer to first-in, first-out.
  * @param tries the maximum number of runs
  * @tier advanced
  */
@@ -23,7 +24,7 @@ export async function shrink(
 ): Promise<Report> {
   let best = first;
   let left = tries;
-  const fails = async (scenario: Scenario): Promise<boolean> => {
+  const keepIfFailing = async (scenario: Scenario): Promise<boolean> => {
     if (left <= 0) return false;
     left -= 1;
     const report = await run(scenario);
@@ -31,27 +32,27 @@ export async function shrink(
     if (isSame) best = report;
     return isSame;
   };
-  for (const smaller of smallerScenarios(first.scenario)) if (await fails(smaller)) break;
+  for (const smaller of smallerScenarios(first.scenario)) if (await keepIfFailing(smaller)) break;
   const fewerFaults = () =>
-    minimal(best.scenario.faults, (faults) => fails({ ...best.scenario, faults }));
+    minimize(best.scenario.faults, (faults) => keepIfFailing({ ...best.scenario, faults }));
   await fewerFaults();
   for (const index of best.scenario.faults.keys()) {
     for (const simplify of simplifications) {
       const { faults } = best.scenario;
       for (const fault of faults.slice(index, index + 1).flatMap(simplify))
-        if (await fails({ ...best.scenario, faults: faults.with(index, fault) })) break;
+        if (await keepIfFailing({ ...best.scenario, faults: faults.with(index, fault) })) break;
     }
   }
   for (const network of simplerNetworks(best.scenario.network)) {
-    if (await fails({ ...best.scenario, network })) break;
+    if (await keepIfFailing({ ...best.scenario, network })) break;
   }
-  if (best.scenario.healed > 0) await fails({ ...best.scenario, healed: 0 });
+  if (best.scenario.healed > 0) await keepIfFailing({ ...best.scenario, healed: 0 });
   await fewerFaults();
   const { scenario, decisions } = best;
-  await minimal(deviationsOf(decisions), (deviations) => {
+  await minimize(deviationsOf(decisions), (deviations) => {
     const schedule = decisions.slice(0, (deviations.at(-1) ?? -1) + 1);
     const kept = schedule.map((decision, index) => (deviations.includes(index) ? decision : 0));
-    return fails({ ...scenario, strategy: "in-order", schedule: kept });
+    return keepIfFailing({ ...scenario, strategy: "in-order", schedule: kept });
   });
   return best;
 }
@@ -59,15 +60,18 @@ export async function shrink(
 /** Functions that each return simpler variants of a fault, the simplest first. */
 const simplifications: readonly ((fault: DeviceFault) => readonly DeviceFault[])[] = [
   (fault) => (fault.at === 0 ? [] : [{ ...fault, at: 0 }]),
-  (fault) => lowered(fault, "iteration"),
-  (fault) => lowered(fault, "deadlines"),
+  (fault) => withSmallerAim(fault, "iteration"),
+  (fault) => withSmallerAim(fault, "deadlines"),
   ({ devices, ...fault }) =>
     fault.aim === undefined || devices.length === 1
       ? []
       : devices.map((device) => ({ ...fault, devices: [device] })),
 ];
 
-function lowered(fault: DeviceFault, field: "iteration" | "deadlines"): readonly DeviceFault[] {
+function withSmallerAim(
+  fault: DeviceFault,
+  field: "iteration" | "deadlines",
+): readonly DeviceFault[] {
   const { aim } = fault;
   if (aim === undefined) return [];
   const length = aim[field] ?? 0;
@@ -83,7 +87,7 @@ function* smallerScenarios(scenario: Scenario): Generator<Scenario> {
   for (let size = 2; size <= scenario.devices.length; size += 1) {
     const devices = scenario.devices.slice(0, size);
     const smaller = { ...scenario, devices, threshold: Math.min(threshold, size) };
-    const faults = scenario.faults.flatMap((fault) => faultAmong(fault, devices));
+    const faults = scenario.faults.flatMap((fault) => restrictedTo(fault, devices));
     const isSame = size === scenario.devices.length;
     for (let more = 0; more < SEEDS_TRIED; more += 1) {
       const other =
@@ -94,7 +98,7 @@ function* smallerScenarios(scenario: Scenario): Generator<Scenario> {
   }
 }
 
-function faultAmong(fault: DeviceFault, all: readonly string[]): readonly DeviceFault[] {
+function restrictedTo(fault: DeviceFault, all: readonly string[]): readonly DeviceFault[] {
   const devices = fault.devices.filter((device) => all.includes(device));
   return devices.length === 0 ? [] : [{ ...fault, devices }];
 }
@@ -110,19 +114,20 @@ function deviationsOf(decisions: readonly number[]): readonly number[] {
 
 /**
  * Delta debugging: removes chunks of `items`, halving their size, as long as the rest still fails
- * (Zeller and Hildebrandt, "Simplifying and isolating failure-inducing input", 2002).
+ * (Zeller and Hildebrandt, "Simplifying and isolating failure-inducing input", 2002). It returns
+ * nothing, so the callback must remember the smallest failing list.
  */
-async function minimal<T>(
+async function minimize<T>(
   items: readonly T[],
-  fails: (kept: readonly T[]) => Promise<boolean>,
+  keepIfFailing: (kept: readonly T[]) => Promise<boolean>,
 ): Promise<void> {
-  if (items.length === 0 || (await fails([]))) return;
+  if (items.length === 0 || (await keepIfFailing([]))) return;
   let kept = items;
   for (let size = kept.length >> 1; size > 0;) {
     const before = kept.length;
     for (let at = 0; at < kept.length && kept.length > 1;) {
       const rest = kept.toSpliced(at, size);
-      if (await fails(rest)) kept = rest;
+      if (await keepIfFailing(rest)) kept = rest;
       else at += size;
     }
     // Repeat the single-item pass after a removal, because other items may have become unnecessary.

@@ -11,7 +11,7 @@ import { strategyNames } from "../world/strategies.ts";
 import type { StrategyName } from "../world/strategies.ts";
 
 /** The number of epochs within which most faults begin, and for which most last. */
-const SOON = 4;
+const EARLY_EPOCHS = 4;
 
 /**
  * The range of random step indices. It is divisible by 1 to 10, so that each step of a protocol is
@@ -64,16 +64,16 @@ export function swarm(seed: number, limits: SwarmLimits = {}): Scenario {
     threshold,
     healed,
     strategy: limits.strategy ?? strategy,
-    network: kinds.length === 0 ? {} : networkOf(new Chance(seed, "swarm", "network")),
+    network: kinds.length === 0 ? {} : randomNetwork(new Chance(seed, "swarm", "network")),
     faults: kinds.flatMap((kind) =>
       aims && kind !== "corrupt"
         ? aimedFaults(kind, settings, seed)
-        : faultsOf(kind, settings, seed),
+        : timedFaults(kind, settings, seed),
     ),
   };
 }
 
-function networkOf(chance: Chance): NetworkOptions {
+function randomNetwork(chance: Chance): NetworkOptions {
   const latency = [0, 1, 3][chance.below(3)] ?? 0;
   const loss = chance.happens(0.3) ? chance.below(20) / 100 : 0;
   const duplicates = chance.happens(0.3) ? chance.below(50) / 100 : 0;
@@ -84,6 +84,7 @@ interface FaultSettings {
   /** The probability that a seed enables a given kind of fault. */
   readonly share: number;
   readonly devices: readonly string[];
+  /** The epoch by which all temporary faults have ended. */
   readonly healed: number;
   /** The devices whose faults may be permanent. */
   readonly faulty: readonly string[];
@@ -91,7 +92,15 @@ interface FaultSettings {
   readonly byzantine: readonly string[];
 }
 
-function faultsOf(kind: FaultKind, settings: FaultSettings, seed: number): readonly DeviceFault[] {
+/**
+ * Draws the faults of one kind that begin at an epoch. Returns none if the seed does not enable the
+ * kind.
+ */
+function timedFaults(
+  kind: FaultKind,
+  settings: FaultSettings,
+  seed: number,
+): readonly DeviceFault[] {
   const { share, devices, healed, faulty: faulty, byzantine: byzantine } = settings;
   const chance = new Chance(seed, "swarm", kind);
   if (kind === "delay" || !chance.happens(share)) return [];
@@ -100,18 +109,18 @@ function faultsOf(kind: FaultKind, settings: FaultSettings, seed: number): reado
   return Array.from({ length: chance.between(1, 2) }, () => {
     const most = kind === "partition" ? devices.length - 1 : 1;
     const among = faulty.length > 0 && chance.happens(0.5) ? faulty : devices;
-    const hit = sample(among, chance.between(1, Math.min(most, among.length)), chance);
+    const affected = sample(among, chance.between(1, Math.min(most, among.length)), chance);
     // Most sessions end within a few epochs, so favour faults that start early and are short.
-    const at = chance.below(chance.happens(0.7) ? SOON : healed);
-    const until = at + chance.below(chance.happens(0.7) ? SOON : healed);
+    const at = chance.below(chance.happens(0.7) ? EARLY_EPOCHS : healed);
+    const until = at + chance.below(chance.happens(0.7) ? EARLY_EPOCHS : healed);
     const by = kind === "clock" ? { by: chance.between(-5, 5) } : {};
-    const lasts = hit.every((device) => faulty.includes(device));
+    const isPermanent = affected.every((device) => faulty.includes(device));
     return {
       kind,
-      devices: hit,
+      devices: affected,
       at,
       ...by,
-      ...(lasts ? {} : { until }),
+      ...(isPermanent ? {} : { until }),
     };
   });
 }
@@ -122,6 +131,10 @@ function faultsOf(kind: FaultKind, settings: FaultSettings, seed: number): reado
  */
 const notAimed: ReadonlySet<FaultKind> = new Set(["clock", "full"]);
 
+/**
+ * Draws the faults of one kind that are aimed: they begin at a protocol step, and end after a
+ * number of deadlines or never.
+ */
 function aimedFaults(
   kind: FaultKind,
   { share, devices, faulty: faulty }: FaultSettings,
@@ -134,16 +147,16 @@ function aimedFaults(
   if (!chance.happens(kind === "delay" ? 0.85 : share * share)) return [];
   return Array.from({ length: chance.between(1, kind === "delay" ? 3 : 2) }, () => {
     const most = kind === "delay" ? devices.length : kind === "partition" ? devices.length - 1 : 1;
-    const hit = sample(devices, chance.happens(0.5) ? most : chance.between(1, most), chance);
-    const lasts = hit.every((device) => faulty.includes(device)) && chance.happens(0.5);
+    const affected = sample(devices, chance.happens(0.5) ? most : chance.between(1, most), chance);
+    const isPermanent = affected.every((device) => faulty.includes(device)) && chance.happens(0.5);
     const aim = {
       step: chance.below(STEP_INDICES),
       iteration: oneOf([0, 0, 0, 0, 0, 0, 1, 1, 2, 3], chance),
-      ...(!lasts && {
+      ...(!isPermanent && {
         deadlines: oneOf(kind === "delay" ? [1, 1, 1, 2] : [0, 1, 1, 2, 3], chance),
       }),
     };
-    return { kind, devices: hit, at: 0, aim };
+    return { kind, devices: affected, at: 0, aim };
   });
 }
 

@@ -75,12 +75,12 @@ export function firstDifference(
   other: readonly TraceStep[],
 ): string | undefined {
   const index = Array.from({ length: Math.max(one.length, other.length) }).findIndex(
-    (_, at) => said(one[at]) !== said(other[at]),
+    (_, at) => lineOrNothing(one[at]) !== lineOrNothing(other[at]),
   );
   if (index < 0) return undefined;
-  return `step ${index + 1} was "${said(one[index])}", and then "${said(other[index])}"`;
+  return `step ${index + 1} was "${lineOrNothing(one[index])}", and then "${lineOrNothing(other[index])}"`;
 }
 
-function said(step: TraceStep | undefined): string {
+function lineOrNothing(step: TraceStep | undefined): string {
   return step === undefined ? "nothing" : lineOf(step);
 }

@@ -1,4 +1,7 @@
-/** Opens the session of a trial in a simulation. */
+/**
+ * Opens the session of a trial, the fixture that gives a simulated session its participants, params
+ * and inputs.
+ */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { Device } from "../../event/device.ts";
 import { openSession } from "../../origin/new-session.ts";
@@ -18,14 +21,21 @@ import { simulatedGroupKey } from "./group.ts";
 import { privateRoster } from "./parties.ts";
 import type { PrivateRoster } from "./parties.ts";
 
+/** An opened session, with everything that the devices need to start their roles. */
 export interface Begun {
   readonly session: Session;
   /** The scripts of all roles, with their actions bound. */
   readonly scripts: Trial["scripts"];
-  /** The private roster, present only if the participants share no account. */
+  /**
+   * The member list of the session's private ledger. Present only if the participants share no
+   * account.
+   */
   readonly between?: PrivateRoster;
+  /** The id of the device that acts as the server, if any. */
   readonly server?: string | undefined;
+  /** Returns a device's private inputs. */
   readonly inputs: (device: Device, time: TimeSource, keeper: AccountKeeper) => unknown;
+  /** Returns the epoch at which a device cancels the session, or `undefined` if it never does. */
   readonly cancels: (device: Device) => number | undefined;
 }
 

@@ -31,7 +31,10 @@ export class SimulatedDevice {
   readonly #roster: AccountRoster;
   /** The work that was due while the device was paused. */
   readonly #delayed: (() => void)[] = [];
-  /** The private ledgers of sessions between parties, by session id. */
+  /**
+   * The private ledgers by session id. Each session between parties, devices that share no account,
+   * has its own.
+   */
   readonly #private = new Map<string, PrivateRoster & { readonly ledger: MemoryLedger }>();
   #ledger: MemoryLedger;
   #keeper: AccountKeeper | undefined;
@@ -137,6 +140,10 @@ export class SimulatedDevice {
     for (const role of this.roles) role.begin();
   }
 
+  /**
+   * Opens a ledger from the disk. Without a disk, it copies the events of `before`, the replica
+   * from before the restart.
+   */
   #open(folder: string, roster: AccountRoster, before?: MemoryLedger): MemoryLedger {
     if (this.disk !== undefined) {
       return openFolder(this.disk, folder, { roster, device: this.id }).ledger;

@@ -20,6 +20,7 @@ interface Node {
 /** Thrown by every disk operation after the disk has lost power. */
 export class PowerLoss extends Error {}
 
+/** A planned failure of one disk operation. */
 export interface Plan {
   /** The index of the disk operation that fails, counted from 0. */
   readonly at: number;
@@ -38,6 +39,10 @@ export class SimulatedDisk implements Files {
   /** Called when the disk loses power. */
   onLoss: () => void = () => undefined;
   #names = new Map<string, Node>();
+  /**
+   * The directory entries as of the last `syncFolder`. After a power loss, each name has its entry
+   * from here or from `#names`.
+   */
   #syncedNames = new Map<string, Node>();
   #dead = false;
   readonly #locked = new Set<string>();
@@ -179,10 +184,10 @@ export class SimulatedDisk implements Files {
   }
 
   /**
-   * Runs one modifying operation. If it is the one planned to fail, throws after running `half` (a
-   * partial effect), `work` or neither, at random.
+   * Runs one modifying operation. If it is the one planned to fail, throws after running
+   * `partialWork`, `work` or neither, at random.
    */
-  #operate(work: () => unknown, half: () => unknown = () => undefined): void {
+  #operate(work: () => unknown, partialWork: () => unknown = () => undefined): void {
     this.#requirePower();
     const call = this.calls;
     this.calls += 1;
@@ -195,7 +200,7 @@ export class SimulatedDisk implements Files {
       this.onLoss();
     }
     const how = this.#draw();
-    if (how < 0.5) half();
+    if (how < 0.5) partialWork();
     else if (this.plan.kind === "power" && how < 0.75) work();
     const { kind } = this.plan;
     // Failures are correlated: a power loss may follow soon after an error.

@@ -11,22 +11,25 @@ import type { RoleOptions } from "../../session/run/options.ts";
 import type { Task } from "../../task.ts";
 import type { SimulatedDisk } from "./disk.ts";
 
-type Options = RoleOptions & { readonly maxDoubt: number };
+/** A role's options, with `maxDoubt`: the most epochs to wait for disk space. */
+type RetryOptions = RoleOptions & { readonly maxDoubt: number };
 
 /**
- * Runs a role, and retries it once a full disk has space again, because nothing is undone before
- * the roles' ends are stored. A role that had aborted records that, undoes its steps and ends with
- * its first error. A role that was only finishing resumes. If there is no space within `maxDoubt`
- * epochs, the role ends with its error.
+ * Runs a role. If it fails because the disk refused a write, waits for space and runs it again.
+ *
+ * A role that had already aborted then records the abort, undoes its steps and throws its first
+ * error. Any other role resumes. If there is no space within `maxDoubt` epochs, the role ends with
+ * its error.
+ * @param play runs the role once, and reports its progress to `observe`
  */
 export function* retryOnFullDisk<Result>(
   disk: SimulatedDisk,
-  options: Options,
+  options: RetryOptions,
   play: (observe: Observer) => Task<Result>,
 ): Task<Result> {
   const { ledger, device, session, script } = options;
   const seen = { abort: false };
-  let failure: ProtocolError | undefined;
+  let firstAbortError: ProtocolError | undefined;
   const observe: Observer = (notice) => {
     seen.abort ||= notice.kind === "aborted" && notice.session === session.id;
     options.observe?.(notice);
@@ -37,12 +40,13 @@ export function* retryOnFullDisk<Result>(
       return yield* play(observe);
     } catch (error) {
       if (!disk.hasPower || !(error instanceof ProtocolError)) throw error;
-      const isRecorded = recordsIn(ledger, session.id).endOf(script.role, device.id).hasEnded;
-      if (disk.refusals === refusals || (isRecorded && error.code !== "Storage"))
-        throw isAboutUndo(error) ? error : (failure ?? error);
-      if (seen.abort) failure ??= error;
-      if (!(yield* awaitSpace(disk, options, error.where.step ?? ""))) throw failure ?? error;
-      if (failure !== undefined) writeLateAbort(options, script, failure);
+      const isEndRecorded = recordsIn(ledger, session.id).endOf(script.role, device.id).hasEnded;
+      if (disk.refusals === refusals || (isEndRecorded && error.code !== "Storage"))
+        throw isAboutUndo(error) ? error : (firstAbortError ?? error);
+      if (seen.abort) firstAbortError ??= error;
+      if (!(yield* awaitSpace(disk, options, error.where.step ?? "")))
+        throw firstAbortError ?? error;
+      if (firstAbortError !== undefined) writeLateAbort(options, script, firstAbortError);
     }
   }
 }
@@ -58,7 +62,7 @@ function isAboutUndo({ reason }: ProtocolError): boolean {
 /** Waits until the disk has space. Returns false if it is still full after `maxDoubt` epochs. */
 function* awaitSpace(
   disk: SimulatedDisk,
-  { time, maxDoubt }: Options,
+  { time, maxDoubt }: RetryOptions,
   step: string,
 ): Task<boolean> {
   const since = time.epoch();

@@ -1,7 +1,8 @@
 /**
- * Simulates an account's group signatures. One key stands in for FROST, under the conditions of
- * real devices: a threshold of participants must accept the draft (the unsigned event), and each
- * slot gets only one payload. If the request names a `judge`, that device must be among them.
+ * Simulates the signature with which an account's devices jointly sign an event. One ordinary key
+ * stands in for FROST threshold signing, under the same conditions: a threshold of participants
+ * must accept the draft (the unsigned event), and an author gets only one payload signed per
+ * iteration of a step.
  */
 import { accepted, rejected } from "../../../dsl/model/action.ts";
 import type { Verdict } from "../../../dsl/model/action.ts";
@@ -30,10 +31,15 @@ export class SimulatedGroup implements PollingGroup {
     this.#threshold = threshold;
   }
 
+  /** Returns the object through which a device accepts or refuses drafts. */
   draftsOf(device: string): Drafts {
     return getOrMake(this.#drafts, device, () => new Drafts());
   }
 
+  /**
+   * Signs an event. A second request for the same session, step, iteration and author gets the
+   * first payload and signature.
+   */
   sign(event: GroupEvent): GroupSigned {
     const slot = [event.session, event.step, event.iteration, event.author].join(" ");
     return getOrMake(this.#signed, slot, () => ({
@@ -43,8 +49,9 @@ export class SimulatedGroup implements PollingGroup {
   }
 
   /**
-   * Waits until enough participants have accepted the event. Throws `Aborted` once too many have
-   * refused, or `Timeout`.
+   * Waits until a threshold of participants has accepted the event. If the request names a `judge`,
+   * that device must be among them. The author counts as accepting, unless it is the judge.
+   * @throws ProtocolError `Aborted` once too many have refused, or `Timeout`
    */
   *awaitApproval({ event, session, judge, wait }: ApprovalRequest): Task<void> {
     const players = [...new Set(Object.values(session.participants).flat())];
@@ -53,7 +60,7 @@ export class SimulatedGroup implements PollingGroup {
     const verdicts = new Map<string, Verdict>();
     if (judge !== event.author) verdicts.set(event.author, accepted);
     const missing = (): readonly string[] => players.filter((id) => !verdicts.has(id));
-    const suffice = (signers: readonly string[]): boolean =>
+    const areEnough = (signers: readonly string[]): boolean =>
       signers.length >= needed && (judge === undefined || signers.includes(judge));
     const failure = (code: "Aborted" | "Timeout", why: string): ProtocolError => {
       const what = `the group did not sign ${event.type}: ${why}`;
@@ -70,8 +77,8 @@ export class SimulatedGroup implements PollingGroup {
     const aborted = abortWatch(wait);
     const check = (): ProtocolError | "approved" | undefined => {
       const approving = players.filter((id) => verdicts.get(id)?.accepted === true);
-      if (suffice(approving)) return "approved";
-      if (suffice([...approving, ...missing()])) return aborted.check();
+      if (areEnough(approving)) return "approved";
+      if (areEnough([...approving, ...missing()])) return aborted.check();
       const refusals = [...verdicts].flatMap(([id, verdict]) =>
         verdict.accepted ? [] : [`${id} (${verdict.reason ?? "uncounted"})`],
       );
@@ -96,6 +103,10 @@ export class SimulatedGroup implements PollingGroup {
     };
   }
 
+  /**
+   * Asks each of the devices for its verdict on the event, and adds those that are ready to
+   * `verdicts`.
+   */
   *#poll(
     event: GroupEvent,
     devices: readonly string[],

@@ -55,6 +55,7 @@ export type Part = Begun &
  * steps. It is short because a simulation must end, and idle epochs cost heartbeats.
  */
 const MAX_DOUBT = 300;
+/** The most epochs for which a role stays to veto another role's overdue sleep. */
 const MAX_VETO_STAY = 600;
 
 export class SimulatedHost {
@@ -77,7 +78,10 @@ export class SimulatedHost {
     this.#hooks = hooks;
   }
 
-  /** Starts or resumes a role. */
+  /**
+   * Starts or resumes a role. If the session has steps with `undo`, a role that fails on a full
+   * disk is run again once there is space.
+   */
   play(script: Script, signal: AbortSignal): Task<Outcome> {
     const { disk } = this.#device;
     if (disk === undefined || !this.#hasUndo) return this.#attempt(script, { signal });
@@ -88,32 +92,33 @@ export class SimulatedHost {
   /** Runs a device's startup clean-up for a role that ended before the restart. */
   settle(script: Script): void {
     const host = this.#hostFor(this.#optionsOf(script, undefined));
-    // If erasing fails, the next start tries again.
-    if (this.#isIdle) host.settlement.settleIfOver(this.part.session.id).catch(() => undefined);
-    this.#followCalls(host);
+    // Ignore a failed clean-up, because the next start tries again.
+    if (this.#haveAllRolesEnded)
+      host.settlement.settleIfOver(this.part.session.id).catch(() => undefined);
+    this.#propagateAbortsToCalls(host);
   }
 
   get #hasUndo(): boolean {
     return Object.values(this.part.scripts).some(hasUndoSteps);
   }
 
-  get #isIdle(): boolean {
+  get #haveAllRolesEnded(): boolean {
     return this.#device.roles.every(({ end }) => end !== undefined);
   }
 
   *#attempt(
     script: Script,
-    own: Partial<RoleOptions> & { readonly signal: AbortSignal },
+    overrides: Partial<RoleOptions> & { readonly signal: AbortSignal },
   ): Task<Outcome> {
     const { id, keys, time, keeper } = this.#device;
     const { inputs, group, streamIterations } = this.part;
     const options = this.#optionsOf(script, inputs(keys, time, keeper));
     const host = this.#hostFor(options);
-    const role = { ...options, group, drafts: group.draftsOf(id), ...own };
+    const role = { ...options, group, drafts: group.draftsOf(id), ...overrides };
     try {
       return yield* host.task(hasStream(script) ? withStreamsCut(role, streamIterations) : role);
     } finally {
-      this.#followCalls(host);
+      this.#propagateAbortsToCalls(host);
     }
   }
 
@@ -164,12 +169,12 @@ export class SimulatedHost {
    * Once the device's roles have ended, records their abort in the nested calls that they never
    * entered.
    */
-  #followCalls(host: SessionHost): void {
+  #propagateAbortsToCalls(host: SessionHost): void {
     if (!this.#hasUndo) return;
     const device = this.#device;
     const { ledger } = device;
     host.settlement.followAborts((session, work) => {
-      const run = (): void => void (device.ledger === ledger && this.#isIdle && work());
+      const run = (): void => void (device.ledger === ledger && this.#haveAllRolesEnded && work());
       if (session !== this.part.session.id)
         this.#scheduler.plan({ kind: "resume", actor: device.id }, () => device.act(run));
     });
@@ -186,8 +191,8 @@ export function placeIn(
 }
 
 /**
- * Returns a device's outcome rule and host settings. A simulated server has a store, and its
- * clients have folders.
+ * Returns who decides whether a session's steps are undone (all peers, or the server), and the
+ * device's host settings. A simulated server has a store, and its clients have folders.
  */
 export function hostingIn({ id }: SimulatedDevice, { server, scripts, session }: Begun): Hosting {
   if (server === undefined) return { rule: PEERS, settings: PRESETS.agent };

@@ -14,7 +14,7 @@ import type { Device } from "../../event/device.ts";
  * simulation replaces the device's `random`.
  */
 const keysByName = boundedCache<Device>(256);
-const votes = boundedCache<VotingSecret>(256);
+const votingSecrets = boundedCache<VotingSecret>(256);
 const rosters = boundedCache<AccountRoster>(64);
 
 /**
@@ -33,18 +33,25 @@ export function keysOf(name: string, isTagged: boolean): Device {
   return { ...keys, signing: { tag, ...keys.signing } };
 }
 
-/** Returns a device's voting secret, which covers only a few membership changes. */
-export function votesOf(name: string): VotingSecret {
-  return votes.getOrMake(name, () =>
+/**
+ * Returns the secret with which a device signs its votes on membership changes. It covers only four
+ * membership versions.
+ */
+export function votingSecretOf(name: string): VotingSecret {
+  return votingSecrets.getOrMake(name, () =>
     makeVotingSecret(seededEntropy("simulated vote", name)(32), 0, 4),
   );
 }
 
+/** Returns the initial member list of an account of these devices. It is cached by their names. */
 export function rosterOf(devices: readonly Device[]): AccountRoster {
   const names = devices.map(({ id }) => id).join(" ");
   return rosters.getOrMake(names, () =>
     accountRoster(
-      devices.map((each) => ({ ...publicSide(each), votingKey: votingKeyOf(votesOf(each.id)) })),
+      devices.map((each) => ({
+        ...publicSide(each),
+        votingKey: votingKeyOf(votingSecretOf(each.id)),
+      })),
     ),
   );
 }

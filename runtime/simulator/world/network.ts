@@ -44,11 +44,14 @@ interface Filter {
   readonly isHeld: (event: SignedEvent) => boolean;
 }
 
+/** One direction of a connection between two devices. */
 interface Direction {
   readonly from: string;
   readonly to: string;
+  /** Identifies this direction's deliveries to the scheduler. */
   readonly happening: Happening;
   readonly chance: Chance;
+  /** The number of messages in flight. */
   underWay: number;
 }
 
@@ -123,7 +126,7 @@ export class SimulatedNetwork {
       for (const inbox of inboxes) inbox.close();
     };
     const end = (from: string, to: string, own: Inbox, other: Inbox): Channel => {
-      const happening = { kind: "deliver", actor: nameOf(from, to) } as const;
+      const happening = { kind: "deliver", actor: linkName(from, to) } as const;
       const direction = { from, to, happening, chance: this.#chanceOf(from, to), underWay: 0 };
       const deliver = (bytes: Uint8Array): void => other.receive(this.#filtered(bytes, to));
       return own.channel({ send: (bytes) => this.#send(direction, bytes, deliver), close });
@@ -136,7 +139,7 @@ export class SimulatedNetwork {
    * be lost every time.
    */
   #chanceOf(from: string, to: string): Chance {
-    const name = nameOf(from, to);
+    const name = linkName(from, to);
     const chance = this.#chances.get(name) ?? new Chance(this.#seed, "network", name);
     this.#chances.set(name, chance);
     return chance;
@@ -155,13 +158,13 @@ export class SimulatedNetwork {
     const isDoubled = chance.happens(duplicates);
     if (isDoubled) this.#stats.duplicated += 1;
     for (let copy = isDoubled ? 2 : 1; copy > 0; copy -= 1) {
-      this.#carry(direction, chance.between(least, most), () =>
+      this.#scheduleDelivery(direction, chance.between(least, most), () =>
         deliver(this.#copies ? bytes.slice() : bytes),
       );
     }
   }
 
-  #carry(direction: Direction, latency: number, deliver: () => void): void {
+  #scheduleDelivery(direction: Direction, latency: number, deliver: () => void): void {
     direction.underWay += 1;
     const arrive = (): void => {
       direction.underWay -= 1;
@@ -171,6 +174,9 @@ export class SimulatedNetwork {
     this.#scheduler.plan(direction.happening, arrive, { epoch: this.#scheduler.epoch + latency });
   }
 
+  /**
+   * Returns a replication message without the events that are being withheld from the device `to`.
+   */
   #filtered(bytes: Uint8Array, to: string): Uint8Array {
     if (this.#filters.size === 0) return bytes;
     const filters = [...this.#filters].filter((each) => each.to.includes(to));
@@ -189,6 +195,6 @@ export class SimulatedNetwork {
   }
 }
 
-function nameOf(from: string, to: string): string {
+function linkName(from: string, to: string): string {
   return `${from} to ${to}`;
 }

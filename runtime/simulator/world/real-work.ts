@@ -7,10 +7,10 @@ import { epochsOf } from "../../time/durations.ts";
 import { soon, wallClock } from "../../time/wall-clock.ts";
 
 /**
- * Starts a timer that calls `isOver` when work has taken too long. Returns a function that cancels
- * it.
+ * Starts a real-time timer that calls `onTimeout` when work has taken too long. Returns a function
+ * that cancels it.
  */
-export type Patience = (isOver: () => void) => () => void;
+export type Patience = (onTimeout: () => void) => () => void;
 
 /** Promises that only simulated time can settle, so simulated time must not wait for them. */
 export const simulatedWork: WeakSet<Promise<unknown>> = new WeakSet();
@@ -26,6 +26,10 @@ export class RealWork {
     return this.#running.size > 0;
   }
 
+  /**
+   * Starts tracking the promises. It skips those that were added before, even if they have timed
+   * out, and those in `simulatedWork`.
+   */
   add(promises: readonly Promise<unknown>[], patience: Patience): void {
     for (const promise of promises) {
       if (this.#seen.has(promise) || simulatedWork.has(promise)) continue;
@@ -66,11 +70,11 @@ export function nextTurn(): Promise<void> {
  */
 export function patienceOf(timeout: number | Duration): Patience {
   const seconds = epochsOf("actionTimeout", timeout, wallClock({ epochMs: 1000 }));
-  return (isOver) => {
+  return (onTimeout) => {
     const time = wallClock({ epochMs: 50 });
     let cancel = (): void => undefined;
     const wait = (turns: number): void => {
-      cancel = time.at(time.epoch() + 1, () => (turns <= 0 ? isOver() : wait(turns - 1)));
+      cancel = time.at(time.epoch() + 1, () => (turns <= 0 ? onTimeout() : wait(turns - 1)));
     };
     wait(seconds * 20);
     return () => cancel();

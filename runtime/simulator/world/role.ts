@@ -35,13 +35,14 @@ interface RoleServices {
 export class SimulatedRole {
   readonly place: RolePlace;
   readonly #start: (signal: AbortSignal) => Task<Outcome>;
-  readonly #world: RoleServices;
+  readonly #services: RoleServices;
   #task: Task<void> | undefined;
+  /** Returns the conditions that the role waits for. Absent unless it waits for events or time. */
   #wake: (() => readonly WakeCondition[]) | undefined;
   #acting: ErrorPlace | undefined;
   #end: End | undefined;
   /** True while the role's generator is executing, during which it cannot be closed. */
-  #isActing = false;
+  #isExecuting = false;
   readonly #canceller = new AbortController();
 
   constructor(
@@ -51,14 +52,15 @@ export class SimulatedRole {
   ) {
     this.place = place;
     this.#start = start;
-    this.#world = world;
+    this.#services = world;
   }
 
   /** Schedules the cancellation of the role, as an application's `cancel` would cause it. */
   cancel(reason?: string): void {
-    this.#world.resume(() => this.#canceller.abort(reason));
+    this.#services.resume(() => this.#canceller.abort(reason));
   }
 
+  /** The role's result or error, or `undefined` if it has not ended. */
   get end(): End | undefined {
     return this.#end;
   }
@@ -68,13 +70,16 @@ export class SimulatedRole {
     return this.#acting;
   }
 
-  /** Starts the role, or restarts it after a crash. */
+  /**
+   * Starts the role, or restarts it after a crash. For a role that has already ended, it runs only
+   * the startup clean-up.
+   */
   begin(): void {
-    if (this.#end !== undefined) return this.#world.cleanUp();
+    if (this.#end !== undefined) return this.#services.cleanUp();
     if (this.#task !== undefined) return;
     const task = this.#play();
     this.#task = task;
-    this.#world.resume(() => this.#step(task));
+    this.#services.resume(() => this.#step(task));
   }
 
   /** Stops the role because its device has crashed, and discards its in-memory state. */
@@ -82,8 +87,8 @@ export class SimulatedRole {
     const task = this.#task;
     this.#task = undefined;
     this.#wake = undefined;
-    this.#world.asks(this, false);
-    if (!this.#isActing) task?.return();
+    this.#services.asks(this, false);
+    if (!this.#isExecuting) task?.return();
   }
 
   waiting(): readonly Waiter[] {
@@ -99,7 +104,7 @@ export class SimulatedRole {
       this.#end = { device, role, ...outcome };
     } catch (error) {
       // After a power loss, the role has not ended: it restarts with its device.
-      if (!this.#world.hasPower()) return;
+      if (!this.#services.hasPower()) return;
       if (!(error instanceof ProtocolError)) throw error;
       this.#end = { device, role, error };
     }
@@ -111,15 +116,15 @@ export class SimulatedRole {
    */
   #step(task: Task<void>): void {
     if (task !== this.#task) return;
-    this.#isActing = true;
+    this.#isExecuting = true;
     const next = task.next();
-    this.#isActing = false;
+    this.#isExecuting = false;
     this.#acting = next.done === true ? undefined : next.value.acting;
     if (task !== this.#task) {
       task.return();
       return;
     }
-    this.#world.asks(this, next.done !== true && next.value.isAsking === true);
+    this.#services.asks(this, next.done !== true && next.value.isAsking === true);
     if (next.done === true) {
       this.#task = undefined;
       this.#wake = undefined;
@@ -128,13 +133,13 @@ export class SimulatedRole {
     const { value } = next;
     const proceed = (): void => this.#step(task);
     this.#wake = value.wake;
-    if (value.calls !== undefined) this.#world.calls(value.calls);
-    const isPassing = this.#world.isSlow && value.acting !== undefined;
+    if (value.calls !== undefined) this.#services.calls(value.calls);
+    const letsTimePass = this.#services.isSlow && value.acting !== undefined;
     // Resume one microtask later, so that a cancellation writes its record first, as on a real
     // device.
     const until: Pause["until"] = (resume) =>
       value.until(() => void Promise.resolve().then(resume));
-    if (value.wake === undefined && !isPassing) this.#world.busy(until, proceed);
-    else value.until(() => this.#world.resume(proceed));
+    if (value.wake === undefined && !letsTimePass) this.#services.busy(until, proceed);
+    else value.until(() => this.#services.resume(proceed));
   }
 }

@@ -6,6 +6,9 @@ import type { DueOrder, TimeSource } from "../../time/time-source.ts";
 
 /** A piece of work that the scheduler can run next. @tier advanced */
 export interface Happening {
+  /**
+   * What the work does: continue a role, deliver a message, fire a timer, or start or end a fault.
+   */
   readonly kind: "resume" | "deliver" | "timer" | "fault";
   /** The device, or the link between two devices, that the work belongs to. */
   readonly actor: string;
@@ -28,10 +31,13 @@ interface Planned extends Happening {
   readonly isIdle: boolean;
 }
 
-interface Moment {
+interface EpochQueue {
   readonly epoch: number;
   /** The epoch's ordinary work, which all runs before its `deadlines`. */
   readonly work: Planned[];
+  /**
+   * The epoch's timeouts. They run last, so that a message that arrives at a deadline is in time.
+   */
   readonly deadlines: Planned[];
 }
 
@@ -39,11 +45,11 @@ interface Moment {
 export class SimulationScheduler {
   readonly #strategy: Strategy;
   /** The pending work, grouped and sorted by epoch. */
-  readonly #moments: Moment[] = [];
+  readonly #queues: EpochQueue[] = [];
   #epoch = 0;
   #steps = 0;
   /** The number of pending items that are not background work. */
-  #open = 0;
+  #foregroundCount = 0;
 
   constructor(strategy: Strategy) {
     this.#strategy = strategy;
@@ -61,7 +67,7 @@ export class SimulationScheduler {
 
   /** True if only background work, such as heartbeats, is pending. */
   get isIdle(): boolean {
-    return this.#open === 0;
+    return this.#foregroundCount === 0;
   }
 
   /**
@@ -74,33 +80,33 @@ export class SimulationScheduler {
   ): () => void {
     const { kind, actor } = happening;
     const planned: Planned = { kind, actor, run, isIdle };
-    const moment = this.#momentAt(Math.max(epoch, this.#epoch));
-    const list = order === "work" ? moment.work : moment.deadlines;
+    const queue = this.#queueAt(Math.max(epoch, this.#epoch));
+    const list = order === "work" ? queue.work : queue.deadlines;
     list.push(planned);
-    if (!isIdle) this.#open += 1;
+    if (!isIdle) this.#foregroundCount += 1;
     return () => {
       const index = list.indexOf(planned);
       if (index < 0) return;
       list.splice(index, 1);
-      if (!isIdle) this.#open -= 1;
+      if (!isIdle) this.#foregroundCount -= 1;
     };
   }
 
   /** Runs the next piece of work. Returns false if none is due by the epoch `until`. */
   step(until = Number.POSITIVE_INFINITY): boolean {
-    for (let [moment] = this.#moments; moment !== undefined; [moment] = this.#moments) {
-      if (moment.epoch > until) break;
-      const list = moment.work.length > 0 ? moment.work : moment.deadlines;
+    for (let [queue] = this.#queues; queue !== undefined; [queue] = this.#queues) {
+      if (queue.epoch > until) break;
+      const list = queue.work.length > 0 ? queue.work : queue.deadlines;
       if (list.length === 0) {
-        this.#moments.shift();
+        this.#queues.shift();
         continue;
       }
       const index = list.length === 1 ? 0 : this.#strategy.pick(list);
       const [next] = list.splice(index, 1);
       if (next === undefined) throw new RangeError(`a strategy picked ${index} of ${list.length}`);
-      this.#epoch = moment.epoch;
+      this.#epoch = queue.epoch;
       this.#steps += 1;
-      if (!next.isIdle) this.#open -= 1;
+      if (!next.isIdle) this.#foregroundCount -= 1;
       next.run();
       return true;
     }
@@ -112,19 +118,20 @@ export class SimulationScheduler {
     this.#epoch = Math.max(this.#epoch, epoch);
   }
 
-  #momentAt(epoch: number): Moment {
-    const index = this.#moments.findLastIndex((moment) => moment.epoch <= epoch);
-    const found = this.#moments[index];
+  #queueAt(epoch: number): EpochQueue {
+    const index = this.#queues.findLastIndex((queue) => queue.epoch <= epoch);
+    const found = this.#queues[index];
     if (found?.epoch === epoch) return found;
-    const moment = { epoch, work: [], deadlines: [] };
-    this.#moments.splice(index + 1, 0, moment);
-    return moment;
+    const queue = { epoch, work: [], deadlines: [] };
+    this.#queues.splice(index + 1, 0, queue);
+    return queue;
   }
 }
 
 interface Planning {
   readonly epoch?: number;
   readonly order?: DueOrder;
+  /** If true, the work is background work, which does not keep the simulation running. */
   readonly isIdle?: boolean;
 }
 

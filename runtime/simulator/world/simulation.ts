@@ -31,7 +31,7 @@ import { SimulatedDisk } from "./disk.ts";
 import { SimulatedGroup } from "./group.ts";
 import type { HostHooks } from "./host.ts";
 import { SimulatedHost } from "./host.ts";
-import { keysOf, rosterOf, votesOf } from "./keys.ts";
+import { keysOf, rosterOf, votingSecretOf } from "./keys.ts";
 import { SimulatedNetwork } from "./network.ts";
 import type { NetworkOptions, NetworkStats } from "./network.ts";
 import type { Patience } from "./real-work.ts";
@@ -80,6 +80,10 @@ export interface SimulationOptions extends HostHooks {
   readonly scriptOf?: (script: Script, device: SimulatedDevice, session: Session) => Script;
 }
 
+/**
+ * The connection between two devices, with a replicator at each end for each ledger that they
+ * share.
+ */
 interface Link {
   ends: readonly [SimulatedDevice, SimulatedDevice];
   replicators: readonly Replicator[];
@@ -97,18 +101,20 @@ export class Simulation {
   readonly #devices = new Map<string, SimulatedDevice>();
   readonly #links: Link[] = [];
   readonly #twins: SimulatedDevice[] = [];
-  readonly #calls = new RealWork();
+  /** The pending user functions for which simulated time waits, up to `signalPatience`. */
+  readonly #runningActions = new RealWork();
   #roster: AccountRoster | undefined;
   #sessions = 0;
   /**
    * The number of roles that are blocked on real asynchronous work. The simulation pauses until it
    * is 0.
    */
-  #busy = 0;
+  #blockedRoles = 0;
   /** The roles with a pending action that may answer in response to simulated events. */
   readonly #asking = new Set<SimulatedRole>();
   /** True while replicas sync periodically, which is how they recover lost messages. */
   #syncsPeriodically = true;
+  /** Ends the current wait of `#untilFree`. */
   #wake = (): void => undefined;
 
   constructor(seed: number | string, options: SimulationOptions = {}) {
@@ -138,11 +144,11 @@ export class Simulation {
     }
     const keys = names.map((name) => ({
       ...keysOf(name, tags),
-      ...this.#memoryOf("device", name),
+      ...this.#createRandomAndStorage("device", name),
     }));
     const roster = rosterOf(keys);
     this.#roster = roster;
-    for (const { id, erasable } of keys) void keepSecret(erasable, votesOf(id));
+    for (const { id, erasable } of keys) void keepSecret(erasable, votingSecretOf(id));
     for (const each of keys) this.#devices.set(each.id, this.#makeDevice(each, roster));
     const devices = [...this.#devices.values()];
     devices.forEach((left, index) => {
@@ -180,7 +186,7 @@ export class Simulation {
    */
   addTwin(id: string, heardBy: readonly string[]): void {
     const first = this.device(id);
-    const own = this.#memoryOf("twin", id);
+    const own = this.#createRandomAndStorage("twin", id);
     // Share the sealing keys, so that the twin can decrypt messages sealed to the original.
     const load: ErasableSecrets["load"] = (name) =>
       (name.startsWith("sealing-") ? first.keys : own).erasable.load(name);
@@ -269,8 +275,8 @@ export class Simulation {
    */
   async run(roles: readonly SimulatedRole[], until?: number): Promise<readonly End[]> {
     // If the scheduler is idle, any unfinished roles are on devices that are off.
-    const isOpen = () => !this.scheduler.isIdle && roles.some(({ end }) => end === undefined);
-    await this.#runWhile(isOpen, until);
+    const canProgress = () => !this.scheduler.isIdle && roles.some(({ end }) => end === undefined);
+    await this.#runWhile(canProgress, until);
     return roles.flatMap(({ end }) => end ?? []);
   }
 
@@ -334,14 +340,20 @@ export class Simulation {
     await this.runUntilIdle();
   }
 
+  /**
+   * Runs scheduled work while `shouldContinue` holds, up to the epoch `until`. Nothing runs while a
+   * role is blocked on real asynchronous work. While a tracked user function is pending, only the
+   * current epoch's work runs.
+   */
   async #runWhile(shouldContinue: () => boolean, until?: number): Promise<void> {
     for (;;) {
       if (this.#asking.size > 0) await flushMicrotasks();
-      // An answer that is ready may still be passing through the runtime's own promises.
+      // A function's result may still be passing through the runtime's promises, so let it arrive
+      // before time moves.
       if (this.#options.slowFunctions === true) await flushMicrotasks().then(flushMicrotasks);
-      if (this.#busy > 0) await this.#untilFree();
-      else if (this.#calls.isRunning) {
-        if (!this.scheduler.step(this.scheduler.epoch)) await this.#calls.next();
+      if (this.#blockedRoles > 0) await this.#untilFree();
+      else if (this.#runningActions.isRunning) {
+        if (!this.scheduler.step(this.scheduler.epoch)) await this.#runningActions.next();
       } else if (!shouldContinue() || !this.scheduler.step(until)) return;
     }
   }
@@ -371,7 +383,7 @@ export class Simulation {
    * Creates a device's random source and erasable storage. Unlike its keys, these are specific to
    * this simulation.
    */
-  #memoryOf(kind: string, id: string): Pick<Device, "erasable" | "random"> {
+  #createRandomAndStorage(kind: string, id: string): Pick<Device, "erasable" | "random"> {
     const draw = seededEntropy(this.seed, kind, id);
     const { drawn } = this.#options;
     const random: Device["random"] = (length) => {
@@ -413,13 +425,13 @@ export class Simulation {
         if (isAsking) this.#asking.add(role);
         else this.#asking.delete(role);
       },
-      calls: (promises) => signalPatience && this.#calls.add(promises, signalPatience),
+      calls: (promises) => signalPatience && this.#runningActions.add(promises, signalPatience),
       busy: (until, run) => {
-        this.#busy += 1;
+        this.#blockedRoles += 1;
         until(() => {
-          this.#busy -= 1;
+          this.#blockedRoles -= 1;
           run();
-          if (this.#busy === 0) this.#wake();
+          if (this.#blockedRoles === 0) this.#wake();
         });
       },
     });
@@ -431,19 +443,20 @@ export class Simulation {
     return played;
   }
 
+  /** Closes a link's connections, and opens new ones unless one of its devices is off. */
   #connect(link: Link): void {
     disconnect(link);
     const [left, right] = link.ends;
     if (left.state === "off" || right.state === "off") return;
-    const repeated = ({ time }: SimulatedDevice) =>
+    const periodicSync = ({ time }: SimulatedDevice) =>
       this.#syncsPeriodically ? { every: { time: time.idle(), epochs: SYNC_EVERY } } : {};
     link.replicators = [...left.ledgers].flatMap(([name, ledger]) => {
       const other = right.ledgers.get(name);
       if (other === undefined) return [];
       const [near, far] = this.network.connect(left.id, right.id);
       return [
-        replicate(ledger, near, right.id, repeated(left)),
-        replicate(other, far, left.id, repeated(right)),
+        replicate(ledger, near, right.id, periodicSync(left)),
+        replicate(other, far, left.id, periodicSync(right)),
       ];
     });
   }

@@ -14,13 +14,13 @@ import { simulatedWork } from "./real-work.ts";
 
 type Role = RoleOptions & { readonly signal: AbortSignal };
 
-interface CutOptions {
+interface LimitOptions {
   readonly iterations: number | undefined;
   readonly cancel: (reason: string) => Promise<void>;
   readonly ledger: RoleOptions["ledger"];
 }
 
-interface CutContext {
+interface LimitStepContext {
   /** The id of the session, call or segment in which the iteration ends. */
   readonly session: string;
   readonly signal: AbortSignal;
@@ -28,13 +28,15 @@ interface CutContext {
 
 const CANCEL_REASON = "the simulator ends a stream";
 
-/**
- * The default iteration limit of a stream without an exit. `WITH_EXIT_LIMIT` is that of a stream
- * that can end by itself.
- */
+/** The default iteration limit of a stream without an exit. */
 const ENDLESS_LIMIT = 20;
+/** The default iteration limit of a stream that can end by itself. */
 const WITH_EXIT_LIMIT = 1000;
 
+/**
+ * Returns the role's options, changed so that the role cancels itself after `iterations` iterations
+ * of any stream. If that is `undefined`, the default limits apply.
+ */
 export function withStreamsCut(role: Role, iterations: number | undefined): Role {
   const end = new AbortController();
   const { time, ledger } = role;
@@ -46,7 +48,7 @@ export function withStreamsCut(role: Role, iterations: number | undefined): Role
     simulatedWork.add(cut);
     return cut;
   };
-  const script = cutAfter(role.script, { iterations, cancel, ledger });
+  const script = withIterationLimit(role.script, { iterations, cancel, ledger });
   return { ...role, script, signal: anySignal([role.signal, end.signal]) };
 }
 
@@ -59,25 +61,25 @@ export function isStreamCut({ reason, detail }: ProtocolError): boolean {
  * Adds a step to each stream that calls `cancel` once the stream has run `iterations` times in a
  * row.
  */
-function cutAfter(script: Script, options: CutOptions): Script {
+function withIterationLimit(script: Script, options: LimitOptions): Script {
   const { iterations, cancel, ledger } = options;
   const endless = endlessLoops(script);
   const loops = allNodes(script.steps).filter((node) => node.instruction === "Loop");
-  const streams = streamsIn(script.steps);
+  const streams = streamLabelsIn(script.steps);
   const counts = new Map<string, number>();
   /** Returns a step that resets the iteration counts of the streams nested in a repeating loop. */
-  const resetter = (label: string, inner: readonly string[]): ScriptNode => {
-    const action = ({ session }: CutContext): void => {
+  const resetStep = (label: string, inner: readonly string[]): ScriptNode => {
+    const action = ({ session }: LimitStepContext): void => {
       for (const stream of inner) counts.delete(keyOf(session, stream));
     };
     return { instruction: "Compute", label, action };
   };
   const keyOf = (session: string, label: string): string =>
     `${sessionOn(ledger, session)?.segment?.of ?? session} ${label}`;
-  const cutter = (label: string): ScriptNode => {
+  const limitStep = (label: string): ScriptNode => {
     const limit = iterations ?? (endless.has(label) ? ENDLESS_LIMIT : WITH_EXIT_LIMIT);
     const { length = 0 } = script.streams?.find(({ loop }) => loop === label) ?? {};
-    const action = (context: CutContext): Promise<void> | undefined => {
+    const action = (context: LimitStepContext): Promise<void> | undefined => {
       const { segment } = sessionOn(ledger, context.session) ?? {};
       const key = keyOf(context.session, label);
       // After a restart, a role replays only its current segment, so count from that segment's
@@ -93,20 +95,20 @@ function cutAfter(script: Script, options: CutOptions): Script {
   };
   const cut = (node: ScriptNode): readonly ScriptNode[] => {
     if (node.instruction === "RunSubProtocol")
-      return [{ ...node, script: cutAfter(node.script, options) }];
+      return [{ ...node, script: withIterationLimit(node.script, options) }];
     if (node.instruction !== "Again") return [node];
     const { label } = node;
-    const inner = loops.flatMap((loop) => (loop.label === label ? streamsIn(loop.steps) : []));
+    const inner = loops.flatMap((loop) => (loop.label === label ? streamLabelsIn(loop.steps) : []));
     return [
-      ...(inner.length > 0 ? [resetter(label, inner)] : []),
-      ...(streams.includes(label) ? [cutter(label)] : []),
+      ...(inner.length > 0 ? [resetStep(label, inner)] : []),
+      ...(streams.includes(label) ? [limitStep(label)] : []),
       node,
     ];
   };
   return { ...script, steps: changedBody(script.steps, (body) => body.flatMap(cut)) };
 }
 
-function streamsIn(body: ScriptBody): readonly string[] {
+function streamLabelsIn(body: ScriptBody): readonly string[] {
   return allNodes(body).flatMap((node) =>
     node.instruction === "Loop" && node.atMost === UNTIL_CANCELLED ? node.label : [],
   );

@@ -7,7 +7,7 @@ import type { RequestOperationLock } from "../../../protocols/index.ts";
 import type { Requested } from "../../../protocols/locking/context.ts";
 import { requestedGrant } from "../../../protocols/locking/rules.ts";
 import { voteEvent } from "../../../runtime/index.ts";
-import { votesOf } from "../../../runtime/simulator/world/keys.ts";
+import { votingSecretOf } from "../../../runtime/simulator/world/keys.ts";
 import { lying, taking } from "../lying.ts";
 import { RivalDevices, endOf, lockOf, operation } from "../rivals.ts";
 
@@ -101,7 +101,7 @@ describe("a voter", () => {
       from: 0,
       lease: 1,
     };
-    const bob = { id: "bob", voting: votesOf("bob") };
+    const bob = { id: "bob", voting: votingSecretOf("bob") };
     ledger.append(voteEvent(ledger, bob, "GrantOperationLock", last, 0).bytes);
     await at.world.heal();
     for (const device of ["bob", "alice", "bob", "alice"]) {
@@ -115,7 +115,7 @@ describe("a voter", () => {
     const cheats = lying(voter, "Grant", (honest: object, context: Requested) => {
       if (context.self !== "carol") return honest;
       const { ledger } = context.device.keeper;
-      const carol = { id: "carol", voting: votesOf("carol") };
+      const carol = { id: "carol", voting: votingSecretOf("carol") };
       const vote = voteEvent(
         ledger,
         carol,
