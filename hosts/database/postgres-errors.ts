@@ -74,8 +74,8 @@ function adviceFor(owner: DatabaseOwner): readonly Advice[] {
 
 export class PostgresErrors {
   /**
-   * The database and server name for errors. Undefined if the URL has an unencoded password, in
-   * which case the parsed name may contain part of that password.
+   * The database and server name for errors. Undefined if the URL may have an unencoded password,
+   * since the parsed name could then contain part of it.
    */
   readonly #name: string | undefined;
   readonly #owner: DatabaseOwner;

@@ -112,9 +112,9 @@ export function hangUp(seat: ClientSeat): void {
  * is stored on either side, or has other clients.
  *
  * If the roles never finished writing (`link.isDone` is false), being online is enough, since the
- * greeting or the close code tells the server. Otherwise, outside a room, it returns once the
- * server has acknowledged the last events, and leaves the connection open for the server's own last
- * events. The frame handler then closes it. In a room, it waits for the connection to close.
+ * close code tells the server. Otherwise, outside a room, it returns once the server has
+ * acknowledged the last events, and leaves the connection open for the server's own last events.
+ * The frame handler then closes it. In a room, it waits for the connection to close.
  */
 export async function leave(seat: ClientSeat): Promise<void> {
   const { link } = seat;
