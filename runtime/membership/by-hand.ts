@@ -50,9 +50,9 @@ export function rosterWithOverride(
 }
 
 /**
- * Returns a 20-digit code that users compare on two screens before a device adopts a roster. It is
- * too long to match by brute force. It covers the account id and current constitution, which
- * determine all later changes, but not the earlier constitutions.
+ * Returns a 20-digit code that users compare on two screens before a device adopts a roster. The
+ * code is too long to match by brute force. It covers the account id and the roster's
+ * `constitution`, but not `earlier`.
  * @tier advanced
  */
 export function codeOf({ account, constitution }: AccountRoster): string {

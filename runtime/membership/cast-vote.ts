@@ -1,6 +1,7 @@
 /**
- * Casts a device's vote on a lock, counter, snapshot or session epoch. A device votes once per
- * slot, and not at all if it may have forgotten an earlier vote.
+ * Casts a device's vote on a lock, counter, snapshot or session epoch. A slot is one such decision,
+ * for example one grant of one lock. A device must never vote for two outcomes of a slot, so it
+ * must not vote if its ledger may have lost an earlier vote.
  */
 import { ProtocolError } from "../../dsl/errors/errors.ts";
 import type { AccountFact } from "../account/events.ts";
@@ -41,12 +42,13 @@ export function castVote(
 ): SignedEvent {
   const vote = voteEvent(ledger, voter, type, payload, epoch);
   const { session, step, iteration } = vote;
-  const said = ledger.events({ session, step, iteration, authors: [voter.id] });
+  const ownVotes = ledger.events({ session, step, iteration, authors: [voter.id] });
   const content = encode(payload);
   const { hash } = ledger.state.constitution;
-  // Votes are tallied per constitution, so an identical vote is cast again under a later one. Any
-  // other earlier vote stands.
-  const earlier = said.find(
+  // Votes are tallied per constitution (membership configuration), so after a membership change the
+  // same vote is signed again. In every other case, the device's earlier vote in this slot is
+  // returned.
+  const earlier = ownVotes.find(
     ({ authorization: by, ...one }) =>
       (by.kind === "vote" && by.constitution === hash) ||
       one.type !== type ||
@@ -58,10 +60,11 @@ export function castVote(
 }
 
 /**
- * Whether the ledger has all of the device's own events. After a rollback it lacks some until peers
- * resend them, and if the device wrote in the meantime its chain has forked.
- * @param last hash of the device's last vote
- * @param abandoned the ends of forks that a restore has left behind
+ * Whether the ledger has all of the device's own events, each of which names its predecessor. A
+ * ledger restored from a backup lacks the latest ones until peers resend them. If the device writes
+ * before that, its chain of events forks.
+ * @param last hash of the device's last vote, which is stored outside the ledger
+ * @param abandoned hashes of the last events of forked branches that are known and accepted
  */
 export function hasOwnHistory(
   ledger: Ledger,
@@ -91,7 +94,10 @@ export function missingHistoryError(device: string): ProtocolError {
   });
 }
 
-/** @throws ProtocolError `NotAdmitted` if the ledger refuses this device's event */
+/**
+ * Appends this device's own event to the ledger.
+ * @throws ProtocolError `NotAdmitted` if the ledger refuses this device's event
+ */
 export function requireAdmitted(ledger: Ledger, event: SignedEvent): void {
   const admission = ledger.append(event.bytes);
   if (admission.status !== "quarantined") return;

@@ -3,10 +3,12 @@
  * constitution, so votes split between two proposals would block the account for good. Devices
  * therefore agree before they vote.
  *
- * Each device announces the proposals that its user wants. Those that a quorum wants are considered
- * one per round: a device approves or not, becomes ready once a quorum approves, and votes once a
- * quorum is ready. If any device may have been ready for a proposal, the next round keeps it, and
- * dissenters defer to the quorum.
+ * Each device first sends `wanted` for the proposals that its user wants. Those that a quorum wants
+ * take turns, one per round. In a round, a device sends `approved`, naming that proposal or none.
+ * After a quorum of those it sends `ready`, which names a proposal only if a quorum approved it. A
+ * quorum of `ready` messages ends the round, and if a quorum names one proposal, the device votes
+ * for it. If only some do, the device approves that proposal in the next round even if its user
+ * does not want it, since another device may already have voted for it.
  */
 import type { Constitution } from "../account/constitution.ts";
 import type { ConstitutionSupport } from "../account/events.ts";
@@ -30,8 +32,8 @@ export interface Deliberation {
   /** Hashes of the proposals that this device's user has agreed to. */
   readonly wanted: ReadonlySet<string>;
   /**
-   * Whether a proposal is withdrawn. It keeps its round in the rotation, but is approved only if an
-   * earlier round carries it over.
+   * Whether the proposal with this hash is withdrawn or expired. It still takes its turn in the
+   * rounds, but this device approves it only if a device was ready for it in the previous round.
    */
   readonly isWithdrawn: (hash: string) => boolean;
 }
@@ -45,7 +47,7 @@ export type ConsensusMove =
  * The number of rounds allowed per proposal and quorum member. Without a limit, a Byzantine device
  * could keep the others busy forever.
  */
-const ROUNDS = 8;
+const ROUND_LIMIT_FACTOR = 8;
 
 /** Returns this device's next move in the consensus, or `undefined` if it must wait for others. */
 export function nextMove(deliberation: Deliberation): ConsensusMove | undefined {
@@ -60,17 +62,18 @@ export function nextMove(deliberation: Deliberation): ConsensusMove | undefined 
     if (successor !== undefined) return { kind: "vote", successor };
     before = round;
   }
-  const open = wishes.withQuorum(quorum).filter((choice) => proposed.has(choice));
-  if (round.number >= ROUNDS * quorum * open.length) return undefined;
+  const wantedByQuorum = wishes.withQuorum(quorum).filter((choice) => proposed.has(choice));
+  if (round.number >= ROUND_LIMIT_FACTOR * quorum * wantedByQuorum.length) return undefined;
   const [carried] = before?.ready.choices ?? [];
   if (carried !== undefined) return round.next(carried);
-  const candidate = open[round.number % open.length];
+  const candidate = wantedByQuorum[round.number % wantedByQuorum.length];
   // Use the device's announcement on the ledger, because after a restart its user may not have
   // answered again yet.
   const isWanted =
     candidate !== undefined && wishes.says(self, candidate) && !isWithdrawn(candidate);
-  // Do not run empty rounds: they would use up those that a proposal needs if it is made again.
-  if (open.every(isWithdrawn) && !round.hasApprovalOf(self)) return undefined;
+  // Start no round while all proposals are withdrawn. Rounds are limited, and a proposal that is
+  // made again will need them.
+  if (wantedByQuorum.every(isWithdrawn) && !round.hasApprovalOf(self)) return undefined;
   return round.next(isWanted ? candidate : undefined);
 }
 
@@ -107,11 +110,13 @@ class StageTally {
     return this.#by.get(choice)?.has(device) ?? false;
   }
 
+  /** Returns the hashes of the proposals that at least `quorum` devices named. */
   withQuorum(quorum: number): readonly string[] {
     return this.choices.filter((choice) => (this.#by.get(choice)?.size ?? 0) >= quorum);
   }
 }
 
+/** The `approved` and `ready` messages of one round. */
 class Round {
   readonly number: number;
   /**
@@ -128,8 +133,11 @@ class Round {
     const now = deliberation.said.filter((each) => each.round === round);
     this.#approved = new StageTally(now.filter(({ stage }) => stage === "approved"));
     const proven = new Set(this.#approved.withQuorum(deliberation.quorum));
-    const isProven = ({ choice }: Support): boolean => choice === undefined || proven.has(choice);
-    this.ready = new StageTally(now.filter((each) => each.stage === "ready" && isProven(each)));
+    const isBackedByApprovals = ({ choice }: Support): boolean =>
+      choice === undefined || proven.has(choice);
+    this.ready = new StageTally(
+      now.filter((each) => each.stage === "ready" && isBackedByApprovals(each)),
+    );
   }
 
   hasApprovalOf(device: string): boolean {

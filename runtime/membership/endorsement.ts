@@ -29,10 +29,11 @@ interface Endorsement {
    */
   readonly commitments: readonly Uint8Array[];
   readonly number: number;
+  /** A zero-knowledge proof that the author knows its share. */
   readonly proof: Uint8Array;
 }
 
-type Claim = Omit<Endorsement, "proof">;
+type EndorsementClaim = Omit<Endorsement, "proof">;
 
 const endorsement = record<Endorsement>({
   session: text({ max: 64 }),
@@ -45,27 +46,34 @@ const endorsement = record<Endorsement>({
 
 export const endorsements = noteType("recovery", "EndorseRecovery", endorsement);
 
+/** Adds to a guardian's claim the proof that it holds `share`. */
 export function endorse(
-  claim: Claim,
+  claim: EndorsementClaim,
   share: Uint8Array,
   { id, random }: { readonly id: string; readonly random: RandomBytes },
 ): Endorsement {
-  return { ...claim, proof: proveFactor(scalars.fromBytes(share), statementOf(claim, id), random) };
+  return {
+    ...claim,
+    proof: proveFactor(scalars.fromBytes(share), shareStatement(claim, id), random),
+  };
 }
 
-/** Valid endorsements of `recovered` by a threshold of the guardians of `base`; none if there are too few. */
+/**
+ * Returns valid endorsements of the constitution `recovered` by a threshold of the guardians of
+ * `base`, all with the same commitments. Returns an empty list if there are too few.
+ */
 export function endorsingQuorum(
   events: readonly SignedEvent[],
   base: Constitution,
   recovered: Constitution,
 ): readonly SignedEvent[] {
-  const byPackage = new Map<string, Map<number, SignedEvent>>();
+  const byCommitments = new Map<string, Map<number, SignedEvent>>();
   for (const event of events) {
     const { payload, author, session } = event;
     if (session !== endorsements.session || !fits(endorsement, payload)) continue;
     if (payload.recovered !== recovered.hash || !isValid(event, payload, base)) continue;
     const quorum = getOrMake(
-      byPackage,
+      byCommitments,
       show(payload.commitments),
       () => new Map<number, SignedEvent>(),
     );
@@ -85,12 +93,16 @@ function isValid(event: SignedEvent, claim: Endorsement, base: Constitution): bo
     isSignedBy(event, author.signingKey) &&
     base.keys.some((key) => equalBytes(key.groupKey, groupKey)) &&
     claim.commitments.every(isElement) &&
-    provesFactor(statementOf(claim, author.id), claim.proof)
+    provesFactor(shareStatement(claim, author.id), claim.proof)
   );
 }
 
-function statementOf(
-  { base, recovered, commitments, number }: Claim,
+/**
+ * Returns the statement that a guardian proves: it knows the discrete logarithm of its public
+ * share. The proof is bound to this recovery and this author.
+ */
+function shareStatement(
+  { base, recovered, commitments, number }: EndorsementClaim,
   author: string,
 ): FactorStatement {
   const occasion = labelled(

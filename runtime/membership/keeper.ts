@@ -2,6 +2,9 @@
  * `AccountKeeper`, a device's voter. It proposes changes of members and keys, asks its user about
  * other devices' proposals, runs the consensus, and casts the votes that lock and counter sessions
  * request.
+ * A constitution is one version of the account's membership, and its height is its sequence number.
+ * The device has one voting key per height, and erases it on voting for the next constitution, so
+ * that it cannot vote for a second one.
  */
 import type { Duration } from "../../dsl/model/duration.ts";
 import { ProtocolError } from "../../dsl/errors/errors.ts";
@@ -66,13 +69,13 @@ export interface ChangeOptions {
   /** Withdraws the proposal. A change that a quorum has already approved may still take effect. */
   readonly signal?: AbortSignal | undefined;
   /**
-   * When devices stop approving the proposal: a duration from now such as `"1h"`, or an epoch. A proposal that expires is
-   * also withdrawn by a restart.
+   * When devices stop approving the proposal: a duration from now such as `"1h"`, or an epoch. With
+   * `expires` set, the proposal is also withdrawn if this device restarts.
    */
   readonly expires?: number | Duration | undefined;
   /**
-   * The caller repeats this call after a restart. The proposal then stays open, and keeps the agreement it has collected.
-   *
+   * Set if the caller will repeat this call after a restart. The restart then does not withdraw the
+   * proposal, which keeps the agreement that it has collected.
    * @internal
    */
   readonly resumable?: boolean;
@@ -90,7 +93,7 @@ export class AccountKeeper {
   readonly #memory: VotingMemory;
   /** Hashes of the proposed constitutions that this device's user has agreed to. */
   readonly #wanted = new Set<string>();
-  /** Hashes of the proposal events that need no further question. */
+  /** Hashes of the proposal events that the user has already been asked about or has refused. */
   readonly #asked = new Set<string>();
   /** Unanswered questions, by the hash of the proposed constitution. */
   readonly #asking = new Map<string, AbortController>();
@@ -189,33 +192,43 @@ export class AccountKeeper {
   }
 
   /**
-   * Appends an event that carries a signature of the voting key, unless the device has voted at this height.
-   *
-   * @param isFinal erases the key for this height, as a vote on a successor does
+   * Lets `sign` build an event with the voting key, and appends that event. Does nothing if the key
+   * for the current height is already erased, or `sign` returns `undefined`.
+   * @param isFinal whether to erase the key for this height afterwards, so that the device cannot
+   * also vote on the next constitution
    * @internal
    */
   attest(sign: (secret: VotingSecret) => SignedEvent | undefined, isFinal: boolean): Promise<void> {
     return this.#serially(async () => {
       const { ledger } = this.#options;
-      const kept = await this.#memory.load();
+      const storedKey = await this.#memory.load();
       const { height } = ledger.state.constitution;
-      if (kept === undefined || kept.secret.height > height || this.#closing.signal.aborted) return;
-      const event = sign(kept.secret);
+      if (
+        storedKey === undefined ||
+        storedKey.secret.height > height ||
+        this.#closing.signal.aborted
+      )
+        return;
+      const event = sign(storedKey.secret);
       if (event === undefined) return;
-      // Appended at once: an event written in between would name the same predecessor.
+      // Append without awaiting first. Another event of this device in between would name the same
+      // predecessor, which is a fork.
       requireAdmitted(ledger, event);
       if (isFinal) await this.#memory.forgetBelow(height + 1);
     });
   }
 
-  /** Releases a lock's token, or renounces it if it was not granted. */
+  /**
+   * Releases the lock on `operation` that was granted with this fencing token. If it has not been
+   * granted, renounces the grant. A second call writes nothing.
+   */
   release(operation: string, token: number): void {
     const { ledger, device, time } = this.#options;
     const payload = { operation, token };
     const event = factEvent(ledger, device, "ReleaseOperationLock", payload, time.epoch());
     const { session, step, iteration } = event;
-    const said = ledger.events({ session, step, iteration, authors: [device.id] });
-    if (said.length === 0) requireAdmitted(ledger, event);
+    const earlierReleases = ledger.events({ session, step, iteration, authors: [device.id] });
+    if (earlierReleases.length === 0) requireAdmitted(ledger, event);
   }
 
   /** Waits until the keeper has processed all events that this device has seen. */
@@ -249,6 +262,10 @@ export class AccountKeeper {
     return event.hash;
   }
 
+  /**
+   * Returns the hash of this device's event that proposes this constitution, unless it is withdrawn
+   * or expired.
+   */
   #ownOpenProposal({ hash }: Constitution): string | undefined {
     const { ledger, device, time } = this.#options;
     return stillOpen(ledger, proposalEventsIn(ledger), time.epoch()).find(
@@ -278,8 +295,10 @@ export class AccountKeeper {
       onError(missingHistoryError(device.id));
       return undefined;
     }
-    const kept = await this.#memory.load();
-    return kept === undefined || kept.secret.height > height ? undefined : kept.secret;
+    const storedKey = await this.#memory.load();
+    return storedKey === undefined || storedKey.secret.height > height
+      ? undefined
+      : storedKey.secret;
   }
 
   #scheduleEvaluation(): void {
@@ -311,17 +330,18 @@ export class AccountKeeper {
     this.#isScheduled = false;
     const { ledger, device, time } = this.#options;
     const on = ledger.state.constitution;
-    // A restored backup may hold a key for this height that the device has since used, so erase it.
-    const isSpent =
+    // Erase the key for this height too if the ledger shows that the device has used it, to vote or
+    // to remove a lost device. A restored backup may still hold that key.
+    const isKeyUsed =
       votedBy(ledger, device.id).length > 0 ||
       lossesIn(ledger).some(
         ({ reporter, outcome }) => reporter === device.id && outcome !== undefined,
       );
-    const kept = await this.#memory.forgetBelow(on.height + (isSpent ? 1 : 0));
+    const storedKey = await this.#memory.forgetBelow(on.height + (isKeyUsed ? 1 : 0));
     if (this.#closing.signal.aborted) return;
     // Append the stored vote again, in case the device crashed between storing and appending it.
-    if (kept?.vote !== undefined) ledger.append(kept.vote);
-    if (kept === undefined || kept.secret.height > on.height) return;
+    if (storedKey?.vote !== undefined) ledger.append(storedKey.vote);
+    if (storedKey === undefined || storedKey.secret.height > on.height) return;
     const all = proposalEventsIn(ledger);
     this.#withdrawAbandoned(all);
     const open = stillOpen(ledger, all, time.epoch());
@@ -342,18 +362,19 @@ export class AccountKeeper {
       return;
     }
     if (awaitsReporter(ledger, device.id)) return;
-    const voter = { id: device.id, voting: kept.secret };
+    const voter = { id: device.id, voting: storedKey.secret };
     const payload = successorPayload(on, move.successor);
     requireSuccessorSupport(ledger, payload);
     const vote = voteEvent(ledger, voter, "AdoptConstitution", payload, now);
-    await this.#memory.keepVote(kept, on.height, vote.bytes);
+    await this.#memory.keepVote(storedKey, on.height, vote.bytes);
     ledger.append(vote.bytes);
   }
 
   /**
-   * Returns the hashes of the proposed constitutions that count as withdrawn. One that is proposed
-   * again needs a quorum's new agreement, since a device that agreed the first time may be offline
-   * now. Also writes this device's new agreement, if its user has given it.
+   * Returns the hashes of the proposed constitutions that count as withdrawn: those with a
+   * withdrawn or expired proposal event. If one is proposed again, it stays withdrawn until a
+   * quorum has agreed anew, since a device that agreed the first time may be offline now. Also
+   * writes this device's new agreement to the ledger, if its user has given it.
    */
   #withdrawnProposals(
     all: readonly ProposalEvent[],
@@ -378,7 +399,10 @@ export class AccountKeeper {
     return closed;
   }
 
-  /** Withdraws the expiring proposals that this device made before it restarted, unless their caller resumes. */
+  /**
+   * Withdraws the proposals that this device made with `expires` before it restarted, except the
+   * `resumable` ones.
+   */
   #withdrawAbandoned(all: readonly ProposalEvent[]): void {
     const { ledger, device, time } = this.#options;
     const abandoned = all.filter(
@@ -396,7 +420,10 @@ export class AccountKeeper {
         withdrawals.write(this.#options, { event });
   }
 
-  /** Asks the user once about each proposal event. */
+  /**
+   * Asks the user once about each proposal event. Skips changes that the user has agreed to or is
+   * being asked about, and proposals beyond `MAX_QUESTIONS`.
+   */
   #ask(proposals: readonly ProposalEvent[]): void {
     for (const { event, proposal } of proposals) {
       const { hash, previous } = proposal.next;

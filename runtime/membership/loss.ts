@@ -1,12 +1,16 @@
 /**
- * Removal of one lost voter of three, for which there is no quorum.
+ * Removal of one lost voter of three. An ordinary change needs all three votes, so the two
+ * survivors use this procedure instead.
  *
  * 1. One survivor, the reporter, reports the loss.
- * 2. The other, the witness, asks its user and signs a successor that only removes the lost device.
- * 3. The reporter signs the same successor, and erases its voting key for this height as it does for a vote.
+ * 2. The other, the witness, asks its user and signs the successor: the next constitution
+ *    (membership configuration), which only removes the lost device.
+ * 3. The reporter signs the same successor, and erases its voting key for the current constitution
+ *    as it does for a vote.
  *
- * Both sign with voting keys, so neither old keys nor an application's signature can do this. Every rival successor needs
- * the reporter's vote or a second signature from a survivor, and a device has one live signature per height.
+ * Both sign with voting keys, so neither old keys nor an application's signature can do this. No
+ * rival successor can be adopted as well: it would need the reporter's vote, or a second signature
+ * from a survivor while its first still stands.
  */
 import type { AccountRoster } from "../account/authority.ts";
 import { MAX_ENDS } from "../account/constitution-schema.ts";
@@ -25,6 +29,7 @@ import { bytes, deviceId, fits, list, record, text } from "../schema.ts";
 import { rosterWithOverride } from "./by-hand.ts";
 import { votedBy } from "./proceedings.ts";
 
+/** A survivor's signature on the successor. `report` is the hash of the loss report. */
 interface LossSignature extends HeightKey {
   readonly report: string;
   /** The lost device's last valid events. They determine the successor. */
@@ -49,11 +54,12 @@ const aboutReport = record<{ readonly report: string }>({ report: hash });
 export const lossReports = noteType("losses", "LossReported", reportSchema);
 /**
  * Cancels a loss report. From the witness it is a refusal. From the reporter it is a promise never
- * to sign, which releases the witness's signature.
+ * to sign, after which a witness that has signed may vote again.
  */
 export const lossCancellations = noteType("losses", "LossCancelled", aboutReport);
 /**
- * Records that a member without a vote has seen a loss report, which starts that member's delay.
+ * Records that a member without a vote, such as a guardian, has seen a loss report. That member
+ * adopts the removal only after a delay, which starts here.
  */
 export const lossNotices = noteType("losses", "LossNoticed", aboutReport);
 export const lossSignatures = noteType("losses", "LossSigned", signatureSchema);
@@ -61,15 +67,21 @@ export const lossSignatures = noteType("losses", "LossSigned", signatureSchema);
 export interface Loss {
   /** Hash of the report event. */
   readonly report: string;
+  /** The epoch of the report. */
   readonly reportedAt: number;
   readonly lost: string;
   readonly reporter: string;
   readonly witness: string;
+  /** Whether the reporter has cancelled the report. */
   readonly isWithdrawn: boolean;
+  /** Whether the witness has cancelled the report. */
   readonly isRefused: boolean;
   /** The successor that the witness has signed. */
   readonly witnessed: Constitution | undefined;
-  /** The roster to adopt, once both survivors have signed. */
+  /**
+   * The roster to adopt, once both survivors have signed the removal. If both had already voted for
+   * another change, the roster has that change instead.
+   */
   readonly outcome: AccountRoster | undefined;
 }
 
@@ -89,7 +101,8 @@ export function lossesIn(ledger: Ledger): readonly Loss[] {
     const witnessed = signedBy(ledger, witness, { report, lost });
     const next =
       commonSuccessor(signedBy(ledger, reporter, { report, lost }), witnessed) ??
-      // The device was lost during a vote. That change is decided and has used up the survivors' keys, so it comes first.
+      // Both survivors voted for another change before the loss, which erased their keys. Adopt
+      // that change first.
       commonSuccessor(votedBy(ledger, reporter), votedBy(ledger, witness));
     return {
       report,
@@ -147,11 +160,11 @@ function signedBy(
   return lossSignatures.read(ledger).flatMap(({ author, payload }) => {
     if (author !== signer || payload.report !== report) return [];
     const next = amendConstitution(on, { remove: [lost] }, () => payload.last);
-    return isValid(payload, author, on, next) ? [next] : [];
+    return isValidLossSignature(payload, author, on, next) ? [next] : [];
   });
 }
 
-function isValid(
+function isValidLossSignature(
   signed: LossSignature,
   signer: string,
   on: Constitution,
@@ -166,9 +179,11 @@ function isValid(
 }
 
 /**
- * For receipts: the events that prove that two survivors of three have adopted `next`. Empty if they do not.
- *
- * @param votedFor the devices with a valid vote for `next`. With two of them, the report of the third's loss is the proof
+ * Returns the events that prove to a receipt's verifier that two survivors of three have adopted
+ * `next`, or an empty list if there is no proof. The proof is the loss report and both survivors'
+ * signatures.
+ * @param votedFor the devices with a valid vote for `next`. If both survivors are among them, the
+ * report alone is returned
  */
 export function lossProof(
   events: readonly SignedEvent[],
@@ -194,7 +209,7 @@ export function lossProof(
             author === id &&
             fits(signatureSchema, payload) &&
             payload.report === report.hash &&
-            isValid(payload, id, on, next) &&
+            isValidLossSignature(payload, id, on, next) &&
             amendConstitution(on, { remove: [lost] }, () => payload.last).hash === next.hash,
         ) ?? [],
     );

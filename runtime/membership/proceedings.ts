@@ -1,4 +1,7 @@
-/** Reads the proposals, consensus messages and votes on the next constitution from the ledger. */
+/**
+ * Reads from the ledger the proposals, consensus messages and votes on the next constitution
+ * (membership configuration). The consensus itself is in `deliberation.ts`.
+ */
 import { successionFault } from "../account/amendment.ts";
 import type { Constitution, FormerMember, GroupKey, Member } from "../account/constitution.ts";
 import { isPayloadOf } from "../account/events.ts";
@@ -24,8 +27,8 @@ export interface Proposal {
   /** The keys that would be added or changed. */
   readonly keys: readonly GroupKey[];
   /**
-   * The id of the device that two of three remove without a quorum. Approve only if that device
-   * really is lost.
+   * Set if two of three devices remove the third as lost, without a quorum: the id of that device.
+   * Approve only if it really is lost.
    */
   readonly lost?: string;
 }
@@ -49,6 +52,7 @@ export interface ProposalEvent {
   readonly proposal: Proposal;
 }
 
+/** Like {@link proposalsIn}, with the hash of each proposal's event. */
 export function proposalEventsIn(ledger: Ledger): readonly ProposalEvent[] {
   const on = ledger.state.constitution;
   const known = getOrMake(
@@ -80,14 +84,15 @@ function proposalIn({ author, payload }: SignedEvent, on: Constitution): readonl
   return successionFault(on, next) === undefined ? [proposalOf(author, on, next)] : [];
 }
 
+/** Describes the change from the constitution `on` to `next`, as proposed by the device `from`. */
 export function proposalOf(from: string, on: Constitution, next: Constitution): Proposal {
   const before = new Set(on.members.map((member) => member.id));
-  const asTheyWere = new Set(on.members.map(show));
+  const currentMemberEntries = new Set(on.members.map(show));
   const keys = new Set(on.keys.map(show));
   return Object.freeze({
     from,
     next,
-    added: next.members.filter((member) => !asTheyWere.has(show(member))),
+    added: next.members.filter((member) => !currentMemberEntries.has(show(member))),
     removed: next.former.filter(({ id }) => before.has(id)),
     keys: next.keys.filter((key) => !keys.has(show(key))),
   });

@@ -12,11 +12,11 @@ import { factsIn } from "./propose.ts";
 import { boolean, integer, optional, record, text } from "../schema.ts";
 import type { ProposalEvent } from "./proceedings.ts";
 
-const about = record<{ readonly event: string }>({ event: text() });
-export const refusals = noteType("proposals", "ProposalRefused", about);
+const proposalReference = record<{ readonly event: string }>({ event: text() });
+export const refusals = noteType("proposals", "ProposalRefused", proposalReference);
 /**
- * The reason for a refusal. It is a separate note, written first, because released devices allow no
- * extra field in a refusal. `event` is a proposal or a loss report.
+ * The reason for a refusal. It is a separate note, written first, because earlier releases allow no
+ * extra field in a refusal. `event` is the hash of a proposal or a loss report.
  */
 export const refusalReasons = noteType(
   "proposals",
@@ -27,8 +27,12 @@ export const refusalReasons = noteType(
   }),
 );
 /** Agreement to a change that was withdrawn and then proposed again. */
-export const renewals = noteType("proposals", "ProposalAgreedAgain", about);
-export const withdrawals = noteType("proposals", "ProposalWithdrawn", about);
+export const renewals = noteType("proposals", "ProposalAgreedAgain", proposalReference);
+export const withdrawals = noteType("proposals", "ProposalWithdrawn", proposalReference);
+/**
+ * The epoch `at` which a proposal expires. Its author also withdraws it after a restart, unless it
+ * is `resumable`.
+ */
 export const expiries = noteType(
   "proposals",
   "ProposalExpires",
@@ -74,7 +78,10 @@ export function quotedReason(reason: string | undefined): string {
   return reason === undefined ? "" : ` (${JSON.stringify(peerText(reason))})`;
 }
 
-/** The reasons that these devices gave for refusing the event, to end a sentence. Empty if they gave none. */
+/**
+ * Formats the reasons that these devices gave for refusing a proposal event, as a suffix for an
+ * error message. Empty if they gave none.
+ */
 export function reasonsFor(ledger: Ledger, event: string, devices: readonly string[]): string {
   const notes = refusalReasons.read(ledger).filter(({ payload }) => payload.event === event);
   return devices
@@ -85,7 +92,10 @@ export function reasonsFor(ledger: Ledger, event: string, devices: readonly stri
     .join("");
 }
 
-/** The voters who have agreed to a repeated proposal. For a format 1 device, the first agreement stands. */
+/**
+ * Returns the voters who have agreed anew to a change that was withdrawn and then proposed again in
+ * `event`. A device on ledger format 1 writes no such note, so it is always included.
+ */
 export function agreedAgain(ledger: Ledger, event: string): readonly string[] {
   const notes = renewals.read(ledger).filter(({ payload }) => payload.event === event);
   return ledger.state.constitution.voters

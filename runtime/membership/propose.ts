@@ -1,4 +1,8 @@
-/** Writes and reads account events. */
+/**
+ * Builds and reads account events, also called facts: the events about membership, locks and
+ * counters, which belong to the account and to no protocol's session. An ordinary one is signed
+ * with the device's signing key, and a vote with its voting key.
+ */
 import { ProtocolError } from "../../dsl/errors/errors.ts";
 import { authorizationOf, isPayloadOf, readFact, slotOf } from "../account/events.ts";
 import type { AccountEventName, AccountPayload } from "../account/events.ts";
@@ -11,7 +15,11 @@ import type { Ledger } from "../ledger/ledger.ts";
 import { recentEvents } from "../ledger/live.ts";
 import { requireNonceSupport, requirePathSupport } from "../compat/format1/limits.ts";
 
-/** The account's recent events of a type, in causal order: of all authors, or of one. */
+/**
+ * Returns the author and payload of the account's events of one type, in causal order. Superseded
+ * events, such as old lock votes, may be omitted.
+ * @param by limits the result to this device's events
+ */
 export function factsIn<Name extends AccountEventName>(ledger: Ledger, type: Name, by?: string) {
   const authors = by === undefined ? {} : { authors: [by] };
   return recentEvents(ledger, { session: ledger.account, type, ...authors }).flatMap(
@@ -33,7 +41,7 @@ export function factEvent<Name extends AccountEventName>(
   epoch: number,
 ): SignedEvent {
   const body: EventBody = {
-    ...bodyOf(ledger, "device", type, payload),
+    ...validatedFields(ledger, "device", type, payload),
     ...authorFields(ledger, device.id, type),
     parents: ledger.heads(ledger.account).slice(0, MAX_PARENTS),
     epoch,
@@ -60,7 +68,7 @@ export function voteEvent<Name extends AccountEventName>(
   const { key, path, secretKey } = heightKey(voter.voting, height);
   requirePathSupport(ledger, path);
   const body: EventBody = {
-    ...bodyOf(ledger, "vote", type, payload),
+    ...validatedFields(ledger, "vote", type, payload),
     ...authorFields(ledger, voter.id, type),
     parents: [],
     epoch,
@@ -76,7 +84,7 @@ function authorFields(ledger: Ledger, author: string, type: AccountEventName) {
   return { author, nonce, ...(previous === undefined ? {} : { previous }) };
 }
 
-function bodyOf(
+function validatedFields(
   { account }: Ledger,
   kind: "device" | "vote",
   type: AccountEventName,

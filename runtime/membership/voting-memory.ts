@@ -1,7 +1,9 @@
 /**
- * Stores a device's forward-secure voting key. The key for a height is overwritten before a vote on
- * a successor is published, and the vote is saved in the same write, so that a crash loses neither.
- * A device that is restored from a backup must catch up before it votes, as `Home` does.
+ * Stores a device's forward-secure voting key, which has one subkey per height: the sequence number
+ * of a constitution (membership configuration). A device erases the current subkey before it
+ * publishes its vote on the next constitution, so it can never vote for another. The vote is saved
+ * in the same write, so that a crash cannot lose it. A device that is restored from a backup must
+ * catch up before it votes, as `Home` does.
  */
 import type { Awaitable } from "../../dsl/model/action.ts";
 import { ProtocolError } from "../../dsl/errors/errors.ts";
@@ -16,7 +18,7 @@ import { loadValues } from "../event/erasable.ts";
 import type { ErasableSecrets } from "../event/erasable.ts";
 import { bytes, list, number, optional, record, text } from "../schema.ts";
 
-const name = "voting-key";
+const VOTING_KEY_ENTRY = "voting-key";
 const lastCast = "last-vote";
 const abandonedEnds = "abandoned-ends";
 const ends = record<{ readonly version: number; readonly hashes: readonly string[] }>({
@@ -30,7 +32,7 @@ interface StoredVotingKey {
   readonly vote?: Uint8Array;
 }
 
-const kept = record<StoredVotingKey>({
+const storedKeySchema = record<StoredVotingKey>({
   secret: record<VotingSecret>({
     from: number(),
     height: number(),
@@ -71,15 +73,18 @@ export async function makeMember(device: Device, from: number): Promise<DeviceMe
 }
 
 /**
- * Like {@link makeMember}, but keeps an existing voting key. Use it to retry a join that may
- * already have succeeded.
+ * Like {@link makeMember}, but keeps an existing voting key unless that key starts at a height
+ * after `from`. Use it to retry a join that may already have succeeded.
  * @throws ProtocolError `Storage` if the stored key is damaged
  * @tier advanced
  */
 export async function memberAgain(device: Device, from: number): Promise<Required<DeviceMember>> {
   const before = await votingKeyMade(device);
-  const isGood = before !== undefined && before.from <= from;
-  return { ...publicSide(device), votingKey: isGood ? before : await makeVotingKey(device, from) };
+  const isReusable = before !== undefined && before.from <= from;
+  return {
+    ...publicSide(device),
+    votingKey: isReusable ? before : await makeVotingKey(device, from),
+  };
 }
 
 /**
@@ -95,7 +100,7 @@ export async function votingKeyMade({
 
 /** Stores an existing voting secret. */
 export function keepSecret(erasable: ErasableSecrets, secret: VotingSecret): Awaitable<void> {
-  return erasable.save(name, encode({ secret }));
+  return erasable.save(VOTING_KEY_ENTRY, encode({ secret }));
 }
 
 export class VotingMemory {
@@ -110,7 +115,7 @@ export class VotingMemory {
    * @throws ProtocolError `Storage` if it is damaged
    */
   load(): Promise<StoredVotingKey | undefined> {
-    return loadValues(this.#secrets, name, kept, damaged);
+    return loadValues(this.#secrets, VOTING_KEY_ENTRY, storedKeySchema, damaged);
   }
 
   /**
@@ -130,13 +135,14 @@ export class VotingMemory {
     await this.#secrets.save(lastCast, fromHex(hash));
   }
 
+  /** Returns the hashes that {@link abandon} has stored. */
   async abandonedEnds(): Promise<readonly string[]> {
     return (await loadValues(this.#secrets, abandonedEnds, ends, damaged))?.hashes ?? [];
   }
 
   /**
-   * Accepts these ends of forks in the device's own chain, so that a restored device votes again
-   * once it has caught up.
+   * Stores the hashes of the last events of branches that the device's own event chain has left
+   * behind, as after a restore from a backup. A fork otherwise stops the device from voting.
    */
   async abandon(hashes: readonly string[]): Promise<void> {
     await this.#secrets.save(abandonedEnds, encode({ version: 2, hashes }));
@@ -166,6 +172,9 @@ export class VotingMemory {
         todo: "open the device in one process at a time",
       });
     }
-    await this.#secrets.save(name, encode({ secret: forgetBelow(secret, height + 1), vote }));
+    await this.#secrets.save(
+      VOTING_KEY_ENTRY,
+      encode({ secret: forgetBelow(secret, height + 1), vote }),
+    );
   }
 }

@@ -19,6 +19,10 @@ import type { Rule } from "./rules.ts";
 import { slotKey } from "./seen.ts";
 import { newerMessage } from "../value/newer-message.ts";
 
+/**
+ * The size of a causal past, in events, above which {@link evidenceOn} proves a device's breach of
+ * a rule only once.
+ */
 const LONG_PAST = 4096;
 const limits = Object.freeze({ maxBytes: 256 * 1024 * 1024, maxDepth: 4 });
 
@@ -31,7 +35,8 @@ const version = v.literal(1);
 const isRule = (name: unknown): boolean => typeof name === "string" && Object.hasOwn(rules, name);
 
 /**
- * Evidence of an equivocation (two contents for one slot) or a fork (two events with one nonce).
+ * Evidence of an equivocation (two contents for one author's iteration of one step) or a fork (two
+ * events with one sequence number).
  */
 interface Contradiction {
   readonly version: 1;
@@ -151,13 +156,13 @@ export function pastOf(
   get: (hash: string) => SignedEvent | undefined,
 ): readonly SignedEvent[] | undefined {
   const past = new Map<string, SignedEvent>();
-  const open = [...event.parents];
-  for (let hash = open.pop(); hash !== undefined; hash = open.pop()) {
+  const toVisit = [...event.parents];
+  for (let hash = toVisit.pop(); hash !== undefined; hash = toVisit.pop()) {
     if (past.has(hash)) continue;
     const parent = get(hash);
     if (parent === undefined) return undefined;
     past.set(hash, parent);
-    open.push(...parent.parents);
+    toVisit.push(...parent.parents);
   }
   return [...past.values()].sort((a, b) => (a.hash < b.hash ? -1 : 1));
 }

@@ -21,6 +21,7 @@ export interface MisplacedEvent {
   readonly from: readonly LocalState[];
   /** The events that the author had seen. */
   readonly world: SeenWorld;
+  /** Whether this write instruction would produce the event. */
   readonly isWriteOf: (write: WriteInstruction, event: SignedEvent) => boolean;
 }
 
@@ -36,11 +37,11 @@ const MAX_STEPS = 200;
  */
 export function explain({ event, from, world, isWriteOf }: MisplacedEvent): Breach {
   const record = recordStep(event.step)?.kind;
-  const isAtEnd = record === "completed" || record === "confirmed";
+  const isEndRecord = record === "completed" || record === "confirmed";
   const canWriteEvent = ({ step: { instruction } }: LocalState): boolean =>
     instruction.kind === "WriteToLedger"
       ? isWriteOf(instruction, event)
-      : instruction.kind === "Return" && isAtEnd;
+      : instruction.kind === "Return" && isEndRecord;
   const search = (passes: WaitOracle["passes"]): LocalState | undefined => {
     const found = flattenForks(
       reachableStates(from, { ...world, passes }, MAX_STEPS).states,
@@ -53,17 +54,17 @@ export function explain({ event, from, world, isWriteOf }: MisplacedEvent): Brea
     return { code: "BeforeDeadline", what };
   }
   const skippedWait = search(({ kind }) => kind !== "WriteToLedger")?.passed;
-  if (skippedWait !== undefined) return unmetWait(skippedWait, world);
+  if (skippedWait !== undefined) return breachForSkipped(skippedWait, world);
   const skippedStep = search(() => true)?.passed;
   if (skippedStep !== undefined) {
     return skippedStep.kind === "WriteToLedger"
       ? { code: "Skipped", what: `its author has not written '${skippedStep.label}' before it` }
-      : unmetWait(skippedStep, world);
+      : breachForSkipped(skippedStep, world);
   }
   const { states, isCut } = reachableStates(from, { ...world, passes: () => true }, MAX_STEPS);
   if (isCut) return { code: "Skipped", what: "its author has not reached this step" };
-  const isOver = flattenForks(states).some(({ step }) => step.instruction.kind === "Abort");
-  if (isOver && event.iteration > 0) {
+  const canReachAbort = flattenForks(states).some(({ step }) => step.instruction.kind === "Abort");
+  if (canReachAbort && event.iteration > 0) {
     return {
       code: "TooManyTurns",
       what: `iteration ${event.iteration} of this step is unreachable`,
@@ -73,8 +74,10 @@ export function explain({ event, from, world, isWriteOf }: MisplacedEvent): Brea
   return { code: "WrongBranch", what };
 }
 
-/** Describes the violation for an instruction that the search had to skip. */
-function unmetWait(missing: SkippedInstruction, { tally, witness }: SeenWorld): Breach {
+/**
+ * Describes the violation for a wait or write that the author must have skipped to reach its event.
+ */
+function breachForSkipped(missing: SkippedInstruction, { tally, witness }: SeenWorld): Breach {
   if (missing.kind === "AwaitBranch") {
     const other = missing.alternatives.flatMap(({ wanted }) => witness(wanted) ?? []);
     if (other.length > 0) {
@@ -93,7 +96,9 @@ function unmetWait(missing: SkippedInstruction, { tally, witness }: SeenWorld): 
   return { code: "TooSoon", what };
 }
 
-/** Flattens states into those of single blocks, looking inside forks. */
+/**
+ * Replaces each state inside parallel blocks (a fork) by the states of those blocks, recursively.
+ */
 export function flattenForks(states: readonly LocalState[]): readonly LocalState[] {
   return states.flatMap((place) =>
     place.kind === "forked" ? flattenForks(place.blocks.flat()) : [place],

@@ -2,8 +2,11 @@
  * Computes the interpreter states that a peer's role can be in, given the events that it has
  * written and seen. The monitor cannot see the peer's decisions, so it tracks a set of states, as
  * for a nondeterministic automaton: `reachableStates` follows all steps that write nothing, and
- * `statesAfterWrite` consumes one event. A fork here is a set of parallel blocks. The search runs
- * the interpreter itself, so the monitor and the runtime cannot disagree about a script.
+ * `statesAfterWrite` consumes one event. The search runs the interpreter itself, so the monitor and
+ * the runtime cannot disagree about a script.
+ * A fork here is a set of parallel blocks, and a race is a fork in which one role, the arbiter,
+ * records the winning block. A relaxed search, which diagnoses a violation, may skip waits and
+ * writes that would block the role.
  */
 import { present } from "../../dsl/support/defined-fields.ts";
 import type { ScriptBody, Stream } from "../../dsl/projection/script.ts";
@@ -22,17 +25,17 @@ import { proceed } from "../interpreter/interpreter.ts";
 import { isEntry } from "../interpreter/segment.ts";
 import type { EventsWait } from "../interpreter/wait-rule.ts";
 
-export type LocalState = Single | Forked;
+export type LocalState = SequentialState | Forked;
 
 /** A role's state in one sequence of steps, as opposed to a fork. */
-interface Single {
+interface SequentialState {
   readonly kind: "single";
   readonly step: Step;
-  /** A lower bound on the role's own clock in this state, in epochs. */
+  /** The earliest epoch at which the role can have reached this state. */
   readonly since: number;
   /**
-   * The value of `since` when the role reached the collect to which it has just contributed. The
-   * collect's deadline counts from then.
+   * Set if the role has just contributed to the `collect` that it now waits on: its `since` before
+   * that write. The collect's deadline counts from that epoch.
    */
   readonly cameAt?: number;
   /**
@@ -58,7 +61,9 @@ type AwaitInstruction = Extract<
 
 export type WriteInstruction = Extract<Instruction, { readonly kind: "WriteToLedger" }>;
 
-/** A wait or write that blocks a role, and that a relaxed search can skip. */
+/**
+ * A wait or write that blocks a role, and that the search may skip when it diagnoses a violation.
+ */
 export type SkippedInstruction = AwaitInstruction | WriteInstruction;
 
 /** Tells the state search which outcomes of waits, choices and races were possible for the role. */
@@ -72,11 +77,14 @@ export interface WaitOracle {
    * longer arrive, `"late"` only at its deadline, or `"missing"` not at all.
    */
   readonly awaited: (wait: EventsWait) => "met" | "short" | "late" | "missing";
-  /** Returns the blocks that the role can have been told won the race. */
+  /**
+   * Returns the blocks of a race that the role may have seen recorded as the winner. Empty if it
+   * has seen no such record.
+   */
   readonly winners: (race: RaceRun) => readonly string[];
   /**
-   * Narrows the members that `only` or `toOnly` can select in this state. If absent, the search
-   * tries all.
+   * Narrows the family members that a step's `only` or `toOnly` option can select in this state. If
+   * absent, the search tries all members.
    */
   readonly selected?: (state: InterpreterState, members: readonly string[]) => readonly string[];
   /**
@@ -95,6 +103,9 @@ export interface Reached {
 /** The maximum number of interpreter steps in one search. */
 const MAX_STEPS = 2000;
 
+/**
+ * Wraps an interpreter step as a search state. At a fork, each block starts at its own first step.
+ */
 export function localState(step: Step, since: number, passed?: SkippedInstruction): LocalState {
   const more = passed && { passed };
   if (step.instruction.kind !== "Fork") return { kind: "single", step, since, ...more };
@@ -152,10 +163,10 @@ class Search {
     const race = raceAt(here);
     if (race === undefined) return this.#joinBlocks(here);
     const wait = { kind: "AwaitEvent", wanted: race.wanted, within: 0 } as const;
-    const told = this.#world.winners(race);
-    const isPassed = told.length === 0 && this.#world.passes(wait);
-    const from = isPassed ? { ...here, passed: here.passed ?? wait } : here;
-    return (isPassed ? blocksOf(race.node.label) : told).flatMap((winner) =>
+    const seenWinners = this.#world.winners(race);
+    const skipsArbiterRecord = seenWinners.length === 0 && this.#world.passes(wait);
+    const from = skipsArbiterRecord ? { ...here, passed: here.passed ?? wait } : here;
+    return (skipsArbiterRecord ? blocksOf(race.node.label) : seenWinners).flatMap((winner) =>
       this.#joinBlocks({ ...from, blocks: partIn(here, race, winner) }, winner),
     );
   }
@@ -172,7 +183,7 @@ class Search {
       if (this.#stepsLeft < 0) return [];
     }
     return paths.flatMap(({ states, ...path }) =>
-      this.#answer(
+      this.#onlySuccessor(
         { kind: "single", step, ...path },
         { kind: "Joined", blocks: states, ...present({ winner }) },
       ),
@@ -183,7 +194,7 @@ class Search {
    * Returns the states after one instruction, for each result that it can have had. A write has
    * none, unless a relaxed search skips it.
    */
-  #successors(here: Single): readonly LocalState[] {
+  #successors(here: SequentialState): readonly LocalState[] {
     const { instruction, state } = here.step;
     switch (instruction.kind) {
       case "Compute": {
@@ -195,30 +206,30 @@ class Search {
         // The step may also have ended without this role's event, and the role then continues
         // without writing.
         const isOptional = instruction.open !== undefined;
-        return isOptional ? [...paths, ...this.#answer(here, { kind: "Overtaken" })] : paths;
+        return isOptional ? [...paths, ...this.#onlySuccessor(here, { kind: "Overtaken" })] : paths;
       }
       case "GetLedgerState": {
         const snapshot = { epoch: 0, nonce: 0, heads: [] };
-        return this.#answer(here, { kind: "LedgerState", state: snapshot });
+        return this.#onlySuccessor(here, { kind: "LedgerState", state: snapshot });
       }
       case "GetCurrentEpoch":
-        return this.#answer(here, { kind: "CurrentEpoch", epoch: 0 });
+        return this.#onlySuccessor(here, { kind: "CurrentEpoch", epoch: 0 });
       case "WaitEpochs": {
         const since = Math.max(here.since + instruction.epochs, untilEpoch(here));
-        return this.#answer({ ...here, since }, { kind: "Acknowledged" });
+        return this.#onlySuccessor({ ...here, since }, { kind: "Acknowledged" });
       }
       case "CheckForEvent":
-        return this.#answer(here, emptyResult(instruction.collected === true));
+        return this.#onlySuccessor(here, emptyResult(instruction.collected === true));
       case "RunSubProtocol":
-        return this.#answer(here, { kind: "SubProtocol", result: undefined });
+        return this.#onlySuccessor(here, { kind: "SubProtocol", result: undefined });
       case "AwaitEvent":
       case "AwaitThreshold":
         return this.#await(here, instruction);
       case "AwaitBranch":
-        return this.#offer(here, instruction);
+        return this.#afterChoice(here, instruction);
       case "WriteToLedger":
         if (!this.#world.passes(instruction)) return [];
-        return this.#answer(withSkipped(here, instruction), {
+        return this.#onlySuccessor(withSkipped(here, instruction), {
           kind: "Written",
           payload: undefined,
         });
@@ -231,19 +242,23 @@ class Search {
     }
   }
 
-  #await(here: Single, wait: EventsWait): readonly LocalState[] {
+  /**
+   * Returns the state after a wait for events, or none if the wait cannot have ended. A wait that
+   * timed out advances `since` to its deadline.
+   */
+  #await(here: SequentialState, wait: EventsWait): readonly LocalState[] {
     const answer: InstructionResult =
       wait.kind === "AwaitThreshold" ? { kind: "CollectedEvents", events: [] } : placeholderEvent;
     switch (this.#world.awaited(wait)) {
       case "met":
       case "short":
-        return this.#answer(here, answer);
+        return this.#onlySuccessor(here, answer);
       case "late": {
         const deadline = Math.max((here.cameAt ?? here.since) + wait.within, untilEpoch(here));
-        return this.#answer({ ...here, since: Math.max(here.since, deadline) }, answer);
+        return this.#onlySuccessor({ ...here, since: Math.max(here.since, deadline) }, answer);
       }
       case "missing":
-        return this.#world.passes(wait) ? this.#answer(withSkipped(here, wait), answer) : [];
+        return this.#world.passes(wait) ? this.#onlySuccessor(withSkipped(here, wait), answer) : [];
     }
   }
 
@@ -251,8 +266,8 @@ class Search {
    * Returns the states after another role's choice, one for each branch that this role can have
    * seen.
    */
-  #offer(
-    here: Single,
+  #afterChoice(
+    here: SequentialState,
     offer: Extract<AwaitInstruction, { readonly kind: "AwaitBranch" }>,
   ): readonly LocalState[] {
     const open = this.#world.branches(offer);
@@ -265,17 +280,21 @@ class Search {
     });
   }
 
-  #answer(here: Single, result: InstructionResult): readonly LocalState[] {
+  #onlySuccessor(here: SequentialState, result: InstructionResult): readonly LocalState[] {
     return [this.#after(here, result)];
   }
 
-  #after({ step, since, passed }: Single, result: InstructionResult): LocalState {
+  #after({ step, since, passed }: SequentialState, result: InstructionResult): LocalState {
     this.#stepsLeft -= 1;
     return localState(proceed(step.state, result), since, passed);
   }
 }
 
-/** Returns the states after the role has written a matching event at this epoch. */
+/**
+ * Returns the states after the role has written an event dated `epoch`. States whose next
+ * instruction is not a write that `matchesEvent` accepts are dropped, so an empty result means that
+ * the role could not write the event.
+ */
 export function statesAfterWrite(
   states: readonly LocalState[],
   matchesEvent: (instruction: WriteInstruction, since: number) => boolean,
@@ -292,8 +311,9 @@ export function statesAfterWrite(
     if (instruction.kind !== "WriteToLedger" || !matchesEvent(instruction, since)) continue;
     const next = localState(proceed(state, { kind: "Written", payload: undefined }), epoch, passed);
     const after = next.step.instruction;
-    const isOwn = after.kind === "AwaitThreshold" && after.wanted.label === instruction.label;
-    all.push(isOwn && next.kind === "single" ? { cameAt: since, ...next } : next);
+    const awaitsOwnCollect =
+      after.kind === "AwaitThreshold" && after.wanted.label === instruction.label;
+    all.push(awaitsOwnCollect && next.kind === "single" ? { cameAt: since, ...next } : next);
   }
   return all;
 }
@@ -307,9 +327,9 @@ function statesAfterWriteInFork(
     const after = statesAfterWrite(block, matchesEvent, epoch);
     if (after.length === 0) return [];
     const first = after.find((each) => each.passed !== undefined)?.passed ?? here.passed;
-    const isFree = after.some((each) => each.passed === undefined);
+    const hasPathWithoutSkip = after.some((each) => each.passed === undefined);
     const blocks = here.blocks.with(index, after);
-    return [{ ...here, ...(!isFree && first && { passed: first }), blocks }];
+    return [{ ...here, ...(!hasPathWithoutSkip && first && { passed: first }), blocks }];
   });
 }
 
@@ -360,13 +380,14 @@ export function statesInBlock(
   });
 }
 
+/** One combination of the end states of a fork's blocks, with the latest `since` among them. */
 interface Joining {
   readonly states: readonly InterpreterState[];
   readonly since: number;
   readonly passed?: SkippedInstruction;
 }
 
-function joinedWith(path: Joining, end: Single): Joining {
+function joinedWith(path: Joining, end: SequentialState): Joining {
   const passed = path.passed ?? end.passed;
   return {
     states: [...path.states, end.step.state],
@@ -379,7 +400,7 @@ function joinedWith(path: Joining, end: Single): Joining {
  * Returns the epoch that the current step waits for (its `until`), if that follows from the params
  * alone, and otherwise 0.
  */
-function untilEpoch({ step: { state } }: Single): number {
+function untilEpoch({ step: { state } }: SequentialState): number {
   const node = nodeOf(state.frames);
   return node !== undefined && "until" in node ? dateWithoutValues(node.until, state) : 0;
 }
@@ -388,10 +409,14 @@ function untilEpoch({ step: { state } }: Single): number {
  * Marks a state as reached by skipping an instruction. Only the first skipped one is kept, for the
  * diagnosis.
  */
-function withSkipped(here: Single, by: SkippedInstruction): Single {
+function withSkipped(here: SequentialState, by: SkippedInstruction): SequentialState {
   return { ...here, passed: here.passed ?? by };
 }
 
+/**
+ * The result that the search gives a wait. It needs no content, since the search tries every
+ * outcome of a computation.
+ */
 const placeholderEvent: InstructionResult = {
   kind: "Event",
   event: { author: "", payload: undefined, hash: "" },
@@ -424,8 +449,8 @@ class DistinctStates {
       this.#places.push({ frame, kind, first: here, byKey: undefined });
       return true;
     }
-    place.byKey ??= new Map([[keyOf(place.first), place.first]]);
-    const key = keyOf(here);
+    place.byKey ??= new Map([[stateKey(place.first), place.first]]);
+    const key = stateKey(here);
     const known = place.byKey.get(key);
     if (known !== undefined && known.since <= here.since) return false;
     place.byKey.set(key, here);
@@ -454,21 +479,25 @@ interface AtInstruction {
 
 // Numbers each list of nodes by identity, so that state keys distinguish two branches of the same
 // length.
-const names = new WeakMap<ScriptBody, number>();
-let named = 0;
+const bodyIds = new WeakMap<ScriptBody, number>();
+let lastBodyId = 0;
 
 function bodyId(body: ScriptBody): number {
-  const name = names.get(body) ?? (named += 1);
-  names.set(body, name);
+  const name = bodyIds.get(body) ?? (lastBodyId += 1);
+  bodyIds.set(body, name);
   return name;
 }
 
-function keyOf({ step: { state, instruction }, ...here }: LocalState): string {
+/**
+ * Returns a string that is equal for states that the search treats as the same. It leaves out
+ * `since`.
+ */
+function stateKey({ step: { state, instruction }, ...here }: LocalState): string {
   const frames = state.frames.map(({ body, index }) => `${bodyId(body)}:${index}`);
   const performed = Object.entries(state.performed).map(([label, count]) => `${label}:${count}`);
   const blocks =
     here.kind === "forked"
-      ? here.blocks.map((block) => `[${block.map(keyOf).sort().join(" ")}]`)
+      ? here.blocks.map((block) => `[${block.map(stateKey).sort().join(" ")}]`)
       : [];
   const { step = "", turns = [] } = state.latest ?? {};
   return [

@@ -24,6 +24,10 @@ interface RoleType {
   readonly writes: ReadonlyMap<string, readonly WriteStep[]>;
 }
 
+/**
+ * Lookups from a session's devices to the scripts of their roles. "Local type" is the session-types
+ * term for one role's script.
+ */
 export interface LocalTypes {
   /** The roles that a device plays and whose scripts are known. */
   readonly of: (device: string) => readonly RoleType[];
@@ -43,7 +47,7 @@ export function localTypes(participants: Participants, scripts: ScriptsByRole): 
   for (const script of Object.values(scripts))
     types.set(
       script.role,
-      getOrMake(roleTypes, script, () => typeOf(script)),
+      getOrMake(roleTypes, script, () => indexWrites(script)),
     );
   const rolesOf = (device: string) => rolesPlayedBy(participants, device);
   const byDevice = new Map<string, readonly RoleType[]>();
@@ -53,7 +57,7 @@ export function localTypes(participants: Participants, scripts: ScriptsByRole): 
   return { of: known, rolesOf, isWhole, roles };
 }
 
-function typeOf(script: Script): RoleType {
+function indexWrites(script: Script): RoleType {
   const writes = new Map<string, WriteStep[]>();
   for (const node of scriptFacts(script).nodes) {
     if (node.instruction !== "WriteToLedger") continue;
@@ -76,8 +80,8 @@ export function calledScripts(scripts: ScriptsByRole, label: string): ScriptsByR
 }
 
 /**
- * Whether a step of these scripts leaves its code to the role that runs it, as a contract's steps
- * do. That role may add private checks and `undo`, which the scripts do not show.
+ * Whether a step of these scripts omits its code, which the role that runs it must pass in. That
+ * role may add private checks and `undo`, which the scripts do not show.
  */
 export function hasPassedSteps(scripts: readonly Script[]): boolean {
   return scripts.some(hasPassedStep);
@@ -88,7 +92,10 @@ const hasPassedStep = cachedNodeTest((node) => Object.values(node).some(isPassed
 /** Whether a step of the script, or of one that it calls, has an `undo`. */
 export const hasUndoSteps: (script: Script) => boolean = cachedNodeTest((node) => "undo" in node);
 
-/** Whether the script, or one that it calls, sends a commit point. */
+/**
+ * Whether the script, or one that it calls, sends a commit point: a message after which earlier
+ * side effects are never undone.
+ */
 export const hasCommitPoint: (script: Script) => boolean = cachedNodeTest(
   (node) => "commits" in node,
 );
@@ -117,9 +124,8 @@ export function hasOnceStep(scripts: readonly Script[]): boolean {
 }
 
 /**
- * Whether a step is `once` in the contract itself, and not only in a role's private action. A
- * server has only the contract's scripts for its clients, although a simulator has every role's
- * actions.
+ * Whether the shared choreography declares a step `once`. False if only the role's private action
+ * does: a simulator sees such actions, but a server does not see those of its clients.
  */
 export function isOnceInContract(node: ScriptNode): boolean {
   return "once" in node && !("isPrivatelyOnce" in node);

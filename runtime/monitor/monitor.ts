@@ -72,13 +72,22 @@ export interface MonitorOptions {
   readonly self?: string;
   /** Set if the session was read from a ledger on which its params are withheld. */
   readonly lacksParams?: boolean;
-  /** @internal Reads a payload as this device did before a restart. */
+  /**
+   * @internal Returns the parser for an event's payload, which reads it as this device did before a
+   * restart.
+   */
   readonly parserOf?: (event: SignedEvent) => Parser;
   /** @internal Replaces the limit on the interpreter's steps between two events of an author. */
   readonly searchSteps?: () => number;
-  /** @internal Rules out states that the search would otherwise grant an author. */
+  /**
+   * @internal Wraps the view of what an author had seen, to exclude states that the search would
+   * otherwise allow.
+   */
   readonly narrow?: (world: SeenWorld) => SeenWorld;
-  /** @internal Gets each step that conforms, with the states in which its author may have written it. */
+  /**
+   * @internal Called for each step's event that conforms, with the states that its author's role
+   * could reach before writing it.
+   */
   readonly onStep?: (event: SignedEvent, states: readonly LocalState[]) => void;
 }
 
@@ -89,7 +98,7 @@ export interface Progress {
    * order of steps is accepted.
    */
   readonly states: readonly LocalState[] | undefined;
-  /** Hash of the record that ended the role, if any. */
+  /** Hash of the completion or abort event that ended the role, if any. */
   readonly ended?: string;
 }
 
@@ -123,32 +132,33 @@ export class SessionMonitor {
    * causal past is missing.
    */
   judge(event: SignedEvent): Conformance {
-    const open = [event];
-    for (let next = open.at(-1); next !== undefined; next = open.at(-1)) {
+    const toJudge = [event];
+    for (let next = toJudge.at(-1); next !== undefined; next = toJudge.at(-1)) {
       const known = this.#judged.get(next.hash);
       const missing = known === undefined ? this.#unjudgedParents(next) : [];
       if (missing === undefined) return waiting;
       if (missing.length > 0) {
-        open.push(...missing);
+        toJudge.push(...missing);
         continue;
       }
       const judged = known ?? this.#judge(next);
-      if (open.length === 1) {
+      if (toJudge.length === 1) {
         // Cache the verdict only for an event that is on the ledger. Any other, such as one that a
         // group is asked to sign, is in no event's past.
         if (this.#options.get(event.hash) !== undefined) this.#judged.set(event.hash, judged);
         return judged.conformance;
       }
       this.#judged.set(next.hash, judged);
-      open.pop();
+      toJudge.pop();
     }
     return waiting;
   }
 
   /**
-   * Whether the author of `event` had seen the second event as the one in its slot, and so cannot
-   * have used a conflicting version. Also true if the author of `event` has broken a rule, or the
-   * second event's author has forked, because nothing more can be learned then.
+   * Whether the author of `event` had seen exactly the second event for that author, step and
+   * iteration, and so cannot have used a conflicting version. Also true if the author of `event`
+   * has broken a rule or the second event's author has forked, because nothing more can be learned
+   * then. False while part of the causal past is missing.
    */
   hasCounted(event: SignedEvent, { author, step, iteration, hash }: SignedEvent): boolean {
     if (this.judge(event).status === "waiting") return false;
@@ -158,18 +168,24 @@ export class SessionMonitor {
     return isFaulty || forked || inSlot(point, slotKey(step, iteration)) === hash;
   }
 
-  /** The devices that a peer still waits for, if it has seen these events and their past. */
+  /**
+   * Returns the devices for whose events `author` still waits, if it has seen `heads` and their
+   * causal past. Empty while part of that past is missing.
+   */
   awaitedBy(author: string, heads: readonly SignedEvent[]): readonly string[] {
     const { session } = this.#options;
     if (heads.some((head) => this.judge(head).status === "waiting")) return [];
     const seen = mergeSeen(heads.map(({ hash }) => this.#judged.get(hash)?.known));
     const roles = [...this.#progressAt(author, seen.get(author)?.point).values()];
     const from = roles.flatMap(({ states = [], ended }) => (ended === undefined ? states : []));
-    const world = this.#worldOf(author, seen);
+    const world = this.#viewOfPast(author, seen);
     return awaitedIn(from, world, session.participants);
   }
 
-  /** @internal Whether these events and their past show that a peer's role has ended this wait. */
+  /**
+   * @internal Whether one of `heads`, with its causal past, shows that a peer's role has finished
+   * waiting for this iteration of a step.
+   */
   hasWaited(
     { role, device }: { readonly role: string; readonly device: string },
     { label, iteration }: { readonly label: string; readonly iteration: number },
@@ -220,19 +236,19 @@ export class SessionMonitor {
     const before = this.#progressAt(author, own.point);
     const isOwn = author === this.#options.self;
     const result = isOwn ? before : this.#advanceAuthor(event, before, seen, own);
-    const isFault = "code" in result;
+    const breaksRule = "code" in result;
     const point = nextPosition(own.point);
     const { line } = point;
     const after = this.#progress.get(line) ?? new Map<number, ProgressByRole>();
-    this.#progress.set(line, after.set(point.nonce, isFault ? before : result));
+    this.#progress.set(line, after.set(point.nonce, breaksRule ? before : result));
     const slot = slotKey(event.step, event.iteration);
     // Record only the first event in a slot. If a second replaced it, the verdict on a peer that
     // saw only the first would depend on the order of judging.
-    if (!isFault && inSlot(point, slot) === undefined) {
+    if (!breaksRule && inSlot(point, slot) === undefined) {
       line.slots.set(slot, { nonce, hash: event.hash });
     }
-    seen.set(author, { point, forked: false, faulty: own.faulty || isFault });
-    return { known: seen, conformance: isFault ? violation(event, result) : conforms };
+    seen.set(author, { point, forked: false, faulty: own.faulty || breaksRule });
+    return { known: seen, conformance: breaksRule ? violation(event, result) : conforms };
   }
 
   /**
@@ -254,7 +270,8 @@ export class SessionMonitor {
 
   /** Returns a role's possible states before its first event in this session. */
   #initialProgress(script: Script, self: string): Progress {
-    // Without the params, a third party cannot tell how many events or epochs a wait needed.
+    // This script uses the params, which are withheld, so the counts and deadlines of its waits are
+    // unknown. Accept any order of steps.
     if (this.#options.lacksParams === true && usesParams(script)) return { states: undefined };
     const { segment } = this.#options.session;
     const first = start(script, { ...this.#options.session, self });
@@ -282,7 +299,7 @@ export class SessionMonitor {
     if (isRuling(event.step)) return this.#raceRecordFault(event, before, seen) ?? before;
     const voted = votedLabel(event.step);
     if (voted !== undefined) return this.#voteFault(event, voted) ?? before;
-    const record = this.#recordOf(event);
+    const record = this.#checkEndRecord(event);
     if (record !== undefined) {
       return "code" in record ? record : this.#endRole(event, record.role, before, seen);
     }
@@ -305,7 +322,7 @@ export class SessionMonitor {
       return { code: "Twice", what, contradicts: [earlier] };
     }
     const after = new Map(before);
-    const taken: string[] = [];
+    const advancedRoles: string[] = [];
     let breach: Breach | undefined;
     for (const { role, script } of writers) {
       const next = this.#advanceRole(
@@ -318,15 +335,20 @@ export class SessionMonitor {
         continue;
       }
       after.set(role, next);
-      taken.push(role);
+      advancedRoles.push(role);
     }
-    if (taken.length === 0 && breach !== undefined) return breach;
+    if (advancedRoles.length === 0 && breach !== undefined) return breach;
     // Two roles of this device could have written the step, so stop tracking the states of both.
-    if (taken.length > 1) for (const role of taken) after.set(role, { states: undefined });
+    if (advancedRoles.length > 1)
+      for (const role of advancedRoles) after.set(role, { states: undefined });
     return after;
   }
 
-  #worldOf(author: string, seen: Seen): SeenWorld {
+  /**
+   * Returns the view that tells the state search which waits the author could pass, given the
+   * events that it had seen.
+   */
+  #viewOfPast(author: string, seen: Seen): SeenWorld {
     const { session, get, narrow } = this.#options;
     const world = seenWorldOf({ session, seen, author, types: this.#types, get });
     return narrow?.(world) ?? world;
@@ -347,10 +369,10 @@ export class SessionMonitor {
         ? { code: "NotItsStep", what: `${author} is not the arbiter of this race` }
         : undefined;
     const { states, ended } = before.get(race.first) ?? {};
-    if (ended !== undefined) return afterEnd(ended);
+    if (ended !== undefined) return afterEndBreach(ended);
     return (
       rulingBreach(event, race, seen.get(author)?.point) ??
-      (states && prematureWinBreach(event, race, states, this.#worldOf(author, seen)))
+      (states && prematureWinBreach(event, race, states, this.#viewOfPast(author, seen)))
     );
   }
 
@@ -366,8 +388,9 @@ export class SessionMonitor {
   }
 
   /**
-   * Checks a failover vote's author and shape. A member of the writer's family may vote at any
-   * point, and the devices that count the votes check the rest.
+   * Checks the author and shape of a vote on a `failover` step, whose writer can be replaced by
+   * another member of its family. Any member may vote at any point, and the devices that count the
+   * votes check the rest.
    */
   #voteFault({ author, type, payload }: SignedEvent, label: string): Breach | undefined {
     const isVoter = this.#types
@@ -411,9 +434,9 @@ export class SessionMonitor {
     seen: Seen,
     left?: Stream,
   ): Progress | Breach {
-    if (progress.ended !== undefined) return afterEnd(progress.ended);
+    if (progress.ended !== undefined) return afterEndBreach(progress.ended);
     if (progress.states === undefined) return progress;
-    const world = this.#worldOf(event.author, seen);
+    const world = this.#viewOfPast(event.author, seen);
     const { states, isCut } = reachableStates(
       progress.states,
       world,
@@ -444,7 +467,7 @@ export class SessionMonitor {
    * Validates a completion, confirmation or abort record, and returns its role. Returns `undefined`
    * for any other event.
    */
-  #recordOf(event: SignedEvent): { readonly role: string } | Breach | undefined {
+  #checkEndRecord(event: SignedEvent): { readonly role: string } | Breach | undefined {
     const { step, iteration, author } = event;
     const record = recordStep(step);
     if (record === undefined) return undefined;
@@ -494,18 +517,18 @@ export class SessionMonitor {
     const own = seen.get(author) ?? unseen;
     const done = inSlot(own.point, slotKey(completedStep(role), 0));
     const earlier = done ?? inSlot(own.point, slotKey(step, 0));
-    if (earlier !== undefined) return afterEnd(earlier);
-    const isOver = step !== confirmedStep(role);
-    const after = isOver ? new Map([...before, [role, { ...progress, ended: hash }]]) : before;
+    if (earlier !== undefined) return afterEndBreach(earlier);
+    const endsRole = step !== confirmedStep(role);
+    const after = endsRole ? new Map([...before, [role, { ...progress, ended: hash }]]) : before;
     if (step === abortedStep(role) || progress.states === undefined) return after;
-    const world = this.#worldOf(author, seen);
+    const world = this.#viewOfPast(author, seen);
     const { states, isCut } = reachableStates(progress.states, world);
-    const isDone = states.some(
+    const canReachScriptEnd = states.some(
       ({ step: { instruction }, since }) =>
         (instruction.kind === "Return" || instruction.kind === "EndOfBlock") &&
         since <= event.epoch,
     );
-    if (isDone || isCut) return after;
+    if (canReachScriptEnd || isCut) return after;
     return explain({ event, from: progress.states, world, isWriteOf });
   }
 
@@ -524,16 +547,16 @@ export class SessionMonitor {
       const names = [...new Set(nodes.map((node) => node.event.name))].join(" or a ");
       return { code: "WrongEvent", what: `it is a ${event.type}, not a ${names}` };
     }
-    const meant = typed.filter(({ toEach }) =>
+    const addressedNodes = typed.filter(({ toEach }) =>
       toEach === undefined
         ? event.step === label
         : membersOf(participants, toEach).some((to) => event.step === addressedStep(label, to)),
     );
-    if (meant.length === 0) {
+    if (addressedNodes.length === 0) {
       const what = "it is not addressed to a receiver of the step";
       return { code: "WrongReceiver", what };
     }
-    const validity = meant.map((node) => {
+    const validity = addressedNodes.map((node) => {
       if (node.sealedTo !== undefined) return readSigned(sealedEvent(node.event), event, groupKey);
       return readSigned(node.event, event, groupKey, this.#options.parserOf?.(event));
     });
@@ -557,7 +580,7 @@ function sequenceFault({ point, forked }: AuthorEntry, nonce: number): Breach | 
   return { code: "OutOfOrder", what: "its author's previous event is not in its causal past" };
 }
 
-function afterEnd(ended: string): Breach {
+function afterEndBreach(ended: string): Breach {
   const what = "its author had already ended this role";
   return { code: "AfterEnd", what, contradicts: [ended] };
 }

@@ -39,8 +39,10 @@ export function pinBreach(
     const event = seen.get(hash);
     if (event === undefined) return breach("it names an event that its author had not seen");
     const { author } = event;
-    const isPart = members.includes(author) && isContribution(event, collect, parserOf?.(event));
-    if (!isPart) return breach(`it names an event outside this '${collect.label}'`, hash);
+    const isMemberContribution =
+      members.includes(author) && isContribution(event, collect, parserOf?.(event));
+    if (!isMemberContribution)
+      return breach(`it names an event outside this '${collect.label}'`, hash);
     if (authors.has(author)) return breach(`it names two events of ${author}`, hash);
     if (judge(event).status !== "conforms") {
       return breach(`it names an event of ${author} that breaks a rule`, hash);
@@ -70,6 +72,7 @@ export function pinnedBy(
     .sort((a, b) => (a.author < b.author ? -1 : 1));
 }
 
+/** Returns the event hashes that a pin's payload names, or none if it is malformed. */
 export function hashesIn(payload: unknown): readonly string[] {
   const { value } = { value: undefined, ...validatePayload(Pinned, payload) };
   return Array.isArray(value) ? value.map(String) : [];

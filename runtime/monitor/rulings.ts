@@ -34,8 +34,9 @@ export function raceOf({ step }: SignedEvent, scripts: readonly Script[]): RaceN
 }
 
 /**
- * Checks that an arbiter's record is well formed, and does not contradict its earlier records on
- * the same run of the race.
+ * Checks that an arbiter's record, which says that one block has won or lost, is well formed. It
+ * must be the first such record on that block in this run of the race, and must not follow the
+ * record of a winner. Returns the violation, if any.
  * @param before the arbiter's last event before this one
  */
 export function rulingBreach(

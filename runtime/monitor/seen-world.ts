@@ -1,6 +1,7 @@
 /**
  * Tells the monitor's state search (`local-state.ts`) which waits, choices and races an event's
- * author can have got past, judging by the events in that event's causal past.
+ * author can have got past, judging by the events in that event's causal past. A `Wanted` names the
+ * events that a wait is for: their step, iteration and authors.
  */
 import { addressedStep } from "../event/addressed.ts";
 import type { SignedEvent } from "../event/envelope.ts";
@@ -15,7 +16,7 @@ import type { LocalTypes } from "./local-types.ts";
 import { inSlot, slotKey, unseen } from "./seen.ts";
 import type { AuthorEntry, Seen } from "./seen.ts";
 
-export interface SeenBy {
+export interface AuthorContext {
   readonly session: Pick<Session, "participants" | "segment">;
   /** A summary of the event's causal past. */
   readonly seen: Seen;
@@ -32,11 +33,16 @@ export interface SeenWorld extends WaitOracle {
   readonly tally: (wanted: Wanted) => { readonly have: number; readonly of: number };
 }
 
-export function seenWorldOf({ session, seen, author, types, get }: SeenBy): SeenWorld {
+/**
+ * Builds the search's view of the events that `author` had seen. A wait is `"met"` if they suffice.
+ * Otherwise a required wait is `"missing"`, and an optional one ended `"short"` (early, because too
+ * few writers remained) or `"late"` (at its deadline).
+ */
+export function seenWorldOf({ session, seen, author, types, get }: AuthorContext): SeenWorld {
   const { participants, segment } = session;
   const slotOf = ({ label, iteration, addressed }: Wanted): string =>
     slotKey(addressed === undefined ? label : addressedStep(label, author), iteration);
-  const marks = (wanted: Wanted): readonly AuthorEntry[] =>
+  const writerEntries = (wanted: Wanted): readonly AuthorEntry[] =>
     authorsOf(wanted, participants).map((member) => seen.get(member) ?? unseen);
   // A device that has forked has no single chain to look in, so assume that any of its events was
   // seen.
@@ -44,23 +50,27 @@ export function seenWorldOf({ session, seen, author, types, get }: SeenBy): Seen
     forked || inSlot(point, slot) !== undefined;
   const countSeen = (wanted: Wanted): number => {
     const slot = slotOf(wanted);
-    return marks(wanted).filter((mark) => isSeen(mark, slot)).length;
+    return writerEntries(wanted).filter((mark) => isSeen(mark, slot)).length;
   };
-  /** Counts the authors that could still write the step. */
+  /**
+   * Counts the devices that could still write the step: those not seen to have written it, aborted
+   * or broken a rule.
+   */
   const countPossibleWriters = (wanted: Wanted): number => {
     const slot = slotOf(wanted);
-    return marks(wanted).filter((mark) => !mark.faulty && !isSeen(mark, slot) && !hasLeft(mark))
-      .length;
+    return writerEntries(wanted).filter(
+      (mark) => !mark.faulty && !isSeen(mark, slot) && !hasAborted(mark),
+    ).length;
   };
-  const hasLeft = ({ point }: AuthorEntry): boolean =>
+  const hasAborted = ({ point }: AuthorEntry): boolean =>
     types.roles.some((role) => inSlot(point, slotKey(abortedStep(role), 0)) !== undefined);
   return {
     branches: ({ alternatives }) =>
       alternatives.filter(({ wanted }) => countSeen(wanted) > 0).map(({ branch }) => branch),
     awaited: (wait) => {
-      // Which events the author's own `accept` refused is unknown, so assume what favours it. The
-      // wait was met if the events that it had seen are enough. An optional wait may have ended
-      // early if refusing them all would have left too few authors.
+      // The author's `accept` callback may have refused any event, and the monitor cannot know
+      // which. So assume what favours the author: that it accepted all, if that meets the wait, and
+      // otherwise that it refused all, which can end an optional wait early.
       const quorum = quorumOf(wait, participants);
       const counted = countSeen(wait.wanted);
       if ("failover" in wait) {
@@ -78,7 +88,7 @@ export function seenWorldOf({ session, seen, author, types, get }: SeenBy): Seen
       return waitStatus(quorum, { counted: 0, declined, absent: 0 }) === "open" ? "late" : "short";
     },
     winners: ({ node, wanted }) =>
-      marks(wanted).flatMap(({ point, forked }) =>
+      writerEntries(wanted).flatMap(({ point, forked }) =>
         forked
           ? blocksOf(node.label)
           : (blockIn(get(inSlot(point, slotOf(wanted)) ?? "")?.payload) ?? []),
@@ -86,8 +96,8 @@ export function seenWorldOf({ session, seen, author, types, get }: SeenBy): Seen
     passes: () => false,
     witness: (wanted) => {
       const slot = slotOf(wanted);
-      return marks(wanted).flatMap(({ point }) => inSlot(point, slot) ?? [])[0];
+      return writerEntries(wanted).flatMap(({ point }) => inSlot(point, slot) ?? [])[0];
     },
-    tally: (wanted) => ({ have: countSeen(wanted), of: marks(wanted).length }),
+    tally: (wanted) => ({ have: countSeen(wanted), of: writerEntries(wanted).length }),
   };
 }

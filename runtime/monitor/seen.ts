@@ -1,7 +1,8 @@
 /**
  * Summarises an event's causal past like a vector clock: the last event of each author. That
- * suffices because each author's events form a chain. The events of an author that has forked are
- * not distinguished.
+ * suffices because each author's events form a chain, numbered by their nonces. An author forks if
+ * it writes two events after the same one. For a past that has both, only the fact of the fork is
+ * kept. A slot is one iteration of one step, which an author may fill once.
  */
 
 /** A chain of one author's consecutive events. A fork starts another chain. */
@@ -90,12 +91,12 @@ function later(
   b: ChainPosition | undefined,
 ): ChainPosition | undefined | "apart" {
   if (a === undefined || b === undefined) return a ?? b;
-  if (isUpTo(a, b)) return b;
-  return isUpTo(b, a) ? a : "apart";
+  if (isAtOrBefore(a, b)) return b;
+  return isAtOrBefore(b, a) ? a : "apart";
 }
 
 /** Whether `second` is the same event as `first`, or follows it. */
-function isUpTo(first: ChainPosition, second: ChainPosition): boolean {
+function isAtOrBefore(first: ChainPosition, second: ChainPosition): boolean {
   for (let at: ChainPosition | undefined = second; at !== undefined; at = at.line.before) {
     if (at.line === first.line) return first.nonce <= at.nonce;
   }

@@ -72,6 +72,7 @@ export function verifyEvidence(input: Evidence | Uint8Array, judging: Judging): 
 type Pair = Extract<Evidence, { readonly kind: "equivocation" | "fork" }>;
 type Order = Extract<Evidence, { readonly kind: "order" }>;
 
+/** Verifies that two events of one device contradict each other. */
 function verifyPair({ kind, events }: Pair, { roster }: Judging): EvidenceVerdict {
   const { ledger, admitted, refusal } = admit(events, roster);
   if (refusal !== undefined) return refusal;
@@ -96,15 +97,18 @@ function verifyPair({ kind, events }: Pair, { roster }: Judging): EvidenceVerdic
   return proved(device, "Forked", rules.Forked);
 }
 
+/**
+ * Verifies that an event breaks the claimed rule, by running the monitor on it and its causal past.
+ */
 function verifyOrder(order: Order, { roster, scripts = {} }: Judging): EvidenceVerdict {
   const session = readOrigin(order.origin);
   if (session === undefined) return refused("WrongSession", "its session origin is invalid");
-  const isKnown = Object.keys(session.participants).every((role) => {
+  const hasMatchingScripts = Object.keys(session.participants).every((role) => {
     const script = Object.hasOwn(scripts, role) ? scripts[role] : undefined;
     const digests = [script?.digest, script?.legacyDigest];
     return digests.includes(session.digest) && script?.protocol === session.protocol;
   });
-  if (!isKnown) return refused("NoScripts", `of ${session.protocol}, ${session.digest}`);
+  if (!hasMatchingScripts) return refused("NoScripts", `of ${session.protocol}, ${session.digest}`);
   const { ledger, admitted, refusal } = admit([...order.past, order.event], roster);
   if (refusal !== undefined) return refusal;
   const event = admitted.at(-1);

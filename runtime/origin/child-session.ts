@@ -1,4 +1,8 @@
-/** Builds the session of a call. Every player derives the same id from the calling step and the params. */
+/**
+ * Builds the session in which a called (nested) choreography runs. Its id is the hash of its
+ * origin, which encodes the parent session, the calling step, the params and the participants, so
+ * every device derives the same id.
+ */
 import { ProtocolError } from "../../dsl/errors/errors.ts";
 import { present } from "../../dsl/support/defined-fields.ts";
 import { idOf } from "../event/session.ts";
@@ -17,10 +21,16 @@ export interface Calling {
   readonly script: ScriptHead;
   /** Role of the callee → role of the parent that plays it. */
   readonly roles: Readonly<Record<string, string>>;
-  /** The callee's roles that are families. By default, the same as in the parent. */
+  /**
+   * The callee's roles that are families, which several devices play. By default, a role is a
+   * family if the parent's role that plays it is.
+   */
   readonly families?: readonly string[];
   readonly params: unknown;
-  /** The one member of a family that plays in this session. @internal */
+  /**
+   * Set if only one member of a parent's family takes part in the call: that family, and the
+   * member's device id. @internal
+   */
   readonly member?: { readonly family: string; readonly id: string };
 }
 
@@ -46,7 +56,7 @@ export function childSessionFromWire(
   const participants = Object.fromEntries(
     Object.entries(calling.roles).map(([role, from]) => [
       role,
-      asKind(
+      adaptPlayers(
         role,
         from === member?.family ? member.id : playersOf(parent, from),
         families,
@@ -59,20 +69,37 @@ export function childSessionFromWire(
   // Repeat the group key in the child's origin, so that its events can be verified without the
   // parent session.
   const key = present({ groupKey });
-  const made = { parent: parent.id, label, protocol, digest, params: wire, ...turn, ...key };
-  const binding = encode({ ...made, cast: participants });
+  const originFields = {
+    parent: parent.id,
+    label,
+    protocol,
+    digest,
+    params: wire,
+    ...turn,
+    ...key,
+  };
+  const binding = encode({ ...originFields, cast: participants });
   const origin = Object.freeze({ kind: "called", bytes: binding } as const);
   const id = idOf(origin);
   // These settings are inherited without being hashed again, because the parent's id covers them.
-  const common = present({ pace, epochMs, sealingKeys, groupKey });
-  return Object.freeze({ id, account, protocol, digest, params, participants, ...common, origin });
+  const inherited = present({ pace, epochMs, sealingKeys, groupKey });
+  return Object.freeze({
+    id,
+    account,
+    protocol,
+    digest,
+    params,
+    participants,
+    ...inherited,
+    origin,
+  });
 }
 
 /**
  * Converts a role's players to the callee's kind of role. A single device can play a family, but
  * not the reverse.
  */
-function asKind(
+function adaptPlayers(
   role: string,
   players: string | readonly string[],
   families: readonly string[] | undefined,

@@ -57,13 +57,35 @@ export function openSessionFromWire(
   checkParticipants(participants, roster, script.protocol);
   const { protocol, digest } = script;
   const { expires, pace, epochMs, sealingKeys, groupKey } = spec;
-  const end = present({ expires, pace, epochMs, sealingKeys: detached(sealingKeys), groupKey });
-  const made = { account: roster.account, protocol, digest, params: wire, nonce, ...end };
-  const binding = encode({ ...made, cast: participants });
+  const optionalFields = present({
+    expires,
+    pace,
+    epochMs,
+    sealingKeys: detached(sealingKeys),
+    groupKey,
+  });
+  const originFields = {
+    account: roster.account,
+    protocol,
+    digest,
+    params: wire,
+    nonce,
+    ...optionalFields,
+  };
+  const binding = encode({ ...originFields, cast: participants });
   const origin = Object.freeze({ kind: "opened", bytes: binding } as const);
   const { account } = roster;
   const id = idOf(origin);
-  return Object.freeze({ id, account, protocol, digest, params, participants, ...end, origin });
+  return Object.freeze({
+    id,
+    account,
+    protocol,
+    digest,
+    params,
+    participants,
+    ...optionalFields,
+    origin,
+  });
 }
 
 function checkParticipants(

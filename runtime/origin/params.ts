@@ -37,8 +37,8 @@ export function paramsToWire(script: ScriptHead, params: unknown, isShared = fal
 }
 
 /**
- * The params as actions see them.
- *
+ * Returns the params as actions see them: a copy of the decoded value, parsed by the script's
+ * schema if the script's format calls for that.
  * @throws ProtocolError `InvalidInput` for params that the schema refuses
  */
 export function parsedParams(script: ScriptHead, decoded: unknown, parser?: Parser): unknown {
@@ -68,8 +68,8 @@ export const joinedParams: Parser = (schema, value) => {
 };
 
 /**
- * Returns the session with its params parsed from its origin. If the schema refuses them, the
- * session is returned unchanged, so that it can still be declined.
+ * Returns the session with its params parsed again from the form in which they were sent. If the
+ * schema refuses them, the session is returned unchanged, so that the device can still decline it.
  */
 export function withParsedParams<S extends Pick<Session, "digest" | "params" | "origin">>(
   session: S,

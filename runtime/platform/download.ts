@@ -9,8 +9,8 @@ import { errorCode } from "./node-host.ts";
 type Purpose = "encryption" | "Automerge";
 
 /**
- * Awaits an `import()`. Callers keep no rejected promise, so that the next use imports again.
- *
+ * Awaits an `import()`, and turns its failure into a `ProtocolError`. Callers must not cache the
+ * rejected promise, so that the next use imports again.
  * @throws ProtocolError `InvalidState`, with the reason `DownloadFailed`, if the import fails
  */
 export async function downloaded<Module>(
@@ -20,26 +20,29 @@ export async function downloaded<Module>(
   try {
     return await loading;
   } catch (cause) {
-    throw notDownloaded(purpose, cause);
+    throw downloadError(purpose, cause);
   }
 }
 
-export function notDownloaded(purpose: Purpose, cause?: unknown): ProtocolError {
+export function downloadError(purpose: Purpose, cause?: unknown): ProtocolError {
   // In Node the module is a file, so the failure is a missing module and not a download.
-  const isLocal = errorCode(cause).endsWith("MODULE_NOT_FOUND");
+  const isMissingFile = errorCode(cause).endsWith("MODULE_NOT_FOUND");
   return new ProtocolError({
     code: "InvalidState",
     reason: "DownloadFailed",
-    what: `the code for ${purpose} could not be ${isLocal ? `loaded: ${errorMessage(cause)}` : "downloaded"}`,
+    what: `the code for ${purpose} could not be ${isMissingFile ? `loaded: ${errorMessage(cause)}` : "downloaded"}`,
     // Some browsers also remember a failed import until the page is reloaded.
-    todo: isLocal
+    todo: isMissingFile
       ? "Install that module beside the program, or include it in the bundle"
       : "Check the connection and try again. If that fails, reload the page: a deployment may have removed the chunk",
     cause,
   });
 }
 
-/** Stops waiting at the signal or the deadline, and then returns `undefined`. The download itself cannot be cancelled. */
+/**
+ * Waits for a module that is being loaded. Returns `undefined` if the signal fires or the deadline
+ * passes first. The download itself cannot be cancelled.
+ */
 export async function awaitDownload<Module>(
   loading: Promise<Module>,
   limits: Omit<WaitOptions, "watch">,

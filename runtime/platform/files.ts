@@ -77,7 +77,7 @@ export function writeWhole(
   bytes: Uint8Array,
   writer = "",
 ): void {
-  const temporary = writeAside(files, folder, `${name}${writer}${TEMPORARY}`, bytes);
+  const temporary = writeTemporary(files, folder, `${name}${writer}${TEMPORARY}`, bytes);
   files.rename(temporary, `${folder}/${name}`);
   files.syncFolder(folder);
 }
@@ -90,7 +90,7 @@ export function createWhole(
   bytes: Uint8Array,
   writer: string,
 ): boolean {
-  const temporary = writeAside(files, folder, `${name}${writer}${TEMPORARY}`, bytes);
+  const temporary = writeTemporary(files, folder, `${name}${writer}${TEMPORARY}`, bytes);
   const isNew = files.link(temporary, `${folder}/${name}`);
   files.remove(temporary);
   // Sync even if another writer created the file: it may not have synced yet, and the caller will
@@ -99,7 +99,12 @@ export function createWhole(
   return isNew;
 }
 
-function writeAside(files: FileAccess, folder: string, name: string, bytes: Uint8Array): string {
+function writeTemporary(
+  files: FileAccess,
+  folder: string,
+  name: string,
+  bytes: Uint8Array,
+): string {
   const path = `${folder}/${name}`;
   if (hasFile(files, folder, name)) files.remove(path);
   files.create(path, bytes);
@@ -128,10 +133,14 @@ export const TEMPORARY = ".tmp";
 export interface DiskAccess extends LossListener {
   /** Takes no lock, and stores no change in a browser. */
   readonly isReadOnly?: boolean;
+  /**
+   * How to proceed if the storage is open elsewhere: wait for it, or ask the other tab to hand it
+   * over. By default, opening fails.
+   */
   readonly ifOpen?: "wait" | "take-over" | undefined;
   /** Cancels the wait for the storage's lock. */
   readonly signal?: AbortSignal | undefined;
-  /** Called when another tab asks for the disk. */
+  /** Called when another tab asks to take over the storage. */
   readonly onAsked?: () => void;
 }
 

@@ -8,7 +8,11 @@ import { lockFolder, nodeFileAccess } from "./node/index.ts";
 
 export const nodeFiles: Files = Object.freeze({ ...nodeFileAccess, lock: lockFolder });
 
-/** @throws ProtocolError `Storage` for an empty `folder`, whose subfolders would be at the root of the file system */
+/**
+ * Returns a `Disk` on Node's file system. Its writes are synchronous, so there is never anything to
+ * wait for.
+ * @throws ProtocolError `Storage` for an empty `folder`, whose subfolders would be at the root of the file system
+ */
 export function nodeDisk(folder: string): Disk {
   if (typeof folder !== "string" || folder === "")
     throw new ProtocolError({
@@ -24,7 +28,7 @@ export function nodeDisk(folder: string): Disk {
  * The polling interval for a folder's lock, in milliseconds. The operating system does not announce
  * that a lock is free.
  */
-const RETRY = 250;
+const LOCK_POLL_MS = 250;
 
 /**
  * Waits until no process has the folder's lock. Any other failure is left to the attempt to open it.
@@ -43,7 +47,7 @@ export async function untilUnlocked(
     } catch (error) {
       if (!(error instanceof ProtocolError) || error.reason !== "AlreadyOpen") return;
     }
-    const deadline = { time, epoch: time.epoch() + RETRY };
+    const deadline = { time, epoch: time.epoch() + LOCK_POLL_MS };
     await waitUntil(() => false, { watch: () => () => undefined, deadline, signal });
   }
 }

@@ -3,27 +3,29 @@ import { ProtocolError } from "../../dsl/errors/errors.ts";
 import { newerFormat } from "../format.ts";
 import { wallClock } from "../time/wall-clock.ts";
 
+/** The name of the database's only object store, which holds the chunks of files. */
 export const PARTS = "parts";
 
 /** An opening that takes longer than this is checked for being blocked. */
 const SLOW_MS = 1000;
 /**
- * How long an opening may stay blocked. A failed reconnection ends a running writer, so it gets
- * more time than the first opening.
+ * How long an attempt to open the database may stay blocked. A failed reconnection (`again`) ends a
+ * device that is already running, so it gets more time than the first attempt.
  */
 const BLOCKED_MS = { first: 8000, again: 60_000 };
 /**
  * The database name for probing whether the browser's storage responds. No device's database has
  * this name.
  */
-const UNUSED_NAME = "aura-probe";
+const PROBE_DATABASE = "aura-probe";
 
 /** Opens the database. Resolves to `undefined` if it does not exist and may not be created. */
 export function openConnection(name: string, mayCreate: boolean): Promise<IDBDatabase | undefined> {
   return new Promise((resolve, reject) => {
     if (typeof indexedDB === "undefined") throw missingApiError("IndexedDB");
     const opening = indexedDB.open(name, 1);
-    // A request cannot be withdrawn, so an abandoned one must leave nothing behind.
+    // An open request cannot be cancelled. If it proceeds after the timeout, it must create no
+    // database and keep no connection.
     let isAbandoned = false;
     whenBlocked(opening, mayCreate ? BLOCKED_MS.first : BLOCKED_MS.again, () => {
       isAbandoned = true;
@@ -52,10 +54,10 @@ export function openConnection(name: string, mayCreate: boolean): Promise<IDBDat
 }
 
 /**
- * Calls `onBlocked` if an opening stays pending for `limitMs`, since a request queued behind a
- * blocked deletion gets no event. The time counts only once the browser has answered a probe,
- * because its storage can be slow to start. It is counted in steps, so that a period in which the
- * page is frozen counts as one step.
+ * Calls `onBlocked` if an open request stays pending for `limitMs`. A timer is needed because a
+ * request queued behind a blocked deletion gets no event. The timer starts only once the browser
+ * has answered a request on another database, because its storage can be slow to start. It runs in
+ * steps of `SLOW_MS`, so that a period in which the page is frozen counts as one step.
  */
 function whenBlocked(opening: IDBOpenDBRequest, limitMs: number, onBlocked: () => void): void {
   const ifPendingAfter = (ms: number, then: () => void): void =>
@@ -65,7 +67,7 @@ function whenBlocked(opening: IDBOpenDBRequest, limitMs: number, onBlocked: () =
       else then();
     });
   ifPendingAfter(SLOW_MS, () => {
-    const probe = indexedDB.deleteDatabase(UNUSED_NAME);
+    const probe = indexedDB.deleteDatabase(PROBE_DATABASE);
     for (const type of ["success", "error"])
       probe.addEventListener(type, () => ifPendingAfter(limitMs, onBlocked));
   });

@@ -22,7 +22,7 @@ export interface FilePart {
 type Work<Result> = (parts: IDBObjectStore) => Result;
 export type FileChange = Work<void>;
 
-const kept = v.array(
+const partsSchema = v.array(
   v.strictObject({
     path: v.string(),
     number: v.pipe(v.number(), v.safeInteger()),
@@ -41,7 +41,11 @@ const DISCONNECTED: ReadonlySet<string> = new Set([
  * browser's storage process does.
  */
 const RETRY_MS: readonly number[] = [0, 100, 500, 2000, 5000];
-/** A logout may cancel a run and delete its database at once. The run has this long to tell its peers. */
+/**
+ * How long a deletion or upgrade of the database waits for a caller that is closing. A logout may
+ * cancel a run and delete its database at once, and the run must still write in order to notify its
+ * peers.
+ */
 const CLOSING_MS = 2000;
 
 /** Connects on first use, and again if the browser closes the connection, as iOS does in the background. */
@@ -51,22 +55,26 @@ export class TabDatabase {
   readonly #path: string | undefined;
   #connection: IDBDatabase | undefined;
   /**
-   * The data that existed after the latest transaction, and so must still exist: nothing, the
-   * database, or also the caller's file chunks.
+   * The data that existed after the latest transaction: nothing, an empty database, or file chunks
+   * (`"parts"`). If a later transaction finds less, the browser or another tab has deleted the
+   * data.
    */
-  #seen: "nothing" | "database" | "parts" = "nothing";
+  #lastKnownContent: "nothing" | "database" | "parts" = "nothing";
   /**
    * The end of the transaction queue. Transactions run one at a time, so that a retried one is not
    * overtaken.
    */
-  #latest: Promise<unknown> = Promise.resolve();
+  #queueTail: Promise<unknown> = Promise.resolve();
   /**
-   * The error for all further transactions, once the database is closed or lost and the caller may
-   * have released its lock.
+   * Set once the database is closed, deleted or upgraded. All further transactions fail with this
+   * error, since the caller may have released its lock.
    */
-  #end: ProtocolError | undefined;
+  #finalError: ProtocolError | undefined;
 
-  /** @param path the caller's file, if it does not have the whole database */
+  /**
+   * @param path limits the checks for emptiness and lost data to this file, for a caller that
+   * shares the database with others
+   */
   constructor(name: string, listener: LossListener = {}, path?: string) {
     this.#name = name;
     this.#listener = listener;
@@ -78,13 +86,13 @@ export class TabDatabase {
     const { result } = await this.#queue("readonly", (parts): IDBRequest<unknown[]> =>
       parts.getAll(),
     );
-    if (v.is(kept, result)) return result;
+    if (v.is(partsSchema, result)) return result;
     throw newerDatabaseError(this.#name);
   }
 
   async isEmpty(): Promise<boolean> {
     await this.#queue("readonly", () => undefined);
-    return this.#seen !== "parts";
+    return this.#lastKnownContent !== "parts";
   }
 
   /**
@@ -97,8 +105,8 @@ export class TabDatabase {
 
   /** Closes after the transactions that are queued. */
   close(): void {
-    this.#latest = this.#latest.finally(() => {
-      this.#end ??= storageFailure(
+    this.#queueTail = this.#queueTail.finally(() => {
+      this.#finalError ??= storageFailure(
         `the browser database "${this.#name}" has been closed`,
         "Open it again",
       );
@@ -107,8 +115,8 @@ export class TabDatabase {
   }
 
   #queue<Result>(mode: IDBTransactionMode, work: Work<Result>): Promise<Result> {
-    const result = this.#latest.then(() => this.#attempt(mode, work));
-    this.#latest = result.catch(() => undefined);
+    const result = this.#queueTail.then(() => this.#attempt(mode, work));
+    this.#queueTail = result.catch(() => undefined);
     return result;
   }
 
@@ -117,7 +125,7 @@ export class TabDatabase {
    * for good if data that existed earlier has disappeared.
    */
   async #attempt<Result>(mode: IDBTransactionMode, work: Work<Result>): Promise<Result> {
-    let expectsParts = this.#seen === "parts";
+    let expectsParts = this.#lastKnownContent === "parts";
     for (let failures = 0; ; failures += 1) {
       try {
         const connection = this.#connection ?? (await this.#connect());
@@ -131,10 +139,10 @@ export class TabDatabase {
           });
           return requests;
         });
-        this.#seen = first.result === undefined ? "database" : "parts";
+        this.#lastKnownContent = first.result === undefined ? "database" : "parts";
         return result;
       } catch (error) {
-        if (this.#end !== undefined) throw this.#end;
+        if (this.#finalError !== undefined) throw this.#finalError;
         if (!isError(error) || !DISCONNECTED.has(error.name)) throw error;
         this.#disconnect();
         const delay = RETRY_MS[failures];
@@ -150,13 +158,13 @@ export class TabDatabase {
   }
 
   async #connect(): Promise<IDBDatabase> {
-    if (this.#end !== undefined) throw this.#end;
-    const connection = await openConnection(this.#name, this.#seen === "nothing");
-    if (connection === undefined) throw this.#lose(deleted(this.#name));
+    if (this.#finalError !== undefined) throw this.#finalError;
+    const connection = await openConnection(this.#name, this.#lastKnownContent === "nothing");
+    if (connection === undefined) throw this.#lose(deletedError(this.#name));
     // A deletion or an upgrade waits until every connection has closed, and all later openings wait behind it.
     connection.addEventListener("versionchange", ({ newVersion }) => {
       const lose = (): void =>
-        void this.#lose((newVersion === null ? deleted : newerDatabaseError)(this.#name));
+        void this.#lose((newVersion === null ? deletedError : newerDatabaseError)(this.#name));
       if (this.#listener.isClosing?.() === true) afterDelay(CLOSING_MS, lose);
       else lose();
     });
@@ -174,7 +182,7 @@ export class TabDatabase {
     first.addEventListener("success", () => {
       if (first.result !== undefined) return;
       parts.transaction.abort();
-      this.#lose(deleted(this.#name));
+      this.#lose(deletedError(this.#name));
     });
   }
 
@@ -184,8 +192,8 @@ export class TabDatabase {
    */
   #lose(error: ProtocolError): ProtocolError {
     this.#disconnect();
-    if (this.#end !== undefined) return this.#end;
-    this.#end = error;
+    if (this.#finalError !== undefined) return this.#finalError;
+    this.#finalError = error;
     this.#listener.onLoss?.(error);
     return error;
   }
@@ -196,15 +204,18 @@ export class TabDatabase {
   }
 
   #firstKey(parts: IDBObjectStore): IDBRequest<IDBValidKey | undefined> {
-    return parts.getKey(this.#path === undefined ? IDBKeyRange.lowerBound([]) : keysOf(this.#path));
+    return parts.getKey(
+      this.#path === undefined ? IDBKeyRange.lowerBound([]) : keyRangeOfFile(this.#path),
+    );
   }
 }
 
+/** Returns the change that deletes all chunks of a file. */
 export function removal(path: string): FileChange {
-  return (parts) => parts.delete(keysOf(path));
+  return (parts) => parts.delete(keyRangeOfFile(path));
 }
 
-function keysOf(path: string): IDBKeyRange {
+function keyRangeOfFile(path: string): IDBKeyRange {
   return IDBKeyRange.bound([path], [path, []]);
 }
 
@@ -226,7 +237,7 @@ function transact<Result>(
   });
 }
 
-function deleted(name: string): ProtocolError {
+function deletedError(name: string): ProtocolError {
   return storageFailure(
     `the browser has deleted its database "${name}", as at a logout or when site data is cleared`,
     "Reload the page, which starts without that data",

@@ -12,6 +12,7 @@ import type { FileChange, FilePart } from "./tab-database.ts";
 import { lock } from "./tab-lock.ts";
 import { WriteBehind } from "./write-behind.ts";
 
+/** How long to wait for another tab to release the lock of a database that has been deleted. */
 const RELEASE_MS = 2000;
 
 /**
@@ -64,8 +65,9 @@ export async function openTab(
 }
 
 /**
- * Takes the database's lock. If the database was just deleted, waits briefly, because the tab that
- * had it may still be releasing the lock.
+ * Takes the database's lock. If another tab has the lock but the database is empty, waits briefly
+ * before failing: the database may just have been deleted, and that tab is then about to release
+ * the lock.
  */
 async function lockDevice(name: string, access: DiskAccess): Promise<() => Promise<void>> {
   try {
@@ -83,14 +85,14 @@ async function lockDevice(name: string, access: DiskAccess): Promise<() => Promi
 class TabFiles implements Files {
   readonly written: () => Promise<void>;
   readonly #files = new Map<string, Uint8Array[]>();
-  readonly #change: (change: FileChange) => void;
+  readonly #persist: (change: FileChange) => void;
 
   constructor(
     parts: readonly FilePart[],
     change: (change: FileChange) => void,
     written: () => Promise<void>,
   ) {
-    this.#change = change;
+    this.#persist = change;
     this.written = written;
     for (const { path, bytes } of parts) {
       const file = this.#files.get(path);
@@ -131,7 +133,7 @@ class TabFiles implements Files {
   append(path: string, bytes: Uint8Array): void {
     const file = this.#parts(path);
     const part = { path, number: file.length, bytes: bytes.slice() };
-    this.#change((parts) => parts.put(part));
+    this.#persist((parts) => parts.put(part));
     file.push(part.bytes);
   }
 
@@ -159,7 +161,7 @@ class TabFiles implements Files {
 
   remove(path: string): void {
     this.#parts(path);
-    this.#change(removal(path));
+    this.#persist(removal(path));
     this.#files.delete(path);
   }
 
@@ -170,7 +172,7 @@ class TabFiles implements Files {
 
   #put(path: string, file: Uint8Array[]): void {
     const all = file.map((bytes, number) => ({ path, number, bytes }));
-    this.#change((parts) => all.forEach((part) => parts.put(part)));
+    this.#persist((parts) => all.forEach((part) => parts.put(part)));
     this.#files.set(path, file);
   }
 

@@ -6,7 +6,7 @@
  */
 import { loadSuite } from "../../../runtime/crypto/hpke-load.ts";
 import { sealingKeyOf } from "../../../runtime/crypto/hpke.ts";
-import { awaitDownload, notDownloaded } from "../../../runtime/platform/download.ts";
+import { awaitDownload, downloadError } from "../../../runtime/platform/download.ts";
 import { epochsOf } from "../../../runtime/time/durations.ts";
 import { anySignal } from "../../../runtime/time/signals.ts";
 import { secondAfter } from "../../wire/seconds.ts";
@@ -130,7 +130,7 @@ async function sealingKey(
   try {
     const stop = anySignal([signal, seat.pausing.signal]);
     const suite = await awaitDownload(loadSuite(), { signal: stop, deadline: { time, epoch } });
-    if (suite === undefined) throw notDownloaded("encryption");
+    if (suite === undefined) throw downloadError("encryption");
   } catch (error) {
     if (signal.aborted) return undefined;
     handleFailure(seat, error, true);

@@ -15,7 +15,7 @@ import { type StoredRecord, beginsRecord } from "./record.ts";
 import { type Origin, type StoredState, readClosed, readLogOrigin, readState } from "./schema.ts";
 import { RecordCodec } from "./codec.ts";
 import { refuseNewerFolder } from "./folder-format.ts";
-import { unknownRecord } from "./other-formats.ts";
+import { unknownRecordError } from "./other-formats.ts";
 
 /**
  * A problem with a file. `Torn`: it ends in the middle of a record. `Damaged`: some of its bytes
@@ -208,7 +208,7 @@ function contentOf(
   ): Value[] =>
     payloads(records, kind).map((payload) => {
       const value = read(payload);
-      if (value === undefined) throw unknownRecord(`${folder}/${file}`, payload);
+      if (value === undefined) throw unknownRecordError(`${folder}/${file}`, payload);
       return value;
     });
   const [state] = all("state", readState);

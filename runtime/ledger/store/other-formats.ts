@@ -12,8 +12,11 @@ import type { Ledger } from "../ledger.ts";
 import { readCbor } from "../../value/cbor.ts";
 import { isPlainObject } from "../../value/plain.ts";
 
-/** The error for a record whose checksum is right and whose fields are unknown: another release wrote it that way. */
-export function unknownRecord(path: string, payload: Uint8Array): ProtocolError {
+/**
+ * Returns the `Outdated` error for a stored record whose checksum is right but whose fields are
+ * unknown. Such a record is not damaged: an older or newer release wrote it.
+ */
+export function unknownRecordError(path: string, payload: Uint8Array): ProtocolError {
   const newer = newerMessage(path, payload);
   if (newer !== undefined || !listsDevices(payload)) return newer ?? newerFormat(path);
   return new ProtocolError({
@@ -38,12 +41,12 @@ export function refuseNewerEvent(path: string, bytes: Uint8Array): void {
   const reading = readEvent(bytes, EVENT_LIMITS);
   const isUnknown = reading.ok
     ? "reason" in checkForm(reading.event, reading.event.account)
-    : reading.fault === "UnknownVersion" || beginsEnvelope(bytes);
+    : reading.fault === "UnknownVersion" || looksLikeEvent(bytes);
   if (isUnknown) throw newerMessage(path, bytes) ?? newerFormat(path);
 }
 
 /** Whether the bytes begin a CBOR map of at least an event's 13 fields. */
-function beginsEnvelope([firstByte = 0]: Uint8Array): boolean {
+function looksLikeEvent([firstByte = 0]: Uint8Array): boolean {
   return firstByte >= 0xad && firstByte <= 0xb8;
 }
 

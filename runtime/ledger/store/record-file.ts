@@ -5,7 +5,7 @@
 import { newerFormat } from "../../format.ts";
 import { writeWhole } from "../../platform/files.ts";
 import type { FileAccess } from "../../platform/files.ts";
-import { HEADER_BYTES, hasNewerRecord, isPrefix, nextRecord, recordAt } from "./record.ts";
+import { HEADER_BYTES, hasNewerRecord, isTruncatedRecord, nextRecord, recordAt } from "./record.ts";
 import type { StoredRecord } from "./record.ts";
 
 /** The size of a disk sector. Until a flush, sectors may be written in any order. */
@@ -16,8 +16,8 @@ export interface RecordReading {
   /** The number of unreadable bytes that an interrupted append cannot explain. */
   readonly damaged: number;
   /**
-   * The offset of an interrupted append, if the file has no other fault. A power cut can leave
-   * zeros in its place.
+   * The torn tail: the bytes from offset `at` that an interrupted append left. Set only if the file
+   * has no other fault. `hasZeros` means that a power cut left zeros in place of some of them.
    */
   readonly torn?: { readonly at: number; readonly hasZeros: boolean };
 }
@@ -45,17 +45,22 @@ export function readRecords(bytes: Uint8Array, defersSync = false): RecordReadin
   }
   if (fault === undefined) return { records, damaged };
   const { at, index } = fault;
-  const later = records.length - index;
-  const isShort = later === 0 && isPrefix(bytes.subarray(at));
+  const recordsAfterFault = records.length - index;
+  const isTruncated = recordsAfterFault === 0 && isTruncatedRecord(bytes.subarray(at));
   const isTorn =
-    isShort ||
-    (later === 0 && isPrefix(bytes.subarray(at, bytes.findLastIndex((byte) => byte !== 0) + 1))) ||
-    (defersSync && later <= 1 && hasUnwrittenSector(bytes, at));
+    isTruncated ||
+    (recordsAfterFault === 0 &&
+      isTruncatedRecord(bytes.subarray(at, bytes.findLastIndex((byte) => byte !== 0) + 1))) ||
+    (defersSync && recordsAfterFault <= 1 && hasUnwrittenSector(bytes, at));
   return isTorn
-    ? { records: records.slice(0, index), damaged: 0, torn: { at, hasZeros: !isShort } }
+    ? { records: records.slice(0, index), damaged: 0, torn: { at, hasZeros: !isTruncated } }
     : { records, damaged };
 }
 
+/**
+ * Whether a sector at or after offset `from` holds only zeros, as one does that never reached the
+ * disk.
+ */
 function hasUnwrittenSector(bytes: Uint8Array, from: number): boolean {
   for (let at = from - (from % SECTOR_BYTES); at < bytes.length; at += SECTOR_BYTES)
     if (bytes.subarray(Math.max(at, from), at + SECTOR_BYTES).every((byte) => byte === 0))
@@ -81,9 +86,9 @@ export class RecordFile {
   }
 
   /**
-   * Reads a file that `replace` began, and cuts off a torn tail, on which nothing can depend yet. A damaged file stays
-   * as it is.
-   *
+   * Reads the records of a file that was first written with `replace`, and removes a torn tail from
+   * the file. That is safe because the torn append never returned to its caller. A damaged file is
+   * left unchanged.
    * @throws ProtocolError `Outdated` if a newer release wrote it
    */
   recover(description = this.path): {
@@ -107,6 +112,7 @@ export class RecordFile {
     this.#files.syncFolder(this.#folder);
   }
 
+  /** Creates or overwrites the file atomically. */
   replace(records: Uint8Array): void {
     writeWhole(this.#files, this.#folder, this.name, records);
   }
@@ -126,7 +132,10 @@ export class RecordFile {
   }
 }
 
-/** Whether a crash explains every fault of a file whose first record was written atomically. */
+/**
+ * Whether a file has at least one record and no fault but a torn tail. Use it only for a file whose
+ * first record was written atomically, since no crash can leave such a file without records.
+ */
 export function isSound({ records, damaged }: RecordReading): boolean {
   return records.length > 0 && damaged === 0;
 }

@@ -69,6 +69,9 @@ export function hasNewerRecord(bytes: Uint8Array): boolean {
   return false;
 }
 
+/**
+ * Returns the record at an offset, or `undefined` unless it is complete and its checksum matches.
+ */
 export function recordAt(bytes: Uint8Array, at: number): StoredRecord | undefined {
   if (!hasMagic(bytes, at) || at + HEADER_BYTES > bytes.length) return undefined;
   const kind = RECORD_KINDS[bytes[at + 4] ?? RECORD_KINDS.length];
@@ -80,6 +83,7 @@ export function recordAt(bytes: Uint8Array, at: number): StoredRecord | undefine
   return equalBytes(check, checksum(kind, payload)) ? { kind, payload } : undefined;
 }
 
+/** Returns the offset of the first intact record at or after `from`, if there is one. */
 export function nextRecord(bytes: Uint8Array, from: number): number | undefined {
   for (let at = bytes.indexOf(MAGIC[0] ?? 0, from); at >= 0;) {
     if (recordAt(bytes, at) !== undefined) return at;
@@ -89,7 +93,7 @@ export function nextRecord(bytes: Uint8Array, from: number): number | undefined 
 }
 
 /** Whether the bytes could be the truncated start of a record. */
-export function isPrefix(rest: Uint8Array): boolean {
+export function isTruncatedRecord(rest: Uint8Array): boolean {
   if (rest.length < HEADER_BYTES) return rest.every((byte, at) => at >= 4 || byte === MAGIC[at]);
   return hasMagic(rest, 0) && HEADER_BYTES + lengthAt(rest, 0) > rest.length;
 }

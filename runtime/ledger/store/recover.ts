@@ -1,6 +1,9 @@
 /**
- * Replays a folder's contents into a ledger: the logs first, and then the Automerge copies if the
- * logs have lost events.
+ * Replays a ledger's folder when it is opened. The folder has logs of events, a state file that
+ * counts them, and copies of the events as Automerge documents. The copies are read only if a file
+ * is damaged or events are missing.
+ * The ledger admits an event, keeps it pending because it may be admitted later, or quarantines
+ * (rejects) it.
  */
 
 import type { MemoryLedger } from "../memory.ts";
@@ -14,16 +17,16 @@ export interface Recovered {
   readonly events: number;
   /** The number of events that the state file counted, but whose records are gone. */
   readonly lost: number;
-  /** The events that were found only in Automerge copies. */
+  /** The events that the logs had lost, and that were restored from the Automerge copies. */
   readonly recovered: readonly Uint8Array[];
   /**
-   * The events that were pending, and are admitted under the roster that the folder is now opened
-   * with.
+   * The events that were pending when the folder was last open, and that this replay has admitted,
+   * for example under a newer membership.
    */
   readonly admitted: readonly Uint8Array[];
   /** The number of stored records that are not admitted, but pending or quarantined. */
   readonly refused: number;
-  /** The refused records that are not pending either. */
+  /** The refused records that the ledger does not keep as pending either. */
   readonly unadmitted?: readonly Uint8Array[];
 }
 
@@ -39,10 +42,10 @@ export function recover(
   archived: readonly Uint8Array[],
   ledger: MemoryLedger,
 ): Recovered {
-  const held = new Set<string>();
-  const isRefused = (bytes: Uint8Array): boolean => {
+  const restoredHashes = new Set<string>();
+  const restoreFails = (bytes: Uint8Array): boolean => {
     const admission = ledger.restore(bytes);
-    if (admission.status !== "quarantined") held.add(admission.event.hash);
+    if (admission.status !== "quarantined") restoredHashes.add(admission.event.hash);
     return admission.status === "quarantined";
   };
   // Skip the pending events that the checkpoint restored, because checking one again would read its
@@ -51,28 +54,28 @@ export function recover(
   const wasResumed = ledger.size > 0;
   const count = (): number => {
     const expired = ledger.history.expired.size;
-    return wasResumed || expired > 0 ? ledger.size + expired : held.size;
+    return wasResumed || expired > 0 ? ledger.size + expired : restoredHashes.size;
   };
   const stored = [...events.flatMap((file) => file.events), ...archived];
   // Make two passes, because an event can be stored before the vote that admits its author.
-  const refused = stored.filter(isRefused).filter(isRefused);
+  const refused = stored.filter(restoreFails).filter(restoreFails);
   for (const bytes of refused) refuseNewerEvent(`an event in ${folder}`, bytes);
   const lost = (): number =>
-    Math.max(0, (state?.events ?? 0) - count() - retractedSince(state, refused, held));
-  const isWhole = problems.length === 0 && lost() === 0;
-  const copies = isWhole ? [] : documents.flatMap((document) => document.events);
-  const isNew = (bytes: Uint8Array): boolean => {
+    Math.max(0, (state?.events ?? 0) - count() - countRetracted(state, refused, restoredHashes));
+  const areLogsIntact = problems.length === 0 && lost() === 0;
+  const copies = areLogsIntact ? [] : documents.flatMap((document) => document.events);
+  const restoresNewEvent = (bytes: Uint8Array): boolean => {
     if (ledger.history.has(eventHash(bytes))) return false;
-    const before = held.size;
-    return !isRefused(bytes) && held.size > before;
+    const before = restoredHashes.size;
+    return !restoreFails(bytes) && restoredHashes.size > before;
   };
-  const recovered = copies.filter(isNew);
+  const recovered = copies.filter(restoresNewEvent);
   const waiting = (state?.waiting ?? []).filter((bytes) => !resumed.has(eventHash(bytes)));
   for (const bytes of waiting) ledger.restore(bytes);
   const unadmitted = refused.filter((bytes) => ledger.lacks(eventHash(bytes)));
   return {
     recovered,
-    admitted: waiting.filter(isNew),
+    admitted: waiting.filter(restoresNewEvent),
     refused: refused.length,
     unadmitted,
     events: count(),
@@ -84,14 +87,14 @@ export function recover(
  * Returns the number of refused records that the state file still counted as admitted. A later
  * membership change has retracted them, so they are not lost.
  */
-function retractedSince(
+function countRetracted(
   state: StoredState | undefined,
   refused: readonly Uint8Array[],
-  held: ReadonlySet<string>,
+  restoredHashes: ReadonlySet<string>,
 ): number {
   if (state === undefined || refused.length === 0) return 0;
   const hashes = new Set(
-    refused.map((bytes) => eventHash(bytes)).filter((hash) => !held.has(hash)),
+    refused.map((bytes) => eventHash(bytes)).filter((hash) => !restoredHashes.has(hash)),
   );
   for (const bytes of [...state.waiting, ...state.refusals.map((refusal) => refusal.bytes)])
     hashes.delete(eventHash(bytes));

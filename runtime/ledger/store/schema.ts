@@ -11,9 +11,10 @@ import { constitutionDocument } from "../../account/constitution-schema.ts";
 import type { ConstitutionDocument } from "../../account/constitution.ts";
 
 const LIMITS: CborLimits = Object.freeze({ maxBytes: 64 * 1024 * 1024, maxDepth: 8 });
+/** The number of bytes that are stored of each rejected input. */
 const MAX_KEPT_BYTES = 4 * 1024;
 
-type Stored<Value> = v.GenericSchema<unknown, Value>;
+type StoredSchema<Value> = v.GenericSchema<unknown, Value>;
 
 const count = v.pipe(v.number(), v.safeInteger(), v.minValue(0));
 const bytes = v.custom<Uint8Array>(isBytes);
@@ -29,7 +30,8 @@ export interface Origin {
   readonly part: number;
   readonly device: string;
   /**
-   * The roster when the file was begun. The whole folder is replayed with that of the newest file.
+   * The membership that the device trusted without votes when the file was begun, and in `earlier`
+   * those that it trusted before. The whole folder is replayed with the newest file's.
    */
   readonly constitution: ConstitutionDocument;
   readonly earlier: readonly ConstitutionDocument[];
@@ -50,22 +52,25 @@ export interface StoredState {
   readonly account: string;
   readonly device: string;
   readonly incarnation: number;
+  /** The log files, each with its length. */
   readonly files: readonly FileLength[];
   /**
    * The files whose last write failed, as in {@link Origin}. Repeated here because no later log
    * file may have been begun.
    */
   readonly cut: readonly FileLength[];
+  /** The number of events that the ledger had. */
   readonly events: number;
   /** The pending events, which may be admitted later. */
   readonly waiting: readonly Uint8Array[];
+  /** The inputs that the ledger rejected (its quarantine), kept for diagnosis. */
   readonly refusals: readonly Quarantined[];
 }
 
 const files = v.array(v.strictObject({ file: v.string(), bytes: count }));
 
 // Fields that earlier releases did not write are optional, so that their folders still open.
-const origin: Stored<Origin> = v.strictObject({
+const origin: StoredSchema<Origin> = v.strictObject({
   account: sessionId,
   incarnation: count,
   part: count,
@@ -81,7 +86,7 @@ const refusal = v.strictObject({
   bytes,
 });
 
-const state: Stored<StoredState> = v.strictObject({
+const state: StoredSchema<StoredState> = v.strictObject({
   account: sessionId,
   device: deviceId,
   incarnation: count,
@@ -92,8 +97,11 @@ const state: Stored<StoredState> = v.strictObject({
   refusals: v.array(refusal),
 });
 
-/** The schema of a compacted session's leaves. */
-const closed: Stored<ClosedSession> = v.strictObject({
+/**
+ * The schema of the record that remains of a closed session after its events are dropped: one
+ * Merkle leaf per event.
+ */
+const closed: StoredSchema<ClosedSession> = v.strictObject({
   session: sessionId,
   leaves: v.array(v.pipe(v.string(), v.regex(/^[0-9a-f]{128}$/))),
 });
@@ -127,7 +135,7 @@ export function readClosed(payload: Uint8Array): ClosedSession | undefined {
   return parse(closed, payload);
 }
 
-function parse<Value>(schema: Stored<Value>, payload: Uint8Array): Value | undefined {
+function parse<Value>(schema: StoredSchema<Value>, payload: Uint8Array): Value | undefined {
   const reading = readCbor(payload, LIMITS);
   if (!reading.ok) return undefined;
   const parsed = v.safeParse(schema, reading.value, { abortEarly: true });

@@ -1,4 +1,8 @@
-/** Builds a ledger from a folder's contents: from its checkpoint if that fits, and otherwise by verifying every event. */
+/**
+ * Builds a ledger from a folder's contents. A checkpoint is a saved index of events that were
+ * already verified. If there is none, or it does not match the files, every event is verified
+ * again.
+ */
 import type { AccountRoster } from "../../account/authority.ts";
 import { EVENT_LIMITS, type SignedEvent, eventHash, readEvent } from "../../event/envelope.ts";
 import type { Checkpoint } from "../archive/checkpoint.ts";
@@ -8,8 +12,13 @@ import type { ArchiveFiles } from "./archive-files.ts";
 import type { FolderContents } from "./contents.ts";
 import { type Recovered, recover } from "./recover.ts";
 
+/** A `MemoryLedger` with the hooks that the folder's store needs to save and restore it. */
 export class StoredLedger extends MemoryLedger {
+  /** Called after a compaction, with the closed sessions whose events it dropped. */
   onCompact: ((sessions: readonly string[]) => void) | undefined;
+  /**
+   * Called before the ledger switches to another roster, so that the roster can be stored first.
+   */
   onAdopt: ((roster: AccountRoster) => void) | undefined;
 
   /** The number of events, whether in memory, archived or expired. */
@@ -30,8 +39,9 @@ export class StoredLedger extends MemoryLedger {
   }
 
   /**
-   * Restores the saved quarantine after a replay. It discards the replay's own refusals of events
-   * that were admitted later or are pending, since those are not rejected input.
+   * Rebuilds the quarantine, the list of rejected inputs, after a replay. A replay can reject an
+   * event and accept it later, as when it is stored before the vote that admits its author. Such
+   * entries are dropped.
    * @param stored the quarantine when the folder was last open
    */
   restoreQuarantine(stored: readonly Quarantined[]): void {
@@ -75,28 +85,37 @@ export class StoredLedger extends MemoryLedger {
   }
 }
 
-interface Loading {
+interface LoadOptions {
   readonly folder: string;
   readonly contents: FolderContents;
+  /** The files of old events that are not kept in memory. */
   readonly archive: ArchiveFiles;
   readonly roster: AccountRoster;
   readonly checkpoint?: Checkpoint | undefined;
+  /** Stores the events that the ledger admits from now on. */
   readonly store?: WriteEvents;
 }
 
-interface Loaded {
+interface LoadedLedger {
   readonly ledger: StoredLedger;
+  /** The counts of events that the replay restored, refused or found missing. */
   readonly found: Recovered;
   /** The checkpoint, if it was used. */
   readonly resumed: Checkpoint | undefined;
 }
 
-export function loadLedger(loading: Loading): Loaded {
+/**
+ * Builds the ledger. Starts again without the checkpoint if it does not match the logs, or if an
+ * archive file proves damaged.
+ */
+export function loadLedger(loading: LoadOptions): LoadedLedger {
   const { folder, contents, archive, roster, checkpoint, store } = loading;
   const ledger = new StoredLedger(roster, store);
   ledger.history.archive.store = archive;
-  const again = (): Loaded => loadLedger({ ...loading, checkpoint: undefined });
-  if (checkpoint !== undefined && !ledger.resume(checkpoint, contents)) return again();
+  const loadWithoutCheckpoint = (): LoadedLedger =>
+    loadLedger({ ...loading, checkpoint: undefined });
+  if (checkpoint !== undefined && !ledger.resume(checkpoint, contents))
+    return loadWithoutCheckpoint();
   const uncovered = archive.ids().filter((id) => !ledger.history.archive.segments.has(id));
   // Restore the newest first. A removed member's event is admitted only after its successor, and
   // until then it waits in a bounded buffer, which could overflow.
@@ -105,5 +124,5 @@ export function loadLedger(loading: Loading): Loaded {
   ledger.restoreQuarantine(contents.state?.refusals ?? []);
   if (archive.damage === undefined) return { ledger, found, resumed: checkpoint };
   archive.damage = undefined;
-  return again();
+  return loadWithoutCheckpoint();
 }

@@ -1,4 +1,8 @@
-/** A ledger that keeps its own Automerge documents, one for each session, with the entries that `replicateWith` writes. */
+/**
+ * A ledger that can be saved as Automerge documents, one per session, and can exchange its events
+ * as Automerge changes. Some members have no effect, and remain only for compatibility with earlier
+ * releases.
+ */
 
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { AccountRoster } from "../../account/authority.ts";
@@ -29,7 +33,7 @@ interface ChangeListener {
   /** Device id. */
   readonly peer: string;
   change(name: DocumentName, change: Uint8Array, sentTo: readonly string[]): void;
-  /** Never called, because every event travels in a change. `advanced` is never called either. */
+  /** Never called, because every event travels in a change. The same holds for `advanced`. */
   event?(event: SignedEvent): void;
   advanced?(session: string): void;
 }
@@ -38,7 +42,7 @@ interface AutomergeLedgerOptions {
   readonly roster: AccountRoster;
   /** Id of this device. */
   readonly device: string;
-  /** Has no effect: no two changes share an actor. */
+  /** Ignored. Each change has its own Automerge actor, so restarts need no counter. */
   readonly incarnation?: number;
   /** The result of an earlier `saveDocuments`. Their events pass admission, and are not passed to `store` again. */
   readonly documents?: readonly SavedDocument[];
@@ -98,6 +102,8 @@ export class AutomergeLedger extends MemoryLedger {
   /**
    * Admits the events of one Automerge change. It needs no earlier change, since each event carries
    * its own signature.
+   * @returns `"refused"` if part of the change is unreadable or an event is rejected, `"known"` if
+   * no event is new, and otherwise `"applied"`. Never `"gap"` or `"older"`
    * @param sentTo ids of the peers that have the change
    * @throws ProtocolError `Storage` if the events cannot be stored
    */
@@ -136,8 +142,8 @@ export class AutomergeLedger extends MemoryLedger {
   }
 
   /**
-   * Always returns `false`: events never have to travel outside documents, because no peer can
-   * break one.
+   * Always returns `false`. Replication never has to abandon a session's document, because no peer
+   * can corrupt it.
    */
   gaveUp(_session: string): boolean {
     return false;

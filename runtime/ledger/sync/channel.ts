@@ -45,10 +45,10 @@ export function inProcessChannel(options: InProcessOptions = {}): readonly [Chan
   const end = (own: Inbox, other: Inbox): Channel => {
     const queue: Uint8Array[] = [];
     // Deliver one message per task, so that a burst does not starve other work.
-    let isWaiting = false;
+    let isDeliveryScheduled = false;
     const deliverNext = (): void => {
-      isWaiting = queue.length > 1;
-      if (isWaiting) deliver(deliverNext);
+      isDeliveryScheduled = queue.length > 1;
+      if (isDeliveryScheduled) deliver(deliverNext);
       const bytes = queue.shift();
       if (bytes !== undefined) other.receive(bytes);
     };
@@ -56,8 +56,8 @@ export function inProcessChannel(options: InProcessOptions = {}): readonly [Chan
       send: (bytes) => {
         if (queue.length >= capacity) return;
         queue.push(new Uint8Array(bytes));
-        if (!isWaiting) deliver(deliverNext);
-        isWaiting = true;
+        if (!isDeliveryScheduled) deliver(deliverNext);
+        isDeliveryScheduled = true;
       },
       close,
     });

@@ -27,15 +27,15 @@ const ACTOR_BYTES = 16;
 const DOCUMENT_CHUNK = 0;
 const CHANGE_CHUNK = 1;
 /** The run-length prefix for one literal value: −1 in signed LEB128. */
-const ONE = 0x7f;
+const ONE_LITERAL = 0x7f;
 /** The offset of the event's length within a change's body. */
 const LENGTH_AT = 24 + 9;
 /** The number of bytes that follow the event in a change. */
-const AFTER = 2;
+const TRAILER_BYTES = 2;
 /**
  * Automerge's type code for a byte string, stored in the low four bits below the value's length.
  */
-const BYTES = 7;
+const BYTES_TYPE_CODE = 7;
 
 /**
  * Encodes events as an Automerge document. Concatenating two such documents gives one with the
@@ -43,7 +43,7 @@ const BYTES = 7;
  * @tier advanced
  */
 export function documentOf(events: readonly { readonly bytes: Uint8Array }[]): Uint8Array {
-  return joinBytes(events.map(({ bytes }) => changeOf(bytes)));
+  return joinBytes(events.map(({ bytes }) => encodeChange(bytes)));
 }
 
 /**
@@ -74,6 +74,10 @@ export function readEventChanges(changes: Uint8Array): readonly Uint8Array[] {
   return readChunks(changes, () => []).events;
 }
 
+/**
+ * Collects the events of a document's chunks, and skips damaged bytes. A chunk that
+ * {@link documentOf} did not write goes to `readOther`.
+ */
 function readChunks(document: Uint8Array, readOther: typeof eventsInChunk): DocumentReading {
   const events: (readonly Uint8Array[])[] = [];
   let damaged = 0;
@@ -82,7 +86,7 @@ function readChunks(document: Uint8Array, readOther: typeof eventsInChunk): Docu
     const chunk = chunkAt(document, at);
     const bytes = document.subarray(at, chunk?.end ?? nextChunk(document, at + 1));
     const isDocument = bytes[MAGIC.length + CHECKSUM_BYTES] === DOCUMENT_CHUNK;
-    const event = chunk && eventOf(bytes, chunk.body - at);
+    const event = chunk && decodeChange(bytes, chunk.body - at);
     const found = event ? [event] : chunk && readOther(bytes, isDocument);
     if (found) events.push(found);
     else if (!chunk || isDocument) damaged += bytes.length;
@@ -94,7 +98,7 @@ function readChunks(document: Uint8Array, readOther: typeof eventsInChunk): Docu
 /** Whether the bytes are exactly one change as {@link documentOf} writes it. */
 export function isEventChange(bytes: Uint8Array): boolean {
   const chunk = chunkAt(bytes, 0);
-  return chunk !== undefined && eventOf(bytes, chunk.body) !== undefined;
+  return chunk !== undefined && decodeChange(bytes, chunk.body) !== undefined;
 }
 
 /** Whether the bytes begin with Automerge's magic number. */
@@ -106,15 +110,15 @@ export function beginsDocument(bytes: Uint8Array): boolean {
  * Encodes the Automerge change that stores an event under its hash. It is the only change of an
  * actor derived from that hash.
  */
-function changeOf(event: Uint8Array): Uint8Array {
+function encodeChange(event: Uint8Array): Uint8Array {
   const hash = sha256(event);
   const columns = [
-    [0x15, Uint8Array.of(ONE, 64, ...utf8ToBytes(toHex(hash)))], // Column: the map key.
+    [0x15, Uint8Array.of(ONE_LITERAL, 64, ...utf8ToBytes(toHex(hash)))], // Column: the map key.
     [0x34, Uint8Array.of(1)], // Column: the insert flag, false.
-    [0x42, Uint8Array.of(ONE, 1)], // Column: the action, "set".
-    [0x56, Uint8Array.of(ONE, ...encodeLeb128(event.length * 16 + BYTES))],
+    [0x42, Uint8Array.of(ONE_LITERAL, 1)], // Column: the action, "set".
+    [0x56, Uint8Array.of(ONE_LITERAL, ...encodeLeb128(event.length * 16 + BYTES_TYPE_CODE))],
     [0x57, event],
-    [0x70, Uint8Array.of(ONE, 0)], // Column: the number of overwritten operations, 0.
+    [0x70, Uint8Array.of(ONE_LITERAL, 0)], // Column: the number of overwritten operations, 0.
   ] as const;
   const actor = hash.subarray(0, ACTOR_BYTES);
   const body = concatBytes(
@@ -132,11 +136,11 @@ function changeOf(event: Uint8Array): Uint8Array {
  * Extracts the event from a change. Returns `undefined` unless the change is exactly that event's
  * encoding.
  */
-function eventOf(change: Uint8Array, body: number): Uint8Array | undefined {
+function decodeChange(change: Uint8Array, body: number): Uint8Array | undefined {
   const length = readLeb128(change, body + LENGTH_AT)?.value;
-  if (length === undefined || length + AFTER > change.length) return undefined;
-  const event = change.slice(change.length - AFTER - length, -AFTER);
-  return equalBytes(changeOf(event), change) ? event : undefined;
+  if (length === undefined || length + TRAILER_BYTES > change.length) return undefined;
+  const event = change.slice(change.length - TRAILER_BYTES - length, -TRAILER_BYTES);
+  return equalBytes(encodeChange(event), change) ? event : undefined;
 }
 
 interface Chunk {

@@ -15,8 +15,8 @@ const CAPACITY_BYTES = 4 * 1024 * 1024;
 type Handler = (message: Uint8Array) => void;
 
 export class Inbox {
-  readonly #kept: Uint8Array[] = [];
-  readonly #closing = new Set<() => void>();
+  readonly #buffered: Uint8Array[] = [];
+  readonly #closeHandlers = new Set<() => void>();
   #handlers: readonly { readonly handle: Handler }[] = [];
   /** Resolves the pending `next()` call, if there is one. */
   #waiting: Handler | undefined;
@@ -30,7 +30,10 @@ export class Inbox {
     return inbox;
   }
 
-  /** Returns a channel that delivers this inbox's messages until it is closed. */
+  /**
+   * Builds a `Channel` that receives from this inbox, and sends and closes with the given
+   * functions. It sends nothing once the inbox is closed.
+   */
   channel({ send, close }: Pick<Channel, "send" | "close">): Channel {
     return Object.freeze({
       send: (message: Uint8Array) => {
@@ -42,13 +45,17 @@ export class Inbox {
     });
   }
 
+  /**
+   * Passes a message to the pending `next()` call, or else to the handlers. With neither, buffers
+   * it if there is room.
+   */
   receive(message: Uint8Array): void {
     if (this.#isClosed) return;
     const waiting = this.#waiting;
     this.#waiting = undefined;
     if (waiting !== undefined) return waiting(message);
     if (this.#handlers.length > 0) for (const { handle } of this.#handlers) handle(message);
-    else if (this.#hasCapacity()) this.#kept.push(message);
+    else if (this.#hasCapacity()) this.#buffered.push(message);
   }
 
   /**
@@ -56,41 +63,41 @@ export class Inbox {
    * @throws ProtocolError `Aborted` if the inbox is closed and no buffered message is left
    */
   next(): Promise<Uint8Array> {
-    const message = this.#kept.shift();
+    const message = this.#buffered.shift();
     if (message !== undefined) return Promise.resolve(message);
     return new Promise((resolve, reject) => {
-      this.#onClose(() => reject(ended()));
+      this.#onClose(() => reject(disconnectedError()));
       this.#waiting = resolve;
     });
   }
 
   close(): void {
     this.#isClosed = true;
-    const told = [...this.#closing];
-    this.#closing.clear();
-    for (const tell of told) tell();
+    const closeHandlers = [...this.#closeHandlers];
+    this.#closeHandlers.clear();
+    for (const onClosed of closeHandlers) onClosed();
   }
 
   /** Like `Channel.onMessage`. The first handler also receives the buffered messages. */
   onMessage(handle: Handler): () => void {
     const entry = { handle };
     this.#handlers = [...this.#handlers, entry];
-    for (const message of this.#kept.splice(0)) handle(message);
+    for (const message of this.#buffered.splice(0)) handle(message);
     return () => void (this.#handlers = this.#handlers.filter((each) => each !== entry));
   }
 
   #hasCapacity(): boolean {
-    const bytes = this.#kept.reduce((sum, { length }) => sum + length, 0);
-    return this.#kept.length < CAPACITY && bytes < CAPACITY_BYTES;
+    const bytes = this.#buffered.reduce((sum, { length }) => sum + length, 0);
+    return this.#buffered.length < CAPACITY && bytes < CAPACITY_BYTES;
   }
 
   #onClose(handle: () => void): void {
     if (this.#isClosed) handle();
-    else this.#closing.add(handle);
+    else this.#closeHandlers.add(handle);
   }
 }
 
-function ended(): ProtocolError {
+function disconnectedError(): ProtocolError {
   return new ProtocolError({
     code: "Aborted",
     reason: "Disconnected",

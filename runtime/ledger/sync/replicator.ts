@@ -3,6 +3,9 @@
  * repairs losses: the peers compare digests of their event sets, and descend by hash prefix to
  * lists of hashes where they differ. No message depends on an earlier one, so loss and duplication
  * do no lasting harm.
+ * Peers also exchange the leaves of closed sessions: the list of events that the account's snapshot
+ * of a session covers. A replica whose own events differ needs that list before it can compact the
+ * session.
  */
 
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
@@ -96,21 +99,27 @@ interface Requests {
 }
 
 /**
- * The requests of each ledger's replicators that repeat their comparison, and so can leave work to a later round. A
- * value that referred to its ledger would keep it alive until the next full garbage collection.
+ * For each ledger, the requests of those of its replicators that compare periodically. They avoid
+ * downloading the same history from several peers, since the next comparison fetches anything
+ * skipped. The values must not refer to the ledger, which would then live until the next full
+ * garbage collection.
  */
-const repeating = new WeakMap<MemoryLedger, Set<Requests>>();
+const requestsByLedger = new WeakMap<MemoryLedger, Set<Requests>>();
 
 class PeerReplicator implements Replicator {
   readonly #ledger: MemoryLedger;
   readonly #channel: Channel;
   readonly #peer: string;
-  readonly #wanted = new Set<string>();
+  readonly #requested = new Set<string>();
   /**
    * Events that were not requested because another peer was already asked for them. Each is
    * deferred only once.
    */
   readonly #deferred = new Set<string>();
+  /**
+   * The requests of all periodic replicators of this ledger, including this one. Empty if this one
+   * is not periodic.
+   */
   readonly #allRequests: Set<Requests>;
   readonly #stops: (() => void)[];
   #cancelTimer: () => void = () => undefined;
@@ -124,9 +133,11 @@ class PeerReplicator implements Replicator {
     this.#ledger = ledger;
     this.#channel = channel;
     this.#peer = peer;
-    const requests = { peer, wanted: this.#wanted };
+    const requests = { peer, wanted: this.#requested };
     this.#allRequests =
-      every === undefined ? new Set() : getOrMake(repeating, ledger, () => new Set()).add(requests);
+      every === undefined
+        ? new Set()
+        : getOrMake(requestsByLedger, ledger, () => new Set()).add(requests);
     this.#stops = [
       () => this.#allRequests.delete(requests),
       channel.onMessage((bytes) => this.#receive(bytes)),
@@ -142,7 +153,7 @@ class PeerReplicator implements Replicator {
     const unknown = unclosed.filter((session) => ledger.leavesWhenClosed(session) === undefined);
     for (const sessions of batches(unknown, MAX_SESSIONS))
       this.#send({ kind: "unclosed", sessions });
-    this.#wanted.clear();
+    this.#requested.clear();
     for (const hash of this.#deferred) if (!ledger.lacks(hash)) this.#deferred.delete(hash);
     this.#sendDigests([""]);
   }
@@ -173,7 +184,7 @@ class PeerReplicator implements Replicator {
       return;
     }
     try {
-      this.#answer(reading.frame);
+      this.#handleFrame(reading.frame);
     } catch (error) {
       // Events that could not be stored are not admitted, so the next comparison requests them
       // again.
@@ -182,7 +193,7 @@ class PeerReplicator implements Replicator {
     }
   }
 
-  #answer(frame: Frame): void {
+  #handleFrame(frame: Frame): void {
     switch (frame.kind) {
       case "compare":
         return this.#compare(frame);
@@ -208,8 +219,8 @@ class PeerReplicator implements Replicator {
    * other peers, who almost always have it.
    */
   #receiveEvents({ events, sentTo }: Extract<Frame, { readonly kind: "events" }>): void {
-    const isHistory = sentTo.length === 0 && this.#wanted.size > CATCHING_UP;
-    const skipped = isHistory ? [...this.#allRequests].map(({ peer }) => peer) : [];
+    const isCatchingUp = sentTo.length === 0 && this.#requested.size > CATCHING_UP;
+    const skipped = isCatchingUp ? [...this.#allRequests].map(({ peer }) => peer) : [];
     this.#ledger.receive(events, [this.#peer, ...sentTo, ...skipped]);
   }
 
@@ -219,11 +230,11 @@ class PeerReplicator implements Replicator {
    */
   #deferToOtherPeer(hash: string): boolean {
     if (this.#deferred.delete(hash) || this.#deferred.size >= MAX_WANTED) return false;
-    const isComing = [...this.#allRequests].some(
+    const isRequestedElsewhere = [...this.#allRequests].some(
       ({ wanted }) => wanted.size > CATCHING_UP && wanted.has(hash),
     );
-    if (isComing) this.#deferred.add(hash);
-    return isComing;
+    if (isRequestedElsewhere) this.#deferred.add(hash);
+    return isRequestedElsewhere;
   }
 
   #sendDigests(prefixes: readonly string[]): void {
@@ -236,7 +247,7 @@ class PeerReplicator implements Replicator {
     const shared = this.#ledger.shared();
     // The peer has begun a full comparison, so events that were requested and never arrived may be
     // requested again.
-    if (theirs.some(({ prefix }) => prefix === "")) this.#wanted.clear();
+    if (theirs.some(({ prefix }) => prefix === "")) this.#requested.clear();
     const different = theirs.filter(
       ({ prefix, digest }) => !equalBytes(digest, shared.digest(prefix)),
     );
@@ -256,7 +267,7 @@ class PeerReplicator implements Replicator {
     const lists = prefixes
       .filter((prefix) => !isLarge(prefix))
       .map((prefix) => ({ prefix, hashes: packHashes(shared.below(prefix)) }));
-    for (const some of batches(lists, MAX_PARTS, MAX_HASHES, countOf)) {
+    for (const some of batches(lists, MAX_PARTS, MAX_HASHES, countHashes)) {
       this.#send({ kind: "have", parts: some, isAnswer });
     }
     this.#sendDigests(
@@ -271,10 +282,10 @@ class PeerReplicator implements Replicator {
   #compareLists({ parts: lists, isAnswer }: Extract<Frame, { readonly kind: "have" }>): void {
     const ledger = this.#ledger;
     const theirs = new Set(lists.flatMap(({ hashes }) => unpackHashes(hashes)));
-    const missing = [...theirs].filter((hash) => ledger.lacks(hash) && !this.#wanted.has(hash));
+    const missing = [...theirs].filter((hash) => ledger.lacks(hash) && !this.#requested.has(hash));
     const asked = missing.filter((hash) => !this.#deferToOtherPeer(hash));
-    if (this.#wanted.size > MAX_WANTED) this.#wanted.clear();
-    for (const hash of missing) this.#wanted.add(hash);
+    if (this.#requested.size > MAX_WANTED) this.#requested.clear();
+    for (const hash of missing) this.#requested.add(hash);
     for (const some of batches(asked, MAX_HASHES)) {
       this.#send({ kind: "want", hashes: packHashes(some) });
     }
@@ -293,8 +304,8 @@ class PeerReplicator implements Replicator {
   }
 
   /**
-   * Sends a closed session's leaves. A list too long for one frame is not sent, so the session
-   * stays in the peer's `unclosed`.
+   * Sends the list of events that a closed session's snapshot covers. A list too long for one frame
+   * is not sent, so the peer cannot compact that session.
    */
   #sendClosed(session: string): void {
     const leaves = this.#ledger.leavesWhenClosed(session)?.leaves;
@@ -302,7 +313,10 @@ class PeerReplicator implements Replicator {
     this.#send({ kind: "closed", session, leaves: packHashes(leaves) });
   }
 
-  /** Passes a closed session's leaves to the ledger, which uses them in its next compaction. */
+  /**
+   * Passes a peer's list of a closed session's events to the ledger, for its next compaction. A
+   * list that does not match the account's snapshot is quarantined.
+   */
   #learnClosed({ session, leaves }: Extract<Frame, { readonly kind: "closed" }>): void {
     const ledger = this.#ledger;
     if (ledger.state.closedRoot(session) === undefined) return;
@@ -312,7 +326,7 @@ class PeerReplicator implements Replicator {
 }
 
 /** Caches the last encoded frames, so that events pushed to several peers are encoded once. */
-let encoded:
+let lastEncoded:
   | {
       readonly events: readonly SignedEvent[];
       readonly sentTo: readonly string[];
@@ -324,16 +338,16 @@ function eventFrames(
   events: readonly SignedEvent[],
   sentTo: readonly string[],
 ): readonly Uint8Array[] {
-  if (encoded?.events === events && encoded.sentTo === sentTo) return encoded.frames;
+  if (lastEncoded?.events === events && lastEncoded.sentTo === sentTo) return lastEncoded.frames;
   const all = events.map(({ bytes }) => bytes);
   const frames = batches(all, MAX_BATCH, MAX_BATCH_BYTES, ({ length }) => length).map((some) =>
     encodeFrame({ kind: "events", events: some, sentTo: sentTo.slice(0, MAX_SENT_TO) }),
   );
   // Several frames are an answer to one peer's request, and not worth keeping in memory.
-  encoded = frames.length === 1 ? { events, sentTo, frames } : undefined;
+  lastEncoded = frames.length === 1 ? { events, sentTo, frames } : undefined;
   return frames;
 }
 
-function countOf({ hashes }: { readonly hashes: Uint8Array }): number {
+function countHashes({ hashes }: { readonly hashes: Uint8Array }): number {
   return hashes.length / HASH_BYTES;
 }

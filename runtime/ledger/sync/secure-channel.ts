@@ -51,7 +51,7 @@ const INFO = "aura/link/v1";
 const HANDSHAKE = "the peer's handshake";
 const NONCE_BYTES = 12;
 /** The offset of the message counter within the nonce. */
-const NUMBER_AT = 4;
+const COUNTER_OFFSET = 4;
 
 /**
  * Runs the handshake, in which both ends authenticate as members of the account.
@@ -81,24 +81,28 @@ async function handshake(
   inbox: Inbox,
   { device, ledger }: LinkOptions,
 ): Promise<Link> {
-  const opening = device.random(32);
-  const own = await sealingKeyOf(opening);
-  channel.send(own);
-  const other = await inbox.next();
-  if (other.length !== SEALING_KEY_BYTES || equalBytes(own, other))
-    throw newerMessage(HANDSHAKE, other) ?? handshakeError("sent no valid handshake");
+  const ephemeralSecret = device.random(32);
+  const ownHello = await sealingKeyOf(ephemeralSecret);
+  channel.send(ownHello);
+  const peerHello = await inbox.next();
+  if (peerHello.length !== SEALING_KEY_BYTES || equalBytes(ownHello, peerHello))
+    throw newerMessage(HANDSHAKE, peerHello) ?? handshakeError("sent no valid handshake");
   const { account } = ledger;
 
   const unsigned = { id: device.id, secret: device.random(32) };
-  const message = transcriptOf(account, own, other, unsigned);
+  const message = transcriptOf(account, ownHello, peerHello, unsigned);
   const mine = { ...unsigned, signature: signatures.sign(device.signing.secretKey, message) };
-  const sealing = { recipient: other, info: INFO, aad: lengthPrefixed(own, other) };
+  const sealing = { recipient: peerHello, info: INFO, aad: lengthPrefixed(ownHello, peerHello) };
   channel.send(await seal({ ...sealing, plaintext: encode(mine), entropy: device.random(64) }));
 
-  const sealed = { info: INFO, aad: lengthPrefixed(other, own), sealed: await inbox.next() };
-  const opened = await open(opening, sealed);
+  const sealed = {
+    info: INFO,
+    aad: lengthPrefixed(peerHello, ownHello),
+    sealed: await inbox.next(),
+  };
+  const opened = await open(ephemeralSecret, sealed);
   const reading = readCbor(opened, LIMITS);
-  opening.fill(0);
+  ephemeralSecret.fill(0);
   if (!reading.ok || !fits(proof, reading.value))
     throw newerMessage(HANDSHAKE, opened) ?? handshakeError("sent no proof of identity");
   const theirs = reading.value;
@@ -107,10 +111,10 @@ async function handshake(
   if (theirs.id === device.id)
     throw handshakeError("is this device itself, or a copy of it", "DuplicateDevice");
   const key = ledger.state.member(theirs.id)?.signingKey;
-  const heard = transcriptOf(account, other, own, theirs);
+  const heard = transcriptOf(account, peerHello, ownHello, theirs);
   if (key === undefined || !signatures.verify(key, heard, theirs.signature))
     throw handshakeError(`failed to authenticate as ${theirs.id}`);
-  const keys = { out: keyOf(mine, theirs), in: keyOf(theirs, mine) };
+  const keys = { out: deriveTrafficKey(mine, theirs), in: deriveTrafficKey(theirs, mine) };
   return { peer: theirs.id, channel: encrypted(channel, inbox, keys) };
 }
 
@@ -128,7 +132,7 @@ function transcriptOf(
 }
 
 /** Derives the encryption key for one direction of the channel. */
-function keyOf(from: Proof, to: Proof): Uint8Array {
+function deriveTrafficKey(from: Proof, to: Proof): Uint8Array {
   const ids = lengthPrefixed(from.id, to.id);
   return hkdf(concatBytes(from.secret, to.secret), ids, INFO, 32);
 }
@@ -149,8 +153,8 @@ function encrypted(
   sealed.onMessage((received) => {
     const nonce = received.slice(0, NONCE_BYTES);
     const message = decrypted(keys.in, nonce, received.subarray(NONCE_BYTES));
-    if (message === undefined || numberOf(nonce) <= heard) return;
-    heard = numberOf(nonce);
+    if (message === undefined || counterInNonce(nonce) <= heard) return;
+    heard = counterInNonce(nonce);
     inbox.receive(message);
   });
   return inbox.channel({
@@ -175,12 +179,12 @@ function decrypted(key: Uint8Array, nonce: Uint8Array, sealed: Uint8Array): Uint
 
 function nonceOf(number: bigint): Uint8Array {
   const nonce = new Uint8Array(NONCE_BYTES);
-  new DataView(nonce.buffer).setBigUint64(NUMBER_AT, number);
+  new DataView(nonce.buffer).setBigUint64(COUNTER_OFFSET, number);
   return nonce;
 }
 
-function numberOf(nonce: Uint8Array): bigint {
-  return new DataView(nonce.buffer).getBigUint64(NUMBER_AT);
+function counterInNonce(nonce: Uint8Array): bigint {
+  return new DataView(nonce.buffer).getBigUint64(COUNTER_OFFSET);
 }
 
 function handshakeError(what: string, reason?: "DuplicateDevice"): ProtocolError {

@@ -18,7 +18,10 @@ export const MAX_PARTS = 64;
  */
 export const MAX_LISTED = 64;
 export const MAX_HASHES = 512;
-/** The maximum number of a closed session's leaves that fit in one frame. */
+/**
+ * The maximum number of leaves in one frame. A leaf identifies one of the events that the account's
+ * snapshot of a closed session covers.
+ */
 export const MAX_CLOSED_EVENTS = 8000;
 /** The maximum number of peer ids in a frame's `sentTo`. */
 export const MAX_SENT_TO = 128;
@@ -35,8 +38,8 @@ const MAX_EVENTS = 4096;
 export const HASH_BYTES = 32;
 const LEAF_BYTES = 2 * HASH_BYTES;
 
-const bytes = (isLong: (length: number) => boolean) =>
-  v.custom<Uint8Array>((value) => isBytes(value) && isLong(value.length));
+const bytes = (isValidLength: (length: number) => boolean) =>
+  v.custom<Uint8Array>((value) => isBytes(value) && isValidLength(value.length));
 const digest = bytes((length) => length === HASH_BYTES);
 const hashes = (most: number) =>
   bytes((length) => length % HASH_BYTES === 0 && length / HASH_BYTES <= most);
@@ -74,13 +77,14 @@ const frame = v.variant("kind", [
     sentTo: v.pipe(v.array(device), v.maxLength(MAX_SENT_TO)),
   }),
   /**
-   * Requests the leaves of closed sessions whose events on the sender do not match the snapshot.
+   * Asks which events the snapshots of these closed sessions cover. The sender's own events do not
+   * match those snapshots, so it cannot compact the sessions.
    */
   v.strictObject({
     kind: v.literal("unclosed"),
     sessions: v.pipe(v.array(session), v.maxLength(MAX_SESSIONS)),
   }),
-  /** The leaves that a closed session's snapshot covers. */
+  /** The answer to `unclosed`: one leaf for each event that the session's snapshot covers. */
   v.strictObject({
     kind: v.literal("closed"),
     session,

@@ -17,7 +17,7 @@ export const nodeFileAccess: FileAccess = Object.freeze({
   create: (path: string, bytes: Uint8Array) =>
     fs().writeFileSync(path, bytes, { flag: "wx", mode: OWNER_ONLY }),
   append: (path: string, bytes: Uint8Array) => fs().writeFileSync(path, bytes, { flag: "a" }),
-  sync: (path: string) => syncOpened(path, "r+"),
+  sync: (path: string) => openAndSync(path, "r+"),
   syncFolder,
   rename: (from: string, to: string) => fs().renameSync(from, to),
   link,
@@ -44,7 +44,7 @@ function link(from: string, to: string): boolean {
   }
 }
 
-function syncOpened(path: string, flags: string): void {
+function openAndSync(path: string, flags: string): void {
   const file = fs().openSync(path, flags);
   try {
     fs().fsyncSync(file);
@@ -66,20 +66,24 @@ const NO_FOLDER_SYNC: ReadonlySet<string> = new Set([
 
 function syncFolder(folder: string): void {
   try {
-    syncOpened(folder, "r");
+    openAndSync(folder, "r");
   } catch (error) {
     if (!NO_FOLDER_SYNC.has(errorCode(error))) throw error;
   }
 }
 
+/**
+ * Creates a folder and its missing parents for the owner only, and syncs the parent of each so that
+ * it survives a power cut.
+ */
 function makeFolder(path: string): void {
   const paths = requireNodeModule("node:path");
   try {
-    const first = makeFolders(fs().mkdirSync, path, 0o700);
-    if (first === undefined) return;
-    // On Windows, `first` can come back with a namespace prefix.
+    const firstCreated = makeFolders(fs().mkdirSync, path, 0o700);
+    if (firstCreated === undefined) return;
+    // On Windows, `firstCreated` can have a namespace prefix.
     const absolute = (name: string): string => paths.toNamespacedPath(paths.resolve(name));
-    const { length } = absolute(first);
+    const { length } = absolute(firstCreated);
     for (let folder = absolute(path); folder.length >= length; folder = paths.dirname(folder)) {
       syncFolder(paths.dirname(folder));
     }

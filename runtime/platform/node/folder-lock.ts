@@ -29,7 +29,7 @@ export function lockFolder(
   refusal = (holder: string): Error => ledgerInUse(holder, folder),
 ): Unlock {
   const flag = LOCKED_OPEN[process.platform];
-  const inUse = (): Error => refusal(holderOf(folder));
+  const inUse = (): Error => refusal(readHolderName(folder));
   const file = openLockFile(folder, flag ?? 0, inUse);
   const held: Unlock[] = [() => fs().closeSync(file)];
   const unlock = (): void => held.splice(0).forEach((release) => release());
@@ -54,9 +54,10 @@ function openLockFile(folder: string, flag: number, inUse: () => Error): number 
 }
 
 /**
- * Node has no call that locks an open file. SQLite and the `flock` program do, and either is enough: a minimal
- * image lacks the program, and a bundled application lacks the addon. Both are taken where both exist, since
- * the other process may have only one.
+ * Locks the open lock file where `open` cannot, as on Linux. Node has no call for this, so it uses
+ * the `flock` program and a SQLite database. Either is enough: a minimal image lacks the program,
+ * and a bundled application lacks the SQLite addon. Both locks are taken where both exist, since a
+ * rival process may have only one.
  */
 function lockOpened(folder: string, file: number, inUse: () => Error): Unlock {
   const program = lockWithProgram(file);
@@ -110,11 +111,13 @@ function lockWithSqlite(path: string): Attempt {
 }
 
 /**
- * Finds a holder that SQLite's lock misses: one that took only the program's lock, or one that copied its own
- * folder, since closing any descriptor of a file drops a process's POSIX locks on it.
+ * Whether the process named in the lock file still has that file open, according to `/proc`. Used
+ * where `flock` is unavailable, because SQLite's lock misses two kinds of holder. One has only
+ * `flock`'s lock. The other has copied its own folder, since closing any descriptor of a file drops
+ * a process's POSIX locks on it.
  */
 function holderHasItOpen(folder: string, file: number): boolean {
-  const pid = /^process (\d+) /.exec(holderOf(folder))?.[1];
+  const pid = /^process (\d+) /.exec(readHolderName(folder))?.[1];
   if (pid === undefined) return false;
   const { dev, ino } = fs().fstatSync(file);
   try {
@@ -150,7 +153,7 @@ function ledgerInUse(holder: string, folder: string): ProtocolError {
  * Returns the holder's name from the lock file. On Windows a locked file cannot be read by other
  * processes.
  */
-function holderOf(folder: string): string {
+function readHolderName(folder: string): string {
   const name = process.platform === "win32" ? "" : fs().readFileSync(`${folder}/lock`, "utf8");
   return name === "" ? "another process" : name;
 }

@@ -31,7 +31,7 @@ export function opensslEd25519(): Ed25519 | undefined {
     publicKeys.getOrMake(base64url(bytes), () =>
       crypto.createPublicKey({ key: publicJwk(bytes), format: "jwk" }),
     );
-  const imported = (seed: Uint8Array): KeyObject => {
+  const importPrivateKey = (seed: Uint8Array): KeyObject => {
     try {
       // Node 20 reads a JWK ten times as fast as DER, and works out the public key `x` itself.
       const key = { kty: "OKP", crv: "Ed25519", d: base64url(seed), x: "" };
@@ -49,13 +49,13 @@ export function opensslEd25519(): Ed25519 | undefined {
   const privateKeyOf = (seed: Uint8Array): KeyObject =>
     privateKeys.getOrMake(
       crypto.createHash("sha256").update(CACHE_LABEL).update(seed).digest("base64"),
-      () => imported(seed),
+      () => importPrivateKey(seed),
     );
 
   return {
     keyPair: (seed) => {
       // Bypass the cache: a voting key generates 1,024 key pairs, each of which must be erasable.
-      const { x = "" } = crypto.createPublicKey(imported(seed)).export({ format: "jwk" });
+      const { x = "" } = crypto.createPublicKey(importPrivateKey(seed)).export({ format: "jwk" });
       return {
         publicKey: Uint8Array.from(Buffer.from(x, "base64url")),
         secretKey: Uint8Array.from(seed),
