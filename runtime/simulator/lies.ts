@@ -13,9 +13,9 @@ export interface Forgery {
 }
 
 type Path = readonly string[];
-type Kind = keyof typeof sentences;
+type Kind = keyof typeof kindDescriptions;
 
-const sentences = {
+const kindDescriptions = {
   other: "another value that fits the schema",
   moved: "the same items in another order",
   unfit: "a value that the schema refuses",
@@ -47,7 +47,7 @@ export function forgeriesOf(
         {
           kind,
           name: `${field === "" ? "payload" : field}=${kind}`,
-          does: `writes ${sentences[kind]} ${field === "" ? "as its payload" : `as '${field}'`}`,
+          does: `writes ${kindDescriptions[kind]} ${field === "" ? "as its payload" : `as '${field}'`}`,
           forge: (payload) => withField(payload, path, change),
         },
       ];
@@ -81,8 +81,8 @@ function variants(value: unknown, names: readonly string[]): Partial<Record<Kind
   switch (typeof value) {
     case "string": {
       const others = names.filter((name) => names.includes(value) && name !== value);
-      const turned = `${value.slice(0, -1)}${value.endsWith("0") ? "1" : "0"}`;
-      const texts = [...others, `${value}x`, `${value}1`, "yes", "no", turned].filter(
+      const lastCharChanged = `${value.slice(0, -1)}${value.endsWith("0") ? "1" : "0"}`;
+      const texts = [...others, `${value}x`, `${value}1`, "yes", "no", lastCharChanged].filter(
         (text) => text !== value,
       );
       return {

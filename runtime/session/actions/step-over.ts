@@ -15,7 +15,7 @@ import { checkBeforeRepeat } from "../../wait/aborts.ts";
 import { receiversOf } from "../role/receivers.ts";
 import type { Receiver } from "../role/receivers.ts";
 import type { RoleEnv } from "../role/role-env.ts";
-import { hasTally, isRequested } from "../send/tally.ts";
+import { hasTally, areTalliesRequested } from "../send/tally.ts";
 import { isAsk } from "./asking.ts";
 
 type Compute = Extract<Instruction, { readonly kind: "Compute" }>;
@@ -58,7 +58,7 @@ export function needsTallies(env: RoleEnv, { label, open }: Compute): boolean {
   const isMember = typeof session.participants[script.role] !== "string";
   if (hosting.rule.decider !== "server" || !isMember || open === undefined || open.wait)
     return false;
-  return typeof receiversOf(env, label) === "object" && !isRequested(env);
+  return typeof receiversOf(env, label) === "object" && !areTalliesRequested(env);
 }
 
 /**

@@ -24,7 +24,7 @@ import type { Collectors } from "../receive/collectors.ts";
 import { placeOf } from "../role/role-env.ts";
 import type { RoleEnv } from "../role/role-env.ts";
 import { EncodedPayload } from "../send/payload.ts";
-import { REQUEST, isRequested, tallyStep, writeNote } from "../send/tally.ts";
+import { REQUEST, areTalliesRequested, tallyStep, writeNote } from "../send/tally.ts";
 import type { EventWriter } from "../send/write.ts";
 import { recordCalls } from "./calls-record.ts";
 import type { RoleAbort } from "./abort.ts";
@@ -112,7 +112,7 @@ export function* complete(
   caller?.callees.push(role);
   if (commitment !== undefined && !ownEnd(env).isCompleted) writeConfirmed(role, commitment);
   notices.tellBlame(step);
-  if (isRequested(env)) writeNote(role, tallyStep(name));
+  if (areTalliesRequested(env)) writeNote(role, tallyStep(name));
   recordCalls(role);
   // Skip encoding, because plain text within the schema's limits is its own wire form.
   const completion = new EncodedPayload({ role: name, blamed: notices.blamed() });
@@ -155,7 +155,7 @@ function* answeringRequests<Result>(
 ): Task<Result> {
   const stop = env.ledger.subscribe(answer, { session: env.session.id, step: REQUEST });
   try {
-    if (isRequested(env)) answer();
+    if (areTalliesRequested(env)) answer();
     return yield* task;
   } finally {
     stop();

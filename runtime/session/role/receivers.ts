@@ -1,7 +1,7 @@
 /**
  * Finds the receivers that decide whether an optional message, or a contribution to a quorum,
- * counts. It counts if one of them continues with it, and only then is its action's side effect
- * kept.
+ * counts. A message *counts* if at least one of those receivers continues with it. The side effect
+ * of the action that computed the message is kept only then.
  */
 import type { ScriptNode } from "../../../dsl/projection/script.ts";
 import { membersOf } from "../../event/session.ts";
@@ -20,14 +20,14 @@ export interface Receiver {
  */
 export type Receivers = readonly Receiver[] | "vote" | undefined;
 
-const known = new WeakMap<RoleEnv, Map<string, Receivers>>();
+const receiversCache = new WeakMap<RoleEnv, Map<string, Receivers>>();
 
 /**
  * Returns the receivers that decide whether a step's message counts.
  * @param to the addressee, if each member of a family gets its own event
  */
 export function receiversOf(env: RoleEnv, label: string, to?: string): Receivers {
-  const byLabel = getOrMake(known, env, () => new Map<string, Receivers>());
+  const byLabel = getOrMake(receiversCache, env, () => new Map<string, Receivers>());
   if (!byLabel.has(label)) byLabel.set(label, findReceivers(env, label));
   const all = byLabel.get(label);
   return typeof all === "object" ? all.filter(({ device }) => (to ?? device) === device) : all;
@@ -45,12 +45,14 @@ function findReceivers(
   // time.
   if (nodes.some(({ node }) => "of" in node && node.of === label)) return undefined;
   const waits = nodes.filter(({ node }) => node.label === label && isWait(node));
-  if (waits.length === 0 || !waits.every(({ node }) => isPartial(node))) return undefined;
+  if (waits.length === 0 || !waits.every(({ node }) => mayEndWithoutMessage(node)))
+    return undefined;
   if (waits.some(({ node }) => "failover" in node)) return "vote";
   const isPinned = nodes.some(({ role, node }) => role === own.role && isPin(node, label));
   const others = waits.filter(({ role }) => role !== own.role);
-  // A member nearly always counts its own contribution, so its family decides only if it pins the
-  // step or no other role waits.
+  // A family member nearly always counts its own contribution, so only the other roles decide. The
+  // author's family decides too if no other role waits, or if it writes the pin: the broadcast that
+  // fixes which contributions count.
   const roles = new Set((isPinned || others.length === 0 ? waits : others).map(({ role }) => role));
   return [...roles].flatMap((role) =>
     membersOf(participants, role).map((device) => ({ role, device })),
@@ -66,7 +68,7 @@ function isWait(node: ScriptNode): boolean {
   return node.instruction === "AwaitEvent" || node.instruction === "AwaitThreshold";
 }
 
-function isPartial(node: ScriptNode): boolean {
+function mayEndWithoutMessage(node: ScriptNode): boolean {
   if ("onTimeout" in node) return true;
   return node.instruction === "AwaitThreshold" && node.atLeast !== "all";
 }

@@ -1,7 +1,8 @@
 /**
- * Defines which roles a session needs. A role is *required* if one device plays it and no step can
- * continue without it. The other functions cover the cases that need a wider or narrower set.
- * Released peers compute the same sets, so none of them may change.
+ * Defines which roles a session needs. A role is *optional* if some step can continue without it,
+ * and *dispensable* if every step that waits for it can. It is *required* if one device plays it
+ * and it is not optional. Peers that run earlier releases compute the same sets, so these
+ * definitions must not change.
  */
 import type { Script, Stream } from "../../../dsl/projection/script.ts";
 import type { Session } from "../../event/session.ts";
@@ -9,6 +10,7 @@ import { protocolFacts } from "../../interpreter/protocol-facts.ts";
 import { scriptFacts } from "../../interpreter/script-facts.ts";
 import type { ScriptsByRole } from "../../monitor/local-types.ts";
 
+/** A session's scripts, with the devices that play them. */
 interface Cast {
   readonly scripts: ScriptsByRole;
   readonly session: Pick<Session, "participants">;
@@ -33,7 +35,7 @@ export function isDispensableRole({ scripts }: Cast, role: string): boolean {
 
 /** Returns the required roles, whose records decide whether side effects are kept. */
 export function requiredRoles(cast: Cast): readonly string[] {
-  return singleRoles(cast).filter((role) => !isOptionalRole(cast, role));
+  return singleDeviceRoles(cast).filter((role) => !isOptionalRole(cast, role));
 }
 
 /**
@@ -41,17 +43,18 @@ export function requiredRoles(cast: Cast): readonly string[] {
  * roles that only some steps can do without.
  */
 export function decisiveRoles(cast: Cast): readonly string[] {
-  return singleRoles(cast).filter((role) => !isDispensableRole(cast, role));
+  return singleDeviceRoles(cast).filter((role) => !isDispensableRole(cast, role));
 }
 
 /**
- * Checks whether a differing result of the role fails the others. That includes a family of which
- * every member is awaited.
+ * Checks whether the session fails if this role computes a different result. That holds for a
+ * required role, and for a family of which every member is awaited.
  */
 export function isRequiredToAgree(cast: Cast, role: string): boolean {
   if (isOptionalRole(cast, role)) return false;
   return (
-    isSingle(cast, role) || protocolFacts(cast.scripts).waits.some(({ from }) => from === role)
+    isSingleDevice(cast, role) ||
+    protocolFacts(cast.scripts).waits.some(({ from }) => from === role)
   );
 }
 
@@ -59,7 +62,7 @@ export function isRequiredToAgree(cast: Cast, role: string): boolean {
  * Checks whether a stream cannot continue without the role. Steps before the stream do not count.
  */
 export function isRequiredInStream(cast: Cast, stream: Stream, role: string): boolean {
-  return isSingle(cast, role) && isAwaitedIn(stream, role);
+  return isSingleDevice(cast, role) && isAwaitedIn(stream, role);
 }
 
 /**
@@ -68,7 +71,7 @@ export function isRequiredInStream(cast: Cast, stream: Stream, role: string): bo
 export function rolesRequiredByStreams(cast: Cast): readonly string[] {
   return Object.values(cast.scripts)
     .flatMap(awaitedByStreams)
-    .filter((role) => isSingle(cast, role));
+    .filter((role) => isSingleDevice(cast, role));
 }
 
 function awaitedByStreams(script: Script): readonly string[] {
@@ -89,10 +92,10 @@ function isAwaitedIn({ optional = [] }: Stream, role: string): boolean {
   return !optional.includes(role);
 }
 
-function singleRoles(cast: Cast): readonly string[] {
-  return Object.keys(cast.session.participants).filter((role) => isSingle(cast, role));
+function singleDeviceRoles(cast: Cast): readonly string[] {
+  return Object.keys(cast.session.participants).filter((role) => isSingleDevice(cast, role));
 }
 
-function isSingle({ session }: Cast, role: string): boolean {
+function isSingleDevice({ session }: Cast, role: string): boolean {
   return typeof session.participants[role] === "string";
 }

@@ -1,6 +1,6 @@
 /**
- * `RoleEnv`, the plain record of a role and its services that every stage of the runtime takes. It
- * is built when the role starts.
+ * Defines `RoleEnv`, the record of one running role and the services that it uses. It is built when
+ * the role starts, and passed to each part of the runtime.
  */
 import type { ErrorPlace } from "../../../dsl/errors/errors.ts";
 import type { Script } from "../../../dsl/projection/script.ts";
@@ -30,27 +30,44 @@ export interface RoleEnv {
   readonly script: Script;
   /** The scripts of all roles that this device knows. */
   readonly scripts: ScriptsByRole;
+  /** The behaviour that depends on the script's format version. */
   readonly rules: FormatRules;
   readonly device: Device;
   /** The device's private inputs, which actions get as `device`. */
   readonly inputs: unknown;
+  /** The role's source of randomness, and its journal. */
   readonly secret: RoleSecret;
+  /**
+   * The journalled outputs of schemas, so that a replay parses each payload as the first run did.
+   */
   readonly readings: Readings;
+  /** The role's side effects that have not yet been kept, undone or reported. */
   readonly effects: EffectTable;
+  /** The host's settings, and its rule for who decides the outcome: the peers or a server. */
   readonly hosting: Hosting;
   readonly ledger: Ledger;
+  /** Reports whether the device has yet to receive events from its relay or server. */
   readonly backlog: Backlog | undefined;
+  /** Orders overdue deadlines and steps while the host's roles catch up after a restart. */
   readonly timeline: Timeline;
   readonly past: CausalPast;
+  /** Checks each event against the script of its author. */
   readonly monitor: SessionMonitor;
+  /** The values that this device computed itself, which it compares with those of its peers. */
   readonly computed: ComputedValues;
   readonly choices?: SharedChoices | undefined;
-  /** The innermost block of a running race, by the labels of its steps. */
+  /**
+   * For each step that is inside a running race, by label, the innermost race block that contains
+   * it.
+   */
   readonly blocks: Map<string, RaceBlock | undefined>;
   /** The latest known epoch of each of the script's dates, by name. */
   readonly dates: Map<string, number>;
   readonly time: TimeSource;
-  /** Set by `untilExpiry`. No required wait times out before this epoch, and completion skips devices that never wrote. */
+  /**
+   * The epoch before which no required wait times out, set by `Joining.untilExpiry`. If it is set,
+   * a completing role also does not wait for devices that never wrote.
+   */
   readonly minDeadline: number | undefined;
   /** Returns the epoch from which a `wait` step counts, as in `Joining.sleepsSince`. */
   readonly sleepsSince?: (() => number | undefined) | undefined;
@@ -63,6 +80,7 @@ export interface RoleEnv {
 export interface CallSite {
   /** Maps each role of the callee to the caller's role that plays it. */
   readonly roles: Readonly<Record<string, string>>;
+  /** True if the call's params derive from a sealed (encrypted) value, so that they are secret. */
   readonly hasSealedParams: boolean;
   /** The calling role, the call's label, and the caller's state there. */
   readonly from?: {
@@ -75,13 +93,14 @@ export interface CallSite {
   /** True if the caller continues when the call fails. */
   readonly isOptional?: boolean;
   /**
-   * Returns the epochs that the callers add to this role's or a peer's wait for a step, because the
-   * roles enter the call at different times.
+   * Returns the extra epochs that a wait inside the call gets, because the roles enter the call at
+   * different times. `path` is the labels that lead to the wait. `peer` selects another role's wait
+   * instead of this role's.
    */
   readonly delayAt?: (path: string, peer?: string) => number;
   /**
-   * Returns the epoch by which a step's author can act, if it may be waiting for a caller's date.
-   * Otherwise returns 0.
+   * Returns the epoch by which a step's author can act, if that author may first have to wait until
+   * a date in a calling session. Otherwise returns 0.
    */
   readonly afterDatesAt?: (path: string, peer?: string) => number;
 }
@@ -99,8 +118,9 @@ export function blockAt({ blocks, call }: RoleEnv, label: string): RaceBlock | u
 }
 
 /**
- * Returns the name under which a step's calls are counted. A replay skips the blocks that have
- * lost, so each run of a race counts from zero.
+ * Returns the name under which the calls of a step's action are numbered. Inside a race it includes
+ * the race's iteration, so that the numbers restart each time: a replay skips the blocks that have
+ * lost, and would otherwise number later calls differently.
  */
 export function countedName({ blocks }: RoleEnv, label: string): string {
   const block = blocks.get(label);

@@ -34,8 +34,9 @@ export function clockFrom(time: TimeSource, epoch: number): TimeSource {
 }
 
 /**
- * Returns the branch whose first event this device has written. A replay may see events that the
- * first run lacked, and deciding differently would then take two branches.
+ * Returns the branch of a choice that this device has already begun to write, if any. A replay must
+ * follow that branch: it may see events that the first run lacked, and could otherwise decide on a
+ * second branch.
  */
 export function branchWritten(
   { ledger, session, device }: Author,
@@ -58,8 +59,9 @@ export function branchWritten(
 }
 
 /**
- * Returns the state of this device's event in a step that can end without it. `"passed"` means that
- * an earlier run skipped the step and wrote later ones, so that the event would be out of order.
+ * Tells whether this device can still write its event for a step that can end without that event.
+ * The result is `"open"` if it can, and `"written"` if it already has. It is `"passed"` if an
+ * earlier run skipped the step and wrote later ones, so that the event would be out of order.
  */
 export function contributionState(
   { ledger, session, device, script }: RoleEnv,
@@ -108,6 +110,7 @@ function latestIterations(
   return progress.latest;
 }
 
+/** Adds a newly written event to the cache of `latestIterations`. */
 export function noteWritten(ledger: Ledger, session: Session, event: SignedEvent): void {
   const progress = progressCache.get(ledger)?.get(session);
   if (progress?.author === event.author && progress.nextNonce === event.nonce)

@@ -1,6 +1,7 @@
 /**
- * Computes the epochs that callers add to the waits inside a call, because its roles enter it at
- * different times.
+ * Extends the deadlines inside a call (a nested session). Its roles enter it at different times,
+ * because each first finishes its own earlier steps, so a wait must allow for a sender that enters
+ * late. The extensions of nested calls add up.
  */
 import type { CallingNode } from "../../../dsl/projection/script.ts";
 import { delaysOf } from "../../interpreter/amount.ts";
@@ -13,33 +14,34 @@ import type { CallSite, RoleEnv } from "../role/role-env.ts";
 type Call = Extract<Instruction, { readonly kind: "RunSubProtocol" }>;
 
 /**
- * Returns a call's delay functions. Each applies to this role's wait, or with `peer` to that of
- * another role of the callee.
+ * Returns the functions that extend the deadlines in one call. Each takes `path`, the labels that
+ * lead to a wait in the callee. It answers for this role's wait, or for that of the callee's role
+ * `peer`.
  */
 export function callDelays(
   caller: RoleEnv,
   { label, roles, delays }: Pick<Call, "label" | "roles" | "delays">,
   state: InterpreterState,
 ): Pick<CallSite, "delayAt" | "afterDatesAt"> {
-  const playerOf = (peer?: string): string | undefined =>
+  const callerRoleOf = (peer?: string): string | undefined =>
     peer === undefined ? undefined : roles[peer];
-  const writtenFor = (role?: string): CallingNode["delays"] => {
+  const delaysInScriptOf = (role?: string): CallingNode["delays"] => {
     const script = role === undefined ? caller.script : caller.scripts[role];
     return script && scriptFacts(script).calls.find((each) => each.label === label)?.delays;
   };
   return {
     delayAt: (path, peer) => {
-      const role = playerOf(peer);
+      const role = callerRoleOf(peer);
       const all =
         role === undefined
           ? delays
-          : delaysOf(writtenFor(role) ?? {}, caller.session, turnIn(state));
+          : delaysOf(delaysInScriptOf(role) ?? {}, caller.session, turnIn(state));
       return (all?.get(path) ?? 0) + (caller.call?.delayAt?.(`${label} ${path}`, role) ?? 0);
     },
     afterDatesAt: (path, peer) =>
       Math.max(
-        afterDates(writtenFor(playerOf(peer))?.[path], state),
-        caller.call?.afterDatesAt?.(`${label} ${path}`, playerOf(peer)) ?? 0,
+        afterDates(delaysInScriptOf(callerRoleOf(peer))?.[path], state),
+        caller.call?.afterDatesAt?.(`${label} ${path}`, callerRoleOf(peer)) ?? 0,
       ),
   };
 }

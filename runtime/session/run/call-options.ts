@@ -1,4 +1,8 @@
-/** Prepares a call that has `inputs` or `each`: computes the callee's inputs, and each member's params. */
+/**
+ * Runs a call (a nested session) that has one of two options. `inputs` is a function that computes
+ * the callee's private inputs. `each` names a family, and opens one session for each member, with
+ * its own params.
+ */
 import type { CallingNode } from "../../../dsl/projection/script.ts";
 import { addressedStep } from "../../event/addressed.ts";
 import { membersOf } from "../../event/session.ts";
@@ -59,16 +63,17 @@ export function* runWithOptions(
  * Returns the step name and extra facts for a call's functions. Each member has its own name, so
  * that all devices derive the same `idempotencyKey` for it.
  */
-function scopeOf({ label, member }: CallPlan) {
+function stepNameAndFacts({ label, member }: CallPlan) {
   return member === undefined
     ? { label, facts: {} }
     : { label: addressedStep(label, member.id), facts: { member: member.id } };
 }
 
+/** Computes the params of one member's session, and adds them to the plan. */
 function* withParams({ stages, node, state }: Calling, plan: CallPlan): Task<CallPlan | Failed> {
   const compute = instructionOf(node, state);
   if (compute?.kind !== "Compute") throw new TypeError("a call does not begin with its params");
-  const { label, facts } = scopeOf(plan);
+  const { label, facts } = stepNameAndFacts(plan);
   const action = stages.calls.sealedParams.track(label, compute.action);
   const own = { ...compute, label, action, facts: { ...compute.facts, ...facts } };
   const params = yield* perform(stages, own);
@@ -77,8 +82,9 @@ function* withParams({ stages, node, state }: Calling, plan: CallPlan): Task<Cal
 }
 
 /**
- * Computes a callee's private inputs. As with a device's own inputs, the journal keeps their plain
- * data, and functions come from the new answer.
+ * Calls the `inputs` function, and adds its answer to the plan. The journal keeps the answer's
+ * plain data. After a restart the function is called again, but only the parts that could not be
+ * stored, such as functions, come from its new answer.
  */
 function* withInputs(
   { stages, node, state }: Calling,
@@ -88,7 +94,7 @@ function* withInputs(
   if (node.inputs === undefined) return plan;
   const action = limit?.wrap(node.inputs) ?? node.inputs;
   const { session, secret } = stages.env;
-  const { label, facts } = scopeOf(plan);
+  const { label, facts } = stepNameAndFacts(plan);
   const known = { facts: { ...state.facts, ...facts }, turns: state.turns };
   const step = { kind: "Compute", purpose: "inputs", label, action, ...known } as const;
   const key = `inputs ${session.id} ${label} ${plan.iteration}`;

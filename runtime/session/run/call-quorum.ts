@@ -1,4 +1,7 @@
-/** Runs one nested session for each member of a family, until a quorum has completed. */
+/**
+ * Runs a call with `each` in the role that collects its results: one nested session for each member
+ * of a family, until a quorum of them has completed. The remaining sessions are then aborted.
+ */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { CallingNode } from "../../../dsl/projection/script.ts";
 import { detached } from "../../event/detached.ts";
@@ -56,8 +59,8 @@ export function* collectCalls(
       listeners,
     };
     shortfall = yield* awaitQuorum(collecting, calls, quorum);
-    // If the caller has aborted, that ends its callees with its own reason, so do not stop them
-    // here.
+    // If the caller has aborted, its abort ends the members' sessions with the right reason, so do
+    // not stop them here.
     if (stages.abort.aborts().decided) return;
     for (const call of calls) call.stop();
   };
@@ -82,6 +85,7 @@ export function* collectCalls(
 }
 
 interface Quorum extends ReplyLimit {
+  /** The number of sessions that must complete. */
   readonly need: number;
   /** Called when a member's session ends. */
   readonly listeners: Set<() => void>;
@@ -101,14 +105,15 @@ function* awaitQuorum(
     const aborts = wait.aborts();
     if (aborts.decided) return abortedError(aborts, wait.place, []);
     if (have() >= need) return "reached";
-    // A member that left after joining still counts as open, because it ends its session itself.
-    const open = calls.filter(
+    // A member that aborted the calling session after joining its own session still counts as
+    // unfinished, because it will end that session itself.
+    const unfinished = calls.filter(
       (call) => call.end === undefined && (!aborts.left.includes(call.member) || call.hasJoined),
     );
-    const isLost =
+    const isUnreachable =
       calls.some(({ end }) => end?.kind === "Failed") ||
-      (node.onTimeout === undefined ? have() + open.length < need : open.length === 0);
-    return isLost ? missedQuorumError(collecting, calls, need) : undefined;
+      (node.onTimeout === undefined ? have() + unfinished.length < need : unfinished.length === 0);
+    return isUnreachable ? missedQuorumError(collecting, calls, need) : undefined;
   };
   const outcome = yield* awaitReply(stages.env, quorum, (deadline) => ({
     ...wait,
@@ -149,12 +154,14 @@ function missedQuorumError(
   const todo = `Check the devices of '${family}', or lower atLeast`;
   if (within === undefined) {
     const what = `${needed}, and too many have failed`;
-    // In a race, a session whose message did not count is like one that never ends.
+    // A session is uncounted if it failed because a receiver ignored its message. If only such
+    // sessions prevent the quorum, the reason `NoQuorum` makes an enclosing race block lose,
+    // instead of failing the whole session.
     const able = calls.filter(
       (call) => call.end === undefined || call.isCompleted || call.isUncounted,
     );
-    const isRefused = able.length >= need && able.some((call) => call.isUncounted);
-    const reason = isRefused && blockAt(stages.env, node.label) ? "NoQuorum" : "Failed";
+    const isDueToUncounted = able.length >= need && able.some((call) => call.isUncounted);
+    const reason = isDueToUncounted && blockAt(stages.env, node.label) ? "NoQuorum" : "Failed";
     return new ProtocolError({ code: "Aborted", reason, what, todo, where, missing });
   }
   const what = `${needed}, and those with ${missing.join(", ")} did not within ${within} epochs`;

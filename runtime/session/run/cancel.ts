@@ -31,7 +31,8 @@ export function obeySignals(
 }
 
 /**
- * An abort signal's reason that only the library can create, so that no user's text passes for one.
+ * The reason of an abort signal that the library itself has fired. Users cannot create one, so the
+ * text that they pass to `cancel` is never mistaken for a reason such as `Vetoed`.
  */
 export class Cancellation {
   readonly reason: ProtocolErrorReason;
@@ -53,8 +54,9 @@ export function cancelRun(
 }
 
 /**
- * Returns the advice in a cancellation's error. After a commit point it warns that, for example, a
- * payment stays, because no orphan reports that.
+ * Returns the advice for a cancellation's error. If the protocol has a commit point (a message
+ * after which earlier side effects are never undone), it warns that those effects, such as a
+ * payment, remain. Nothing else reports them.
  */
 export function adviceAfterCancel(scripts: ScriptsByRole): string {
   return Object.values(scripts).some(hasCommitPoint)
@@ -68,12 +70,12 @@ export function cancelled(
   where: ErrorPlace,
   scripts: ScriptsByRole = {},
 ): ProtocolError {
-  const isOwn = given instanceof Cancellation;
-  const { reason, detail } = isOwn
+  const isFromLibrary = given instanceof Cancellation;
+  const { reason, detail } = isFromLibrary
     ? given
     : new Cancellation("Cancelled", typeof given === "string" ? given : undefined);
-  // A veto needs its own wording, because guardians read "cancelled its part" from a recovery's
-  // sponsor as meaning that it was not vetoed.
+  // Name a veto explicitly. In an account recovery, guardians would take "cancelled its part" to
+  // mean that there was no veto.
   const ending = reason === "Vetoed" ? "the session was vetoed" : "this device cancelled its part";
   const why = detail ?? (reason === "Declined" ? "it declined the invitation" : undefined);
   return new ProtocolError({
@@ -83,6 +85,6 @@ export function cancelled(
     what: why === undefined ? ending : `${ending}: ${why}`,
     todo: adviceAfterCancel(scripts),
     where,
-    cause: isOwn ? why : given,
+    cause: isFromLibrary ? why : given,
   });
 }

@@ -18,18 +18,26 @@ import { segmentAround, segmentOf } from "./segment.ts";
 import type { Stages } from "./stages.ts";
 
 export interface Checkpoint {
+  /** The index of the segment, from 0. */
   readonly index: number;
-  /** The index of the stream's entry point in the script. */
+  /**
+   * The place in the script at which the role enters the segment, as an index into the stream's
+   * entry points.
+   */
   readonly entry: number;
   /** The values that the next iteration reads as `last`. */
   readonly last: Facts;
+  /** The epochs of the script's dates that were known before the segment, by name. */
   readonly earlierDates?: DatesByName | undefined;
   /**
-   * The values that everyone computed in segment 0, which a restart does not replay. Segment 1
-   * compares them.
+   * The values that all roles computed in segment 0 and must agree on. They are stored because a
+   * restart does not replay segment 0, and they are compared in segment 1.
    */
   readonly agreed: readonly string[];
-  /** The steps whose values can differ between honest devices: those of `Views`, and two sets of `ComputedValues`. */
+  /**
+   * Three sets of labels of steps whose values can differ between honest devices: `Views.labels`,
+   * `ComputedValues.labels` and `ComputedValues.derived`, in that order.
+   */
   readonly labels: readonly (readonly string[])[];
   /** The side effects before the segment, if the protocol has commit points. */
   readonly past?: ThreadPast | undefined;
@@ -41,15 +49,15 @@ export interface Checkpoint {
 type Stored = Omit<Checkpoint, "last"> & { readonly last: Record<string, string | null> };
 
 /** Matches the session id or event hash that every journal key contains. */
-const ID = /\b[0-9a-f]{64}\b/;
+const SESSION_OR_EVENT_ID = /\b[0-9a-f]{64}\b/;
 /**
- * The number of recent segments whose ids are derived directly. It is more than a journal usually
- * has entries for.
+ * The number of recent segments whose ids `forgetBefore` derives instead of looking them up. A
+ * journal usually has entries for fewer segments.
  */
-const LOOKBACK = 16;
+const RECENT_SEGMENTS = 16;
 
 export function hasCheckpoint(env: RoleEnv, stream: Stream): boolean {
-  return env.secret.journal.recovered(keyOf(env, stream)) !== undefined;
+  return env.secret.journal.recovered(checkpointKey(env, stream)) !== undefined;
 }
 
 /**
@@ -57,7 +65,7 @@ export function hasCheckpoint(env: RoleEnv, stream: Stream): boolean {
  * @throws ProtocolError `InvalidState` if a value could not be journalled
  */
 export function readCheckpoint(env: RoleEnv, stream: Stream): Checkpoint {
-  const { last, ...rest } = parse(env.secret.journal.recovered(keyOf(env, stream)) ?? "");
+  const { last, ...rest } = parse(env.secret.journal.recovered(checkpointKey(env, stream)) ?? "");
   const values = Object.entries(last).map(([label, snapshot]) => {
     if (snapshot !== null) return [label, restore(snapshot)] as const;
     throw new ProtocolError({
@@ -79,7 +87,7 @@ export function* writeCheckpoint(env: RoleEnv, stream: Stream, checkpoint: Check
   // Flush the ledger first: a restart does not return to the previous segment, so the role's last
   // records there must not be lost.
   yield* stored(env.effects.device.stored());
-  env.secret.journal.record(keyOf(env, stream), JSON.stringify(entry));
+  env.secret.journal.record(checkpointKey(env, stream), JSON.stringify(entry));
   yield* env.secret.journal.flush();
 }
 
@@ -95,12 +103,15 @@ export function* forgetBefore(
 ): Task<void> {
   const { ledger, session, effects, secret } = env;
   // Derive the recent segments' ids, because looking them up would load archived segments.
-  const latest = Array.from({ length: Math.min(index, LOOKBACK) }, (_, back) => index - back);
+  const latest = Array.from(
+    { length: Math.min(index, RECENT_SEGMENTS) },
+    (_, back) => index - back,
+  );
   const known = new Map<string, number | undefined>(
     latest.map((at) => [segmentOf(session, stream, at).id, at]),
   );
   const segmentAt = (key: string): number | undefined => {
-    const [name = session.id] = ID.exec(key) ?? [];
+    const [name = session.id] = SESSION_OR_EVENT_ID.exec(key) ?? [];
     const id = ledger.get(name)?.session ?? name;
     if (id !== session.id && !known.has(id)) known.set(id, segmentAround(env, stream, id));
     return known.get(id);
@@ -121,11 +132,12 @@ export function* forgetBefore(
   );
 }
 
+/** Checks whether a journal entry may still be needed to undo a step. */
 function isForUndo(key: string, has: (key: string) => boolean): boolean {
   return (key.startsWith("undo ") && !key.startsWith(ANSWER)) || has(`undo at ${actionOf(key)}`);
 }
 
-function keyOf({ session }: RoleEnv, { loop }: Stream): string {
+function checkpointKey({ session }: RoleEnv, { loop }: Stream): string {
   return `stream ${session.id} ${loop}`;
 }
 

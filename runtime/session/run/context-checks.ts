@@ -1,6 +1,6 @@
 /**
- * Validates a `ProtocolContext` before it runs a role. It has no host, which would otherwise make
- * these checks.
+ * Validates a `ProtocolContext` before it runs a role. Normally a host such as `Home` or `serve`
+ * makes these checks, but a context is used without one.
  */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { membersOf } from "../../event/session.ts";
@@ -20,7 +20,7 @@ function refusal(
 }
 
 /** Each required option, with a member by which its type is recognised. */
-const MEMBERS = [
+const REQUIRED_OPTIONS = [
   ["session", "participants"],
   ["script", "steps"],
   ["device", "erasable"],
@@ -38,7 +38,7 @@ function has(value: unknown, member: string): boolean {
  * actions
  */
 export function requirePlayable(options: RoleOptions): void {
-  const [invalid] = MEMBERS.find(([name, member]) => !has(options[name], member)) ?? [];
+  const [invalid] = REQUIRED_OPTIONS.find(([name, member]) => !has(options[name], member)) ?? [];
   if (invalid !== undefined)
     throw new ProtocolError({
       code: "InvalidInput",

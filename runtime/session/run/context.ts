@@ -68,6 +68,10 @@ export function runScript<const S extends Script>(
 /** One role in one session: performs its script's instructions on a ledger and a clock. See docs/reference/runtime.md. @tier advanced */
 export class ProtocolContext<Result = Outcome> {
   readonly options: ContextOptions & { readonly secret: RoleSecret };
+  /**
+   * The run-time checks that precede each instruction, such as waiting for a lock, for a custom
+   * driver.
+   */
   readonly guards: Guards;
   readonly #stages: Stages;
   readonly #stepper: Stepper<Result>;
@@ -118,7 +122,8 @@ export class ProtocolContext<Result = Outcome> {
         thenErase(options, shared.timeline.follow(options.device.id, play(breakpoint))),
       off,
     );
-    // Run a role that is stopped between two steps to its end, without waiting for another call.
+    // If the role is aborted while it is held between two steps, run it to its end without waiting
+    // for another call of `step`.
     const finish = (): void => void this.#stepper.run();
     for (const signal of stages.abort.signals) {
       if (signal.aborted) finish();

@@ -1,7 +1,8 @@
 /**
- * Saves a disk sync between consecutive `once` actions. An answer is written at once, but synced
- * together with the next action's intent. Only shared computations run meanwhile: the journal is
- * synced before any effect and any wait.
+ * Avoids one disk sync of the journal between consecutive `once` actions (actions with side
+ * effects). The first action's answer is written immediately, but synced together with the entry
+ * that announces the second action. Only computations that all roles share may run in between: the
+ * journal is synced before any side effect and any wait.
  */
 import type { Step } from "../../interpreter/instruction.ts";
 import type { Pause, Task } from "../../task.ts";
@@ -10,10 +11,10 @@ import type { Journal } from "../journal/journal.ts";
 import type { Stages } from "./stages.ts";
 
 /**
- * Checks whether a step may run before the sync, because it has no effect or flushes the journal
- * itself first.
+ * Checks whether a step may start while the journal is unsynced. A shared computation may, because
+ * it has no side effect, and a `once` action may, because it syncs the journal itself first.
  */
-export function sharesSync({ instruction: step }: Step): boolean {
+export function mayRunUnsynced({ instruction: step }: Step): boolean {
   return step.kind === "Compute" && !isAsk(step.action) && (step.once || step.isCommon) === true;
 }
 

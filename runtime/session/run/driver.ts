@@ -1,6 +1,8 @@
 /**
  * The driver, which runs one role's script on one device. It takes each instruction from the
- * interpreter, performs it, and passes the result back.
+ * interpreter, performs it, and passes the result back. A role's `Stages` are the objects that do
+ * the work, such as calling actions and writing events. A call runs as a nested session with its
+ * own stages.
  */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { Script } from "../../../dsl/projection/script.ts";
@@ -49,7 +51,7 @@ import { nameSteps } from "../undo/steps.ts";
 import { withUndo } from "../undo/undoing.ts";
 import { callDelays } from "./call-delays.ts";
 import { runWithOptions } from "./call-options.ts";
-import { sharesSync, syncAtPause, syncBefore } from "./deferred-sync.ts";
+import { mayRunUnsynced, syncAtPause, syncBefore } from "./deferred-sync.ts";
 import { clockMismatch } from "./epoch-length.ts";
 import { abortAtExpiry } from "./expiry.ts";
 import { guard } from "./guards.ts";
@@ -141,7 +143,10 @@ function lastActive({ ledger, device, session }: DriverOptions): number {
   return Math.max(lastEpoch(ledger, device.id, session.id), opening?.epoch ?? 0);
 }
 
-/** Checks that the role can run, and creates or loads its secret. The returned options have its parsed params and its stored inputs. */
+/**
+ * Checks that the role can run, and creates or loads its secret. The returned options hold the
+ * parsed params, and the inputs that are stored with the secret.
+ */
 export function* beginRole(
   options: DriverOptions,
   caller?: Stages,
@@ -185,10 +190,14 @@ export function openRole<Result>(
   return { stages, play: (breakpoint) => task(breakpoint) as Task<Result> };
 }
 
+/** The optional trackers of a running sequence of steps, and the hook for single-stepping. */
 interface Playing extends Pick<Track, "thread" | "position"> {
   readonly breakpoint?: Breakpoint | undefined;
 }
 
+/**
+ * Starts tracking which side effects precede the role's steps, if the protocol has commit points.
+ */
 function rootThread({ settlement: { commits }, env }: Stages): Thread | undefined {
   return commits && new Thread(commits, env);
 }
@@ -229,6 +238,7 @@ function* prepare({ options, env, abort, caller, stops, writer }: Stages): Task<
   if (options.renewKey !== undefined) yield* options.renewKey(options, session);
 }
 
+/** Runs the script's steps, and then completes the role or throws its error. */
 function* runToEnd(stages: Stages, { breakpoint, ...track }: Playing): Task<Outcome> {
   const { script, session, device } = stages.env;
   const first = start(script, { ...session, self: device.id });
@@ -240,7 +250,10 @@ function* runToEnd(stages: Stages, { breakpoint, ...track }: Playing): Task<Outc
   return { result: instruction.result, facts: state.facts, blamed: stages.notices.blamed() };
 }
 
-/** The driver's loop, for a whole script or for one parallel block. */
+/**
+ * Performs instructions until a whole script, or one parallel block, ends. Returns the ending step
+ * without performing it.
+ */
 function* runSteps(
   base: Stages,
   first: Step,
@@ -252,7 +265,8 @@ function* runSteps(
   const isOutermost = (base.env.session.segment ? base.caller : base)?.caller === undefined;
   const { journal } = base.env.secret;
   for (let next = first; ;) {
-    if (journal.isUnsynced && (stream || !sharesSync(next))) next = yield* syncBefore(base, next);
+    if (journal.isUnsynced && (stream || !mayRunUnsynced(next)))
+      next = yield* syncBefore(base, next);
     const step = stream === undefined ? next : yield* stream.prepare(next);
     const { state, instruction } = step;
     track.position?.moveTo(state);
@@ -325,6 +339,10 @@ function* runBlocks(
   return { kind: "Joined", blocks: ends };
 }
 
+/**
+ * Runs a call instruction: one nested session, or one for each member of a family if the call has
+ * `each`.
+ */
 function* runCall(
   stages: Stages,
   call: CallPlan,
@@ -350,7 +368,10 @@ function* runCall(
   return yield* runWithOptions({ stages, node, state }, call, run);
 }
 
-/** Runs a nested choreography in a session of its own. */
+/**
+ * Runs a nested choreography in a session of its own. If an optional call fails, its side effects
+ * are discarded and its result is absent. Any other failure gives the result `Failed`.
+ */
 function* runCallee(
   stages: Stages,
   call: CallPlan,
@@ -410,13 +431,13 @@ function* runCallee(
     if (!onAbort || id === undefined || !isOwn || stages.abort.aborts().decided)
       return { kind: "Failed", error };
     journal.record(key, isUncounted(error) ? "uncounted" : "absent");
-    reportFault(stages, error);
+    reportOwnFailure(stages, error);
     return yield* continueWithout(stages, id, isUncounted(error) ? UNCOUNTED : ABSENT);
   }
 }
 
 /** With `onFailure: "stall"`, reports that this role's own code has failed an optional call. A peer reports its own failure. */
-function reportFault({ env }: Stages, error: ProtocolError): void {
+function reportOwnFailure({ env }: Stages, error: ProtocolError): void {
   if (env.hosting.settings.onFailure !== "stall" || isRefusal(error)) return;
   const { code, cause, detail } = error;
   // A timeout between two attempts has the action's last error as its cause. A cancellation's cause

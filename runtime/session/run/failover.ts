@@ -1,7 +1,8 @@
 /**
  * Performs a wait with `failover`. One member of a family, the leader, writes the step and may be
- * offline. The family votes on whether its event arrived in time, and every role follows the
- * outcome, so that all agree on whether it counts.
+ * offline. The family votes on whether the leader's event arrived in time, and every role follows
+ * the outcome, so that all agree on whether the event counts. A vote that is split is repeated in
+ * further rounds.
  */
 import type { Contribution } from "../../../dsl/model/action.ts";
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
@@ -60,8 +61,11 @@ export function* awaitMajority(
 class Ballot {
   readonly #stages: Stages;
   readonly #wait: Wait;
-  /** The ordinary optional wait for the leader, whose end gives this device's first vote. */
-  readonly #leader: QuorumWait;
+  /**
+   * A plain wait with a timeout for the leader's event. This device's first vote is whether that
+   * wait received the event.
+   */
+  readonly #leaderWait: QuorumWait;
   readonly #family: readonly string[];
   readonly #deadline: number;
   /** For each round, the epoch until which this device waits for the rest of a split vote. */
@@ -71,9 +75,9 @@ class Ballot {
     const { session, minDeadline = 0 } = stages.env;
     this.#stages = stages;
     this.#wait = wait;
-    this.#leader = stages.waits.quorumWait(wait);
+    this.#leaderWait = stages.waits.quorumWait(wait);
     this.#family = membersOf(session.participants, wait.wanted.from);
-    this.#deadline = Math.max(this.#leader.deadline + 2 * wait.within, minDeadline);
+    this.#deadline = Math.max(this.#leaderWait.deadline + 2 * wait.within, minDeadline);
   }
 
   *outcome(): Task<boolean> {
@@ -91,11 +95,14 @@ class Ballot {
     }
   }
 
-  /** Waits until the next move is anything other than waiting for `until`. */
+  /**
+   * Waits for the next move. A move that only says to keep waiting until the same epoch, `until`,
+   * does not end the wait.
+   */
   #awaitNextMove(until: number): Task<NextMove> {
-    const leader = quorumWatch(this.#leader);
+    const leader = quorumWatch(this.#leaderWait);
     // Observers see the wait for the leader, and then that for the votes.
-    const isVote = (): boolean => leader.check() !== undefined || isDue(leader);
+    const isVoting = (): boolean => leader.check() !== undefined || isDue(leader);
     const majority = majorityOf(this.#family);
     return waitFor({
       ...leader,
@@ -105,29 +112,32 @@ class Ballot {
       },
       deadline: until,
       atDeadline: () => this.#nextMove(),
-      missing: () => (isVote() ? this.#missing() : leader.missing()),
-      have: () => (isVote() ? this.#family.length - this.#missing().length : 0),
+      missing: () => (isVoting() ? this.#missing() : leader.missing()),
+      have: () => (isVoting() ? this.#family.length - this.#missing().length : 0),
       get need() {
-        return isVote() ? majority : leader.need;
+        return isVoting() ? majority : leader.need;
       },
     });
   }
 
   /** Decides the next move from the votes so far. */
   #nextMove(): NextMove {
-    const standing = this.#consensusState();
-    if ("outcome" in standing) return standing;
-    const leader = quorumWatch(this.#leader).check();
+    const consensus = this.#consensusState();
+    if ("outcome" in consensus) return consensus;
+    const leader = quorumWatch(this.#leaderWait).check();
     if (leader instanceof ProtocolError) return leader;
     const { env } = this.#stages;
-    const { round } = standing;
+    const { round } = consensus;
     const isVoter = env.script.role === this.#wait.wanted.from;
     if (isVoter && !this.#votersIn(round).includes(env.device.id)) {
-      const isFirst = !("vote" in standing);
-      const until = isFirst ? this.#leader.deadline : this.#pauseBefore(round);
-      const isReady = isFirst ? leader !== undefined : !standing.isSplit;
+      const isFirstRound = !("vote" in consensus);
+      const until = isFirstRound ? this.#leaderWait.deadline : this.#pauseBefore(round);
+      const isReady = isFirstRound ? leader !== undefined : !consensus.isSplit;
       if (isReady || this.#isDue(until))
-        return { round, vote: isFirst ? this.#leader.collector.count > 0 : standing.vote };
+        return {
+          round,
+          vote: isFirstRound ? this.#leaderWait.collector.count > 0 : consensus.vote,
+        };
       if (until < this.#deadline) return { until };
     }
     return this.#failure() ?? { until: this.#deadline };
@@ -147,13 +157,13 @@ class Ballot {
   }
 
   #isDue(deadline: number): boolean {
-    const { scope, awaited } = this.#leader;
+    const { scope, awaited } = this.#leaderWait;
     return isDue({ ...scope, deadline, awaited });
   }
 
   /** Returns an error if a majority can no longer vote, or the vote's deadline has passed. */
   #failure(): ProtocolError | undefined {
-    const { scope, collector } = this.#leader;
+    const { scope, collector } = this.#leaderWait;
     const { place } = scope;
     const aborts = scope.aborts(true);
     const staying = this.#family.filter((member) => !aborts.left.includes(member));
@@ -175,20 +185,20 @@ class Ballot {
   #consensusState(): ConsensusState {
     return consensusState(
       (round) => this.#votesIn(round).map(({ payload }) => payload === true),
-      this.#leader.collector.count > 0,
+      this.#leaderWait.collector.count > 0,
       { size: this.#family.length, majority: majorityOf(this.#family) },
     );
   }
 
   /** Returns the members that have not voted in the current round. */
   #missing(): readonly string[] {
-    const standing = this.#consensusState();
-    const voters = "round" in standing ? this.#votersIn(standing.round) : this.#family;
+    const consensus = this.#consensusState();
+    const voters = "round" in consensus ? this.#votersIn(consensus.round) : this.#family;
     return this.#family.filter((member) => !voters.includes(member));
   }
 
   #votersIn(round: number): readonly string[] {
-    return this.#written(round).map(({ author }) => author);
+    return this.#unvalidatedVotesIn(round).map(({ author }) => author);
   }
 
   /**
@@ -197,7 +207,7 @@ class Ballot {
    */
   #votesIn(round: number): readonly SignedEvent[] {
     const { monitor } = this.#stages.env;
-    const written = this.#written(round);
+    const written = this.#unvalidatedVotesIn(round);
     return written.filter(
       (vote) =>
         monitor.judge(vote).status === "conforms" &&
@@ -205,7 +215,7 @@ class Ballot {
     );
   }
 
-  #written(round: number): readonly SignedEvent[] {
+  #unvalidatedVotesIn(round: number): readonly SignedEvent[] {
     const { ledger, session } = this.#stages.env;
     const { label, iteration } = this.#wait.wanted;
     const step = voteStep(label, round);

@@ -1,7 +1,11 @@
 /**
- * Run-time checks before each instruction: they reject a pin (a broadcast of a collect's
- * contributions) below its quorum, wait for locks, and track which values an action reads. They
- * follow from the script's structure, so generated scripts need no annotations.
+ * Run-time checks before each instruction. They follow from the script's structure, so generated
+ * scripts need no annotations.
+ *
+ * - A pin, which broadcasts the contributions that a `collect` has counted, is rejected if it lists
+ *   fewer than the quorum.
+ * - An action inside a lock waits for that lock.
+ * - An action is wrapped to track whether it reads sealed or timing-dependent values.
  */
 import { nodeAfter, nodeOf } from "../../interpreter/frames.ts";
 import type {
@@ -45,8 +49,9 @@ export function* guard(
 }
 
 /**
- * Creates the collector of a group-signed `collect` early, because members must sign each other's
- * contributions while their own are still unsigned.
+ * Starts receiving the contributions to a group-signed `collect` before this member computes its
+ * own. Each contribution needs the other members' signature shares, so a member must judge theirs
+ * while its own is still unsigned.
  */
 function expectGroupEvents({ collectors, options }: Stages, state: InterpreterState): void {
   const write = nodeOf(state.frames);

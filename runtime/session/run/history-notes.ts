@@ -1,6 +1,6 @@
 /**
- * Gives a run's history the facts that the ledger does not show: the messages that each wait has
- * counted, and the sealed values.
+ * Adds two facts that the ledger does not show to the history that `run.history()` returns: the
+ * messages with which each wait continued, and the plaintext of sealed messages.
  */
 import type { Contribution } from "../../../dsl/model/action.ts";
 import { addressedStep } from "../../event/addressed.ts";
@@ -46,8 +46,9 @@ export function noteForHistory(
 }
 
 /**
- * Returns the waits that an instruction has ended. A `check` can count a message that came too late
- * for its wait, and a chosen branch's first step has its own wait.
+ * Returns the waits that an instruction has ended. A `check` is included, because it can accept a
+ * message that came too late for its wait. A successful choice ends none, because the chosen
+ * branch's first step has its own wait.
  */
 function endedWaits(instruction: Instruction, result: InstructionResult): readonly Wanted[] {
   if (instruction.kind === "AwaitBranch" && result.kind === "Failed")

@@ -18,7 +18,10 @@ import type { Stages } from "./stages.ts";
 
 type Failed = Extract<InstructionResult, { readonly kind: "Failed" }>;
 
-/** Ends the wait for a user's function once its session is over. */
+/**
+ * Lets a stopped session end its wait for the user's `inputs` function. `wrap` makes the function
+ * resolve early, and `isOver` returns true once the session has been stopped.
+ */
 export interface Limit {
   wrap(action: Action): Action;
   isOver(): boolean;
@@ -29,6 +32,7 @@ export type Prepare = (plan: CallPlan, limit: Limit) => Task<CallPlan | Failed>;
 
 export class MemberCall {
   readonly member: string;
+  /** The result of the member's session. Absent while it runs. */
   end: InstructionResult | undefined;
   readonly #stages: Stages;
   readonly #plan: CallPlan;
@@ -41,6 +45,7 @@ export class MemberCall {
    * the member may have acted on the abort.
    */
   #isOverruled = false;
+  /** Ends the wait for a running `inputs` function. */
   #dropInputs: (() => void) | undefined;
 
   constructor(stages: Stages, plan: CallPlan, prepare: Prepare | undefined, run: RunCallee) {
@@ -55,10 +60,12 @@ export class MemberCall {
     return this.end?.kind === "SubProtocol" && !("isAbsent" in this.end) && !this.#isOverruled;
   }
 
+  /** True if the session failed because a receiver continued without one of its messages. */
   get isUncounted(): boolean {
     return this.end !== undefined && "isUncounted" in this.end;
   }
 
+  /** True once the member has written an event in its session. */
   get hasJoined(): boolean {
     if (this.#callee === undefined) return false;
     const { ledger, session } = this.#callee.env;
@@ -104,9 +111,13 @@ export class MemberCall {
     return this.#callee && ownEnd(this.#callee.env);
   }
 
-  *#withInputs(isWatched: boolean): Task<CallPlan | Failed> {
+  /**
+   * Adds the callee's inputs to the plan. If `stopsOnAbort` is true, a peer's abort of the session
+   * ends the wait for them.
+   */
+  *#withInputs(stopsOnAbort: boolean): Task<CallPlan | Failed> {
     if (this.#prepare === undefined) return this.#plan;
-    const session = isWatched ? yield* this.#session() : undefined;
+    const session = stopsOnAbort ? yield* this.#session() : undefined;
     const check = (): void => {
       if (session !== undefined && this.#isAborted(session)) this.stop();
     };
@@ -149,8 +160,8 @@ export class MemberCall {
   }
 
   /**
-   * Checks whether all devices of one role have aborted the session, unless this device completed
-   * it before a restart.
+   * Checks whether the session has a role whose devices have all aborted. Returns false if this
+   * device completed the session before a restart.
    */
   #isAborted({ id, participants }: Session): boolean {
     const { ledger, device } = this.#stages.env;

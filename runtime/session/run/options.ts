@@ -42,7 +42,10 @@ export interface RoleOptions {
   readonly off?: AbortSignal;
   /** Stores the result. The role writes its completion record only after this has returned. */
   readonly save?: (result: unknown) => Awaitable<void>;
-  /** Receives the role's orphans, instead of the device's handler. */
+  /**
+   * Receives the role's orphans (side effects that no result accounts for), instead of the device's
+   * handler.
+   */
   readonly onOrphan?: OrphanHandlers["onOrphan"];
   /** @internal */
   readonly effects?: Effects;
@@ -58,8 +61,8 @@ export interface RoleOptions {
    */
   readonly sleepsSince?: (() => number | undefined) | undefined;
   /**
-   * The most epochs that a role stays to veto another role's overdue sleep. The simulator shortens
-   * it, since idle epochs cost heartbeats.
+   * The most epochs that a finished role keeps running in order to veto another role's overdue
+   * sleep. The simulator shortens this, because it must simulate heartbeats for each idle epoch.
    */
   readonly maxVetoStay?: number;
   /**
@@ -73,7 +76,9 @@ export interface RoleOptions {
   readonly call?: CallSite;
 }
 
+/** The options that only a host sets, beyond the public ones. */
 export interface DriverOptions extends RoleOptions {
+  /** The state that the roles of one host share in a session. */
   readonly shared?: SharedRun;
   /**
    * Publishes the next sealing key in the account. Absent on a web client, which has no account.

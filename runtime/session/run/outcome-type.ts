@@ -97,6 +97,10 @@ type WithValue<Node> = Exclude<
 
 type LabelOf<Node> = Node extends { readonly label: infer L extends string } ? L : never;
 
+/**
+ * The type of the value under the label `L`. A pin, which rebroadcasts a `collect`, has the value
+ * of that `collect`.
+ */
 type ValueAt<Node, L extends string> =
   Extract<Node, { readonly label: L }> extends infer At
     ? At extends { readonly pins: infer Of extends string }
@@ -104,6 +108,7 @@ type ValueAt<Node, L extends string> =
       : ValueOf<At>
     : never;
 
+/** The type of the value that one node gives. */
 type ValueOf<Node> = Node extends {
   readonly instruction: "Compute";
   readonly action: (context: never) => infer Value;
@@ -121,6 +126,7 @@ type ValueOf<Node> = Node extends {
         : PayloadOf<E> | IfAbsent<Node>
       : unknown;
 
+/** Adds `undefined` for a node that can end without a value. */
 type IfAbsent<Node> = Node extends
   | { readonly instruction: "CheckForEvent" }
   | { readonly onTimeout: "absent" }

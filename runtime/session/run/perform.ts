@@ -1,4 +1,7 @@
-/** Passes an instruction to the stage that performs it. */
+/**
+ * Performs one instruction of a script, by passing it to the responsible stage: the part of the
+ * role that calls actions, sends, receives or waits.
+ */
 import { openedStep } from "../../event/record.ts";
 import { nodeOf } from "../../interpreter/frames.ts";
 import type {
@@ -16,7 +19,7 @@ import { awaitCollectors, owesTally } from "../receive/private-checks.ts";
 import type { Contributions } from "../receive/quorum.ts";
 import type { RaceBlock } from "../role/race-block.ts";
 import { send } from "../send/send.ts";
-import { isRequested, tallyStep, writeNote } from "../send/tally.ts";
+import { areTalliesRequested, tallyStep, writeNote } from "../send/tally.ts";
 import type { Thread } from "../undo/commit-thread.ts";
 import { awaitMajority } from "./failover.ts";
 import { untilSessionEnd } from "./session-end.ts";
@@ -35,7 +38,10 @@ export type Performable = Exclude<
  * The state of one sequence of steps, such as a parallel block, among those that run concurrently.
  */
 export interface Track {
-  /** The sequence's commit clock. Set if the protocol has commit points. */
+  /**
+   * Tracks the side effects that precede the sequence's next step. Set if the protocol has commit
+   * points.
+   */
   readonly thread?: Thread | undefined;
   /** The innermost race block that contains the steps. */
   readonly block?: RaceBlock | undefined;
@@ -84,18 +90,26 @@ export function* performReturn(
   options.drafts?.retain(env);
 }
 
+/**
+ * Waits for a step's messages. If another role needs to know which of them this role continued
+ * with, it writes a tally that lists them.
+ */
 function* receive(stages: Stages, wait: EventsWait): Task<Contributions> {
   const { env, receiver } = stages;
   const { label, iteration } = wait.wanted;
   const events = yield* receiver.receive(wait);
   stages.waits.ended(wait, events);
   const isCollect = wait.kind === "AwaitThreshold";
-  const isAsked = (isCollect || wait.onTimeout !== undefined) && isRequested(env);
-  if (isAsked || (isCollect && owesTally(env, label)))
+  const isTallyRequested = (isCollect || wait.onTimeout !== undefined) && areTalliesRequested(env);
+  if (isTallyRequested || (isCollect && owesTally(env, label)))
     writeNote(stages, tallyStep(env.script.role, label), iteration, events);
   return events;
 }
 
+/**
+ * Waits for a quorum of contributions, and then until the role that sends this role's next message
+ * has finished the same `collect`.
+ */
 function* collect(stages: Stages, wait: EventsWait, state?: InterpreterState): Task<Contributions> {
   const { env, abort } = stages;
   const since = nowOf(env.time);

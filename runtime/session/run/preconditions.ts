@@ -79,7 +79,7 @@ function requireAmounts(
     const count = variesByIteration(node) ? Math.min(iterations, MAX_CHECKED_ITERATIONS) : 1;
     let limit = 0;
     for (let iteration = 0; iteration < count; iteration += 1)
-      limit = Math.max(limit, iterationsOf(script, node, session, iteration));
+      limit = Math.max(limit, checkedIterationLimit(script, node, session, iteration));
     const inside = node.instruction === "Loop" ? limit : iterations;
     for (const inner of bodiesIn<ScriptNode>(node)) requireAmounts(script, inner, session, inside);
   }
@@ -89,7 +89,7 @@ function requireAmounts(
  * Evaluates a node's amounts, and throws if they are impossible. Returns its iteration limit, if it
  * is a loop.
  */
-function iterationsOf(
+function checkedIterationLimit(
   { protocol, role }: Script,
   node: ScriptNode,
   session: Planned,

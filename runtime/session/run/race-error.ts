@@ -13,9 +13,15 @@ import { checkBeforeRepeat } from "../../wait/aborts.ts";
 export interface Loss {
   /** The error that stopped this role's part of the block. */
   readonly failure?: ProtocolError | undefined;
-  /** The step whose messages did not count. Unlike the error, it survives a restart. */
+  /**
+   * The step at which the block lost because too few messages counted, that is, were accepted by
+   * their receivers. Unlike `failure`, it survives a restart.
+   */
   readonly uncounted?: string | undefined;
-  /** The epoch from which the block kept the race open. Absent if its interrupt was never sent. */
+  /**
+   * The epoch from which the block could win. Absent if the block begins with an interrupt, a
+   * message without a deadline, that was never sent.
+   */
   readonly openedAt?: number | undefined;
 }
 

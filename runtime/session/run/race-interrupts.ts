@@ -1,7 +1,8 @@
 /**
  * Handles interrupts at a race's arbiter, the role that decides the race. An interrupt is a message
- * without a deadline, such as a cancellation, that may be sent while another block can still end. A
- * block that begins with one keeps its race open only once that message has been sent.
+ * without a deadline, such as a cancellation, that begins a block. Normally a race lasts while any
+ * block can still win. An unsent interrupt must not prolong it for ever, so such a block keeps the
+ * race open only once its message has been sent.
  */
 import { membersOf } from "../../event/session.ts";
 import type { ScriptBody } from "../../../dsl/projection/script.ts";
@@ -17,8 +18,9 @@ export interface Timespan {
 }
 
 /**
- * Returns the blocks that keep the race open. An arbiter that is catching up may find an interrupt
- * sent after the other blocks had timed out, which does not count.
+ * Returns the blocks among `open`, those that have not failed, that keep the race open. Returns
+ * none if all of their interrupts were sent after the other blocks had failed, which an arbiter can
+ * find when it catches up after a restart.
  */
 export function keepingOpen<Block extends Timespan>(
   open: readonly Block[],
@@ -32,14 +34,15 @@ export function keepingOpen<Block extends Timespan>(
 }
 
 /**
- * Returns the epoch at which a block's interrupt was sent. It is 0 for the host's own roles, whose
- * steps it takes in order, so they are never too late.
+ * Returns the epoch at which a block's interrupt was sent. Returns 0 if the sender runs on this
+ * host: the host runs its own roles' steps in order, so their interrupts are never too late.
  */
 export function interruptedAt(env: RoleEnv, body: ScriptBody, block: RaceBlock): number {
   const { session, device, backlog, time } = env;
   const authors = leading(body).flatMap((node) =>
     "from" in node ? membersOf(session.participants, node.from) : [],
   );
-  const isOwn = backlog?.lateness?.isOwn(authors) ?? authors.every((id) => id === device.id);
-  return isOwn ? 0 : Math.min(block.epoch, time.epoch());
+  const isSentByThisHost =
+    backlog?.lateness?.isOwn(authors) ?? authors.every((id) => id === device.id);
+  return isSentByThisHost ? 0 : Math.min(block.epoch, time.epoch());
 }

@@ -1,7 +1,8 @@
 /**
- * Keeps a race's arbiter, the role that records which block has ended first, fair. After a restart
- * or a time offline, the ledger may let several blocks advance at once. So the arbiter starts no
- * action and names no winner until each block has processed the events that it can.
+ * Makes the blocks of a race take turns at the arbiter, the role that records which block has ended
+ * first. After a restart or a time offline, the ledger may let several blocks advance at once, and
+ * the one that happens to run first must not win for that reason. So the arbiter starts no action
+ * and names no winner until each block has processed the events that it can.
  */
 import type { Pause, Task } from "../../task.ts";
 import { Notifier } from "../../time/notifier.ts";
@@ -34,7 +35,10 @@ export class RaceTurns {
       this.#busy.set(block, nowOf(this.#wait.time));
   }
 
-  /** Records that a block has paused. Without `pause`, the block has stopped. */
+  /**
+   * Marks a block as no longer busy if it waits for an event, a timer or an action, or has stopped
+   * (`pause` is absent). After any other pause, such as one for an `accept`, it stays busy.
+   */
   pause(block: string, pause?: Pause): void {
     const isActing = pause?.attempts?.[0] !== undefined;
     const isAtRest = pause === undefined || pause.wake !== undefined || isActing;
@@ -68,7 +72,10 @@ export class RaceTurns {
     return this.#queue.some((each) => each.block === block);
   }
 
-  /** Waits until every block that can end without a new action has ended. Returns false if the session is aborted. */
+  /**
+   * Waits until the device has read its pending events and no block is busy, or `MAX_BUSY` has
+   * passed. Returns false if the session is aborted.
+   */
   *awaitRest(): Task<boolean> {
     yield* awaitBacklog(this.#wait);
     yield* this.#until(() => this.#busy.size === 0, Math.max(...this.#busy.values()) + MAX_BUSY);

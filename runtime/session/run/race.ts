@@ -59,7 +59,7 @@ interface Lane extends Track, Timespan {
   readonly labels: readonly string[];
   /** The error that suspended this role's part of the block, while it is suspended. */
   failure?: ProtocolError | undefined;
-  /** The step at which the block failed because too few of its messages counted. */
+  /** The step at which the block failed because its receivers accepted too few of its messages. */
   uncounted?: string | undefined;
   /** The interpreter's final state, once the role has finished its part of the block. */
   end?: InterpreterState;
@@ -126,8 +126,8 @@ export class Race {
     this.#arbiter = membersOf(env.session.participants, first).join();
     this.#outer = block;
     this.#thread = thread;
-    // A server does not wait for its backlog of unread events here. It counts messages in the order
-    // of their arrival, so an offline client must not delay the decision.
+    // A server does not first wait for events that it has yet to receive. It orders messages by
+    // their arrival, so an offline client must not delay the decision.
     this.#turns =
       first === env.script.role
         ? new RaceTurns(
@@ -135,7 +135,7 @@ export class Race {
             Object.keys(blocks),
           )
         : undefined;
-    this.#lanes = blocksOf(label).map((name) => this.#openLane(name));
+    this.#lanes = blocksOf(label).map((name) => this.#createLane(name));
   }
 
   /**
@@ -156,7 +156,7 @@ export class Race {
       if (lost !== undefined) this.#lose(lane);
       return first === undefined
         ? []
-        : [this.#runUntilLost(lane, this.#endInTurn(lane, runSteps(first, lane)))];
+        : [this.#runUntilLost(lane, this.#endAfterEarlierWork(lane, runSteps(first, lane)))];
     });
     yield* sideBySide([...tasks, this.#supervise()]);
     for (const label of this.#lanes.flatMap(({ labels }) => labels))
@@ -168,7 +168,7 @@ export class Race {
   }
 
   /** Creates the state of one block, with the hooks through which its steps reach this race. */
-  #openLane(name: string): Lane {
+  #createLane(name: string): Lane {
     const { env, options } = this.#stages;
     const { node, wanted } = this.#race;
     const body = node.blocks[name] ?? [];
@@ -245,7 +245,7 @@ export class Race {
    * Runs a block's steps. At the arbiter, the block's end then waits for all work that was due
    * earlier.
    */
-  *#endInTurn(lane: Lane, steps: Task<BlockEnd>): Task<BlockEnd> {
+  *#endAfterEarlierWork(lane: Lane, steps: Task<BlockEnd>): Task<BlockEnd> {
     const end = yield* steps;
     if (this.#turns !== undefined && end.instruction.kind !== "Abort")
       yield* this.#awaitEarlierWork(lane);
@@ -254,7 +254,8 @@ export class Race {
 
   /**
    * Delays a block at an arbiter that is catching up after a restart, until everything that was due
-   * before the block's last step has happened. A rival block may end first that way.
+   * before the block's last step has happened. A rival block that would have ended first without
+   * the restart then still does.
    */
   *#awaitEarlierWork(lane: Lane): Task<void> {
     const { env } = this.#stages;
@@ -308,9 +309,12 @@ export class Race {
 
   /**
    * Suspends a failed block until the race is decided, because the arbiter may have received in
-   * time what this role has not. Returns true if the block wins after all, or an awaited message of
-   * the arbiter arrives, since the arbiter enforces the deadlines of its own messages. A failure in
-   * the winner suspends the enclosing block instead.
+   * time what this role has not.
+   *
+   * Returns true if the failed wait should be repeated: the block has won after all, or the wait
+   * was for a message of the arbiter, which has now arrived. Such a message is never late, because
+   * the arbiter enforces its deadline itself. A failure in the block that has already won suspends
+   * the enclosing race's block instead.
    */
   *#suspend(lane: Lane, failure: ProtocolError, awaited: readonly Wanted[]): Task<boolean> {
     if (lane === this.#winner)
@@ -402,7 +406,7 @@ export class Race {
       if (mayBeInterrupted || this.#firstEndedLane() !== undefined) yield* turns.awaitRest();
       const error = abortWatch(this.#wait).check();
       if (error !== undefined) throw error;
-      const open = this.#cannotBeWon() ? [] : this.#openLanes();
+      const open = this.#cannotBeWon() ? [] : this.#viableLanes();
       const winner = open.length === 0 ? undefined : this.#firstEndedLane();
       const losers = this.#lanes.filter((lane) =>
         winner ? lane !== winner : !open.includes(lane),
@@ -432,11 +436,12 @@ export class Race {
   }
 
   /**
-   * Checks whether no block can win any more: some have failed, and the rest are endless streams or
-   * still wait for their interrupt. A block without a step of the arbiter is one of those kinds.
+   * Checks whether no block can win any more: at least one has failed, and the rest are endless
+   * streams or still wait for an interrupt (a first message without a deadline). A block in which
+   * the arbiter has no step is always one of those two kinds.
    */
   #cannotBeWon(): boolean {
-    const open = this.#openLanes();
+    const open = this.#viableLanes();
     const bodies = keepingOpen(open, this.#lanes).map(({ name }) => this.#race.node.blocks[name]);
     return (
       open.length < this.#lanes.length &&
@@ -446,7 +451,7 @@ export class Race {
 
   /** Returns the open block that ended first, if any has ended. */
   #firstEndedLane(): Lane | undefined {
-    return this.#openLanes()
+    return this.#viableLanes()
       .filter(({ end }) => end !== undefined)
       .toSorted((a, b) => a.block.epoch - b.block.epoch)[0];
   }
@@ -486,10 +491,10 @@ export class Race {
       return Math.max(own + (call?.delayAt?.(path) ?? 0), call?.afterDatesAt?.(path) ?? 0);
     };
     while (!this.#isWinnerRecorded()) {
-      const open = this.#openLanes();
+      const open = this.#viableLanes();
       const deadline = Math.max(minDeadline, ...open.map(endOf));
       const hasChanged = (): boolean =>
-        this.#openLanes().length !== open.length ||
+        this.#viableLanes().length !== open.length ||
         (dates.size > 0 && open.some((lane) => endOf(lane) > deadline));
       const isInTime =
         open.length > 0 &&
@@ -507,7 +512,7 @@ export class Race {
   }
 
   /** Returns the blocks that can still win, as far as this role knows. */
-  #openLanes(): readonly Lane[] {
+  #viableLanes(): readonly Lane[] {
     this.#stopLostLanes();
     return this.#lanes.filter(({ block, failure }) => !block.isLost && failure === undefined);
   }
@@ -519,7 +524,7 @@ export class Race {
   /** Builds the error for a race without a winner. */
   #noWinnerError(): ProtocolError {
     const { place } = this.#wait;
-    const isSilent = this.#turns === undefined && this.#openLanes().length > 0;
+    const isSilent = this.#turns === undefined && this.#viableLanes().length > 0;
     return isSilent
       ? arbiterSilent(this.#arbiter, this.#lanes, place)
       : allBlocksLost(this.#lanes, place, this.#turns ? undefined : this.#arbiter);

@@ -12,19 +12,23 @@ import { sessionOn } from "../journal/opened-session.ts";
 import type { RoleEnv } from "../role/role-env.ts";
 
 /** The signed fields of a session's origin that a segment copies, or that link it to its caller. */
-interface Binding {
+interface OriginFields {
   readonly params: unknown;
   readonly cast: unknown;
   readonly parent?: string;
   readonly label?: string;
 }
 
+/**
+ * Derives the session of the segment with this index. Every device derives the same id, without a
+ * message.
+ */
 export function segmentOf(base: Session, stream: Stream, index: number): Session {
   const { loop, roles: all, optional = [] } = stream;
   const roles = [all.filter((role) => !optional.includes(role)), all];
   const { expires: _, ...inherited } = base;
   const { id: parent, protocol, digest, groupKey } = base;
-  const { params, cast } = bindingOf(base);
+  const { params, cast } = decodeOrigin(base);
   const call = { parent, label: loop, iteration: index, protocol, digest, params, cast };
   const bytes = encode({ ...call, ...present({ groupKey }), segment: roles });
   const origin = Object.freeze({ kind: "called", bytes } as const);
@@ -33,22 +37,23 @@ export function segmentOf(base: Session, stream: Stream, index: number): Session
 }
 
 /**
- * Returns the index of the segment that a session is, or that called it. It is 0 if the ledger has
- * dropped the session, and `undefined` outside the stream.
+ * Returns the index of the segment that the session `id` belongs to, either as the segment itself
+ * or as a call inside it. Returns 0 if the ledger has dropped the session, and `undefined` if it is
+ * outside the stream.
  * @param env the role in which the stream begins
  */
 export function segmentAround(env: RoleEnv, stream: Stream, id: string): number | undefined {
   const session = sessionOn(env.ledger, id);
   if (session === undefined) return 0;
-  const { parent, label = "" } = bindingOf(session);
+  const { parent, label = "" } = decodeOrigin(session);
   if (parent !== env.session.id)
     return parent === undefined ? parent : segmentAround(env, stream, parent);
   if (session.segment?.loop === stream.loop) return session.segment.index;
   return stream.steps.includes(label.split(".", 1)[0] ?? "") ? 0 : undefined;
 }
 
-function bindingOf(session: Session): Binding;
+function decodeOrigin(session: Session): OriginFields;
 // An unchecked cast, which is safe because every session's origin was made here or validated.
-function bindingOf({ origin: { bytes } }: Session): unknown {
+function decodeOrigin({ origin: { bytes } }: Session): unknown {
   return decode(bytes, { maxBytes: bytes.length, maxDepth: 64 });
 }

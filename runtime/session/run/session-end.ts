@@ -17,9 +17,9 @@ import { Cancellation, cancelled } from "./cancel.ts";
 import { expiryError } from "./expiry.ts";
 
 /**
- * The epochs that a user's promise still gets after the session's end, so that a check about to
- * finish can name the culprit of a peer's abort. `LONG_GRACE` applies if the role could complete
- * without that peer.
+ * The epochs for which a pending promise of the user's is still awaited after the session has
+ * ended. An `accept` that is about to finish can then still blame the device that caused the abort.
+ * `LONG_GRACE` applies instead if the role could complete despite the abort, or a server is saving.
  */
 const GRACE = 2;
 const LONG_GRACE = 60;
@@ -30,33 +30,35 @@ const SAVE_CUT_OFF = new Cancellation(
 );
 
 /** Returns true if a single-device role's abort stops this role. */
-type Stops = (abort: SignedEvent, role: Finishing) => boolean;
+type AbortFilter = (abort: SignedEvent, role: Finishing) => boolean;
 
-const always: Stops = () => true;
+const always: AbortFilter = () => true;
 
 /**
- * An abort stops a role's completion unless its author is dispensable, or it came after the last
- * step.
+ * An abort keeps this role from completing, unless every step can do without its author, or it came
+ * after the last step.
  */
-const stopsCompletion: Stops = (abort, { env, records }) =>
+const stopsCompletion: AbortFilter = (abort, { env, records }) =>
   !isDispensableRole(env, recordStep(abort.step)?.role ?? "") && !records.isLate(abort);
 
 /**
- * An abort stops a replay if its author has no optional steps, because no session survives that.
+ * A replay normally ignores peers' aborts. It stops for the abort of a role that no step can do
+ * without, because no session survives that.
  */
-const stopsReplay: Stops = (abort, { env }) =>
+const stopsReplay: AbortFilter = (abort, { env }) =>
   !isOptionalRole(env, recordStep(abort.step)?.role ?? "");
 
 /**
- * An `abort` step does not stop actions, because the steps before it must still run, even in a role
- * that is behind.
+ * The aborts that keep an action from starting: those of `stopsCompletion`, except a scripted
+ * `abort` step. The steps before such a step must still run, even in a role that is behind.
  */
-const stopsActions: Stops = (abort, role) =>
+const stopsActions: AbortFilter = (abort, role) =>
   stopsCompletion(abort, role) && abortCauseOf(abort)?.reason !== "AbortStep";
 
 /**
- * Waits until an action may start, which needs the device's backlog to be read. The action must
- * start before the task pauses again.
+ * Waits until an action may start: the device has received its pending events, which may include an
+ * abort, and for a `once` action the host is not holding such actions back. The caller must start
+ * the action before the task pauses again.
  * @throws ProtocolError if the session has ended
  */
 export function* mayAct(
@@ -80,28 +82,30 @@ export function* mayAct(
 /**
  * Runs a part of the role that may wait for a user's promise, and interrupts it once the session
  * has ended.
- * @param isPatient if true, the promise gets its grace period even if this device has ended the
- * role itself
+ * @param alwaysGetsGrace if true, the promise gets its grace period even if this device has ended
+ * the role itself
  */
 export function untilSessionEnd<Result>(
   role: Finishing,
   label: string,
   task: Task<Result>,
-  isPatient: boolean,
+  alwaysGetsGrace: boolean,
 ): Task<Result> {
   const { abort, env } = role;
   // A server that has begun to save has decided the outcome. Its clients must not undo a result
   // that may yet be stored.
-  const isDeciding = (): boolean =>
+  const isServerSaving = (): boolean =>
     isServer(env) && env.effects.isSaving && abort.failure === undefined;
   return interruptible(task, {
     wait: () => abort.waitAt(label),
     end: () => sessionEnd(role, label, always),
     grace: () =>
-      isDeciding() || sessionEnd(role, label, stopsCompletion) === undefined ? LONG_GRACE : GRACE,
-    isUrgent: () => !isPatient && abort.signals.some(({ aborted }) => aborted),
+      isServerSaving() || sessionEnd(role, label, stopsCompletion) === undefined
+        ? LONG_GRACE
+        : GRACE,
+    isUrgent: () => !alwaysGetsGrace && abort.signals.some(({ aborted }) => aborted),
     abort: (error) =>
-      abort.abort(isDeciding() ? cancelled(SAVE_CUT_OFF, placeOf(env, label)) : error),
+      abort.abort(isServerSaving() ? cancelled(SAVE_CUT_OFF, placeOf(env, label)) : error),
   });
 }
 

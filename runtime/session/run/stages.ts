@@ -51,6 +51,7 @@ import { mayAct } from "./session-end.ts";
 export interface Stages extends Finishing {
   readonly options: DriverOptions;
   readonly actions: Actions;
+  /** Tracks the values that depend on message timing, and so can differ between honest devices. */
   readonly views: Views;
   readonly waits: StepWaits;
   readonly receiver: Receiver;
@@ -58,6 +59,7 @@ export interface Stages extends Finishing {
   /** Settles the side effects of the outermost role and of its calls. */
   readonly settlement: RoleSettlement;
   readonly caller: Stages | undefined;
+  /** The stages of the completed calls whose events are yet to be confirmed with this role's. */
   readonly callees: Stages[];
   /** The label of the step that the role reached last. */
   step: string;
@@ -111,7 +113,7 @@ export function openStages(
   const role: Omit<Stages, "settlement"> = {
     options,
     env,
-    actions: actionsOf({ options, env, notices, waits, abort, results }, () => stages),
+    actions: createActions({ options, env, notices, waits, abort, results }, () => stages),
     views,
     writer,
     collectors,
@@ -131,7 +133,7 @@ export function openStages(
     stops: [],
   };
   subscribe(role);
-  const settlement = caller?.settlement ?? settlementOf(role, undoable);
+  const settlement = caller?.settlement ?? createSettlement(role, undoable);
   const stages: Stages = Object.assign(role, { settlement });
   if (caller !== undefined) return stages;
   settlement.start();
@@ -143,7 +145,7 @@ export function openStages(
  * Builds the stage that runs a role's actions.
  * @param stages returns all of the role's stages, once they are built
  */
-function actionsOf(
+function createActions(
   built: Pick<Stages, "options" | "env" | "notices" | "waits" | "abort" | "results">,
   stages: () => Stages,
 ): Actions {
@@ -167,7 +169,10 @@ function actionsOf(
   });
 }
 
-function settlementOf(role: Finishing, undoable: NamedScript["steps"] | undefined): RoleSettlement {
+function createSettlement(
+  role: Finishing,
+  undoable: NamedScript["steps"] | undefined,
+): RoleSettlement {
   const { ledger, device, time, effects } = role.env;
   const owner = {
     ledger,
@@ -210,6 +215,10 @@ export function awaitActions(
   stops.push(time.at(end, () => effects.stopAwaiting(running)));
 }
 
+/**
+ * Tells the table of side effects how the role has ended, so that they can be kept, undone or
+ * reported.
+ */
 function endEffects({ env, abort }: Stages): void {
   const { isCompleted, hasEnded } = ownEnd(env);
   const failed = abort.failure === undefined ? "interrupted" : "aborted";
@@ -222,7 +231,7 @@ function roleEnv(options: DriverOptions, secret: RoleSecret, caller: RoleEnv | u
   const { hosting } = effects;
   // A device that plays every role among peers ignores its backlog, because only another device
   // could have ended the session.
-  const isAlone =
+  const playsEveryRole =
     hosting.rule.decider === "peers" &&
     Object.values(session.participants)
       .flat()
@@ -251,7 +260,7 @@ function roleEnv(options: DriverOptions, secret: RoleSecret, caller: RoleEnv | u
     hosting,
     ledger,
     backlog: timeline.ordering(
-      isAlone
+      playsEveryRole
         ? undefined
         : ((caller?.backlog ?? options.backlog)?.of?.(session) ?? options.backlog),
     ),

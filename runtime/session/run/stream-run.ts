@@ -31,7 +31,7 @@ import { segmentOf } from "./segment.ts";
 import { awaitLeader, awaitPeers, hasArrived, pause, wantedBy } from "./stream-waits.ts";
 
 /** A stream yields to the event loop after this many instructions. */
-const BURST = 64;
+const INSTRUCTIONS_PER_YIELD = 64;
 /** The number of notices that a run keeps for late or slow readers. */
 const KEPT_NOTICES = 1000;
 
@@ -62,7 +62,7 @@ export class StreamRun {
    * instruction.
    */
   *prepare(step: Step): Task<Step> {
-    if ((this.#instructionCount += 1) % BURST === 0) yield* pause(this.stages);
+    if ((this.#instructionCount += 1) % INSTRUCTIONS_PER_YIELD === 0) yield* pause(this.stages);
     const { state, instruction } = step;
     try {
       if (!isEnding(instruction)) return this.#noteCurrentStep(yield* this.#advance(step));
@@ -105,12 +105,17 @@ export class StreamRun {
       return thrown instanceof ProtocolError ? thrown : abort.errorAt(step, thrown);
     // Report a dropped segment as the cause, because a step fails in many misleading ways once the
     // ledger has dropped it.
-    const isGone = env.ledger.hasExpired?.(env.session.id) === true;
-    const error = isGone ? leftBehindError(env, step) : abort.errorAt(step, thrown);
+    const isSegmentDropped = env.ledger.hasExpired?.(env.session.id) === true;
+    const error = isSegmentDropped ? leftBehindError(env, step) : abort.errorAt(step, thrown);
     return abort.abort(base.abort.failure ?? error);
   }
 
-  /** Skips the segments in which the role has nothing left to do. */
+  /**
+   * Returns the step to perform, after moving on to the segment that it belongs to. At the start of
+   * an iteration, the role resumes from a checkpoint if it has one, and leaves a segment whose
+   * iterations are used up. A role that cannot count the iterations leaves when the sender that it
+   * waits for has left.
+   */
   *#advance(first: Step): Task<Step> {
     let step = first;
     for (;;) {
@@ -172,11 +177,11 @@ export class StreamRun {
       yield* complete(stages, { result: undefined, lastStep: stages.step }, {});
       // Compare before waiting too, because for the slowest role the ledger may drop the previous
       // segment at any moment.
-      yield* this.#compare(stream);
+      yield* this.#comparePreviousSegment(stream);
       yield* awaitPeers(base, stream, stages.env, this.#previous?.env, () =>
         sessionEnd(base, stream.loop),
       );
-      yield* this.#compare(stream);
+      yield* this.#comparePreviousSegment(stream);
       this.#closePrevious();
       this.#previous = stages;
     }
@@ -201,7 +206,7 @@ export class StreamRun {
    * Compares the previous segment's events and values with the peers'.
    * @throws ProtocolError `Rejected` or `Disagreement` if they differ
    */
-  *#compare({ loop }: Stream): Task<void> {
+  *#comparePreviousSegment({ loop }: Stream): Task<void> {
     for (const { collectors, results, env } of withCallees(this.#previous ?? this.#base)) {
       yield* collectors.judgeRemaining();
       yield* results.read();
@@ -275,7 +280,8 @@ export class StreamRun {
    * Stores the end of a sleep in the journal instead of the role's secret, so that it is dropped
    * with its segment.
    */
-  readonly #pause: RoleSecret["pause"] = (name, end) => keepPause(this.#base.env.secret, name, end);
+  readonly #pause: RoleSecret["pause"] = (name, end) =>
+    journalSleepEnd(this.#base.env.secret, name, end);
 }
 
 function leftBehindError(env: RoleEnv, step: string): ProtocolError {
@@ -287,7 +293,7 @@ function leftBehindError(env: RoleEnv, step: string): ProtocolError {
   });
 }
 
-function* keepPause({ journal }: RoleSecret, name: string, end: number): Task<number> {
+function* journalSleepEnd({ journal }: RoleSecret, name: string, end: number): Task<number> {
   const earlier = journal.recovered(`pause ${name}`);
   if (earlier !== undefined) return Number(earlier);
   journal.record(`pause ${name}`, String(Math.ceil(end)));

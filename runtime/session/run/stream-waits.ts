@@ -62,6 +62,7 @@ export function hasArrived(env: RoleEnv, wanted: Wanted): boolean {
   return eventsOf(env, wanted).length > 0;
 }
 
+/** Returns the events on the ledger that a wait asks for, without validating them. */
 export function eventsOf(
   { ledger, session, device }: RoleEnv,
   wanted: Wanted,
@@ -73,8 +74,11 @@ export function eventsOf(
 }
 
 /**
- * Waits until the awaited event has arrived, or its author has left the segment without writing it.
- * @returns the wait with its remaining time, or `undefined` if the event is in a later segment
+ * Waits for a message in a role that cannot count the stream's iterations, and so follows the
+ * sender (its leader) into the next segment. The wait ends when the message arrives, the sender
+ * leaves the segment without writing it, the deadline passes, or the session is aborted.
+ * @returns `undefined` if the sender has left the segment, and otherwise the wait with its
+ * remaining time
  */
 export function* awaitLeader(stages: Stages, stream: Stream, wait: Wait): Task<Wait | undefined> {
   const { env, abort } = stages;
@@ -121,9 +125,9 @@ export function* awaitLeader(stages: Stages, stream: Stream, wait: Wait): Task<W
 }
 
 /**
- * Applies back-pressure: waits until the peers have left the segment before the one that this role
- * has just left. Every role waits here alike, so no step's deadline runs meanwhile. An optional
- * device is awaited only briefly, and only if it kept up before.
+ * Applies back-pressure: a role that has just left segment n waits until its peers have left
+ * segment n − 1. Every role waits here alike, so no step's deadline runs meanwhile. A device that
+ * the stream can do without is awaited only briefly, and only if it has left segment n − 2.
  * @param segment the segment that this role has left
  * @param previous the segment before it, unless a restart lies between
  * @param failure returns the session's error, if it has ended
@@ -140,7 +144,7 @@ export function* awaitPeers(
   const [left = "", awaited = "", before] = [index, index - 1, index - 2].map((at) =>
     at > 0 ? segmentOf(session, stream, at).id : at === 0 ? session.id : undefined,
   );
-  const ends = (id: string, role: string, device: string) => {
+  const endRecords = (id: string, role: string, device: string) => {
     if (id === session.id)
       return ledger.events({
         session: id,
@@ -155,7 +159,8 @@ export function* awaitPeers(
     return membersOf(session.participants, role)
       .filter((device) => device !== self.id || role !== script.role)
       .filter(
-        (device) => isRequired || before === undefined || ends(before, role, device).length > 0,
+        (device) =>
+          isRequired || before === undefined || endRecords(before, role, device).length > 0,
       )
       .map((device) => ({ role, device, isRequired }));
   });
@@ -163,8 +168,10 @@ export function* awaitPeers(
     peers.filter(
       ({ role, device }) =>
         // The end record counts only with its causal past, which has the values to compare.
-        !ends(awaited, role, device).some((event) => previous?.past.isComplete(event) ?? true) &&
-        ends(left, role, device).length === 0 &&
+        !endRecords(awaited, role, device).some(
+          (event) => previous?.past.isComplete(event) ?? true,
+        ) &&
+        endRecords(left, role, device).length === 0 &&
         recordsIn(ledger, session.id).endOf(role, device).abort === undefined,
     );
   const scope = base.abort.waitAt(stream.loop);

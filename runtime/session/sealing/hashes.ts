@@ -1,6 +1,6 @@
 /**
- * Encrypts (seals) hashes to each participant. In the clear, a hash of a value that depends on a
- * secret would allow guessing.
+ * Encrypts (seals) the hashes of computed values separately to each receiver. If a value depends on
+ * a secret, its plain hash on the ledger would let anyone test guesses of that secret.
  */
 import type { AnyEvent } from "../../../dsl/model/event.ts";
 import { openPayload, sealPayload } from "../../event/sealed.ts";
@@ -19,8 +19,9 @@ interface Slot {
 }
 
 /**
- * Seals each receiver's content to its key, if that is known. Seals nothing if there are too many
- * receivers.
+ * Seals each receiver's content to its one-time key, and returns the ciphertexts by device id. A
+ * receiver whose key is unknown is left out. The result is empty if there are more than
+ * `MAX_RECEIVERS`.
  */
 export function* sealToEach(
   contents: ReadonlyMap<string, unknown>,

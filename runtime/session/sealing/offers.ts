@@ -20,6 +20,7 @@ import type { SessionWait } from "../../wait/aborts.ts";
 import { waitFor } from "../../wait/watch.ts";
 
 interface Offered {
+  /** The key's position among those that its device has published, from 0. */
   readonly serial: number;
   readonly name: string;
   readonly key: Uint8Array;
@@ -39,8 +40,9 @@ export function nameOfKey(key: Uint8Array): string {
 }
 
 /**
- * The sealing keys of each ledger between parties, by device id. They come with the roster, and are
- * never renewed.
+ * The sealing keys of each ledger between parties, by device id. Parties, such as a server and its
+ * web clients, share no account in which to publish keys. Theirs come with the list of parties, and
+ * are never renewed.
  */
 export const fixedKeys: WeakMap<Ledger, ReadonlyMap<string, Offered>> = new WeakMap();
 

@@ -32,8 +32,10 @@ type Slot = Pick<StepContent, "label" | "step" | "iteration">;
 const SealedHashes = event(SessionComputed.name, hashesShape, "device");
 
 /**
- * Commits to the computed values that a step's receivers need: its payload and the params if a
- * schema transformed them, and all others if an `accept` may read them.
+ * Before a message, writes the hashes of the computed values that its receivers must compare with
+ * their own. These are the payload and the params if a schema transformed them, and every other
+ * computed value if a receiver's `accept` may read it. Hashes that could reveal a secret are
+ * encrypted to each receiver.
  * @param payload the payload, if its schema transformed it
  */
 export function* commitBeforeStep(
@@ -48,13 +50,13 @@ export function* commitBeforeStep(
   const all = computed.valuesIn(known).filter(({ label }) => computed.labels.has(label));
   if (payload === undefined && all.length === 0) return;
   const receivers = receiversOf(slot, env);
-  // Assume that a contract's receivers have checks, because the author cannot see their private
-  // ones.
-  const isChecked =
+  // A contract leaves out each role's private `accept`, so the author must assume that the
+  // receivers have one.
+  const mayHaveAccept =
     receivers.some(({ node }) => "accept" in node) || hasPassedSteps(Object.values(scripts));
-  const values: NamedValue[] = all.filter(({ label }) => isChecked || label === "params");
-  const isFirst = !computed.hasSentParams && call === undefined;
-  if (payload === undefined && !isChecked && !isFirst) return;
+  const values: NamedValue[] = all.filter(({ label }) => mayHaveAccept || label === "params");
+  const mustSendParams = !computed.hasSentParams && call === undefined;
+  if (payload === undefined && !mayHaveAccept && !mustSendParams) return;
   const { label: own } = slot;
   if (payload !== undefined) {
     values.push({ name: "payload", label: own, value: payload.value });
@@ -83,8 +85,8 @@ export function* commitBeforeStep(
     const held = secrets.filter((each) => isHeldBy(role, each));
     return held.length === 0 ? [] : [[device, hashesOf(held)] as const];
   });
-  const open = hashesOf(values.filter((each) => !secrets.includes(each)));
-  yield* writeComputed(slot, open, new Map(sealed), env, writer);
+  const publicHashes = hashesOf(values.filter((each) => !secrets.includes(each)));
+  yield* writeComputed(slot, publicHashes, new Map(sealed), env, writer);
 }
 
 /**

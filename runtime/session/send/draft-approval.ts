@@ -30,11 +30,15 @@ export const DRAFT_WAIT_EPOCHS = 20;
 const MAX_COMPLETED = 64;
 
 /**
- * A device's verdict on a draft. With `judge`, the approval holds only if that device approves too.
+ * A device's verdict on a draft. A device that does not receive the event cannot run its `accept`,
+ * so it may name a `judge`: the device that can, and that must approve too.
  */
 export type DraftVerdict = Verdict & { readonly judge?: string };
 
-/** A device's public knowledge of a session. */
+/**
+ * The public state of one of this device's roles, which is enough to check a draft against the
+ * protocol.
+ */
 interface Role extends Pick<RoleEnv, "ledger" | "time" | "session" | "scripts" | "monitor"> {
   readonly self: string;
   /** The role's `accept` checks. Absent once the role has completed. */
@@ -108,8 +112,9 @@ export class Drafts {
   }
 
   /**
-   * Returns this device's verdict on a draft, or `undefined` while its roles or the author have not
-   * reached the step.
+   * Returns this device's verdict on a draft. Returns `undefined` if it has no role in the session,
+   * the protocol does not allow the event at this point, or its receiving role has not reached the
+   * step.
    */
   *verdictOn(event: GroupEvent): Task<DraftVerdict | undefined> {
     const roles = [...this.#roles, ...this.#completed].filter(

@@ -44,16 +44,17 @@ export function* encodePayload(
   if (payload instanceof EncodedPayload) return payload.wire;
   const { rules, ledger, session } = env;
   const place = placeOf(env, label);
-  const sending = sendingOf(event, isSealed);
+  const sending = encodingOptions(event, isSealed);
   const result = yield* rules.encodePayload(payload, sending, { ledger, session, place });
-  const wire = wireOf(result, event, place);
+  const wire = wireOrThrow(result, event, place);
   noteNormalized(label, payload, wire, env);
   return wire;
 }
 
 /**
- * Marks a step as normalized if its schema changed the payload. Stripped fields and defaults do not
- * count, because the bytes settle them.
+ * Records that a step's schema has changed its payload, as by trimming a string, so that the author
+ * commits to a hash of the result. Removing fields or adding defaults does not count, because
+ * receivers see that in the sent bytes.
  */
 export function noteNormalized(label: string, payload: unknown, wire: unknown, env: RoleEnv): void {
   const sent = fromWire(wire);
@@ -72,9 +73,9 @@ export function* encodeAlone(
   payload: unknown,
   place: ErrorPlace,
 ): Task<unknown> {
-  const sending = sendingOf(event, isSealed);
+  const sending = encodingOptions(event, isSealed);
   const maxBytes = Math.min(sending.maxBytes, EVENT_LIMITS.maxBytes - ENVELOPE_BYTES);
-  return wireOf(yield* outgoingTask(payload, { ...sending, maxBytes }), event, place);
+  return wireOrThrow(yield* outgoingTask(payload, { ...sending, maxBytes }), event, place);
 }
 
 /**
@@ -82,17 +83,17 @@ export function* encodeAlone(
  * are written synchronously.
  */
 export function encodeRecord(event: AnyEvent, payload: unknown, place: ErrorPlace): unknown {
-  return wireOf(outgoing(payload, sendingOf(event, false)), event, place);
+  return wireOrThrow(outgoing(payload, encodingOptions(event, false)), event, place);
 }
 
-function sendingOf({ schema, authorization }: AnyEvent, isSealed: boolean): Sending {
+function encodingOptions({ schema, authorization }: AnyEvent, isSealed: boolean): Sending {
   if (isSealed) return { schema, isSealed, ...SEALED_LIMITS };
   // The envelope takes one level of nesting, and the group's signature another.
   const maxDepth = EVENT_LIMITS.maxDepth - (authorization === "device" ? 1 : 2);
   return { schema, ...EVENT_LIMITS, maxDepth };
 }
 
-function wireOf(result: Outgoing, event: AnyEvent, where: ErrorPlace): unknown {
+function wireOrThrow(result: Outgoing, event: AnyEvent, where: ErrorPlace): unknown {
   if ("wire" in result) return result.wire;
   throw new ProtocolError({
     code: "InvalidInput",

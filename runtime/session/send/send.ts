@@ -38,10 +38,10 @@ export function* send(instruction: Write, env: RoleEnv, outlet: Outlet): Task<un
   const { ledger, session, device, rules, computed } = env;
   const own = { session: session.id, step, iteration, authors: [device.id] };
   const [earlier] = ledger.events(own);
-  // If an earlier run has written the step, its payload counts, unless it is sealed and cannot be
-  // read back.
-  const isOpen = earlier === undefined || sealedTo !== undefined;
-  const sent = isOpen
+  // If an earlier run has written the step, use the payload on the ledger instead of the new one. A
+  // sealed payload cannot be read back, so its ciphertext is compared below instead.
+  const usesNewPayload = earlier === undefined || sealedTo !== undefined;
+  const sent = usesNewPayload
     ? wire
     : event.authorization === "device"
       ? earlier.payload

@@ -1,10 +1,12 @@
 /**
  * Writes tallies: records in which a receiver lists the messages that it counted, that is,
  * continued with. A sender with side effects needs them to know whether to undo an optional
- * message's action. The causal past cannot show that, because it also holds events that arrived
- * after a wait was over.
- * All are `SessionComputed` records, which the monitor allows at any point. A session has none
- * unless a role asks for them, or collects with a passed `accept` (`receive/private-checks.ts`).
+ * message's action. The receiver's causal past cannot show that, because it also holds events that
+ * arrived after a wait was over.
+ *
+ * Tallies have the event type `SessionComputed`, which is allowed at any point of a protocol. They
+ * are written only if a role asks for them, or a `collect` has an `accept` that only its own role
+ * knows (`receive/private-checks.ts`).
  */
 import type { Contribution } from "../../../dsl/model/action.ts";
 import { SessionComputed } from "../../event/computed.ts";
@@ -30,7 +32,7 @@ export function tallyStep(role: string, label = "all"): string {
 }
 
 /** Checks whether any role of the session has asked for tallies. */
-export function isRequested({ ledger, session }: RoleEnv): boolean {
+export function areTalliesRequested({ ledger, session }: RoleEnv): boolean {
   return ledger.events({ session: session.id, step: REQUEST }).length > 0;
 }
 

@@ -1,4 +1,7 @@
-/** Signs this device's events and appends them to the ledger: at most one for each step and iteration. */
+/**
+ * Signs this device's events and appends them to the ledger. A device writes at most one event in
+ * each *slot*: one iteration of one step of a session.
+ */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { ErrorPlace } from "../../../dsl/errors/errors.ts";
 import type { AnyEvent } from "../../../dsl/model/event.ts";
@@ -53,6 +56,10 @@ export class EventWriter {
     if (author === this.#env.device.id) this.#lastEpoch = Math.max(this.#lastEpoch, epoch);
   }
 
+  /**
+   * Writes a step's event, or returns the one that an earlier run wrote for the same step and
+   * iteration.
+   */
   writeStep({ label, step, iteration, event, wire }: StepContent): SignedEvent {
     const place = placeOf(this.#env, label);
     this.#hooks.requireOpen(step, iteration, place);
@@ -143,6 +150,10 @@ export function writeEvent(writing: Writing): SignedEvent {
   });
 }
 
+/**
+ * Returns the event that this device has already written in the slot. Throws if it has another
+ * type, or there are two.
+ */
 function earlierEvent({
   ledger,
   device,
@@ -192,8 +203,9 @@ export function announce(participant: Participant): void {
 }
 
 /**
- * Announces a nested session. A device without a vote leaves that to a guardian in the session,
- * because during a recovery only the guardians admit that device's events.
+ * Like `announce`, for a nested session. A device that is being recovered, and so has no voting
+ * key, writes nothing if a guardian takes part. The guardian writes the record instead, because
+ * only guardians admit that device's events.
  */
 export function announceCall(participant: Participant): void {
   const { session, device, ledger } = participant;

@@ -26,8 +26,8 @@ export function shortHash(...parts: readonly string[]): string {
 }
 
 /**
- * Returns a stamp: the count followed by its MAC, so that no peer can commit a side effect whose
- * stamp it has not received.
+ * Returns the stamp of a role's side effect number `count`: that number followed by its MAC. A peer
+ * cannot forge a stamp, so it can make final only the effects whose stamps it has received.
  */
 export function stampOf(secret: string, thread: string, count: number): string {
   const digits = count.toString(16).padStart(COUNT_DIGITS, "0");
@@ -41,6 +41,7 @@ export function ownPart(secret: string, clock: Clock): Clock {
   return Object.fromEntries(Object.entries(clock).filter(isOwn));
 }
 
+/** Checks whether `clock` includes every side effect that `other` does. */
 export function covers(clock: Clock, other: Clock): boolean {
   return Object.entries(other).every(([thread, stamp]) => (clock[thread] ?? "") >= stamp);
 }

@@ -28,12 +28,15 @@ export interface CommitPoint {
   readonly isSingle: boolean;
   /** True if the commit point may be in a call, or in a segment of a stream. */
   readonly isNested: boolean;
-  /** The labels of the observing role's messages without which the commit point cannot be sent. */
+  /**
+   * The labels of the messages that this device's role must send before the commit point can be
+   * sent.
+   */
   readonly needs: readonly string[];
 }
 
 /** The parts of a role's environment that are needed to judge commit points. */
-export type Witness = Pick<RoleEnv, "ledger" | "session" | "hosting" | "device" | "past">;
+export type CommitEnv = Pick<RoleEnv, "ledger" | "session" | "hosting" | "device" | "past">;
 
 /** The number of epochs by which a device's clock may be behind the session opener's. */
 const MAX_SKEW = 3600;
@@ -49,7 +52,7 @@ export function commitPointsOf({ scripts, session, script: own }: RoleEnv): read
         device: membersOf(session.participants, role).join(),
         isSingle,
         isNested,
-        needs: awaitedFrom(own.role, steps.slice(0, at)),
+        needs: requiredMessagesFrom(own.role, steps.slice(0, at)),
       })),
     ),
   );
@@ -87,10 +90,11 @@ function pointsIn(body: ScriptBody, isSingle: boolean, isNested: boolean): Point
 }
 
 /**
- * Returns the messages of `role` that these steps require. It stops at the first loop, after which
- * a stream's messages are in another session.
+ * Returns the labels of the messages from `role` that these steps always wait for. It looks no
+ * further than the first loop, because that may be a stream, whose later messages are in other
+ * sessions.
  */
-function awaitedFrom(role: string, body: ScriptBody): readonly string[] {
+function requiredMessagesFrom(role: string, body: ScriptBody): readonly string[] {
   const end = body.findIndex((node) =>
     allNodes([node]).some((each) => each.instruction === "Loop"),
   );
@@ -106,10 +110,12 @@ function awaitedFrom(role: string, body: ScriptBody): readonly string[] {
 }
 
 /**
- * Checks whether a commit point counts, while no final record of a server is known. A client's
- * commit point counts once the server has it.
+ * Checks whether a commit point has taken effect. In a served session, a client's commit point does
+ * so only once the server has received it, which a later event of the server proves. Any other does
+ * so at once. Use this only until the server's final record, which lists the effective commit
+ * points, has arrived.
  */
-export function isBinding(env: Witness, commit: SignedEvent): boolean {
+export function isBinding(env: CommitEnv, commit: SignedEvent): boolean {
   const { ledger, hosting, past } = env;
   const { server = "" } = hosting.rule;
   if (isServer(env) || commit.author === server || serverEnd(env) === "completed") return true;
@@ -120,17 +126,18 @@ export function isBinding(env: Witness, commit: SignedEvent): boolean {
   return reply !== undefined && past.isBefore(commit.hash, reply.hash);
 }
 
-export function serverAbort(env: Witness): SignedEvent | undefined {
+/** Returns the abort record of one of the server's roles, if there is one. */
+export function serverAbort(env: CommitEnv): SignedEvent | undefined {
   const { server = "" } = env.hosting.rule;
   return serverRoles(env).flatMap((role) => causalRecords(env).endOf(role, server).abort ?? [])[0];
 }
 
 /**
- * Returns the devices whose records a stopped role still needs, in order to know every commit point
- * that counts.
+ * Returns the devices that a stopped role must still hear from before it can undo, because they may
+ * yet reveal a commit point.
  */
 export function awaitedCommitters(
-  env: Witness,
+  env: CommitEnv,
   role: string,
   points: readonly CommitPoint[],
 ): readonly string[] {
@@ -142,13 +149,16 @@ export function awaitedCommitters(
   return [...new Set(awaited.map(({ device }) => device))];
 }
 
-/** Checks whether a commit point has been sent, or can never be. */
-function isSettled(env: Witness, { label, device, isSingle, needs }: CommitPoint): boolean {
+/**
+ * Checks whether a commit point needs no more waiting: it is a single event that has taken effect,
+ * or it can never be sent.
+ */
+function isSettled(env: CommitEnv, { label, device, isSingle, needs }: CommitPoint): boolean {
   if (needs.some((step) => messagesOf(env, env.device.id, step).length === 0)) return true;
   return isSingle && messagesOf(env, device, label).some((commit) => isBinding(env, commit));
 }
 
-function hasSenderEnded(env: Witness, { role, device, isNested }: CommitPoint): boolean {
+function hasSenderEnded(env: CommitEnv, { role, device, isNested }: CommitPoint): boolean {
   const end = causalRecords(env).endOf(role, device).afterLastStep;
   return end !== undefined && (!isNested || hasEarlierEvents(env, end));
 }
@@ -157,7 +167,7 @@ function hasSenderEnded(env: Witness, { role, device, isNested }: CommitPoint): 
  * Checks that the events before an end record have arrived, because the record can overtake its
  * author's events in nested sessions. Old segments of a stream may be permanently gone.
  */
-function hasEarlierEvents({ ledger, session, past }: Witness, end: SignedEvent): boolean {
+function hasEarlierEvents({ ledger, session, past }: CommitEnv, end: SignedEvent): boolean {
   const [{ epoch: start } = end] = ledger.events({ session: session.id, step: openedStep });
   let event = end;
   while (event.previous !== undefined && event.epoch >= start - MAX_SKEW) {
@@ -170,7 +180,7 @@ function hasEarlierEvents({ ledger, session, past }: Witness, end: SignedEvent):
 }
 
 function messagesOf(
-  { ledger, session, past }: Witness,
+  { ledger, session, past }: CommitEnv,
   author: string,
   step: string,
 ): readonly SignedEvent[] {

@@ -29,14 +29,15 @@ import type { Commits } from "./commits.ts";
 
 export interface ThreadPast {
   /**
-   * The role's own side effects. They are kept apart from `heard`, the clocks from peers, so that
-   * peers cannot replace them.
+   * The role's own side effects. They are kept apart from `heard`, so that a peer's clock cannot
+   * replace them.
    */
   readonly own: Clock;
+  /** The merged clocks of the messages that the thread has received. */
   readonly heard: Clock;
   /**
-   * For each role, this role's side effects that precede the last message that the other role had
-   * to wait for.
+   * For each other role, the side effects of this role that it must have seen: those before the
+   * last message of this role that it had to wait for.
    */
   readonly told: Readonly<Record<string, Clock>>;
 }
@@ -54,12 +55,14 @@ export class Thread {
     this.past = { own: {}, heard: {}, told: {} };
   }
 
+  /** Starts the thread of a parallel block or a call, with this thread's past. */
   fork(name: string): Thread {
     const child = new Thread(this.#commits, this.#root, shortHash(this.#id, name));
     child.past = this.past;
     return child;
   }
 
+  /** Merges in the past of a thread that has ended. */
   join({ own, heard, told }: ThreadPast): void {
     const { past } = this;
     const more = Object.entries(told).map(
@@ -130,13 +133,15 @@ export class Thread {
     this.past = { ...this.past, heard: merged(this.past.heard, clockIn(record)) };
     const sender = committerOf(env, labelOf(step));
     if (sender === undefined || !isAwaited) return;
-    // Add this role's effects that the sender had to wait for, whatever the sender's clock says. A
-    // Byzantine sender could otherwise omit them, and so have them undone, as in a refund.
+    // The message is a commit point. Make final every effect of this role that its sender had to
+    // wait for, whatever the sender's clock says. A Byzantine sender could otherwise omit a payment
+    // from its clock, and so have it refunded.
     this.#commits.include(message, this.past.told[outerName(role, sender)] ?? {});
     if (isServer(env) && author !== env.device.id && !this.#isClosed)
       writeNote(role, clockStep("seen", step), iteration);
   }
 
+  /** True once the outermost role has ended, or the server has aborted. */
   get #isClosed(): boolean {
     return ownEnd(this.#root).hasEnded || serverAbort(this.#root) !== undefined;
   }

@@ -15,7 +15,7 @@ import { CausalPast } from "../role/causal-past.ts";
 import { clockIn, covers, merged, ownPart, stampOf } from "./commit-clock.ts";
 import type { Clock } from "./commit-clock.ts";
 import { awaitedCommitters, isBinding } from "./commit-rule.ts";
-import type { CommitPoint, Witness } from "./commit-rule.ts";
+import type { CommitPoint, CommitEnv } from "./commit-rule.ts";
 import type { Decision } from "./decision.ts";
 import type { Owner } from "./owner.ts";
 
@@ -27,7 +27,7 @@ const STAMP = "commit stamp ";
  * The fixed inputs of a role's commit tracking: the secret that authenticates its stamps, and the
  * protocol's commit points.
  */
-interface Terms {
+interface CommitConfig {
   readonly secret: string;
   readonly points: readonly CommitPoint[];
 }
@@ -36,14 +36,21 @@ interface State {
   /** The number of stamps so far. */
   readonly count: number;
   /**
-   * The role's side effects that precede one of its messages. `final` has those that a commit point
-   * has made final.
+   * The role's side effects that precede one of its messages. Only these can be made final by a
+   * peer.
    */
   readonly published: Clock;
+  /** The role's side effects that a commit point has made final. */
   readonly final: Clock;
-  /** On a server, the side effects that are final for any role. */
+  /**
+   * On a server, the side effects of all roles that are final. The server writes them in its final
+   * record.
+   */
   readonly shared: Clock;
-  /** True once the application has ended the wait for further commit points. */
+  /**
+   * True once the application has chosen to keep or undo, instead of waiting for further commit
+   * points.
+   */
   readonly isOver: boolean;
 }
 
@@ -63,7 +70,7 @@ export function followCommits(
   const earlier = journal.recovered(TERMS);
   if (earlier === undefined && points.length === 0) return undefined;
   const entry =
-    earlier ?? JSON.stringify({ secret: toHex(device.random(16)), points } satisfies Terms);
+    earlier ?? JSON.stringify({ secret: toHex(device.random(16)), points } satisfies CommitConfig);
   journal.record(TERMS, entry);
   return new Commits(owner, effects, readEntry(entry), onChange);
 }
@@ -72,18 +79,24 @@ export class Commits {
   readonly #owner: Owner;
   readonly #effects: EffectTable;
   readonly #journal: Journal;
-  readonly #terms: Terms;
+  readonly #terms: CommitConfig;
   readonly #onChange: () => void;
   /** The stamps of this run's unsettled actions, by journal key. */
   readonly #stamps = new Map<string, Clock>();
-  /** The commit points that are not known to count yet. */
+  /**
+   * The commit points that have been seen, each with its clock, but are not yet known to have taken
+   * effect.
+   */
   readonly #pending = new Map<SignedEvent, Clock>();
   readonly #unsubscribe: () => void;
   #state: State;
-  /** The devices that may still commit. Set by `catchUp`, and final once it is empty. */
+  /**
+   * The devices that may still send a commit point. `catchUp` sets the list, which never changes
+   * once it is empty.
+   */
   #missing: readonly string[] | undefined;
 
-  constructor(owner: Owner, effects: EffectTable, terms: Terms, onChange: () => void) {
+  constructor(owner: Owner, effects: EffectTable, terms: CommitConfig, onChange: () => void) {
     const { ledger } = owner;
     const { journal, off } = effects.options;
     this.#owner = owner;
@@ -159,8 +172,8 @@ export class Commits {
   }
 
   /**
-   * Returns the devices that may have sent a commit point after the action, or still may. It
-   * applies to a role that has stopped.
+   * For a stopped role, returns the devices that may have sent a commit point after the action, or
+   * still may. The action cannot be undone until the list is empty.
    */
   missing(key: string): readonly string[] {
     const { published, isOver } = this.#state;
@@ -176,14 +189,14 @@ export class Commits {
   catchUp(): void {
     const { hasStopped, all, options } = this.#effects;
     if (!hasStopped || all.size === 0 || this.#missing?.length === 0) return;
-    this.#missing = awaitedCommitters(this.#witness(), options.role, this.#terms.points);
+    this.#missing = awaitedCommitters(this.#commitEnv(), options.role, this.#terms.points);
     if (this.#missing.length === 0) this.#scan();
     else this.#applyPending();
   }
 
   /**
-   * Ends the wait for further commit points with the application's decision, without the missing
-   * devices.
+   * Applies the application's decision instead of waiting for the silent devices. `keep` makes
+   * final every effect that precedes a sent message, and `undo` makes no more of them final.
    */
   choose(decision: Decision): void {
     const { published, final, isOver } = this.#state;
@@ -230,7 +243,7 @@ export class Commits {
    */
   #applyPending(): boolean {
     const { finalRecord } = this;
-    const env = this.#witness();
+    const env = this.#commitEnv();
     const clocks = finalRecord === undefined ? [] : [clockIn(finalRecord)];
     for (const [commit, clock] of this.#pending) {
       if (
@@ -266,7 +279,7 @@ export class Commits {
    * Builds a fresh view of the ledger each time, because a lasting `CausalPast` would remember
    * every event of a stream.
    */
-  #witness(): Witness {
+  #commitEnv(): CommitEnv {
     const { ledger, device } = this.#owner;
     const { options, device: host } = this.#effects;
     return {
@@ -284,7 +297,7 @@ export class Commits {
   }
 }
 
-function readEntry(entry: string): Terms & Partial<State> & Clock;
+function readEntry(entry: string): CommitConfig & Partial<State> & Clock;
 // An unchecked cast, which is safe because the journal is authenticated and this file wrote the
 // entry.
 function readEntry(entry: string): unknown {

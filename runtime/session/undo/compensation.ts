@@ -60,8 +60,9 @@ export class Compensation {
   }
 
   /**
-   * True while the host must stay for this work. The pause between attempts counts only in a served
-   * session, which stays in memory only while busy. A closing device must not wait for it.
+   * True while the host must not unload the session. During the pause between two attempts at an
+   * `undo`, that holds only in a served session, which would otherwise leave memory. A device that
+   * is closing does not wait for the pause.
    */
   get isBusy(): boolean {
     const { due, table } = this.#review;
@@ -80,8 +81,8 @@ export class Compensation {
   }
 
   /**
-   * Reports the remaining steps as orphans, for a host that loses its journals. A server first
-   * undoes for a moment.
+   * Reports the steps that are not undone yet as orphans, when a host without stored journals shuts
+   * down. A server first gets `SHUTDOWN_WITHIN` to undo what it can.
    */
   abandon(): void {
     const { owner, review } = this.#settling;
@@ -97,17 +98,20 @@ export class Compensation {
     const { table, due } = this.#review;
     // A simulated session does not wait for an action that never answers.
     const isSimulated = table.device.hosting.settings.maxDoubt !== undefined;
-    const isOver = (): boolean => table.hasStopped && (table.acting.length === 0 || isSimulated);
-    const isQuiet = (): boolean => table.acting.length === 0 || this.#cancelShutdown !== undefined;
+    const isFinished = (): boolean =>
+      table.hasStopped && (table.acting.length === 0 || isSimulated);
+    const mayStartUndoing = (): boolean =>
+      table.acting.length === 0 || this.#cancelShutdown !== undefined;
     try {
       for (;;) {
-        if (table.hasStopped && !isQuiet()) yield* this.#wait(isQuiet, ACTION_WITHIN);
+        if (table.hasStopped && !mayStartUndoing())
+          yield* this.#wait(mayStartUndoing, ACTION_WITHIN);
         while (this.undoing !== undefined)
           if (!(yield* due.size > 0 ? this.#settleLatest() : this.#awaitRecords())) return;
-        if (isOver()) return;
+        if (isFinished()) return;
         const { hasStopped } = table;
-        yield* this.#idle(
-          () => this.undoing !== undefined || isOver() || hasStopped !== table.hasStopped,
+        yield* this.#idleUntil(
+          () => this.undoing !== undefined || isFinished() || hasStopped !== table.hasStopped,
         );
       }
     } finally {
@@ -117,8 +121,8 @@ export class Compensation {
   }
 
   /**
-   * Settles the latest due effect. Returns false if it and the earlier ones must wait for the next
-   * start.
+   * Undoes or keeps the latest due effect. Returns false if its `undo` has failed and will be
+   * retried at the next start, so that the earlier effects must wait too.
    */
   *#settleLatest(): Task<boolean> {
     const review = this.#review;
@@ -155,8 +159,8 @@ export class Compensation {
   }
 
   /**
-   * Pops the latest due effect. It sorts again only if the list has changed by more than that, so a
-   * long list takes linear time.
+   * Takes the latest due effect from `#sorted`. The list is sorted again only if its length differs
+   * from that of `due`, so that settling many effects takes linear time.
    */
   #latestDue(): Effect | undefined {
     const { due } = this.#review;
@@ -213,7 +217,7 @@ export class Compensation {
    * Pauses until the condition holds. Unlike a wait, this does not follow the ledger, and observers
    * do not see it.
    */
-  *#idle(condition: () => boolean): Task<void> {
+  *#idleUntil(condition: () => boolean): Task<void> {
     const until = (resume: () => void): void => {
       const stop = this.#review.changes.watch(() => {
         if (!condition()) return;

@@ -2,6 +2,10 @@
  * Tracks the conditions that can require a side effect to be undone or reported although its role
  * succeeds: an optional call around it fails, no receiver continues with its optional message, or a
  * step fails after the role's end. If none of these happens, the effect *counts*.
+ *
+ * The conditions of a step with an `undo` are read from the scripts. Those of a step without one
+ * are journalled as a `Dependency`, because they must be checked even after a restart without the
+ * scripts.
  */
 import { boundedCache } from "../../bounded-cache.ts";
 import { getOrMake } from "../../get-or-make.ts";
@@ -25,7 +29,8 @@ import type { Undoer } from "./undoer.ts";
 /** The journal key prefix for a step that may have to be undone although its session succeeds. */
 const UNSETTLED = "undo unsettled ";
 /**
- * The journal entry for each state. That of a kept step is empty, because it needs no further run.
+ * The journal entry for each state of a step: undecided (`open`), kept, or to be undone. A kept
+ * step's entry is empty, because a later run has nothing to do for it.
  */
 const ENTRIES = { open: "open", keep: "", undo: "undo" } as const;
 
@@ -50,8 +55,10 @@ export class Conditions {
    * The conditions that come from the scripts. This map and the next two are keyed by the action's
    * journal key.
    */
-  readonly #scripted = new Map<string, ScriptConditions>();
+  readonly #scriptConditions = new Map<string, ScriptConditions>();
+  /** The parsed conditions of the steps without an `undo`. */
   readonly #dependencies = new Map<string, Dependency>();
+  /** The decisions that are final. */
   readonly #settled = new Map<string, Decision>();
   /** The verdicts on calls, by session. Each is valid until that session's next event. */
   readonly #verdicts = new Map<string, Verdict>();
@@ -78,7 +85,7 @@ export class Conditions {
 
   /** Starts tracking a step's conditions. Call it before an action with an `undo`. */
   add(key: string, site: Site): void {
-    if (!this.#scripted.has(key) && this.#watch(key, site)) this.#record(key, ENTRIES.open);
+    if (!this.#scriptConditions.has(key) && this.#watch(key, site)) this.#record(key, ENTRIES.open);
   }
 
   /**
@@ -88,7 +95,7 @@ export class Conditions {
   verdictAt(key: string): Verdict | undefined {
     const settled = this.#settled.get(key);
     if (settled !== undefined) return settled === "keep" ? undefined : verdictOf(settled);
-    const scripted = this.#scripted.get(key);
+    const scripted = this.#scriptConditions.get(key);
     if (scripted !== undefined) return this.#verdictByScripts(key, scripted);
     const table = this.#table;
     // Without the scripts, only the role's own use of the answer shows that the step counts.
@@ -102,7 +109,7 @@ export class Conditions {
 
   /** Checks whether the step has an `undo`, is conditional, and is not known to be kept. */
   isUnsettled(key: string): boolean {
-    return this.#scripted.has(key) && this.#settled.get(key) !== "keep";
+    return this.#scriptConditions.has(key) && this.#settled.get(key) !== "keep";
   }
 
   /**
@@ -110,22 +117,23 @@ export class Conditions {
    * journal's next flush.
    */
   settle(key: string, decision: Decision): void {
-    if (this.#settled.has(key) || !(this.#scripted.has(key) || this.#dependencies.has(key))) return;
+    if (this.#settled.has(key) || !(this.#scriptConditions.has(key) || this.#dependencies.has(key)))
+      return;
     this.#settled.set(key, decision);
-    if (this.#scripted.has(key)) this.#record(key, ENTRIES[decision]);
+    if (this.#scriptConditions.has(key)) this.#record(key, ENTRIES[decision]);
   }
 
   /**
    * Checks whether the step is in an optional call or message that a peer may have continued with.
    */
   isShared(key: string): boolean {
-    const scripted = this.#scripted.get(key);
+    const scripted = this.#scriptConditions.get(key);
     return scripted !== undefined && !this.#isUnsent(scripted);
   }
 
   /** Returns the optional calls around a step with an `undo`. */
   callsAround(key: string): readonly Scope[] {
-    return this.#scripted.get(key)?.calls ?? [];
+    return this.#scriptConditions.get(key)?.calls ?? [];
   }
 
   /** Returns the optional calls around a step with an `undo` that have failed on this device. */
@@ -137,11 +145,11 @@ export class Conditions {
    * Frees the conditions of effects that have left the table. Call it after the sites are pruned.
    */
   prune(): void {
-    for (const map of [this.#scripted, this.#dependencies, this.#settled])
+    for (const map of [this.#scriptConditions, this.#dependencies, this.#settled])
       for (const key of map.keys())
         if (!this.#table.all.has(key) && this.#undoer?.sites.has(key) !== true) map.delete(key);
     const needed = new Set([
-      ...[...this.#scripted.values()].flatMap(sessionsOf),
+      ...[...this.#scriptConditions.values()].flatMap(sessionsOf),
       ...[...this.#dependencies.values()].map(({ session }) => session.id),
     ]);
     for (const session of this.#subscriptions.keys())
@@ -187,16 +195,17 @@ export class Conditions {
       "awaited" in subject
         ? laterDecision(author, subject)
         : messageVerdict(author, subject).decision;
-    const isCutOff = table.device.isLedgerFinal || (table.hasStopped && !table.isEndRecorded);
-    return decision ?? (isCutOff || time.epoch() >= until ? "keep" : undefined);
+    const getsNoMoreRecords =
+      table.device.isLedgerFinal || (table.hasStopped && !table.isEndRecorded);
+    return decision ?? (getsNoMoreRecords || time.epoch() >= until ? "keep" : undefined);
   }
 
   /** Checks that the step's message was never written, and never will be. */
   #isUnsent({ scope: { env }, message }: ScriptConditions): boolean {
     // A missing message proves nothing if a stream has dropped its segment.
     if (message === undefined || env.ledger.hasExpired?.(env.session.id) === true) return false;
-    const isOver = this.#table.hasStopped || ownEnd(env).abort !== undefined;
-    return isOver && eventOf(env, message) === undefined;
+    const canNoLongerSend = this.#table.hasStopped || ownEnd(env).abort !== undefined;
+    return canNoLongerSend && eventOf(env, message) === undefined;
   }
 
   /**
@@ -217,7 +226,7 @@ export class Conditions {
     if (scope === undefined) return false;
     const scripted = { scope, calls: optionalCalls(scope), message: messageOf(scope.env, site) };
     if (scripted.calls.length === 0 && scripted.message?.receivers === undefined) return false;
-    this.#scripted.set(key, scripted);
+    this.#scriptConditions.set(key, scripted);
     for (const session of sessionsOf(scripted)) this.#subscribe(session);
     return true;
   }

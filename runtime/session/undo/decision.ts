@@ -1,6 +1,8 @@
 /**
- * Decides from a session's records whether its side effects are kept or undone. Every device computes the same
- * decision, and no later record changes it. `docs/internals/outcomes.md` states the rule.
+ * Decides from a session's records whether its side effects are kept or undone. Every device
+ * computes the same decision, and no later record changes it. The *deciders* are the roles whose
+ * records decide: the required roles, which no step can do without, or all roles if none is
+ * required. `docs/internals/outcomes.md` states the rule.
  */
 import type { SignedEvent } from "../../event/envelope.ts";
 import { membersOf } from "../../event/session.ts";
@@ -31,9 +33,10 @@ export function isRequired(role: Role): boolean {
 }
 
 /**
- * Applies the outcome rule for peers to the session's records.
- * @param view used only where a server orders the events, because it is exact only there, and
- * released peers must reach the same decision
+ * Returns the decision that the deciders' records give so far, with each decider's progress.
+ * @param view shows which steps the ledger has ruled out. By default it is used only where a server
+ * orders the events: it is exact only there, and peers on earlier releases must reach the same
+ * decision
  */
 export function outlookOf(
   role: Role,
@@ -59,8 +62,8 @@ export function outlookOf(
 
 /**
  * Decides whether the steps of an optional call are kept.
- * @param collectors the collecting roles of a call with `each`. A session that none of them has
- * counted is undone
+ * @param collectors in a call with `each`, the roles that collect the members' results. A member's
+ * session is undone unless one of them has completed it
  */
 export function callVerdict(role: Role, collectors: readonly string[]): Verdict {
   const { decision, deciders } = outlookOf(role);
@@ -76,8 +79,8 @@ export function callVerdict(role: Role, collectors: readonly string[]): Verdict 
 }
 
 /** Returns the devices whose roles have not recorded their end. */
-export function missingOf(standings: readonly RoleProgress[]): readonly string[] {
-  return standings.flatMap((each) => (each.hasEnded ? [] : each.device));
+export function missingOf(progress: readonly RoleProgress[]): readonly string[] {
+  return progress.flatMap((each) => (each.hasEnded ? [] : each.device));
 }
 
 /** Returns the decision for a failed role in a session where the server has a role. */
@@ -94,8 +97,9 @@ export function serverDecision(role: {
 }
 
 /**
- * Checks whether a required message is permanently missing, for a client that cannot learn the
- * decision. A server can complete despite any other failure.
+ * Checks whether the session has certainly failed, for a client that cannot learn the server's
+ * decision. That is so only if a decider has failed before a message that it must send, because a
+ * server can complete despite any other failure.
  */
 export function failsWithoutServer(role: Role): boolean {
   return outlookOf(role).deciders.some(({ hasFailed, mustSend }) => hasFailed && mustSend);
@@ -114,7 +118,7 @@ function decisionOf(
   if (!deciders.every((each) => each.hasNoWorkLeft || each.hasEnded)) return undefined;
   // A completion counts only if it follows every decider's last message, because an early one says
   // nothing about later steps.
-  const isFinal = (peer: RoleProgress, { hash }: SignedEvent): boolean =>
+  const isDecisiveCompletion = (peer: RoleProgress, { hash }: SignedEvent): boolean =>
     deciders.every(({ lastMessage, abort, hasNoWorkLeft }) => {
       if (lastMessage !== undefined && !past.isBefore(lastMessage.hash, hash)) return false;
       if (abort === undefined || hasNoWorkLeft) return true;
@@ -123,7 +127,11 @@ function decisionOf(
       const missed = peer.hasCalls ? peer.completion : peer.lastMessage;
       return missed !== undefined && !past.isBefore(missed.hash, abort.hash);
     });
-  if (deciders.some((each) => each.completion !== undefined && isFinal(each, each.completion)))
+  if (
+    deciders.some(
+      (each) => each.completion !== undefined && isDecisiveCompletion(each, each.completion),
+    )
+  )
     return "keep";
   return deciders.every(({ hasEnded }) => hasEnded) ? "undo" : undefined;
 }

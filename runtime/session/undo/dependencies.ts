@@ -16,19 +16,25 @@ import { laterStepsOf } from "./later-steps.ts";
 export const LATER_STEPS = "later steps";
 
 /**
- * The seconds past the session's deadlines after which a message with silent receivers counts, so
- * that its role's secrets can be erased.
+ * The seconds to wait for silent peers' records after the session's last deadline. The side effect
+ * is then kept, so that its role's secrets can be erased.
  */
 const SILENCE_LIMIT = { peers: 30 * 86_400, server: 3600 };
 
 export interface Dependency extends Pick<Author, "session" | "script"> {
+  /**
+   * The event that decides: the use of an optional message, or the success of the other roles'
+   * remaining steps.
+   */
   readonly subject: Message | LaterSteps;
+  /** The epoch at which the effect is kept if no record has decided. */
   readonly until: number;
 }
 
 /**
- * Makes a side effect depend on whether its optional message is counted, and requests tallies. Call
- * it before the step's answer is journalled.
+ * If the action computes an optional message, makes its side effect depend on whether a receiver
+ * continues with that message. Also asks the receivers for tallies, the records that show this.
+ * Call it before the action's answer is journalled.
  */
 export function followMessage(
   role: Finishing,
@@ -42,8 +48,9 @@ export function followMessage(
 }
 
 /**
- * Returns a hold that waits for nobody, and only journals the later steps on which the role's side
- * effects still depend.
+ * Returns a `Hold` (normally a wait before a role completes) that does not wait. It only journals
+ * the other roles' remaining steps, so that this role's side effects are reported if one of those
+ * fails. Returns `undefined` if there are no side effects.
  */
 export function laterStepsHold(role: Finishing): Hold | undefined {
   const { effects, secret } = role.env;

@@ -1,8 +1,9 @@
 /**
- * Waits for the records that decide a stopped role's effects that are in doubt: they can be neither
- * kept nor undone, because a silent peer may have completed the session or used them. A served
- * session waits only briefly, and a device reports the doubt to the application. Steps with and
- * without an `undo` wait separately, so that a failing `undo` delays no report.
+ * Waits for the records that decide a stopped role's side effects that are *in doubt*. Such an
+ * effect can be neither kept nor undone, because a silent peer may have completed the session or
+ * used the effect. A served session waits only briefly. Among peers, the doubt is reported to the
+ * application, which may decide it. Steps with and without an `undo` wait separately, so that a
+ * failing `undo` delays no report.
  */
 import type { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { Task } from "../../task.ts";
@@ -32,6 +33,7 @@ export class Doubts {
     this.#settling = settling;
   }
 
+  /** The effects in doubt that belong to this object's group of steps. */
   get effects(): readonly Effect[] {
     const { review, undoer } = this.#settling;
     return [...review.doubts.keys()].filter(
@@ -40,8 +42,9 @@ export class Doubts {
   }
 
   /**
-   * True if the wait is short, so that the host stays for it. It is not short for a member on the
-   * server while the server's own roles run, which can take days.
+   * True if effects are in doubt and the host should keep the session loaded, because the wait is
+   * limited to `SERVER_WITHIN`. That is so in a served session, except for a family member that the
+   * server plays: it first waits for the server's own roles, which can take days.
    */
   get isBusy(): boolean {
     const { rule } = this.#settling.review.table.device.hosting;
@@ -69,9 +72,14 @@ export class Doubts {
       for (const scope of records.conditions.callsAround(call.key)) endCall(scope);
     if (settling.undoer !== undefined && !this.isBusy) yield* table.options.journal.flush();
     if (rule.decider === "peers") return yield* this.#awaitPeers();
-    const lead = runningServerSignal(rule);
-    if (lead !== undefined)
-      yield* awaitChange(settling, () => lead.aborted || this.#isDecided(), Infinity, lead);
+    const serverStopped = runningServerSignal(rule);
+    if (serverStopped !== undefined)
+      yield* awaitChange(
+        settling,
+        () => serverStopped.aborted || this.#isDecided(),
+        Infinity,
+        serverStopped,
+      );
     const isDecided = yield* awaitChange(
       settling,
       this.#isDecided,
@@ -87,8 +95,9 @@ export class Doubts {
   };
 
   /**
-   * Ends the wait without a decision from the server, because a served session is not kept for long
-   * after its end.
+   * Ends the wait when the server's decision has not arrived in time. Unless the client can tell by
+   * itself that the session has failed, the effects become overdue, so that they are reported or
+   * kept. Returns an error if the application should ask the server for the outcome.
    */
   #endUndecided(): ProtocolError | undefined {
     const { review } = this.#settling;
@@ -136,7 +145,10 @@ export class Doubts {
     review.run();
   }
 
-  /** Returns the open question that must be answered first. */
+  /**
+   * Returns the first open question among the effects, in this order: whether the session
+   * completed, whether a commit point was sent, and whether an optional step was used.
+   */
   #question(): Question {
     const open = new Set(this.effects.map((each) => this.#settling.review.doubts.get(each)?.about));
     return (["session", "commit"] as const).find((each) => open.has(each)) ?? "count";

@@ -28,16 +28,22 @@ export interface Eraser extends Owner {
 
 /**
  * Erases a role's secret and journal. If the role, one of its `once` actions or `onOrphan` is still
- * running, that happens later, in the background.
+ * running, that happens later, in the background. Nothing is erased if an orphan is unhandled or a
+ * step may still need its `undo`.
  */
 export function* eraseRole(eraser: Eraser, session: string, role: string): Task<void> {
   const { device, effects = new Effects({}) } = eraser;
   const name = roleSecretName(session, role);
-  const known = (): readonly TrackedRole[] => effects.rolesOf(session, role);
-  const isDone = (): boolean => known().every((each) => each.isDone);
+  const trackedRoles = (): readonly TrackedRole[] => effects.rolesOf(session, role);
+  const isDone = (): boolean => trackedRoles().every((each) => each.isDone);
   const journal = new Journal(device.erasable, name);
   const wasStored = yield* isStored(device.erasable, name);
-  if (wasStored && known().length === 0 && (yield* isReadable(journal)) && known().length === 0)
+  if (
+    wasStored &&
+    trackedRoles().length === 0 &&
+    (yield* isReadable(journal)) &&
+    trackedRoles().length === 0
+  )
     settleJournal({ ...eraser, effects }, session, role, journal);
   if (!isDone()) {
     // If erasing fails, the next start tries again.
@@ -46,12 +52,12 @@ export function* eraseRole(eraser: Eraser, session: string, role: string): Task<
       .catch(() => undefined);
     return;
   }
-  if (known().some(({ isUnhandled }) => isUnhandled)) return;
+  if (trackedRoles().some(({ isUnhandled }) => isUnhandled)) return;
   if (wasStored) yield* journal.erase();
   if (wasStored && (yield* isStored(device.erasable, crashCountName(session))))
     yield* settled(device.erasable.erase(crashCountName(session)));
   yield* settled(device.erasable.erase(name));
-  for (const each of known()) effects.drop(each);
+  for (const each of trackedRoles()) effects.drop(each);
 }
 
 /**

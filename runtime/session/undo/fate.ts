@@ -19,20 +19,20 @@ import type { Verdict } from "./decision.ts";
  * - `restart`: the role's next run.
  * - `records`: the records of peers, however long they take.
  */
-type Awaited = "use" | "role" | "action" | "restart" | "records";
+type WaitReason = "use" | "role" | "action" | "restart" | "records";
 
 /** An open question on which a stopped role's effect depends: the session's end, a commit point, or whether an optional call or message counts. */
 export type Question = "session" | "commit" | "count";
 
 export type Fate =
   /**
-   * The effect stands. It is `final` if a commit point follows it, `result` if it is in the role's
-   * result, `elsewhere` if it is only in a peer's, and `unknown` if no record says.
+   * The effect is kept. The reason is `final` if a commit point follows it, `result` if it is in
+   * the role's result, `elsewhere` if it is only in a peer's, and `unknown` if no record says.
    */
   | { readonly kind: "keep"; readonly as: "final" | "result" | "elsewhere" | "unknown" }
   | { readonly kind: "undo" }
   | { readonly kind: "report" }
-  | { readonly kind: "wait"; readonly on: Awaited }
+  | { readonly kind: "wait"; readonly on: WaitReason }
   /**
    * The effect is in doubt: a wait that is reported to the application, or that has a time limit.
    */
@@ -41,6 +41,11 @@ export type Fate =
 export interface EffectState {
   /** The action's outcome. Absent while it runs. */
   readonly status: ActionEnd["status"] | undefined;
+  /**
+   * Whether the role has continued with the action's answer. It is `pending` if it still may,
+   * `used` if it has, `unused` if it continued without, `lost` if the step's race block lost, and
+   * `late` if the role ended first.
+   */
   readonly use: Use;
   readonly isJournalled: boolean;
   /**
@@ -52,6 +57,10 @@ export interface EffectState {
 
 /** The facts that the journal and the ledger show about one effect. They are functions because most decisions need only a few. */
 export interface Records {
+  /**
+   * The state of the effect's role. `paused` and `unrecorded` roles will resume. `unknown` means
+   * that a shutdown interrupted `save`.
+   */
   readonly phase: RolePhase;
   /** True if the host has stopped waiting for missing records. */
   readonly isOverdue: boolean;
@@ -78,7 +87,10 @@ export interface Records {
   laterSteps(): Verdict;
   /** Returns true if the session is failing, although the role still runs. */
   isEnding(): boolean;
-  /** Returns whether an optional call around a step with an `undo` has failed on this device. */
+  /**
+   * Returns the state of the optional calls around a step with an `undo`: `none` if there are none,
+   * `failed` if one has failed on this device, and otherwise `open`.
+   */
   optionalCalls(): "none" | "open" | "failed";
   /** Returns true if an action with an `undo` is running in the same lost block or failed call. */
   isBehindAction(): boolean;
@@ -113,8 +125,8 @@ export function fateOf(effect: EffectState, records: Records, rule: Rule): Fate 
   // The host has stopped waiting for records. In a served session, an optional message stands
   // unless a record shows that nobody counted it. That does not apply if the role has lost its
   // server, through which such a record would arrive.
-  const stands = fate.about === "count" && rule.decider === "server" && !records.isLeftToServer;
-  return stands ? { kind: "keep", as: "unknown" } : REPORT;
+  const isKept = fate.about === "count" && rule.decider === "server" && !records.isLeftToServer;
+  return isKept ? { kind: "keep", as: "unknown" } : REPORT;
 }
 
 /**
@@ -149,7 +161,8 @@ function fateWhileRunning(effect: EffectState, records: Records): Fate {
 
 /**
  * Returns the fate of an effect whose role will resume. Nothing is undone, because the next run may
- * still use the answer, and a report says so with `resumes`.
+ * still use the answer. The effect waits for that run if the journal has it or it is final, and is
+ * otherwise reported.
  */
 function fateUntilRestart({ use, isJournalled }: EffectState, records: Records): Fate {
   if (use === "unused" || use === "late") return REPORT;
@@ -178,8 +191,8 @@ function fateAfterEnd(effect: EffectState, records: Records): Fate {
   if (use === "unused" || use === "lost") return reversal;
   if (records.isCommitted()) return keepIfCounted("final");
   if (phase === "unknown" || records.hasLost()) return reversal;
-  const isMissed = use === "late" || (use === "pending" && phase === "succeeded");
-  if (isMissed && !(reversal === UNDO && records.isShared())) return reversal;
+  const isAnswerUnused = use === "late" || (use === "pending" && phase === "succeeded");
+  if (isAnswerUnused && !(reversal === UNDO && records.isShared())) return reversal;
 
   if (phase === "succeeded") {
     const { decision } = records.laterSteps();
@@ -196,7 +209,7 @@ function fateAfterEnd(effect: EffectState, records: Records): Fate {
   return reversal === UNDO && records.isUnpublished() ? UNDO : keepIfCounted("elsewhere");
 }
 
-function wait(on: Awaited): Fate {
+function wait(on: WaitReason): Fate {
   return { kind: "wait", on };
 }
 

@@ -1,6 +1,8 @@
 /**
- * Finds the steps without `undo` that a failed role must not report at once. The server may still
- * complete with such a step, so a report could cause a refund for a step that counts.
+ * Finds the cases in which a served session can still complete with the side effect of a role that
+ * has failed. Normally a failed role reports its steps without `undo` to the application at once.
+ * In these cases it must wait for the server's decision, or the application might refund a step
+ * that is in the server's result.
  */
 import { addressedStep } from "../../event/addressed.ts";
 import { ledgerViewOf } from "../finish/ledger-view.ts";
@@ -11,8 +13,8 @@ import type { ActionCall } from "../journal/effect.ts";
 import type { RoleEnv } from "../role/role-env.ts";
 
 /**
- * Checks whether a family member on the server has sent this action's answer. It may have left the
- * session since.
+ * Checks whether the role is a family member that the server plays, and has already sent this
+ * action's answer as a message. The server can use that message even if the member has left since.
  */
 export function isSentByMember(
   { ledger, device, hosting: { rule } }: Pick<RoleEnv, "ledger" | "device" | "hosting">,
@@ -25,7 +27,10 @@ export function isSentByMember(
   return purpose === "payload" && ledger.events(slot).length > 0;
 }
 
-/** Checks whether a client has steps left, and the server waits for none of them. */
+/**
+ * Checks whether a client has steps left, but only idle ones: steps that the server does not wait
+ * for before it completes.
+ */
 export function hasOnlyIdleSteps(env: RoleEnv): boolean {
   const { script, device, session } = env;
   const served = withoutIdleSteps(env);

@@ -42,11 +42,9 @@ import { laterStepsHold } from "./dependencies.ts";
 import { waitPaced } from "./paced.ts";
 import type { Scope } from "./scopes.ts";
 
-/**
- * The epochs that a server waits for its clients to finish their steps. `CALLEE_GRACE` is the
- * epochs that a role in an optional call waits for the peers that only have to receive.
- */
+/** The epochs that a server waits for its clients to finish their steps. */
 const CLIENTS_WITHIN = 3600;
+/** The epochs that a role in an optional call waits for the peers that only have to receive. */
 const CALLEE_GRACE = 2;
 
 /**
@@ -57,7 +55,7 @@ export function holdOf(role: Finishing): Hold | undefined {
   const { env } = role;
   const { effects, hosting, script } = env;
   const hasServer = serverRoles(env).length > 0;
-  if (hasServer && isServer(env)) return isServerAlone(env) ? undefined : serverHold(role);
+  if (hasServer && isServer(env)) return isServerAlone(env) ? undefined : holdForServer(role);
   if (!hasServer && effects.hasUndo)
     return {
       needsRecord: true,
@@ -77,7 +75,8 @@ export function holdOf(role: Finishing): Hold | undefined {
 
 /**
  * Holds a role that has something to undo, in a session where no server has a role, until the other
- * roles have no steps left. A role that is not a decider also waits for the deciders to complete.
+ * roles have no steps left. A role that is not a decider then calls `onFollowing`, and also waits
+ * for the deciders to complete.
  */
 function* holdForPeers(
   role: Finishing,
@@ -99,7 +98,7 @@ function* holdForPeers(
  * Returns a server's hold. If the session has side effects, it waits for the last message. With an
  * `undo`, it also waits for the clients' last side effects.
  */
-function serverHold(role: Finishing): Hold | undefined {
+function holdForServer(role: Finishing): Hold | undefined {
   const { env } = role;
   const { device, time, effects, script, scripts, keepDeadline } = env;
   const { hasUndo } = effects;
@@ -235,7 +234,8 @@ export function callHold(role: Finishing, scope: Scope | undefined): Hold | unde
       wait: (label) => settled(abort.failure ?? errorOfAbortRecord(env, label, record)),
     };
   const isCollector = collectors.includes(env.script.role);
-  // A member needs no hold, because it gets no result from its session.
+  // In a call with `each`, a family member needs no hold, because it gets no result from its
+  // session.
   if (requiredRoles(env).length === 0 || (collectors.length > 0 && !isCollector)) return undefined;
   return {
     needsRecord: true,

@@ -19,7 +19,10 @@ import type { Decision } from "./decision.ts";
 import { outlookOf } from "./decision.ts";
 
 export interface LaterSteps {
-  /** The roles that have steps left, each with the messages after which it has none. */
+  /**
+   * The roles that have steps left. `last` lists the labels of the messages that would each show
+   * that the role has finished.
+   */
   readonly awaited: readonly {
     readonly device: string;
     readonly role: string;
@@ -39,17 +42,19 @@ export function laterStepsOf(role: Role): LaterSteps | undefined {
   if (scripts.some(hasStream)) return undefined;
   const view = ledgerViewOf(env, env.script.role);
   const required = requiredRoles(role.env);
-  const acting = outlookOf(role, view).deciders.filter(({ hasNoWorkLeft }) => !hasNoWorkLeft);
+  const decidersWithSteps = outlookOf(role, view).deciders.filter(
+    ({ hasNoWorkLeft }) => !hasNoWorkLeft,
+  );
   const sending = pendingSenders(role, view).filter((each) => !required.includes(each.role));
   const { waits } = protocolFacts(env.scripts);
   const unneeded = new Set([
     ...view.over,
     ...waits.flatMap(({ label, onTimeout }) => (onTimeout === undefined ? [] : label)),
   ]);
-  const awaited = [...acting, ...sending].flatMap(({ device, role: name }) => {
+  const awaited = [...decidersWithSteps, ...sending].flatMap(({ device, role: name }) => {
     const script = env.scripts[name];
     if (script === undefined || (device === env.device.id && name === env.script.role)) return [];
-    const isLast = (label: string): boolean =>
+    const isFinalMessage = (label: string): boolean =>
       required.includes(name)
         ? !remainingAfter(script, [label], view.over).mayAct
         : !remainingAfter(script, [label], unneeded).maySend;
@@ -57,7 +62,7 @@ export function laterStepsOf(role: Role): LaterSteps | undefined {
       scriptFacts(script).nodes.flatMap((node) => ("toEach" in node ? node.label : [])),
     );
     const labels = messagesIn(script.steps, name).filter((label) => !addressed.has(label));
-    return { device, role: name, last: labels.filter(isLast) };
+    return { device, role: name, last: labels.filter(isFinalMessage) };
   });
   const decisive = [...decisiveRoles(role.env), ...receivingFamilies(env, awaited)];
   return awaited.length === 0 ? undefined : { awaited, decisive };

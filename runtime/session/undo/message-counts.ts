@@ -53,6 +53,7 @@ export function requestTallies(role: Finishing): void {
   if (allReadComputed(ledger, session)) writeNote(role, REQUEST);
 }
 
+/** Returns this device's event for the message, if it has been written. */
 export function eventOf(env: Author, { step, iteration }: Message): SignedEvent | undefined {
   return recordOf(env, env.device.id, step, iteration);
 }
@@ -96,17 +97,21 @@ function tallyLists({ payload }: SignedEvent, { author, hash }: SignedEvent): bo
   return Reflect.get(Object(Reflect.get(Object(payload), "hashes")), author) === hash;
 }
 
+/**
+ * Decides on a message with `failover`, for which the author's family votes on whether it arrived
+ * in time.
+ */
 function voteVerdict(env: Author, { label, iteration }: Message): Verdict {
   const family = membersOf(env.session.participants, env.script.role);
   const voteOf = (member: string, round: number): unknown =>
     recordOf(env, member, voteStep(label, round), iteration)?.payload;
-  const standing = consensusState(
+  const consensus = consensusState(
     (round) =>
       family.map((each) => voteOf(each, round)).filter((vote) => typeof vote === "boolean"),
     true,
     { size: family.length, majority: majorityOf(family) },
   );
-  if ("outcome" in standing) return { decision: standing.outcome ? "keep" : "undo", missing: [] };
+  if ("outcome" in consensus) return { decision: consensus.outcome ? "keep" : "undo", missing: [] };
   // Without an outcome, no role has continued with the message.
   const missing = family.filter((member) => !endOf(env, env.script.role, member).hasEnded);
   return { decision: missing.length === 0 ? "undo" : undefined, missing };
@@ -119,6 +124,10 @@ function endOf(env: Author, role: string, device: string): RoleEnd {
   );
 }
 
+/**
+ * Returns an author's event for a step, once its causal past has arrived, unless the author has
+ * equivocated.
+ */
 function recordOf(
   env: Author,
   author: string,

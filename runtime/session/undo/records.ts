@@ -1,7 +1,8 @@
 /**
  * Reads the facts from which `fateOf` decides whether a side effect is kept or undone: commit
- * points, optional calls and messages, and the session's decision. They come from the role's
- * journal and from the ledger. The decision is journalled when it is first read.
+ * points (messages that make earlier effects final), optional calls and messages, and the session's
+ * outcome. They come from the role's journal and from the ledger. The outcome is journalled when it
+ * is first known, so that it never changes.
  */
 import type { Finishing } from "../finish/complete.ts";
 import { isServer, serverRoles, serverState } from "../finish/server-rule.ts";
@@ -29,8 +30,8 @@ import type { Undoer } from "./undoer.ts";
 const DECISION = "undo decision";
 
 /**
- * Returns the signal that fires when the server's own roles stop, if this is a member on the server
- * and they are still running.
+ * For a family member that the server plays, returns the signal that fires when the server's own
+ * roles stop. Returns `undefined` for any other role, and once they have stopped.
  */
 export function runningServerSignal(rule: OutcomeRule): AbortSignal | undefined {
   return rule.decider === "server" && rule.leadEnd?.aborted === false ? rule.leadEnd : undefined;
@@ -46,7 +47,7 @@ export class EffectRecords {
   /** The session's decision, if the role has failed. */
   #decision: Decision | undefined;
   /** The host's knowledge of the server when the role failed. */
-  #server: ServerState | "connected" | undefined;
+  #serverStateAtFailure: ServerState | "connected" | undefined;
 
   /**
    * Starts following a role's conditions and commit points.
@@ -74,13 +75,13 @@ export class EffectRecords {
     const { role, sites } = this.#undoer ?? {};
     let session: Verdict | "unknowable" | undefined;
     let later: Verdict | undefined;
-    let isIdle: boolean | undefined;
+    let hasOnlyIdleSteps: boolean | undefined;
     const { options, device: host } = this.#table;
     const { ledger, device } = this.#owner;
     const env = { ledger, device, session: options.session, hosting: host.hosting };
     commits?.catchUp();
     if (role !== undefined && this.#table.phase === "failed")
-      this.#server ??= this.#serverStateFor(role);
+      this.#serverStateAtFailure ??= this.#serverStateFor(role);
     return (effect, isOverdue) => {
       const { key, blocks = [] } = effect.call;
       return {
@@ -112,7 +113,8 @@ export class EffectRecords {
           sites?.isPublished(key, role.env.session.id) === false,
         followsServer: () =>
           isSentByMember(env, effect.call) ||
-          (effect.use === "used" && (isIdle ??= this.#owner.hasOnlyIdleSteps?.() === true)),
+          (effect.use === "used" &&
+            (hasOnlyIdleSteps ??= this.#owner.hasOnlyIdleSteps?.() === true)),
       };
     };
   }
@@ -122,12 +124,14 @@ export class EffectRecords {
    * connection, or the server was repeating its `save`.
    */
   get isLeftToServer(): boolean {
-    return this.#server === "reconnecting" || this.#server === "unknown";
+    return (
+      this.#serverStateAtFailure === "reconnecting" || this.#serverStateAtFailure === "unknown"
+    );
   }
 
   /**
-   * Decides to undo if a client that gets no decision can see from its own records that the session
-   * cannot have completed.
+   * For a client that gets no decision from its server, decides to undo if its own ledger shows
+   * that the session cannot have completed. Returns true if it has decided.
    */
   decideWithoutServer(): boolean {
     const role = this.#undoer?.role;
@@ -166,7 +170,7 @@ export class EffectRecords {
    * Returns the session's decision, and journals it. It is durable after the journal's next flush.
    */
   #sessionDecision(role: Finishing): Verdict | "unknowable" {
-    if (this.#server === "unknown") return "unknowable";
+    if (this.#serverStateAtFailure === "unknown") return "unknowable";
     if (this.#decision === undefined && serverRoles(role.env).length > 0)
       this.#decide(serverDecision(role));
     else if (this.#decision === undefined) {
@@ -178,8 +182,9 @@ export class EffectRecords {
   }
 
   /**
-   * Returns the server's state for a failed role. A decision in the journal or on the ledger holds
-   * even if the server has forgotten the session.
+   * Returns what a failed role knows of its server. The state is `connected` if the decision is
+   * already in the journal or on the ledger, because it then holds even if the server has forgotten
+   * the session.
    */
   #serverStateFor(role: Finishing): ServerState | "connected" {
     const { env } = role;

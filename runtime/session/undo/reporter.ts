@@ -24,6 +24,10 @@ export class EffectReporter {
     this.#table = table;
   }
 
+  /**
+   * Describes an effect as `onOrphan` receives it. `resumes` says that a later run may still use
+   * the action's answer.
+   */
   orphanOf({ call, once, end }: Effect, resumes = false): Orphan {
     const { session, role } = this.#table.options;
     const { step, idempotencyKey, secrets } = call;
@@ -37,7 +41,10 @@ export class EffectReporter {
     this.#deliver(effect, this.#table.resumes);
   }
 
-  /** Reports an effect that stands although its role has failed, and removes it from the table. */
+  /**
+   * Tells `onError` that an effect is kept although its role has failed, because the session
+   * completed elsewhere. Removes the effect from the table.
+   */
   reportKept(effect: Effect): void {
     const error = completedElsewhereError(this.orphanOf(effect), this.#table.options.session);
     this.#table.remove(effect);
@@ -45,8 +52,8 @@ export class EffectReporter {
   }
 
   /**
-   * Reports each running action once, with the status `unknown`. Its row stays, so that a later
-   * answer gets a fate too.
+   * Reports each running action once, with the status `unknown`. It stays in the table, so that a
+   * later answer is still kept, undone or reported.
    */
   reportRunning(running = this.#table.running): void {
     const { device, isEndRecorded } = this.#table;
@@ -62,6 +69,7 @@ export class EffectReporter {
     }
   }
 
+  /** Passes an error to `onError`. */
   tell(error: ProtocolError): void {
     tellError(error, this.#table.device.options);
   }

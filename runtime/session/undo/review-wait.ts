@@ -1,4 +1,8 @@
-/** Waits for a change in a role's effects, even after the role has ended. */
+/**
+ * Waits for a condition on a role's side effects, which are kept, undone or reported even after the
+ * role has ended. The wait therefore ignores aborts, and rechecks on each change of the effects or
+ * the ledger.
+ */
 import type { Task } from "../../task.ts";
 import { epochsIn } from "../../time/durations.ts";
 import { waitFor } from "../../wait/watch.ts";
@@ -11,10 +15,14 @@ import type { Undoer } from "./undoer.ts";
 export interface Settling {
   readonly owner: Owner;
   readonly review: EffectReview;
-  /** Set for work on the steps with an `undo`, whose deadlines then wait for the role's backlog. */
+  /**
+   * Set for work on the steps with an `undo`. A deadline then does not pass while the device has
+   * yet to receive events.
+   */
   readonly undoer?: Undoer | undefined;
 }
 
+/** Returns the epoch that lies this many seconds from now. */
 export function epochAfter({ owner: { time } }: Settling, seconds: number): number {
   return time.epoch() + epochsIn(seconds, time);
 }

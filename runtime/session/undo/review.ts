@@ -1,7 +1,8 @@
 /**
- * Decides again whether to keep, undo or report each of a role's side effects, by `fateOf`,
- * whenever an effect or the ledger changes. It keeps and reports at once. Effects whose fate takes
- * time are listed in `due`, for `./compensation.ts`.
+ * Decides whether to keep, undo or report each of a role's side effects, and decides again whenever
+ * an effect or the ledger changes. That decision is the effect's *fate* (`./fate.ts`). Reporting
+ * and most keeping happen at once. An effect that must be undone, or whose fate must first be
+ * stored, is listed in `due` for `./compensation.ts`.
  */
 import { Notifier } from "../../time/notifier.ts";
 import type { EffectTable } from "../journal/effect-table.ts";
@@ -64,8 +65,8 @@ export class EffectReview {
   fateOf(effect: Effect, read = this.records.reader()): Fate {
     const { call, end, use, isJournalled } = effect;
     const { hosting, isLedgerFinal } = this.table.device;
-    const missing = call.undo === undefined ? "none" : "unavailable";
-    const undo = this.canUndo(effect) ? "available" : missing;
+    const undoIfNotCallable = call.undo === undefined ? "none" : "unavailable";
+    const undo = this.canUndo(effect) ? "available" : undoIfNotCallable;
     const state: EffectState = { status: end?.status, use, isJournalled, undo };
     const isOverdue = this.#overdue.has(effect) || (isLedgerFinal && undo !== "available");
     return fateOf(state, read(effect, isOverdue), hosting.rule);
@@ -108,8 +109,9 @@ export class EffectReview {
   }
 
   /**
-   * Records that an effect counts. If it is in an optional call that has failed on this device,
-   * that is reported to the application.
+   * Records that an effect's optional calls and message were used, so that they no longer require
+   * an undo. If one of those calls has failed on this device, it tells `onError` that the call
+   * completed elsewhere.
    */
   confirm(effect: Effect): void {
     const { conditions } = this.records;
@@ -133,8 +135,8 @@ export class EffectReview {
   }
 
   /**
-   * Keeps an effect. If a stopped role could undo it and the decision must first be durable, it
-   * goes to `due` instead.
+   * Keeps an effect. If the role has stopped and could undo the effect, a decision that rests on
+   * peers' records must first be stored, so the effect goes to `due` instead.
    */
   #keep(effect: Effect, fate: FateOf<"keep">): void {
     const { table } = this;

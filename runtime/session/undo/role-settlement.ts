@@ -26,11 +26,9 @@ export class RoleSettlement implements TrackedRole {
   readonly compensation: Compensation | undefined;
   readonly #table: EffectTable;
   readonly #review: EffectReview;
-  /**
-   * The wait for the records that decide the undecided steps without an `undo`. `#doubting` is set
-   * while it runs.
-   */
+  /** The wait for the peers' records that decide the undecided steps without an `undo`. */
   readonly #doubts: Doubts;
+  /** Set while the wait of `#doubts` runs in the background. */
   #doubting: Promise<void> | undefined;
 
   constructor(owner: Owner, table: EffectTable, undoer?: Undoer) {
@@ -59,6 +57,10 @@ export class RoleSettlement implements TrackedRole {
     return this.#table.hasUndo;
   }
 
+  /**
+   * True if the journal must stay for the next start, because `onOrphan` has failed or a step may
+   * need its `undo`.
+   */
   get isUnhandled(): boolean {
     return this.#review.reporter.hasFailed || this.hasUndo;
   }
@@ -72,6 +74,7 @@ export class RoleSettlement implements TrackedRole {
     return [...review.waiting, ...review.doubts.keys()].some((each) => !review.canUndo(each));
   }
 
+  /** True if the role has stopped, and this run has nothing left to do for its effects. */
   get isDone(): boolean {
     const table = this.#table;
     if (!table.hasStopped || this.isBusy) return false;
@@ -142,10 +145,15 @@ export class RoleSettlement implements TrackedRole {
     return (key) => values.has(key) || calls.has(key) || sites.has(actionOf(key));
   }
 
+  /** Wakes the compensation when the host stops starting new actions, as for a shutdown. */
   onHold(): void {
     this.#review.changes.notify();
   }
 
+  /**
+   * Reports the running actions as orphans, because the process may exit. A host that will lose its
+   * journals also stops waiting for records, and reports the steps that it has not undone.
+   */
   abandon(): void {
     const table = this.#table;
     const review = this.#review;

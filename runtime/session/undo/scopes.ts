@@ -1,6 +1,7 @@
 /**
- * Tracks the sessions, called scopes, in which a role has steps to undo. A callee that has ended is
- * not replayed, so the journal describes it.
+ * Tracks the *scopes* in which a role has steps to undo: its outermost session, and the nested
+ * sessions of its calls. An `undo` may be due after a restart, when a call that has ended is not
+ * replayed, so the journal describes each such call.
  */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { Participants } from "../../../dsl/model/role.ts";
@@ -69,7 +70,7 @@ export class Scopes {
     if (role?.caller === undefined || call === undefined || this.#scopes.has(session.id)) return;
     this.add(role.caller.env.session);
     this.#root.env.secret.journal.record(CALL + session.id, JSON.stringify(call));
-    this.#open(session.id, call);
+    this.#buildScope(session.id, call);
   }
 
   /**
@@ -77,12 +78,14 @@ export class Scopes {
    */
   get(id: string): Scope | undefined {
     const entry = this.#root.env.secret.journal.recovered(CALL + id);
-    return this.#scopes.get(id) ?? (entry === undefined ? entry : this.#open(id, readCall(entry)));
+    return (
+      this.#scopes.get(id) ?? (entry === undefined ? entry : this.#buildScope(id, readCall(entry)))
+    );
   }
 
   /**
-   * Frees the old sessions, except those in `kept` and their callers. Returns the journal keys of
-   * the exceptions.
+   * Frees the scopes of a stream's old segments, except the sessions in `kept` and their callers.
+   * Returns the journal keys of those that are kept.
    */
   prune(kept: readonly string[], isOld: (key: string) => boolean): ReadonlySet<string> {
     const needed = new Set<string>();
@@ -98,7 +101,7 @@ export class Scopes {
     return this.#scopes.has(env.session.id);
   }
 
-  #open(id: string, call: StoredCall): Scope | undefined {
+  #buildScope(id: string, call: StoredCall): Scope | undefined {
     const { label, role, participants, isOptional, collectors } = call;
     const caller = this.get(call.caller);
     const around = caller?.env.scripts ?? {};

@@ -75,7 +75,7 @@ export class Sites {
     if (secret.journal.recovered(SITE + key) !== undefined) return;
     const { session, role, call, to, facts, turns } = site;
     const { id, params, participants } = session;
-    const refer = (values: Facts, part: string): Record<string, string> =>
+    const journalAll = (values: Facts, part: string): Record<string, string> =>
       Object.fromEntries(
         Object.entries(values).map(([name, value]) => [
           name,
@@ -88,8 +88,8 @@ export class Sites {
       call,
       to,
       nonce,
-      session: id === outermost.id ? {} : refer({ params, participants }, "session"),
-      facts: refer(facts, "facts"),
+      session: id === outermost.id ? {} : journalAll({ params, participants }, "session"),
+      facts: journalAll(facts, "facts"),
       turns: turns.map(({ loop, turn, atMost, isOnce, last }) => ({
         loop,
         turn,
@@ -97,7 +97,7 @@ export class Sites {
         // Store only that a limit exists, because a context needs to know only whether the role
         // counts its iterations.
         atMost: atMost === undefined ? undefined : 1,
-        last: last && refer(last, `last ${loop}`),
+        last: last && journalAll(last, `last ${loop}`),
       })),
     };
     secret.journal.record(SITE + key, JSON.stringify(stored));
@@ -126,8 +126,8 @@ export class Sites {
   }
 
   /**
-   * Checks whether this device has sent a message in the session since the action began. A step in
-   * one of the session's calls always counts as published.
+   * Checks whether peers may know of the action, because this device has sent a message in the
+   * session since it began. It is always true for an action inside one of the session's calls.
    */
   isPublished(key: string, session: string): boolean {
     const { ledger, device } = this.#env;
@@ -149,6 +149,10 @@ export class Sites {
     return context;
   }
 
+  /**
+   * Journals a value under `key`, unless it is already journalled. Returns the key under which it
+   * is found.
+   */
   #journalValue(key: string, value: unknown): string {
     const known = this.#keys.get(value);
     if (known !== undefined) return known;
@@ -158,6 +162,7 @@ export class Sites {
     return key;
   }
 
+  /** Returns the site of an action, from memory or else from the journal. */
   at(key: string): KnownSite {
     return this.#sites.get(key) ?? this.#recover(key);
   }

@@ -42,7 +42,8 @@ export class Undoer {
 
   /**
    * Repeats an action that a crash interrupted, with the same idempotency key, because `undo` needs
-   * its answer.
+   * its answer. If the host suspects such an action of having caused the crash, it returns the
+   * status `unknown` without calling it.
    */
   *finish(call: ActionCall): Task<ActionEnd> {
     const { effects, hosting, secret } = this.role.env;

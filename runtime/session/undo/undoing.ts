@@ -1,4 +1,7 @@
-/** Adds compensation to a role whose script has an `undo`. */
+/**
+ * Runs a role whose script has an `undo` together with its compensation: the task that calls those
+ * functions when steps must be reversed.
+ */
 import type { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { ownEnd } from "../../ledger/role-records.ts";
 import { sideBySide } from "../../task.ts";

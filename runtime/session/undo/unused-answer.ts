@@ -17,8 +17,8 @@ export interface UnusedAnswer {
   /**
    * The reason why the answer is unused:
    *
-   * - `late`: its step has taken no answer, and can take none.
-   * - `further`: its step has another answer, which may stand for the same side effect.
+   * - `late`: its step has ended without any answer.
+   * - `further`: its step already has another answer, which may describe the same side effect.
    * - `abandoned`: it was late, and the host has stopped retrying its `undo`.
    */
   readonly unused?: "late" | "further" | "abandoned" | undefined;
@@ -33,8 +33,8 @@ export interface AnsweredStep {
 }
 
 /**
- * Returns the fate of an unused answer, which no record can change. Only a late answer with a key
- * may go to `undo`, and any other is reported.
+ * Returns `"undo"` for a late answer that has an idempotency key, and `"report"` for any other
+ * unused answer.
  */
 export function fateOfUnused({ key, unused }: UnusedAnswer): Fate["kind"] {
   const undo = key !== undefined && unused === "late" ? "available" : "unavailable";
@@ -48,7 +48,8 @@ export function fateOfUnused({ key, unused }: UnusedAnswer): Fate["kind"] {
 export function answeredStep(script: Script, bound: Script, path: readonly string[]): AnsweredStep {
   const nodes = nodesAt(bound, path);
   const once = nodes.some((node) => "once" in node && node.once);
-  // Only the `undo` of a prompt applies, because a step with a function has that function's answer.
+  // Use only the `undo` of a prompt. If the step's action is a function, its `undo` expects that
+  // function's answer, not a stored one.
   const undos = nodes.filter((node) => Object.values(node).some(isAsk)).map(undoOf);
   const [undo] = undos;
   const isInline = nodesAt(script, path).some((node) => undoOf(node) === undo);
@@ -64,6 +65,10 @@ function undoOf(node: ScriptNode): AnsweredStep["undo"] {
 /** Thrown when an inline `undo` reads a value that a late answer does not have. */
 export class MissingValue extends ProtocolError {}
 
+/**
+ * Matches the context fields that only a running role has: step values, whose labels are
+ * capitalized, and session data.
+ */
 const ROLE_FIELDS = /^([A-Z].*|params|participants|cast|turn|last|to|entropy|account)$/;
 
 /**

@@ -69,9 +69,9 @@ export async function prepareAttacks(trial: Trial, options: AttackOptions): Prom
     const plan = wanted[index];
     if (plan === undefined) throw new RangeError(`there is no attack ${index}`);
     const { name, attacker, lies, does } = plan;
-    const course = await runAttack(plan, trial, baseline, options);
+    const report = await runAttack(plan, trial, baseline, options);
     const lie = lies === undefined ? {} : { lies };
-    const judgement = judge({ trial, course, honest: baseline.ends, attacker, ...lie });
+    const judgement = judge({ trial, course: report, honest: baseline.ends, attacker, ...lie });
     return { name, does: `${attacker} ${does}`, ...judgement };
   };
   if (wanted.length > 0) return { count: wanted.length, run };
@@ -128,11 +128,11 @@ function recordingPayloads(script: Script, payloads: Map<string, unknown>): Scri
   return allNodes(script.steps)
     .filter(isEventWrite)
     .reduce((changed, node) => {
-      const heard = withPayload(node, (said) => {
-        payloads.set(node.label, said);
-        return said;
+      const recording = withPayload(node, (payload) => {
+        payloads.set(node.label, payload);
+        return payload;
       });
-      return replaceNode(changed, node, [heard]);
+      return replaceNode(changed, node, [recording]);
     }, script);
 }
 
@@ -176,14 +176,14 @@ async function runAttack(
       ignoringFailures(change(new ByzantineDevice(world.simulation, device, session)), payloads),
     );
   });
-  const about = withCachedBegin(trial);
+  const cachedTrial = withCachedBegin(trial);
   if (!isAttacking) {
-    await runSession(world, about, options);
+    await runSession(world, cachedTrial, options);
     isAttacking = true;
   }
   const peers = [...rolesOf.keys()].filter((id) => id !== attacker);
   if (isTwin === true) world.simulation.addTwin(attacker, secondHalf(peers));
-  return runSession(world, about, options, attacker);
+  return runSession(world, cachedTrial, options, attacker);
 }
 
 /** Caches the trial's `begin`, so that all its sessions have the same params and inputs. */

@@ -35,6 +35,7 @@ export interface SessionReport {
  */
 type Harm = "bad" | "unclear" | "none";
 
+/** The verdict on one attack. */
 export interface Judgement {
   /** The signs by which honest devices detected the attack. Empty if it went undetected. */
   readonly noticed: readonly string[];
@@ -63,13 +64,14 @@ export interface AttackCase {
 }
 
 /** Classifies an attacked session by comparing it with the honest one. */
-export function judge(given: AttackCase): Judgement {
-  const { course } = given;
+export function judge(attackCase: AttackCase): Judgement {
+  const { course } = attackCase;
   const blamed = [...new Set(course.ends.flatMap(blamesOfEnd).map(({ device }) => device))].sort();
   const noticed = detectionsIn(course);
-  const wrong = harmIn(given, blamed) ?? possibleHarmIn(given, blamed.length > 0);
+  const wrong = harmIn(attackCase, blamed) ?? possibleHarmIn(attackCase, blamed.length > 0);
   const [harm, why] = wrong ?? ["none"];
-  const outcome = why === undefined ? describeOutcome(given) : `${describeOutcome(given)}: ${why}`;
+  const outcome =
+    why === undefined ? describeOutcome(attackCase) : `${describeOutcome(attackCase)}: ${why}`;
   const [failure] = course.own.flatMap((end) => failureOf(end) ?? []);
   const ended = failure === undefined ? {} : { failure };
   return { noticed, blamed, outcome, harm, ...ended };
@@ -117,31 +119,31 @@ function possibleHarmIn(
 ): Finding | undefined {
   const { ends } = course;
   const returned = ends.filter(({ error }) => error === undefined).length;
-  const isUndisturbed = ends.length > 0 && ends.every(wasCancelledBySimulator);
-  if (returned === 0 && !isUndisturbed) return undefined;
+  const ranUntilCancelled = ends.length > 0 && ends.every(wasCancelledBySimulator);
+  if (returned === 0 && !ranUntilCancelled) return undefined;
   const nodes = Object.values(trial.scripts).flatMap(({ steps }) => allNodes(steps));
-  const isChecked = (label: string | undefined): boolean =>
+  const hasAccept = (label: string | undefined): boolean =>
     nodes.some((node) => node.label === label && "accept" in node);
-  if (isUndisturbed) {
+  if (ranUntilCancelled) {
     // The simulator cancelled an unbounded loop, so there is no result to compare.
     if (isBlamed || lies === undefined) return undefined;
     return [
       "unclear",
-      isChecked(lies) ? `the accept check of ${lies} passed it` : `nothing checks ${lies}`,
+      hasAccept(lies) ? `the accept check of ${lies} passed it` : `nothing checks ${lies}`,
     ];
   }
   if (returned < ends.length) return ["unclear", "the others aborted"];
   const result = nodes.find(({ instruction }) => instruction === "Return")?.label;
   // If the result has its own `accept` check, any result that passes is valid.
-  if (isBlamed || (lies !== result && isChecked(result))) return undefined;
+  if (isBlamed || (lies !== result && hasAccept(result))) return undefined;
   // Without a result, the roles' step values are compared. Those may legitimately differ unless a
   // payload was forged.
   if (result === undefined && lies === undefined) return undefined;
-  const text = result === undefined ? factsOf : resultOf;
-  const before = new Map(honest.map((end) => [placeOf(end), text(end)]));
-  if (ends.every((end) => text(end) === before.get(placeOf(end)))) return undefined;
+  const text = result === undefined ? factsText : resultText;
+  const before = new Map(honest.map((end) => [deviceAndRole(end), text(end)]));
+  if (ends.every((end) => text(end) === before.get(deviceAndRole(end)))) return undefined;
   if (lies === undefined) return ["unclear", "nobody noticed"];
-  return isChecked(lies)
+  return hasAccept(lies)
     ? ["bad", `the accept check of ${lies} passed it`]
     : ["unclear", `nothing checks ${lies}`];
 }
@@ -152,7 +154,7 @@ function describeOutcome({ course: { ends }, honest }: AttackCase): string {
   if (first === undefined)
     return ends.some(wasCancelledBySimulator) ? "the simulator ended the stream" : ABORTED_OUTCOME;
   const [before] = honest;
-  const isSame = before !== undefined && resultOf(first) === resultOf(before);
+  const isSame = before !== undefined && resultText(first) === resultText(before);
   const result =
     first.result === undefined ? "returned" : isSame ? "the honest result" : "another result";
   return returned.length === ends.length
@@ -177,13 +179,13 @@ function detectionsIn({ ends, refused, proved }: SessionReport): readonly string
       : ends.filter((end) => end.error !== undefined && !wasCancelledBySimulator(end));
   for (const { device } of aborted) see("its abort", device);
   const all = new Set(ends.map(({ device }) => device)).size;
-  const told = [...seen].map(
+  const detections = [...seen].map(
     ([reason, by]) => `${by.size === all ? "all" : [...by].join(", ")}: ${reason}`,
   );
   // No role blames an event that it never waited for, but the ledger still holds the evidence.
   const late = proved.filter(({ reason }) => !seen.has(reason)).map(({ reason }) => reason);
   return [
-    ...told,
+    ...detections,
     ...[...new Set(refused)].map((reason) => `ledger: ${reason}`),
     ...[...new Set(late)].map((reason) => `evidence: ${reason}`),
   ];
@@ -203,7 +205,7 @@ function wasCancelledBySimulator({ error }: End): boolean {
   return error !== undefined && isStreamCut(error);
 }
 
-function placeOf({ device, role }: End): string {
+function deviceAndRole({ device, role }: End): string {
   return `${device} ${role}`;
 }
 
@@ -211,11 +213,11 @@ function blamesOfEnd({ blamed = [], error }: End): readonly Blame[] {
   return [...blamed, ...(error?.blamed ?? [])];
 }
 
-function resultOf({ result }: End): string {
+function resultText({ result }: End): string {
   return textOf(result);
 }
 
-function factsOf({ facts }: End): string {
+function factsText({ facts }: End): string {
   return textOf(facts);
 }
 

@@ -42,6 +42,7 @@ const omit: Mutation = (script, baseline) =>
     scriptAttack(`omit:${node.label}`, `never writes ${node.label}`, replaceNode(script, node, [])),
   );
 
+/** Skips one wait, so that the attacker acts before that message has arrived. */
 const hurry: Mutation = (script, baseline) =>
   reachedMessages(allNodes(script.steps), script, baseline)
     .filter(isEventWait)
@@ -82,6 +83,7 @@ const early: Mutation = (script, baseline) =>
     );
   });
 
+/** Delays a write until after the wait that follows it. */
 const late: Mutation = (script) =>
   listsOf(script.steps).flatMap((body) =>
     body.flatMap((node, index) => {
@@ -107,6 +109,7 @@ const branch: Mutation = (script) =>
     });
   });
 
+/** Aborts just before one write or wait. */
 const quit: Mutation = (script, baseline) =>
   reachedMessages(allNodes(script.steps), script, baseline).map((node) => {
     const abort = { instruction: "Abort", label: "abort", reason: "the attacker quits" } as const;

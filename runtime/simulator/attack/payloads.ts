@@ -40,6 +40,7 @@ const forEachWrite =
         attacks(node, script, known).map((attack) => ({ ...attack, lies: node.label })),
       );
 
+/** Forges one field of a payload. */
 const lie = forEachWrite((node, script, { payloads, devices }) =>
   forgeriesOf(node.event, payloads.get(node.label), devices).map(({ name, does, forge }) => ({
     name: `lie:${node.label}.${name}`,
@@ -48,13 +49,14 @@ const lie = forEachWrite((node, script, { payloads, devices }) =>
   })),
 );
 
+/** Sends a peer's contribution to a `collect` as the attacker's own. */
 const copy = forEachWrite((node, script, { scripts }) => {
-  const isShared = Object.values(scripts).some(({ steps }) =>
+  const isCollected = Object.values(scripts).some(({ steps }) =>
     allNodes(steps).some(
       (other) => other.instruction === "AwaitThreshold" && other.label === node.label,
     ),
   );
-  if (!isShared) return [];
+  if (!isCollected) return [];
   const found = ({ ledger, session, others }: ByzantineDevice, step: string) =>
     ledger.events({ session: session.id, step, authors: others }).at(-1);
   return [
@@ -70,6 +72,7 @@ const copy = forEachWrite((node, script, { scripts }) => {
   ];
 });
 
+/** Sends the attacker's payload from an earlier session. */
 const replay = forEachWrite((node, script) => [
   {
     name: `replay:${node.label}`,
@@ -87,6 +90,7 @@ const replay = forEachWrite((node, script) => [
   },
 ]);
 
+/** Repeats the first iteration's payload in every later iteration of a loop. */
 const again = forEachWrite((node, script) => {
   const isInLoop = allNodes(script.steps).some(
     (loop) => loop.instruction === "Loop" && allNodes(loop.steps).includes(node),
@@ -97,10 +101,10 @@ const again = forEachWrite((node, script) => {
       name: `again:${node.label}`,
       does: `repeats its first ${node.label} in every later iteration`,
       change: () => {
-        let told: { readonly payload: unknown } | undefined;
+        let firstSent: { readonly payload: unknown } | undefined;
         const payload = async (context: never) => {
-          told ??= { payload: await payloadOf(node)(context) };
-          return told.payload;
+          firstSent ??= { payload: await payloadOf(node)(context) };
+          return firstSent.payload;
         };
         return replaceNode(script, node, [{ ...node, payload }]);
       },
@@ -169,11 +173,17 @@ export const payloadMutations: Readonly<Record<string, Mutation>> = Object.freez
 /** Returns a write that sends the answer of `payload` unchanged, without validation or sealing. */
 function rawWrite(node: EventWrite, payload: (step: string) => unknown): EventWrite {
   const { instruction, label, event, toEach } = node;
-  const says = ({ to }: { readonly to?: string }) =>
+  const payloadFor = ({ to }: { readonly to?: string }) =>
     payload(to === undefined ? label : addressedStep(label, to));
   const receivers = toEach === undefined ? {} : { toEach };
-  const asItIs = { ...event, authorization: "device" } as const;
-  return unvalidated({ instruction, label, event: asItIs, payload: says, ...receivers });
+  const deviceSigned = { ...event, authorization: "device" } as const;
+  return unvalidated({
+    instruction,
+    label,
+    event: deviceSigned,
+    payload: payloadFor,
+    ...receivers,
+  });
 }
 
 /**

@@ -11,14 +11,15 @@ import { secondHalf } from "./byzantine-device.ts";
 import type { ByzantineDevice } from "./byzantine-device.ts";
 import type { Mutation } from "./mutation.ts";
 
-function racesOf({ role, steps }: Script): readonly RaceNode[] {
+function racesArbitratedBy({ role, steps }: Script): readonly RaceNode[] {
   return allNodes(steps)
     .filter(isRaceNode)
     .filter(({ first }) => first === role);
 }
 
+/** Names one block the winner before the race has begun. */
 const favour: Mutation = (script) =>
-  racesOf(script).flatMap((node) =>
+  racesArbitratedBy(script).flatMap((node) =>
     blocksOf(node.label).map((block) => ({
       name: `favour:${block}`,
       does: `names ${block} the winner as the race begins`,
@@ -30,8 +31,9 @@ const favour: Mutation = (script) =>
     })),
   );
 
+/** Equivocates: after the race, sends half of the peers a record that names another winner. */
 const winners: Mutation = (script) =>
-  racesOf(script).map((node) => ({
+  racesArbitratedBy(script).map((node) => ({
     name: `winners:${blocksOf(node.label).join("-")}`,
     does: `names two winners of ${node.label}: half of the peers see the second first`,
     change: (attacker) =>

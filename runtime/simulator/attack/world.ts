@@ -70,7 +70,7 @@ export async function runSession(
   // Replay attacks need earlier sessions on the same ledger.
   const roles = await simulation.start({ ...trial, parties: false }, threshold);
   const honest = roles.filter(({ place }) => place.device !== attacker);
-  const isOpen = ({ end }: SimulatedRole): boolean => end === undefined;
+  const isRunning = ({ end }: SimulatedRole): boolean => end === undefined;
   const { scheduler } = simulation;
   const latest = scheduler.epoch + MAX_EPOCHS;
   // A wait for the end of an unbounded loop has only a nominal deadline, so ignore it.
@@ -78,14 +78,14 @@ export async function runSession(
     honest
       .flatMap((role) => role.waiting().map(({ epoch }) => epoch))
       .filter((epoch) => epoch < UNTIL_CANCELLED);
-  while (honest.some(isOpen) && scheduler.epoch <= Math.max(latest, ...deadlines())) {
+  while (honest.some(isRunning) && scheduler.epoch <= Math.max(latest, ...deadlines())) {
     // Jump to the next deadline, so that a long sleep costs neither five-epoch steps nor
     // heartbeats.
     const next = Math.min(...deadlines());
     if (scheduler.epoch > latest && next > scheduler.epoch) {
       simulation.perfect();
       await simulation.run(honest, next);
-      if (honest.some(isOpen)) scheduler.advanceTo(next);
+      if (honest.some(isRunning)) scheduler.advanceTo(next);
     }
     await simulation.advanceTime(5);
   }
@@ -95,7 +95,7 @@ export async function runSession(
     .map(({ ledger }) => ledger);
   return {
     ends: endsOf(honest),
-    stuck: honest.filter(isOpen).map(({ place }) => place.device),
+    stuck: honest.filter(isRunning).map(({ place }) => place.device),
     own: endsOf(roles.filter(({ place }) => place.device === attacker)),
     refused: ledgers.flatMap((each) => each.quarantined().map(({ reason }) => reason)),
     events: ledgers.slice(0, 1).flatMap((ledger) => {

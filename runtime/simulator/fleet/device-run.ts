@@ -60,6 +60,7 @@ export interface FleetRun<
 
 export interface DeviceRunOptions {
   readonly protocol: Protocol<unknown, Participants, unknown, unknown>;
+  /** The opened session, with its server and its devices' inputs. */
   readonly begun: Begun;
   readonly group: SimulatedGroup;
   readonly joining: Pick<RunOptions<unknown>, "actions" | "save" | "confirmWithin">;
@@ -80,6 +81,7 @@ export interface DeviceRunOptions {
 
 export class DeviceRun {
   readonly device: SimulatedDevice;
+  /** The run as the test sees it. */
   readonly handle: FleetRun<unknown>;
   readonly #options: DeviceRunOptions;
   readonly #progress = new Progress();
@@ -90,8 +92,10 @@ export class DeviceRun {
   #off = new AbortController();
   /** The result of the device's roles, once they have ended. */
   #rolesResult: Promise<unknown> | undefined;
+  /** Settles the run's `result`. */
   #finish: ((result: Promise<unknown>) => void) | undefined;
   #host: SessionHost | undefined;
+  /** The number of this run's promises that the test is awaiting. */
   #readers = 0;
   /** The stalls of the running process, or the stored copy while the server is stopped. */
   #stalls: Pick<Stalls, "failures" | "retries" | "periods"> = {
@@ -106,8 +110,8 @@ export class DeviceRun {
   /** True if the device was stopped with an open prompt, which its next process will show again. */
   #hadPrompt = false;
   /**
-   * The state of a stopped server: its past outages, and the epoch from which its roles could have
-   * acted.
+   * The state that a server had when it stopped: its earlier outages, and in `due` the epoch at
+   * which its roles would next have acted.
    */
   #whileStopped: { readonly outages: readonly Outage[]; readonly due: number } | undefined;
 
@@ -196,6 +200,9 @@ export class DeviceRun {
     void this.#conclude(host, this.#rolesResult ?? this.#play(host), off);
   }
 
+  /**
+   * Stops the device's process as a crash would, and keeps the state that the next `open` needs.
+   */
   stop(): void {
     this.#hadPrompt = this.hasPrompt;
     const lateness = this.#host?.options.backlog?.lateness;
@@ -247,8 +254,8 @@ export class DeviceRun {
   }
 
   /**
-   * Returns the server's backlog, which is never unread. It records the time for which the server
-   * was stopped as an outage.
+   * Returns the server's backlog, which reports undelivered events. A server never waits for any,
+   * but the backlog also records the time for which it was stopped as an outage.
    */
   #serverBacklog(): Backlog {
     const { id, time } = this.device;

@@ -45,7 +45,8 @@ export interface AnyStart {
 export type AnyProtocol = DeviceRunOptions["protocol"];
 
 /**
- * Builds a trial from the options of `play` or `start`.
+ * Validates the options of `play` or `start`, and converts them to a `Trial`: the simulator's
+ * description of how a session starts.
  * @param bind returns the scripts with their actions bound
  */
 export function trialFor(
@@ -68,6 +69,10 @@ export function trialFor(
 
 export class FleetWorld {
   readonly #simulation = new Simulation(1);
+  /**
+   * Advances virtual time. That happens by itself only while the test awaits a run, and no prompt
+   * waits for the test's answer.
+   */
   readonly #time: Timekeeper;
   readonly #runs: DeviceRun[] = [];
   /** The mailbox of each ledger, by the ledger's name. */
@@ -230,6 +235,10 @@ export class FleetWorld {
       .includes(true);
   }
 
+  /**
+   * Checks that the device is running and online, and so is the server of the ledger's session, if
+   * it has one.
+   */
   #isConnected(device: string, ledger: string): boolean {
     return [device, this.#servers.get(ledger) ?? device].every(
       (id) => this.#simulation.device(id).state === "on" && !this.#offline.has(id),

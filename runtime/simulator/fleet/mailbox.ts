@@ -6,10 +6,11 @@ import type { SignedEvent } from "../../event/envelope.ts";
 import { getOrMake } from "../../get-or-make.ts";
 import type { MemoryLedger } from "../../ledger/memory.ts";
 
-interface Reader {
+interface Connection {
   ledger: MemoryLedger | undefined;
   /** The number of the log's events that the device has received. */
   position: number;
+  /** The events that the device has written, but not yet uploaded. */
   readonly unsent: SignedEvent[];
   /** The last epoch in which the device uploaded events that it had written in an earlier epoch. */
   lateDelivery: number;
@@ -17,7 +18,7 @@ interface Reader {
 
 export class FleetMailbox {
   readonly #log: SignedEvent[] = [];
-  readonly #readers = new Map<string, Reader>();
+  readonly #readers = new Map<string, Connection>();
   readonly #onWrite: () => void;
 
   constructor(onWrite: () => void) {
@@ -26,7 +27,7 @@ export class FleetMailbox {
 
   /** Connects a device's replica to the mailbox. Call it each time that the device starts. */
   attach(device: string, ledger: MemoryLedger): void {
-    const reader = getOrMake(this.#readers, device, (): Reader => ({
+    const reader = getOrMake(this.#readers, device, (): Connection => ({
       ledger: undefined,
       position: 0,
       unsent: [],

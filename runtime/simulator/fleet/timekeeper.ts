@@ -40,20 +40,25 @@ export class Timekeeper {
     this.#options = options;
   }
 
-  /** Returns a `drive` function that also tracks the real-time work that its tasks wait for. */
-  driver(forActions: Patience | undefined, patience: Patience): typeof drive {
+  /**
+   * Returns a `drive` function that also tracks the real-time work that its tasks wait for.
+   * @param actionLimit how long virtual time waits for a running action. If absent, it does not
+   * wait
+   * @param otherWorkLimit how long it waits for other asynchronous work
+   */
+  driver(actionLimit: Patience | undefined, otherWorkLimit: Patience): typeof drive {
     return (task, off, onPause, onWake) => {
       let resume: (() => void) | undefined;
-      const note = (pause?: Pause): void => {
+      const trackPause = (pause?: Pause): void => {
         resume?.();
         this.wake();
         if (pause === undefined) return;
-        if (forActions !== undefined) this.#actions.add(pause.calls ?? [], forActions);
+        if (actionLimit !== undefined) this.#actions.add(pause.calls ?? [], actionLimit);
         if (activityOf(pause) === "working")
-          this.#otherWork.add([new Promise<void>((resolve) => (resume = resolve))], patience);
+          this.#otherWork.add([new Promise<void>((resolve) => (resume = resolve))], otherWorkLimit);
         onPause?.(pause);
       };
-      return drive(task, off, note, onWake).finally(note);
+      return drive(task, off, trackPause, onWake).finally(trackPause);
     };
   }
 
@@ -126,7 +131,7 @@ export class Timekeeper {
    * does not end.
    */
   async #runUntilIdle(): Promise<boolean> {
-    for (let turn = 0; turn < MAX_ITERATIONS; turn += 1) {
+    for (let iteration = 0; iteration < MAX_ITERATIONS; iteration += 1) {
       await nextTurn();
       if (this.#step() || this.#isWakeScheduled) continue;
       if (!this.#otherWork.isRunning) return true;

@@ -1,5 +1,6 @@
 /**
- * Aimed faults, which begin at a protocol step instead of at an epoch, and can last until deadlines
+ * Supports *aimed* faults in a simulation: those that begin when a given protocol step is written
+ * or received, instead of at a fixed epoch. Such a fault can last until a given number of deadlines
  * have passed.
  */
 import { allNodes, isEventWrite } from "../../../dsl/projection/script.ts";
@@ -44,8 +45,9 @@ export function isTriggered(fault: DeviceFault, notice: Notice, segments: Segmen
   if (aim?.step !== notice.step) return false;
   const on = notice.kind === "wrote" ? "write" : notice.kind === "received" ? "receive" : undefined;
   // A `delay` fault lists its receivers, so a write by any device triggers it.
-  const isOwn = kind === "delay" ? on === "write" : devices.includes(notice.device);
-  if (on === undefined || !isOwn || (kind !== "delay" && (aim.on ?? on) !== on)) return false;
+  const concernsFault = kind === "delay" ? on === "write" : devices.includes(notice.device);
+  if (on === undefined || !concernsFault || (kind !== "delay" && (aim.on ?? on) !== on))
+    return false;
   const authors = notice.kind === "received" ? notice.from : [notice.device];
   return segments
     .events(notice)
@@ -53,19 +55,19 @@ export function isTriggered(fault: DeviceFault, notice: Notice, segments: Segmen
 }
 
 /**
- * Keeps an aimed fault active until it has caused timeouts. Calls `release` in the epoch after a
- * number of deadlines have passed, or once no role waits any longer.
+ * Keeps an aimed fault active long enough to cause timeouts. Calls `release` in the epoch after
+ * `deadlines` deadlines have passed, or once no role waits any longer.
  */
 export class Hold {
   readonly #world: Simulation;
   readonly #release: () => void;
-  #left: number;
+  #deadlinesLeft: number;
   #due = Infinity;
   #cancel = (): void => undefined;
 
   constructor(world: Simulation, deadlines: number, release: () => void) {
     this.#world = world;
-    this.#left = deadlines;
+    this.#deadlinesLeft = deadlines;
     this.#release = release;
     this.review();
   }
@@ -106,8 +108,8 @@ export class Hold {
         : [];
     });
     this.#due = Infinity;
-    if (this.#left === 0 || waits.length === 0) return this.#release();
-    if (waits.some(({ end, isSleep }) => !isSleep && end <= now)) this.#left -= 1;
+    if (this.#deadlinesLeft === 0 || waits.length === 0) return this.#release();
+    if (waits.some(({ end, isSleep }) => !isSleep && end <= now)) this.#deadlinesLeft -= 1;
     this.#planAt(Math.max(now + 1, Math.min(...waits.map(({ end }) => end))));
   }
 }

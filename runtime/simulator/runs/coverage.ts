@@ -1,4 +1,8 @@
-/** The branches and timeouts of a protocol, and which of them a run has reached. */
+/**
+ * Measures which paths of a protocol the simulated runs have covered. A *path* is a name such as
+ * "branch yes of Vote" or "Timeout at Reply". `pathsOf` lists all of them, and `Coverage` records
+ * those that one run reaches.
+ */
 import * as v from "valibot";
 import { allNodes, changedBody, isEventWait } from "../../../dsl/projection/script.ts";
 import type { Script, ScriptNode } from "../../../dsl/projection/script.ts";
@@ -21,7 +25,9 @@ export function pathsOf(scripts: ScriptsByRole): readonly string[] {
   const pathsIn = ({ protocol, role, steps }: Script): readonly string[] => {
     const nodes = allNodes(steps);
     // A branch's first wait cannot time out, because the role received that event with the choice.
-    const branchOpeners = new Set(nodes.flatMap((node) => (isOffer(node) ? firstsOf(node) : [])));
+    const branchOpeners = new Set(
+      nodes.flatMap((node) => (isAwaitedChoice(node) ? firstStepsOf(node) : [])),
+    );
     // A timeout inside a race's block ends only that block, and not the session.
     const raced = new Set(
       allNodes<ScriptNode>(nodes.filter(isRaceNode)).filter(
@@ -49,7 +55,7 @@ export function pathsOf(scripts: ScriptsByRole): readonly string[] {
 }
 
 function pathsAt(node: ScriptNode): readonly string[] {
-  if (isOffer(node)) return [timeout(node.label)];
+  if (isAwaitedChoice(node)) return [timeout(node.label)];
   if (node.instruction === "Branch")
     return Object.keys(node.branches).map((name) => branch(name, node.label));
   if (!isEventWait(node)) return [];
@@ -66,17 +72,19 @@ function qualifyPath(path: string, protocol: string, scripts: ScriptsByRole): st
   return isCalled(protocol, scripts) ? `${path} in ${protocol}` : path;
 }
 
+/** Checks whether the protocol is one that the scripts call, rather than their own. */
 export function isCalled(protocol: string, scripts: ScriptsByRole): boolean {
   return Object.values(scripts).every((script) => script.protocol !== protocol);
 }
 
-type Offer = Extract<ScriptNode, { readonly instruction: "Branch"; readonly from: string }>;
+/** A choice as a role sees it that does not decide, but waits for the deciding role's message. */
+type AwaitedChoice = Extract<ScriptNode, { readonly instruction: "Branch"; readonly from: string }>;
 
-function isOffer(node: ScriptNode): node is Offer {
+function isAwaitedChoice(node: ScriptNode): node is AwaitedChoice {
   return node.instruction === "Branch" && node.from !== undefined;
 }
 
-function firstsOf({ branches }: Offer): readonly ScriptNode[] {
+function firstStepsOf({ branches }: AwaitedChoice): readonly ScriptNode[] {
   return Object.values(branches).flatMap(([first]) => first ?? []);
 }
 
@@ -104,7 +112,7 @@ export class Coverage {
 
   /** Wraps the script so that the branch chosen by each `decide` is recorded. */
   watch(script: Script): Script {
-    if (!decides(script)) return script;
+    if (!hasDecide(script)) return script;
     const watched = (node: ScriptNode): ScriptNode => {
       if (node.instruction === "RunSubProtocol")
         return { ...node, script: this.watch(node.script) };
@@ -173,10 +181,10 @@ function callOpenedBy(
   return reading.ok && v.is(callShape, reading.value) ? reading.value : undefined;
 }
 
-function decides({ steps }: Script): boolean {
+function hasDecide({ steps }: Script): boolean {
   return allNodes(steps).some((node) =>
     node.instruction === "RunSubProtocol"
-      ? decides(node.script)
+      ? hasDecide(node.script)
       : node.instruction === "Branch" && node.decide !== undefined,
   );
 }
