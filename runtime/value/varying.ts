@@ -1,12 +1,13 @@
 /**
  * Distinguishes schemas that only check a value's shape from those that may read a clock or a
- * database.
+ * database, and so may accept a value now and reject it later. It inspects the internals of Zod,
+ * Valibot and ArkType. In doubt, a schema counts as varying.
  */
 import { Pinned } from "../../dsl/model/pinned.ts";
 import { fieldOf, nodeOf } from "./schema-node.ts";
 import type { Schema } from "./schema-node.ts";
 
-const known = new WeakMap<Schema, boolean>();
+const variesBySchema = new WeakMap<Schema, boolean>();
 
 /**
  * The names of the Zod 3, Zod 4 and Valibot schemas and checks that call no application code, in
@@ -36,9 +37,12 @@ const CALLBACKS = ["transform", "fn", "default", "defaultValue", "fallback", "me
  */
 const OWN_OVERWRITE = /^\(?(\w+)\)?\s*=>\s*\1\.(trim|toLowerCase|toUpperCase)\(\)$/;
 
-/** Marks a schema of this package whose own functions depend on the value alone. */
+/**
+ * Marks a schema of this package whose own functions depend on the value alone. It then varies only
+ * if the schema that it wraps, `inner`, does.
+ */
 export function pure<S extends Schema>(schema: S, inner?: Schema): S {
-  known.set(schema, mayVary(inner));
+  variesBySchema.set(schema, mayVary(inner));
   return schema;
 }
 
@@ -48,16 +52,20 @@ export function pure<S extends Schema>(schema: S, inner?: Schema): S {
  */
 export function mayVary(schema: Schema | undefined): boolean {
   if (schema === undefined || schema === Pinned.schema) return false;
-  const found = known.get(schema);
+  const found = variesBySchema.get(schema);
   if (found !== undefined) return found;
   // Store a provisional answer, to stop the recursion in a schema that contains itself.
-  known.set(schema, true);
-  const varies = hasOwnCode(schema) || partsOf(schema).some(mayVary);
-  known.set(schema, varies);
+  variesBySchema.set(schema, true);
+  const varies = mayVaryItself(schema) || partsOf(schema).some(mayVary);
+  variesBySchema.set(schema, varies);
   return varies;
 }
 
-function hasOwnCode(schema: Schema): boolean {
+/**
+ * Checks whether the schema, apart from its nested schemas, may run application code or has a bound
+ * that looks like a date. An ArkType schema is checked as a whole.
+ */
+function mayVaryItself(schema: Schema): boolean {
   const { vendor } = schema["~standard"];
   // ArkType's JSON refers to each function by a name in its registry.
   if (vendor === "arktype")
@@ -75,10 +83,10 @@ function hasOwnCode(schema: Schema): boolean {
   const steps = pipe.length > 0 ? pipe.slice(1) : [schema, ...listOf(own, "checks")];
   return steps
     .map(definitionOf)
-    .some((step) => !isPure(step) || takesCallback(step) || isDated(step));
+    .some((step) => !isPureBuiltIn(step) || takesCallback(step) || hasDateBound(step));
 }
 
-function isPure(definition: unknown): boolean {
+function isPureBuiltIn(definition: unknown): boolean {
   const overwrite = fieldOf(definition, "tx");
   if (typeof overwrite === "function" && !OWN_OVERWRITE.test(overwrite.toString())) return false;
   return ["type", "typeName", "check"]
@@ -110,7 +118,7 @@ function hasGetter(fields: unknown): boolean {
  * Detects a bound such as `min(new Date())` or `min(Date.now())`, which changes with each start of
  * the process.
  */
-function isDated(check: unknown): boolean {
+function hasDateBound(check: unknown): boolean {
   // Zod 3 turns the bounds of a date into numbers.
   if (fieldOf(check, "typeName") === "ZodDate") return listOf(check, "checks").length > 0;
   const bound = fieldOf(check, "requirement") ?? fieldOf(check, "value");

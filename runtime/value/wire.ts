@@ -1,8 +1,10 @@
 /**
- * Maps application values onto the ledger's CBOR data model, which has no floats, tags or `undefined`.
+ * Maps application values onto the ledger's CBOR data model, which has no floats, tags or
+ * `undefined`.
  *
- * A value outside that model becomes a map with one reserved key. Real CBOR tags would make format 1 replicas quarantine
- * the event, even on devices that take no part in its session.
+ * A value outside that model, such as a Date, becomes a map with one reserved key. Real CBOR tags
+ * are avoided because replicas that read only format 1, the first wire format, would quarantine the
+ * event, even on devices that take no part in its session.
  */
 import { isBytes, isDate } from "../../dsl/support/built-ins.ts";
 import type { CborValue } from "./cbor.ts";
@@ -37,7 +39,7 @@ export function toWire(value: unknown, options: WireOptions, path: Path = []): C
   if (typeof value === "string") return wellFormed(value, path);
   // Adding zero turns -0 into 0.
   if (typeof value === "number" && Number.isSafeInteger(value)) return value + 0;
-  if (typeof value === "bigint" && isNative(value, options)) return value;
+  if (typeof value === "bigint" && fitsCborInteger(value, options)) return value;
   if (path.length >= options.maxDepth) throw new Unencodable(path, TOO_DEEP);
   if (Array.isArray(value))
     return Array.from(value, (item: unknown, at) => toWire(item, options, [...path, at]));
@@ -59,7 +61,7 @@ export function toWire(value: unknown, options: WireOptions, path: Path = []): C
  * Checks whether a bigint can be sent as a CBOR integer, which decodes as a bigint only outside the
  * safe range.
  */
-function isNative(value: bigint, { format1 = false }: Partial<WireOptions>): boolean {
+function fitsCborInteger(value: bigint, { format1 = false }: Partial<WireOptions>): boolean {
   const isLarge = value > MAX_SAFE || value < -MAX_SAFE;
   return (isLarge || format1) && value <= MAX_UINT64 && value >= -MAX_UINT64 - 1n;
 }
@@ -69,6 +71,10 @@ function wellFormed(text: string, path: Path): string {
   return text;
 }
 
+/**
+ * Encodes `undefined`, a bigint, a valid Date or a finite float as a map with one reserved key.
+ * Returns `undefined` for any other value.
+ */
 function tagged(value: unknown): CborValue | undefined {
   if (value === undefined) return { [`${RESERVED}undefined`]: null };
   if (typeof value === "bigint") return { [`${RESERVED}bigint`]: value.toString(16) };
@@ -99,6 +105,10 @@ export function fromWire(wire: unknown): unknown {
   return value;
 }
 
+/**
+ * The inverse of {@link tagged}. Returns `undefined` if the tag is unknown or its content is not
+ * canonical.
+ */
 function untagged(tag: string, content: unknown): { readonly value: unknown } | undefined {
   if (tag === "undefined" && content === null) return { value: undefined };
   if (tag === "date" && typeof content === "number") {
@@ -115,5 +125,5 @@ function untagged(tag: string, content: unknown): { readonly value: unknown } | 
 function bigintIn(digits: string): { readonly value: bigint } | undefined {
   if (!/^(?:0|-?[1-9a-f][0-9a-f]*)$/.test(digits)) return undefined;
   const value = digits.startsWith("-") ? -BigInt(`0x${digits.slice(1)}`) : BigInt(`0x${digits}`);
-  return isNative(value, {}) ? undefined : { value };
+  return fitsCborInteger(value, {}) ? undefined : { value };
 }

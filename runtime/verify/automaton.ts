@@ -41,11 +41,17 @@ export interface DeviceState {
   readonly heard: readonly string[];
 }
 
+/** A transition of one device's automaton. */
 export interface Move {
+  /** The conditions on the devices' written slots, all of which must hold. */
   readonly when: readonly Condition[];
+  /** A `late` move is a timeout that is taken only if no device has an enabled `step`. */
   readonly kind: "step" | "late" | "crash";
+  /** The id of the target state. */
   readonly to: number;
+  /** The move's entries in a counterexample's trace. */
   readonly acts: readonly Act[];
+  /** The branch of a choice or race that the move takes, recorded to find unreachable branches. */
   readonly branch?: string;
 }
 
@@ -61,7 +67,10 @@ export interface AutomatonOptions {
    * If true, drops dead values, redundant moves, and the order of slots that no condition compares.
    */
   readonly isMinimal?: boolean;
-  /** If true, a device's `written` also records its reads, and that it has something to undo. */
+  /**
+   * If true, a device's `written` also records its reads, and whether it has performed a step with
+   * an `undo`.
+   */
   readonly hasHistory?: boolean;
 }
 
@@ -198,7 +207,7 @@ export class Automaton {
    * have reached any subset of them.
    */
   #crashes({ written }: DeviceState, place: Place): readonly Move[] {
-    const told = activePlaces(place).flatMap(({ place: { state, session } }) => {
+    const partialSends = activePlaces(place).flatMap(({ place: { state, session } }) => {
       const { pending, frames } = state;
       const frame = frames.at(-1);
       const node = frame?.body[frame.index];
@@ -207,7 +216,7 @@ export class Automaton {
       const slots = members.map((to) => eventSlot(session, { ...pending, to }));
       return subsets(slots).filter(({ length }) => length > 0 && length < slots.length);
     });
-    return [[], ...told].map((more) => {
+    return [[], ...partialSends].map((more) => {
       const ending = { kind: "crashed" } as const;
       const to = this.intern({ ending, written: [...written, ...more], heard: [] });
       const text = more.length === 0 ? "crashes" : `crashes, having written ${more.join(", ")}`;
@@ -218,11 +227,11 @@ export class Automaton {
   /** Returns a delivery move for each undelivered event that one of `moves` depends on. */
   #deliveries(state: DeviceState, moves: readonly Move[]): readonly Move[] {
     const { heard } = state;
-    const asked = moves.flatMap(({ when }) =>
-      when.filter(isDelivered).flatMap((each) => each.among.map((one) => heardOf(each, one))),
+    const wantedDeliveries = moves.flatMap(({ when }) =>
+      when.filter(needsDelivery).flatMap((each) => each.among.map((one) => deliveryOf(each, one))),
     );
-    const news = new Map(asked.map((each) => [each.text, each] as const));
-    return [...news.values()]
+    const distinctDeliveries = new Map(wantedDeliveries.map((each) => [each.text, each] as const));
+    return [...distinctDeliveries.values()]
       .filter(({ text }) => !heard.includes(text))
       .map(({ text, condition: { slots, without = [] }, one }) => {
         const to = this.intern({ ...state, heard: [...heard, text].sort() });
@@ -233,8 +242,9 @@ export class Automaton {
 }
 
 /**
- * Groups slots by session to normalise their order, because a condition compares order only within
- * one session.
+ * Sorts slots by session, and keeps their order within each, because conditions compare order only
+ * within one session. A slot that starts with `[` records a shared decision, whose order never
+ * matters.
  */
 function bySession(written: readonly string[]): readonly string[] {
   const groupOf = (slot: string): string =>
@@ -247,8 +257,9 @@ function bySession(written: readonly string[]): readonly string[] {
 }
 
 /**
- * Drops each move for which another has the same effect under a subset of its conditions, as a
- * timeout has for a peer's abort.
+ * Drops each move for which another move has the same effect and needs only a subset of its
+ * conditions. For example, aborting on a peer's abort is redundant if an unconditional timeout
+ * leads to the same state.
  */
 function withoutRedundant(moves: readonly Move[]): readonly Move[] {
   const effects = new Map<string, (readonly string[])[]>();
@@ -267,16 +278,20 @@ function withoutRedundant(moves: readonly Move[]): readonly Move[] {
   return moves.filter((move) => needed.has(move));
 }
 
-function heardOf(condition: Condition, one: string) {
+/**
+ * Describes the delivery of the event that `condition` needs from the device `one`. Its `text` is
+ * the entry for `DeviceState.heard`.
+ */
+function deliveryOf(condition: Condition, one: string) {
   const { slots, without = [] } = condition;
   return { text: JSON.stringify([slots, without, one]), condition, one };
 }
 
 /**
- * Checks whether a condition depends on deliveries. Locks and shared decisions are read globally
- * instead.
+ * Checks whether a condition depends on deliveries. A condition with an upper bound tests a lock or
+ * a shared decision, which is read globally instead.
  */
-function isDelivered({ most }: Condition): boolean {
+function needsDelivery({ most }: Condition): boolean {
   return most === undefined;
 }
 
@@ -286,9 +301,9 @@ function isDelivered({ most }: Condition): boolean {
  */
 function requireDelivery(move: Move, heard: readonly string[]): readonly Move[] {
   const isMet = (condition: Condition): boolean => {
-    const known = condition.among.filter((one) => heard.includes(heardOf(condition, one).text));
-    return !isDelivered(condition) || known.length >= condition.least;
+    const known = condition.among.filter((one) => heard.includes(deliveryOf(condition, one).text));
+    return !needsDelivery(condition) || known.length >= condition.least;
   };
   if (!move.when.every(isMet)) return [];
-  return [{ ...move, when: move.when.filter((each) => !isDelivered(each)) }];
+  return [{ ...move, when: move.when.filter((each) => !needsDelivery(each)) }];
 }

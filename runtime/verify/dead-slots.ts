@@ -6,6 +6,7 @@
  */
 import type { Automaton } from "./automaton.ts";
 
+/** The id of each device's automaton state. */
 type GlobalState = readonly number[];
 
 /** A set of slots, one bit for each. */
@@ -27,8 +28,9 @@ export class DeadSlots {
   /** The slots that a device can still test, by player and device state. */
   readonly #testable: Map<number, Slots>[];
   readonly #removable = new Map<number, Slots>();
+  /** Caches `#without`: the resulting state id, by state id and removed slots. */
   readonly #stripped = new Map<number, Map<Slots, number>>();
-  #moves = 0;
+  #exploredMoves = 0;
 
   /**
    * Starts with empty caches.
@@ -62,16 +64,16 @@ export class DeadSlots {
 
   #explore(player: number, id: number, depth: number): Slots {
     if (this.#automaton.stateOf(id).place === undefined) return 0n;
-    if (this.#moves > MAX_MOVES || depth > MAX_DEPTH) return ALL;
+    if (this.#exploredMoves > MAX_MOVES || depth > MAX_DEPTH) return ALL;
     const moves = this.#automaton.movesOf(id, this.#names[player] ?? "");
-    this.#moves += moves.length;
-    let asked = 0n;
+    this.#exploredMoves += moves.length;
+    let tested = 0n;
     for (const { when, to } of moves) {
-      asked |= this.#setOf(when.flatMap(({ slots, without = [] }) => [...slots, ...without]));
-      asked |= this.#testableFrom(player, to, depth + 1);
-      if (asked === ALL) break;
+      tested |= this.#setOf(when.flatMap(({ slots, without = [] }) => [...slots, ...without]));
+      tested |= this.#testableFrom(player, to, depth + 1);
+      if (tested === ALL) break;
     }
-    return asked;
+    return tested;
   }
 
   /**

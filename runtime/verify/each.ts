@@ -1,18 +1,27 @@
-/** A call with `each` in the model: one nested session for each member of a family. */
+/**
+ * Helps the model checker with a sub-protocol call that has the option `each`. Such a call runs one
+ * nested session for each member of a family, which is a role played by several devices.
+ */
 import { membersOf } from "../event/session.ts";
 import { amountsOf } from "../interpreter/amount.ts";
 import { nodeOf } from "../interpreter/frames.ts";
 import type { InterpreterState } from "../interpreter/instruction.ts";
 
-/** The quorum for which a role waits if it takes part in all sessions of a call with `each`. */
+/**
+ * The quorum for which the caller of a call with `each` waits, if it takes part in all the nested
+ * sessions.
+ */
 export interface CallQuorum {
+  /** The number of nested sessions that must complete. */
   readonly need: number;
+  /** True if the caller continues without the quorum, instead of failing. */
   readonly isOptional: boolean;
 }
 
 /**
  * Returns the family of the current call with `each`, and the members whose sessions `self` takes
- * part in.
+ * part in: only its own if it is a member, and otherwise all. Returns `undefined` at any other
+ * step.
  */
 export function membersCalled(state: InterpreterState, self: string) {
   const node = nodeOf(state.frames);

@@ -1,7 +1,8 @@
 /**
  * Computes vector clocks for each device's writes and reads in the outermost session of a run that
  * the model checker has found. The check of `undo` needs them, because a role's decision depends on
- * which events were in an abort's causal past.
+ * which events were in an abort's causal past. The input is each device's `written` list, which
+ * holds slots (names of the events that it wrote) and markers for its reads.
  */
 import type { DeviceState } from "./automaton.ts";
 import type { Condition } from "./condition.ts";
@@ -20,8 +21,8 @@ export interface DeviceHistory {
 }
 
 /**
- * Returns the markers that record a move's reads in its device's `written`. A quorum's authors are
- * left unspecified.
+ * Returns the markers that record a move's reads in its device's `written`, such as
+ * `read 2 of *: Vote`. The `*` stands for any authors of a quorum.
  */
 export function readsOf(when: readonly Condition[]): readonly string[] {
   return when.flatMap(({ slots: [slot = "", ...others], among, least }) =>
@@ -64,6 +65,10 @@ export function historiesOf(
   }
 }
 
+/**
+ * Computes one device's clocks from its `written` list, given all devices' histories from the
+ * previous round (`known`).
+ */
 function historyOf(
   { written, ending }: DeviceState,
   device: number,
@@ -82,7 +87,8 @@ function historyOf(
     const events = known
       .filter((_, at) => author === "*" || author === names[at])
       .flatMap((each) => each.sent.filter(({ slot }) => slot === read));
-    // Take the clock that every possible quorum of these events has at least reached.
+    // The model does not know which events formed the quorum. Any `least` of them reach at least
+    // the `least`-th smallest count for each device, so use that.
     const seen = names.map((_, at) => {
       const counts = events.map((each) => each.clock[at] ?? 0).toSorted((a, b) => a - b);
       return counts[Number(least) - 1] ?? 0;

@@ -1,6 +1,8 @@
 /**
  * The model checker's configuration: the devices of each role, and the assumptions about values,
- * since no action is run.
+ * since no action is run. A family is a role played by several devices. A fact is the value of an
+ * earlier step. A shared decision is one that every device computes from the same facts, so that
+ * all decide alike.
  */
 import { ProtocolError } from "../../dsl/errors/errors.ts";
 import { allNodes, changedBody } from "../../dsl/projection/script.ts";
@@ -14,18 +16,21 @@ import { membersOf } from "../event/session.ts";
  */
 export type Timeouts = "none" | "any" | "late";
 
-/** Facts about a step that its choreography has, but its scripts do not. */
+/** Information about a step that the choreography has, but its generated scripts do not. */
 export interface StepMeaning {
   /**
-   * The facts from which every device computes or decides the same value. If absent, each device
-   * has its own value.
+   * The labels of the steps from whose values every device computes or decides the same value. If
+   * absent, each device has its own value.
    */
   readonly from?: readonly string[];
-  /** Names the function of `only`. Steps with the same one select the same member from the same values. */
+  /**
+   * Identifies the function of the step's `only` option, which selects one member of a family.
+   * Steps with the same function select the same member from the same values.
+   */
   readonly selector?: string;
   /**
-   * The branch taken by the one device that is picked from the collect in `from`. The other devices
-   * take the other branch.
+   * For a choice in which all devices agree on one contributor to the collect in `from`: the branch
+   * that this contributor takes. The other devices take the other branch.
    */
   readonly picks?: string;
   /**
@@ -49,6 +54,7 @@ export interface ModelOptions {
    * undone. Empty for a server without a role.
    */
   readonly server?: readonly string[] | undefined;
+  /** Returns the choreography's extra information about a step. */
   readonly meaning?: (protocol: string, label: string) => StepMeaning | undefined;
 }
 
@@ -90,14 +96,14 @@ export class ModelSetting {
     this.participants = Object.fromEntries(
       Object.keys(scripts).map((role) => {
         const count = Object.hasOwn(devices, role) ? devices[role] : undefined;
-        return [role, count === undefined ? role : namesOf(role, count)] as const;
+        return [role, count === undefined ? role : memberNames(role, count)] as const;
       }),
     );
     this.players = Object.entries(scripts).flatMap(([role, script]) =>
       membersOf(this.participants, role).map((name) => ({ name, script: this.bounded(script) })),
     );
     this.families = Object.keys(devices).map((role) => membersOf(this.participants, role));
-    this.#tracked = trackedIn(Object.values(scripts), (...step) => this.meaning(...step));
+    this.#tracked = trackedLabelsIn(Object.values(scripts), (...step) => this.meaning(...step));
     const nodes = withCalled(Object.values(scripts)).flatMap(({ steps }) => allNodes(steps));
     this.#pinned = new Set(nodes.flatMap((node) => ("pins" in node ? [node.pins] : [])));
     this.#undoable = new Set(
@@ -139,8 +145,8 @@ export class ModelSetting {
   }
 
   /**
-   * Returns the script with bounded loops, and without the amounts that only a real session can
-   * compute.
+   * Returns the script with bounded loops, and without the durations and quorums that only a real
+   * session can compute.
    */
   bounded(script: Script): Script {
     const known = this.#boundedScripts.get(script);
@@ -152,7 +158,12 @@ export class ModelSetting {
     return cut;
   }
 
-  /** Returns the numeric params that the script's quorums and loop bounds refer to. */
+  /**
+   * Returns the numeric params that the script's quorums and loop bounds refer to. Unless the
+   * options give a value, a quorum is a majority, a veto needs one member, and a loop runs `turns`
+   * times.
+   * @throws ProtocolError `InvalidInput` if a quorum is below 1 or exceeds its family
+   */
   paramsOf(
     { steps, recursions = [] }: Script,
     participants: Participants,
@@ -212,7 +223,7 @@ export function requireServable(server: readonly string[], singles: readonly str
   );
 }
 
-function namesOf(role: string, count: number): readonly string[] {
+function memberNames(role: string, count: number): readonly string[] {
   if (!Number.isSafeInteger(count) || count < 1 || count > 9) {
     throw modelInputError(
       `${count} devices for '${role}' is outside the model checker's range`,
@@ -286,7 +297,7 @@ export function withCalled(scripts: readonly Script[]): readonly Script[] {
  * Returns the labels of the values that the result, a shared decision or the selection of a member
  * depends on, directly or not.
  */
-function trackedIn(
+function trackedLabelsIn(
   scripts: readonly Script[],
   meaning: ModelSetting["meaning"],
 ): ReadonlySet<string> {
@@ -305,7 +316,8 @@ function trackedIn(
     if (node.instruction !== "Branch") continue;
     for (const label of meaning(protocol, node.label).from ?? []) tracked.add(label);
   }
-  // A selection or a shared decision in a loop also reads the agreed values in `last`.
+  // A shared decision in a loop can also read the previous iteration's agreed values, through
+  // `last`, so track those too.
   const isShared = (node: ScriptNode): boolean =>
     "agreed" in node || (node.instruction === "Branch" && "given" in node);
   const shared = new Set(nodes.flatMap(({ node }) => (isShared(node) ? [node.label] : [])));

@@ -2,6 +2,9 @@
  * Runs the production interpreter for one move of the model checker: from one instruction that
  * depends on other devices to the next. No action is called, and values are symbols. It collects
  * the slots (event names) that the device writes, and the entries for a trace.
+ *
+ * A `Place` is the device's position: an interpreter state, with `inner` places for its parallel
+ * blocks and calls. A `path` selects one of them.
  */
 import type { ProtocolError } from "../../dsl/errors/errors.ts";
 import { present } from "../../dsl/support/defined-fields.ts";
@@ -36,7 +39,7 @@ export interface Act {
   /** The step's path: `Vote`, or `Lock#1/Request` in the second iteration of a call. */
   readonly label?: string;
   readonly text: string;
-  /** The block that an arbiter records as the winner. */
+  /** For a race between parallel blocks, the block that the deciding role records as the winner. */
   readonly winner?: string;
   /**
    * For a read, the slot and its possible authors, from which the trace names the actual senders.
@@ -50,6 +53,7 @@ export const UNDOABLE = "has undo";
 interface MoveRunnerOptions {
   /** If true, a computation is part of the surrounding move. */
   readonly isFused: boolean;
+  /** If true, a step with an `undo` adds `UNDOABLE` to `written`. */
   readonly hasHistory?: boolean;
 }
 
@@ -83,7 +87,7 @@ export class MoveRunner {
       if (answer === undefined) {
         const { state, instruction } = step;
         if ("failover" in instruction) this.written.add(voteSlot(session, instruction.wanted));
-        return this.#propagate({ state, session, inner: this.#enter(step, session) });
+        return this.#propagate({ state, session, inner: this.#startInner(step, session) });
       }
       step = proceed(step.state, answer);
     }
@@ -134,8 +138,8 @@ export class MoveRunner {
         this.written.add(slot);
         const payload = this.#setting.isTracked(label) ? symbolicPayload(slot, this.#self) : 0;
         const next = proceed(step.state, { kind: "Written", payload });
-        const isNext = next.state.sent > 0 && next.instruction.kind === "Compute";
-        if (!isNext) {
+        const hasMoreReceivers = next.state.sent > 0 && next.instruction.kind === "Compute";
+        if (!hasMoreReceivers) {
           const whom =
             to === undefined
               ? ""
@@ -225,8 +229,8 @@ export class MoveRunner {
         const refusal = shortPin({ state, instruction });
         if (refusal !== undefined) return refusal;
         const { firsts, open, names } = instruction;
-        const isOpen = [firsts, open, names].some((each) => each !== undefined);
-        if (isOpen || !this.#options.isFused) return undefined;
+        const needsOwnMove = [firsts, open, names].some((each) => each !== undefined);
+        if (needsOwnMove || !this.#options.isFused) return undefined;
         return this.computed(instruction, state.script.protocol, session);
       }
       case "GetLedgerState":
@@ -250,15 +254,15 @@ export class MoveRunner {
   computed(compute: Pending<"Compute">, protocol: string, session: string): InstructionResult {
     if (this.#options.hasHistory === true && this.#setting.hasUndo(protocol, compute.label))
       this.written.add(UNDOABLE);
-    const isKept = this.#setting.isTracked(compute.label);
-    return { kind: "Computed", value: isKept ? this.valueOf(compute, protocol, session) : 0 };
+    const isTracked = this.#setting.isTracked(compute.label);
+    return { kind: "Computed", value: isTracked ? this.valueOf(compute, protocol, session) : 0 };
   }
 
   /**
    * Starts the blocks of a fork, or the scripts of a call. A call under a lock starts only in
    * {@link acquire}.
    */
-  #enter({ instruction, state }: Step, session: string): readonly Place[] {
+  #startInner({ instruction, state }: Step, session: string): readonly Place[] {
     if (instruction.kind === "Fork") {
       return instruction.blocks.map((block) => this.settle(block, session));
     }
@@ -326,21 +330,28 @@ export class MoveRunner {
   }
 
   /**
-   * Handles failed blocks of an undecided race. A block that has lost is left alone, unless all
-   * blocks have lost or still wait for their interrupts. Any other failure ends the session.
+   * Handles the failed blocks of a race that has no winner yet. A timeout or a missed quorum only
+   * makes its block lose, and any other failure ends the session. The race also fails once a block
+   * has lost and none is still running. For the role that decides the race, a block that only waits
+   * for its interrupting message does not count as running.
    */
   #handleRaceFailures(place: Place, { node }: RaceRun): Place {
     const errors = place.inner.flatMap(({ state: { pending } }) =>
       pending?.kind === "Abort" ? pending.error : [],
     );
     const isArbiter = place.state.script.role === node.first;
-    const dormant = isArbiter ? place.inner.filter(({ state }) => isAtInterrupt(state)) : [];
-    const isOver = errors.length + dormant.length === blocksOf(node.label).length;
-    const error = errors.find((each) => !losesBlock(each)) ?? (isOver ? errors[0] : undefined);
+    const awaitingInterrupt = isArbiter
+      ? place.inner.filter(({ state }) => isAtInterrupt(state))
+      : [];
+    const isRaceLost = errors.length + awaitingInterrupt.length === blocksOf(node.label).length;
+    const error = errors.find((each) => !losesBlock(each)) ?? (isRaceLost ? errors[0] : undefined);
     return error === undefined ? place : this.#fail(place, error);
   }
 
-  /** Ends a call with `each` once enough of its sessions have completed, or too few remain. */
+  /**
+   * Ends a call with `each`, which runs one nested session for each member of a family, once enough
+   * of those sessions have completed or too few remain.
+   */
   #endCallWithEach(place: Place, { need, isOptional }: CallQuorum): Place {
     const ended = (kind: string) => place.inner.filter((each) => each.state.pending?.kind === kind);
     const have = ended("Return").length;
@@ -388,8 +399,8 @@ export function eventSlot(
 }
 
 /**
- * Returns the slot that a member writes on reaching a step with `failover`, which stands for its
- * vote.
+ * Returns the slot that a member writes on reaching a step with `failover`, where a majority votes
+ * on whether the step's event counts. The slot stands for the member's vote.
  */
 export function voteSlot(session: string, { label, iteration }: Wanted): string {
   return eventSlot(session, { label, iteration, to: "vote" });
@@ -399,6 +410,10 @@ export function abortSlot(session: string): string {
   return `${session}abort`;
 }
 
+/**
+ * Returns the marker that a device has in `written` while it holds the lock. With `""`, it is the
+ * prefix of all such markers.
+ */
 export function heldSlot(lock: string): string {
   return `lock ${lock}`;
 }

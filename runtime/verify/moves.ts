@@ -3,10 +3,8 @@
  * move has conditions on which devices have written which slots (event names), and a function that
  * computes the next position.
  *
- * The event of a `failover` step can count if it was written, and can be skipped if its wait can
- * time out or its author has aborted. With `--timeouts any`, a member can time out before it learns
- * the outcome. Otherwise a majority that has reached the step finishes the vote, even if its
- * members then crash.
+ * A condition requires that from `least` to `most` of the devices in `among` have written one of
+ * `slots`, and none of `without` before it. A family is a role played by several devices.
  */
 import type { Contribution } from "../../dsl/model/action.ts";
 import { ProtocolError } from "../../dsl/errors/errors.ts";
@@ -37,7 +35,7 @@ import type { StepMeaning, ModelSetting } from "./model-setting.ts";
 /** A move whose successor state has not been computed yet. */
 export interface PlannedMove {
   readonly when: readonly Condition[];
-  /** Set if the move is enabled only when no other move is. */
+  /** Set if the move is a timeout that is taken only when no device has an ordinary move. */
   readonly isLate?: true;
   /** Set if the move is the timeout of a required wait. */
   readonly isTimeout?: true;
@@ -46,6 +44,7 @@ export interface PlannedMove {
   readonly branch?: string;
   /** The slot of the shared decision that the move makes. */
   readonly decides?: string;
+  /** Performs the move on the device's root position, and returns the next one. */
   readonly go: (runner: MoveRunner, place: Place) => Place;
 }
 
@@ -87,8 +86,8 @@ export class Planner {
   }
 
   /**
-   * Returns the move for a selection that this device has made before, and so has only one possible
-   * outcome.
+   * Returns the move that selects a family member, if this device has made the same selection
+   * before and so has only one possible outcome.
    */
   repeatedSelection(place: Place, written: ReadonlySet<string>): PlannedMove | undefined {
     return activePlaces(place)
@@ -135,8 +134,8 @@ export class Planner {
           label: place.session + pending.label,
           text: `finishes sleeping at ${pending.label}`,
         } as const;
-        const rested = { when: [], act, go: answers({ kind: "Acknowledged" }) };
-        return [rested, ...this.#abortMoves(located), ...this.#vetoMoves(located, pending)];
+        const wakeUp = { when: [], act, go: answers({ kind: "Acknowledged" }) };
+        return [wakeUp, ...this.#abortMoves(located), ...this.#vetoMoves(located, pending)];
       }
       case "CheckForEvent":
         return this.#checkMoves(located, pending);
@@ -155,15 +154,16 @@ export class Planner {
   }
 
   /**
-   * Returns the moves of an undecided race. The arbiter records any block that it has seen end.
-   * That is a separate move, so several blocks can have ended by then, and it can crash in between.
-   * The other roles wait for the record while their blocks continue.
+   * Returns the moves of a race between parallel blocks that has no winner yet. The deciding role,
+   * `node.first`, records any block that it has seen end. That is a separate move, so several
+   * blocks can have ended by then, and the role can crash in between. The other roles wait for the
+   * record while their blocks continue.
    */
   #raceMoves(located: Standing, race: RaceRun): readonly PlannedMove[] {
     const { path, place } = located;
     const { node, wanted } = race;
     const { role, protocol } = place.state.script;
-    const among = this.#wantedBy(wanted, place).members;
+    const among = this.#slotAndAuthors(wanted, place).members;
     const label = place.session + node.label;
     const slotOf = (block: string): string => eventSlot(place.session, { ...wanted, to: block });
     const recorded = (block: string): PlannedMove => ({
@@ -211,7 +211,10 @@ export class Planner {
     ];
   }
 
-  /** Returns the move in which the deadline of a call with `each` passes. */
+  /**
+   * Returns the move in which the deadline passes for a call with `each`, which runs one nested
+   * session for each member of a family.
+   */
   #callDeadlineMoves(located: Standing, label: string): readonly PlannedMove[] {
     const { path, place } = located;
     const quorum = callQuorum(place.state);
@@ -242,7 +245,7 @@ export class Planner {
     const go = (runner: MoveRunner, all: Place) => runner.answer(all, path, { kind: "Overtaken" });
     if (wait === undefined) return this.#atDeadline([{ when: [], act, go }]);
     const { wanted, count, onTimeout } = wait;
-    const { slot, members } = this.#wantedBy(wanted, place);
+    const { slot, members } = this.#slotAndAuthors(wanted, place);
     const among = members.filter((member) => member !== this.#self);
     const late = onTimeout === undefined ? [] : this.#atDeadline([{ when: [], act, go }]);
     return [{ when: [{ slots: [slot], among, least: count }], act, go }, ...late];
@@ -276,9 +279,9 @@ export class Planner {
       picks,
       selector = `${pending.purpose} ${label}`,
     } = this.#meaningOf(pending, protocol);
-    // Bind a selection to the device's own earlier decision too, because it can reach the same
-    // selection twice.
-    const bound = this.#setting.players
+    // No other device may have decided differently. For the selection of a member, that includes
+    // this device, which can reach the same selection twice.
+    const boundDevices = this.#setting.players
       .map(({ name }) => name)
       .filter((name) => name !== this.#self || pending.names !== undefined);
     const plans = (values: readonly string[], branchOf: (value: string) => string) =>
@@ -297,7 +300,7 @@ export class Planner {
           runner.written.add(slotFor(value));
           return decided(branch)(runner, all);
         };
-        const when = [{ slots, among: bound, least: 0, most: 0 }];
+        const when = [{ slots, among: boundDevices, least: 0, most: 0 }];
         return { ...way, when, decides: slotFor(value), go };
       });
     if (pending.names !== undefined) return plans(pending.names, (member) => member);
@@ -325,18 +328,23 @@ export class Planner {
     return plans(candidates, (picked) => (picked === this.#self ? picks : other));
   }
 
-  /** Returns the moves that complete a wait with the events that have arrived. */
+  /**
+   * Returns the moves that complete a wait. If the model tracks the step's value, each set of
+   * authors that can end the wait gets its own moves. Otherwise only their number matters. An
+   * optional wait can also end below its quorum, at its deadline or once the quorum is out of
+   * reach.
+   */
   #waitMoves(
     { path, place }: Standing,
     pending: Waiting,
     written: ReadonlySet<string>,
   ): readonly PlannedMove[] {
     const { wanted } = pending;
-    const { slot } = this.#wantedBy(wanted, place);
+    const { slot } = this.#slotAndAuthors(wanted, place);
     const quorum = quorumOf(pending, place.state.session.participants);
     const { authors: members, need, isOptional } = quorum;
     const slots = { slot, left: abortSlot(place.session), isChecked: wanted.accept !== undefined };
-    const isOwn = members.includes(this.#self) && written.has(slot);
+    const hasContributed = members.includes(this.#self) && written.has(slot);
     const answer = (authors: readonly string[] | undefined): PlannedMove["go"] => {
       const events = (authors ?? []).map((author) => eventOf(slot, author));
       const event = authors === undefined ? eventOf("", "") : events[0];
@@ -353,14 +361,14 @@ export class Planner {
       const act = { ...reads, heard: { slot, among: members } };
       // A later step pins this collect, that is, broadcasts which contributions count. It needs to
       // know that the quorum was reached, but not which devices formed it.
-      const isCounted = isOptional && this.#setting.isPinned(wanted.label);
-      const met = isCounted ? answer(Array.from({ length: need }, () => "")) : go;
+      const needsQuorumSize = isOptional && this.#setting.isPinned(wanted.label);
+      const met = needsQuorumSize ? answer(Array.from({ length: need }, () => "")) : go;
       const enough = { when: [{ slots: [slot], among: members, least: need }], act, go: met };
       if (!isOptional) return [enough];
       const short = shortConditions(quorum, slots).map((each) => ({ when: [each], act, go }));
       return [enough, ...short, ...this.#atDeadline([{ when: [], act, go }])];
     }
-    const sets = subsets(members).filter((set) => !isOwn || set.includes(this.#self));
+    const sets = subsets(members).filter((set) => !hasContributed || set.includes(this.#self));
     return sets.flatMap((set) => {
       const go = answer(set);
       const rest = members.filter((member) => !set.includes(member));
@@ -381,14 +389,19 @@ export class Planner {
   }
 
   /**
-   * Returns the moves of a step with `failover`. The vote is modelled as one shared decision, which
-   * needs a majority at the step.
+   * Returns the moves of a step with `failover`, in which a family votes on whether an optional
+   * event counts. The vote is modelled as one shared decision, which needs a majority at the step.
+   *
+   * The event can count if it was written, and can be skipped if its wait can time out or its
+   * author has aborted. With `--timeouts any`, a member can time out before it learns the outcome.
+   * Otherwise a majority that has reached the step finishes the vote, even if its members then
+   * crash.
    */
   #failoverMoves(located: Standing, pending: Waiting): readonly PlannedMove[] {
     const { path, place } = located;
     const { wanted } = pending;
     const { participants } = place.state.session;
-    const { slot, members } = this.#wantedBy(wanted, place);
+    const { slot, members } = this.#slotAndAuthors(wanted, place);
     const family = membersOf(participants, wanted.from);
     const voters = { slots: [voteSlot(place.session, wanted)], among: family };
     const need = majorityOf(family);
@@ -413,7 +426,8 @@ export class Planner {
     const step = { slot, left: abortSlot(place.session), isChecked: wanted.accept !== undefined };
     const tooFew =
       this.#setting.timeouts === "late" ? [{ ...voters, least: 0, most: need - 1 }] : [];
-    // A member that aborts after the vote has left its votes on the ledger.
+    // Aborts after the decision do not count as missing voters, because their votes remain on the
+    // ledger.
     const without = [decided(true), decided(false)];
     const gone = { slots: [step.left], without, among: family, least: family.length - need + 1 };
     return [
@@ -435,9 +449,9 @@ export class Planner {
    */
   #branchMoves({ path, place }: Standing, pending: Pending<"AwaitBranch">): readonly PlannedMove[] {
     const { label, alternatives } = pending;
-    const slots = alternatives.map(({ wanted }) => this.#wantedBy(wanted, place).slot);
+    const slots = alternatives.map(({ wanted }) => this.#slotAndAuthors(wanted, place).slot);
     return alternatives.map(({ branch, wanted }) => {
-      const { slot, members } = this.#wantedBy(wanted, place);
+      const { slot, members } = this.#slotAndAuthors(wanted, place);
       const without = slots.filter((each) => each !== slot);
       const text = `receives ${place.session}${wanted.label}`;
       return {
@@ -463,22 +477,27 @@ export class Planner {
   }
 
   /** Passes the event that announced a branch to the branch's first wait. */
-  #deliverBranchEvent(runner: MoveRunner, all: Place, path: PlacePath, told: string): Place {
+  #deliverBranchEvent(
+    runner: MoveRunner,
+    all: Place,
+    path: PlacePath,
+    branchPayload: string,
+  ): Place {
     const at = activePlaces(all).find((each) => each.path.join() === path.join());
     if (at === undefined) return all;
     const { pending } = at.place.state;
-    const isTold = (wanted: Wanted): boolean => {
-      const { slot, members } = this.#wantedBy(wanted, at.place);
-      return symbolicPayload(slot, members[0] ?? "") === told;
+    const isBranchEvent = (wanted: Wanted): boolean => {
+      const { slot, members } = this.#slotAndAuthors(wanted, at.place);
+      return symbolicPayload(slot, members[0] ?? "") === branchPayload;
     };
     if (pending?.kind === "AwaitBranch") {
-      const way = pending.alternatives.find(({ wanted }) => isTold(wanted));
+      const way = pending.alternatives.find(({ wanted }) => isBranchEvent(wanted));
       if (way === undefined) return all;
       const chosen = runner.answer(all, path, { kind: "Chosen", branch: way.branch });
-      return this.#deliverBranchEvent(runner, chosen, path, told);
+      return this.#deliverBranchEvent(runner, chosen, path, branchPayload);
     }
-    if (pending?.kind !== "AwaitEvent" || !isTold(pending.wanted)) return all;
-    const { slot, members } = this.#wantedBy(pending.wanted, at.place);
+    if (pending?.kind !== "AwaitEvent" || !isBranchEvent(pending.wanted)) return all;
+    const { slot, members } = this.#slotAndAuthors(pending.wanted, at.place);
     const isTracked = this.#setting.isTracked(pending.wanted.label);
     const event = isTracked ? eventOf(slot, members[0] ?? "") : eventOf("", "");
     return runner.answer(all, path, { kind: "Event", event });
@@ -493,7 +512,7 @@ export class Planner {
     pending: Pending<"CheckForEvent">,
   ): readonly PlannedMove[] {
     const { label, wanted, collected } = pending;
-    const { slot, members } = this.#wantedBy(wanted, place);
+    const { slot, members } = this.#slotAndAuthors(wanted, place);
     const sets = this.#setting.isTracked(label) ? subsets(members) : [[]];
     return sets.map((set) => {
       const events = set.map((author) => eventOf(slot, author));
@@ -565,7 +584,7 @@ export class Planner {
     const { place } = located;
     const { participants } = place.state.session;
     const slots = [abortSlot(place.session)];
-    const waited = pending === undefined ? undefined : this.#wantedBy(pending.wanted, place);
+    const waited = pending === undefined ? undefined : this.#slotAndAuthors(pending.wanted, place);
     const members = waited?.members ?? [];
     const isOptional = pending?.onTimeout !== undefined;
     const among = Object.values(participants)
@@ -612,7 +631,7 @@ export class Planner {
   }
 
   /** Returns the slot of the awaited event, and the devices that can write it. */
-  #wantedBy(wanted: Wanted, { state, session }: Place) {
+  #slotAndAuthors(wanted: Wanted, { state, session }: Place) {
     const { label, iteration, addressed } = wanted;
     const step = addressed === undefined ? label : addressedStep(label, this.#self);
     const members = authorsOf(wanted, state.session.participants);

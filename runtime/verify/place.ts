@@ -68,9 +68,10 @@ export class PlaceKeys {
     this.#isTracked = isTracked;
   }
 
+  /** Returns a JSON value that is equal for two places from which a device behaves the same. */
   of({ state, session, inner, winner }: Place): unknown {
     const { frames, performed, latest, sent, selected, pending } = state;
-    const at = [latest, ...frames.map(({ body, index }) => [this.#bodyOf(body), index])];
+    const at = [latest, ...frames.map(({ body, index }) => [this.#bodyId(body), index])];
     const within = inner.map((each) => this.of(each));
     const named = pending?.kind === "Compute" ? pending.names : undefined;
     return [
@@ -87,16 +88,20 @@ export class PlaceKeys {
     ];
   }
 
+  /**
+   * Returns the values of earlier steps that can still affect the device's behaviour, or all values
+   * if no `isTracked` was given.
+   */
   #liveFacts(state: InterpreterState): Facts {
     const isTracked = this.#isTracked;
     if (isTracked === undefined) return state.facts;
-    const pinned = pinsAhead(state);
+    const pinned = collectsPinnedLater(state);
     return Object.fromEntries(
       Object.entries(state.facts).filter(([label]) => isTracked(label) || pinned.includes(label)),
     );
   }
 
-  #bodyOf(body: ScriptBody): number {
+  #bodyId(body: ScriptBody): number {
     const known = this.#bodies.get(body);
     if (known !== undefined) return known;
     this.#bodies.set(body, this.#bodies.size);
@@ -108,19 +113,23 @@ export class PlaceKeys {
  * Returns the labels of the collects whose current value a later write can still need, because it
  * pins them: it broadcasts which contributions count.
  */
-function pinsAhead({ outer, frames, pending }: InterpreterState): readonly (string | undefined)[] {
+function collectsPinnedLater({
+  outer,
+  frames,
+  pending,
+}: InterpreterState): readonly (string | undefined)[] {
   const pinsIn = (body: ScriptBody) =>
     allNodes(body).flatMap((node) => (node.instruction === "WriteToLedger" ? [node.pins] : []));
   const isPastPayload = pending?.kind === "AwaitEvent";
   return [...outer, ...frames].flatMap((frame) => {
     const { body, index, loop } = frame;
-    const isAhead = frame === frames.at(-1) && !isPastPayload;
+    const includesCurrentStep = frame === frames.at(-1) && !isPastPayload;
     const repeated = loop === undefined ? [] : body;
     // Exclude collects inside the loop, because the next iteration starts without the current
     // values.
     const renewed = new Set(allNodes(repeated).map(({ label }) => label));
     return [
-      ...pinsIn(body.slice(isAhead ? index : index + 1)),
+      ...pinsIn(body.slice(includesCurrentStep ? index : index + 1)),
       ...pinsIn(repeated).filter((label) => !renewed.has(label)),
     ];
   });

@@ -1,6 +1,8 @@
 /**
- * Partial-order reduction: if a device's next moves are independent of all other devices' moves,
- * only that device's moves are explored.
+ * The model checker's partial-order reduction: if a device's next moves are independent of all
+ * other devices' moves, only that device's moves are explored. A move is enabled by conditions on
+ * which devices have written which slots (event names). Only a condition with an upper bound
+ * (`most`), which tests a lock or a shared decision, can turn from true to false.
  */
 import { allNodes } from "../../dsl/projection/script.ts";
 import type { ScriptBody, ScriptNode } from "../../dsl/projection/script.ts";
@@ -13,6 +15,7 @@ import { abortSlot, heldSlot } from "./move-runner.ts";
 import type { Traits } from "./traits.ts";
 import type { Timeouts } from "./model-setting.ts";
 
+/** The id of each device's automaton state. */
 type GlobalState = readonly number[];
 
 export class PartialOrderReduction {
@@ -20,7 +23,7 @@ export class PartialOrderReduction {
   readonly #traits: Traits;
   /** True if any wait can time out at any moment. */
   readonly #canTimeOutAnytime: boolean;
-  readonly #ahead = new Map<number, ReadonlySet<string>>();
+  readonly #futureWritesByState = new Map<number, ReadonlySet<string>>();
   readonly #locks = new Map<number, string>();
 
   constructor(automaton: Automaton, traits: Traits, timeouts: Timeouts) {
@@ -30,25 +33,28 @@ export class PartialOrderReduction {
   }
 
   /**
-   * Checks that the `moves` of a device in state `id` are independent: no other device can enable
-   * or disable one, and none changes a lock. A disabled move with the same target as an enabled one
-   * is ignored.
+   * Checks that the `moves` of a device in state `id` can be explored before all others: one is
+   * enabled, no other device can enable or disable any, and none changes a lock. Crashes and
+   * last-resort timeouts are ignored, as is a disabled move with the same target as an enabled one.
    */
   isSettled(moves: readonly Move[], world: GlobalState, id: number): boolean {
-    const open = new Set<number>();
-    const closed: Move[] = [];
+    const enabledTargets = new Set<number>();
+    const otherMoves: Move[] = [];
     for (const move of moves) {
       if (move.kind !== "step") continue;
       if (this.#locksOf(move.to) !== this.#locksOf(id)) return false;
-      if (move.when.every((each) => this.#isMet(each, world))) open.add(move.to);
-      else closed.push(move);
+      if (move.when.every((each) => this.#holdsForever(each, world))) enabledTargets.add(move.to);
+      else otherMoves.push(move);
     }
-    const isClosed = ({ when }: Move) => when.some((each) => this.#isImpossible(each, world));
-    return open.size > 0 && closed.every((move) => open.has(move.to) || isClosed(move));
+    const staysDisabled = ({ when }: Move) => when.some((each) => this.#isImpossible(each, world));
+    return (
+      enabledTargets.size > 0 &&
+      otherMoves.every((move) => enabledTargets.has(move.to) || staysDisabled(move))
+    );
   }
 
   /** Checks that `condition` holds and can never become false. */
-  #isMet(condition: Condition, world: GlobalState): boolean {
+  #holdsForever(condition: Condition, world: GlobalState): boolean {
     if (!this.#traits.holds(condition, world)) return false;
     // A shared decision counts as stable, because the first device to decide binds the others. A
     // lock does not.
@@ -59,20 +65,20 @@ export class PartialOrderReduction {
   #isImpossible(condition: Condition, world: GlobalState): boolean {
     const { slots, least, most } = condition;
     if (most !== undefined) return isDecision(condition) && !this.#traits.holds(condition, world);
-    const canEnd = slots.some(isAbort) && this.#canAbort(world);
-    const could = (id: number) => this.#mayGet(this.#automaton.stateOf(id), condition, canEnd);
+    const anyMayAbort = slots.some(isAbort) && this.#canAbort(world);
+    const could = (id: number) => this.#mayGet(this.#automaton.stateOf(id), condition, anyMayAbort);
     return this.#traits.count(condition, world, could) < least;
   }
 
   /**
-   * Checks whether a device may still come to satisfy the condition. `canEnd` means that any
-   * running device may still abort.
+   * Checks whether a device may still write a slot that the condition asks for. `anyMayAbort` is
+   * true if the condition asks for an abort, and any running device may still abort.
    */
-  #mayGet(state: DeviceState, { slots, without = [] }: Condition, canEnd: boolean): boolean {
+  #mayGet(state: DeviceState, { slots, without = [] }: Condition, anyMayAbort: boolean): boolean {
     const { place, written } = state;
     if (place === undefined || without.some((slot) => written.includes(slot))) return false;
     const ahead = this.#futureWrites(state);
-    return canEnd || slots.some((slot) => !isAbort(slot) && ahead.has(labelOf(slot)));
+    return anyMayAbort || slots.some((slot) => !isAbort(slot) && ahead.has(labelOf(slot)));
   }
 
   /**
@@ -89,7 +95,7 @@ export class PartialOrderReduction {
 
   /** Returns the labels of all steps that a device may still write. */
   #futureWrites(state: DeviceState): ReadonlySet<string> {
-    const known = this.#ahead.get(state.id);
+    const known = this.#futureWritesByState.get(state.id);
     if (known !== undefined) return known;
     const places = state.place === undefined ? [] : allPlaces(state.place);
     const bodies = places.flatMap(({ place }) =>
@@ -97,8 +103,8 @@ export class PartialOrderReduction {
         loop === undefined ? body.slice(index) : body,
       ),
     );
-    const ahead = new Set(bodies.flatMap(writtenIn));
-    this.#ahead.set(state.id, ahead);
+    const ahead = new Set(bodies.flatMap(writableLabels));
+    this.#futureWritesByState.set(state.id, ahead);
     return ahead;
   }
 
@@ -116,11 +122,11 @@ export class PartialOrderReduction {
  * Returns the labels that these steps can write, including the abort slot if they can abort a
  * session.
  */
-function writtenIn(body: ScriptBody): readonly string[] {
+function writableLabels(body: ScriptBody): readonly string[] {
   return allNodes(body).flatMap((node) => {
     // A call with `each` aborts the sessions that it no longer needs.
     if (node.instruction === "RunSubProtocol")
-      return [...writtenIn(node.script.steps), ...("each" in node ? [abortSlot("")] : [])];
+      return [...writableLabels(node.script.steps), ...("each" in node ? [abortSlot("")] : [])];
     // A block that loses aborts its calls.
     if (isRaceNode(node))
       return [

@@ -22,6 +22,11 @@ interface Device {
 /**
  * Returns the model's Promela source. A violated property fails an assertion: `stuck`, or two
  * values that differ.
+ *
+ * For each device, `s` holds its state id, `over` whether it has ended, `has` its traits (which
+ * events it has written), and `says` its result and the lock holders that it knows, as numbers.
+ * `BUSY` means that an ordinary move is enabled, and `LATE` a last-resort timeout.
+ * @param faults the maximum number of devices that crash
  */
 export function promelaOf(setting: ModelSetting, faults: number): string {
   return new PromelaModel(setting, faults).text();
@@ -33,7 +38,7 @@ class PromelaModel {
   readonly #names: readonly string[];
   readonly #devices: readonly Device[];
   readonly #traits = new Map<string, Trait>();
-  readonly #topics: readonly AgreedValue[];
+  readonly #agreedValues: readonly AgreedValue[];
   readonly #values = new Map<string, number>();
 
   constructor(setting: ModelSetting, faults: number) {
@@ -52,9 +57,9 @@ class PromelaModel {
         }
       }
     }
-    const parties = all.flatMap(({ written }) => written.filter((slot) => / by /.test(slot)));
-    const locks = new Set(parties.filter(isHeld).map((slot) => slot.replace(/by .*$/, "by ")));
-    this.#topics = [
+    const holderSlots = all.flatMap(({ written }) => written.filter((slot) => / by /.test(slot)));
+    const locks = new Set(holderSlots.filter(isHeld).map((slot) => slot.replace(/by .*$/, "by ")));
+    this.#agreedValues = [
       ({ ending: { results = [] } = {} }) =>
         results.length === 0 ? undefined : `result ${JSON.stringify(results)}`,
       ...[...locks].map(
@@ -87,7 +92,7 @@ class PromelaModel {
       `#define BUSY (${guards("step").join(" || ") || "false"})`,
       `#define LATE (${guards("late").join(" || ") || "false"})`,
       `int s[${count}]; bool over[${count}]; byte crashed;`,
-      `bool has[${Math.max(1, this.#traits.size * count)}]; short says[${this.#topics.length * count}];`,
+      `bool has[${Math.max(1, this.#traits.size * count)}]; short says[${this.#agreedValues.length * count}];`,
       "bool stuck;",
       "",
       "active proctype world() {",
@@ -143,9 +148,9 @@ class PromelaModel {
       const has = hasTrait(after, trait);
       return had === has ? [] : [`has[${at * count + index}] = ${has};`];
     });
-    const said = this.#topics.flatMap((topic, at) => {
-      const was = this.#valueOf(before && topic(before));
-      const is = this.#valueOf(topic(after));
+    const agreementUpdates = this.#agreedValues.flatMap((agreedValue, at) => {
+      const was = this.#numberFor(before && agreedValue(before));
+      const is = this.#numberFor(agreedValue(after));
       if (was === is) return [];
       const others = this.#names.flatMap((_, other) => {
         const theirs = `says[${at * count + other}]`;
@@ -153,10 +158,15 @@ class PromelaModel {
       });
       return [`says[${at * count + index}] = ${is};`, ...others];
     });
-    return [...traits, ...said, ...(after.ending === undefined ? [] : [`over[${index}] = true;`])];
+    return [
+      ...traits,
+      ...agreementUpdates,
+      ...(after.ending === undefined ? [] : [`over[${index}] = true;`]),
+    ];
   }
 
-  #valueOf(value: string | undefined): number {
+  /** Returns the number that stands for a value in Promela, or 0 for no value. */
+  #numberFor(value: string | undefined): number {
     if (value === undefined) return 0;
     const number = this.#values.get(value) ?? this.#values.size + 1;
     this.#values.set(value, number);

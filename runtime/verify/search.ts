@@ -1,6 +1,7 @@
 /**
  * The model checker's breadth-first search of all reachable states, which finds shortest
- * counterexamples first.
+ * counterexamples first. Each device (a player) is an automaton, whose moves have conditions on the
+ * slots (event names) that the devices have written.
  */
 import { Automaton } from "./automaton.ts";
 import type { Move } from "./automaton.ts";
@@ -72,6 +73,7 @@ export interface RunStep extends Transition {
   readonly names: readonly string[];
 }
 
+/** A violated property, with the run that leads to the violation. */
 export interface Found {
   readonly property: Claim;
   readonly path: readonly RunStep[];
@@ -91,7 +93,7 @@ export class StateSearch {
   readonly ends: GlobalState[] = [];
   readonly #options: SearchOptions;
   readonly #traits: Traits;
-  readonly #precedence: PartialOrderReduction;
+  readonly #partialOrder: PartialOrderReduction;
   readonly #symmetry: Symmetry | undefined;
   readonly #dead: DeadSlots | undefined;
   readonly #states: GlobalState[] = [];
@@ -113,7 +115,7 @@ export class StateSearch {
     this.names = setting.players.map(({ name }) => name);
     this.#roles = setting.players.map(({ script }) => script.role);
     this.#traits = new Traits(this.automaton, this.names);
-    this.#precedence = new PartialOrderReduction(this.automaton, this.#traits, setting.timeouts);
+    this.#partialOrder = new PartialOrderReduction(this.automaton, this.#traits, setting.timeouts);
     this.#symmetry =
       reductions.symmetry === false ? undefined : new Symmetry(setting, this.automaton);
     const isKept = (slot: string): boolean =>
@@ -166,23 +168,24 @@ export class StateSearch {
 
   /**
    * Returns the transitions from a global state. If one device's moves are independent of the
-   * others', it returns only those.
+   * others', it returns only those. A `late` move, a last-resort timeout, is included only if no
+   * ordinary move is enabled.
    */
   #next(world: GlobalState): readonly Transition[] {
     const crashed = world.filter((id) => this.automaton.stateOf(id).ending?.kind === "crashed");
     const canCrash = crashed.length < this.#options.faults;
     const all = world.map((id, player) => this.#enabled(world, id, player, canCrash));
-    const isOpen = (taken: Transition): boolean => taken.move.kind === "step";
+    const isOrdinary = (taken: Transition): boolean => taken.move.kind === "step";
     if (this.#options.reductions.order !== false) {
-      const alone = all.find((steps, player) => {
+      const independent = all.find((steps, player) => {
         const id = world[player] ?? 0;
         const moves = this.automaton.movesOf(id, this.names[player] ?? "");
-        return steps.some(isOpen) && this.#precedence.isSettled(moves, world, id);
+        return steps.some(isOrdinary) && this.#partialOrder.isSettled(moves, world, id);
       });
-      if (alone !== undefined) return alone.filter(({ move }) => move.kind !== "late");
+      if (independent !== undefined) return independent.filter(({ move }) => move.kind !== "late");
     }
     const steps = all.flat();
-    return steps.some(isOpen) ? steps.filter(({ move }) => move.kind !== "late") : steps;
+    return steps.some(isOrdinary) ? steps.filter(({ move }) => move.kind !== "late") : steps;
   }
 
   #enabled(
@@ -209,11 +212,11 @@ export class StateSearch {
     );
     const different = new Set(results).size;
     if (different > 1) this.#violate("differ", at);
-    const parties = states.flatMap(({ written }) =>
+    const holderSlots = states.flatMap(({ written }) =>
       written.filter((slot) => slot.startsWith(heldSlot("")) && slot.includes(" by ")),
     );
-    const locks = new Set([...new Set(parties)].map((slot) => slot.replace(/ by .*$/, "")));
-    if (locks.size < new Set(parties).size) this.#violate("holders", at);
+    const locks = new Set([...new Set(holderSlots)].map((slot) => slot.replace(/ by .*$/, "")));
+    if (locks.size < new Set(holderSlots).size) this.#violate("holders", at);
     if (steps.some(({ move }) => move.kind !== "crash")) return;
     if (states.some(({ ending }) => ending === undefined)) this.#violate("stuck", at);
     else this.ends.push(world);
@@ -254,6 +257,10 @@ export class StateSearch {
   }
 }
 
+/**
+ * Packs a global state into a string with one code point for each device. It skips the surrogate
+ * range, in which two ids could merge.
+ */
 function keyOf(world: GlobalState): string {
   return String.fromCodePoint(...world.map((id) => (id < 0xd800 ? id : id + 0x800)));
 }

@@ -1,15 +1,16 @@
 /**
  * A wait for a quorum ends early once too many authors have aborted or had their events rejected.
- * This module translates that rule of the interpreter into the model checker's conditions on
- * written slots.
+ * This module translates that rule of the interpreter into the model checker's conditions, which
+ * count the devices that have written a slot (a named event).
  */
 import { shortfallsOf } from "../interpreter/wait-rule.ts";
 import type { Quorum } from "../interpreter/wait-rule.ts";
 import type { Condition, Trait } from "./condition.ts";
 
 export interface StepSlots {
-  /** The slot of the step's events. `left` is the slot of the session's aborts. */
+  /** The slot of the step's events. */
   readonly slot: string;
+  /** The slot that a device writes when it aborts the session. */
   readonly left: string;
   /** True if an `accept` may reject an event, so that a written event may or may not count. */
   readonly isChecked: boolean;
@@ -17,7 +18,12 @@ export interface StepSlots {
 
 /**
  * Returns the conditions under which a wait ends below its quorum. Any one of them is enough.
- * @param counted the authors whose events count, if the model tracks them
+ *
+ * Each shortfall of the interpreter needs `least` authors in certain states: counted, declined or
+ * absent. In the model, an author is absent if it aborted without writing. A written event may be
+ * declined only if the step has an `accept`.
+ * @param counted the authors whose events count, if the model tracks them. They are left out of the
+ * conditions
  */
 export function shortConditions(
   quorum: Quorum,
@@ -27,11 +33,11 @@ export function shortConditions(
   const among = quorum.authors.filter((author) => counted?.includes(author) !== true);
   return shortfallsOf(quorum).flatMap(({ states, least }) => {
     const hasCounted = states.includes("counted");
-    const byWriting = isChecked || (hasCounted && counted === undefined);
-    const byLeaving = states.includes("absent");
-    if (!byWriting && !byLeaving) return [];
-    const trait: Trait = byWriting
-      ? { slots: byLeaving ? [slot, left] : [slot] }
+    const writersQualify = isChecked || (hasCounted && counted === undefined);
+    const abortersQualify = states.includes("absent");
+    if (!writersQualify && !abortersQualify) return [];
+    const trait: Trait = writersQualify
+      ? { slots: abortersQualify ? [slot, left] : [slot] }
       : { slots: [left], without: [slot] };
     return [{ ...trait, among, least: least - (hasCounted ? (counted?.length ?? 0) : 0) }];
   });

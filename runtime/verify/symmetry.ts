@@ -1,6 +1,7 @@
 /**
- * Symmetry reduction: the members of a family are interchangeable, so states that differ only in
- * their names are merged.
+ * The model checker's symmetry reduction. The members of a family, a role played by several
+ * devices, are interchangeable, so states that differ only in their names are merged. A global
+ * state (`world`) lists each device's state id by position.
  */
 import { getOrMake } from "../get-or-make.ts";
 import type { Facts, ScriptSession, Turn } from "../interpreter/instruction.ts";
@@ -8,6 +9,7 @@ import type { Automaton, DeviceEnd, DeviceState } from "./automaton.ts";
 import type { Place } from "./place.ts";
 import type { ModelSetting } from "./model-setting.ts";
 
+/** Maps each member's old name to its new name. */
 type Names = ReadonlyMap<string, string>;
 
 /** A global state after its members have been permuted. */
@@ -21,7 +23,7 @@ export class Symmetry {
   readonly #automaton: Automaton;
   readonly #families: readonly (readonly number[])[];
   readonly #names: readonly string[];
-  readonly #pattern: RegExp;
+  readonly #memberPattern: RegExp;
   readonly #shapes = new Map<number, string>();
   readonly #mentions = new Map<number, readonly number[]>();
   /** The cached renamings of device states, by permutation. */
@@ -35,12 +37,13 @@ export class Symmetry {
     );
     // Only the members of families have a number in their name, as in `voter 2`.
     const roles = setting.families.flatMap(([first = ""]) => first.replace(/ \d$/, ""));
-    this.#pattern = new RegExp(`\\b(?:${roles.join("|")}) \\d\\b`, "g");
+    this.#memberPattern = new RegExp(`\\b(?:${roles.join("|")}) \\d\\b`, "g");
   }
 
   /**
-   * Returns the representative of all global states that differ from `world` only in the members'
-   * names.
+   * Returns `world` with the members of each family sorted by their states, and renamed to match.
+   * Global states that differ only in the members' names usually get the same result. Ties in the
+   * sort can leave some unmerged.
    */
   canonical(world: readonly number[]): Renamed {
     const from = world.map((_, index) => index);
@@ -74,7 +77,7 @@ export class Symmetry {
 
   #mentionsIn(id: number): readonly number[] {
     return getOrMake(this.#mentions, id, () => {
-      const found = this.#automaton.textOf(id).match(this.#pattern) ?? [];
+      const found = this.#automaton.textOf(id).match(this.#memberPattern) ?? [];
       return this.#names.map((name) => found.filter((each) => each === name).length);
     });
   }
@@ -91,13 +94,13 @@ export class Symmetry {
   #shapeOf(id: number): string {
     const known = this.#shapes.get(id);
     if (known !== undefined) return known;
-    const shape = this.#automaton.textOf(id).replaceAll(this.#pattern, "?");
+    const shape = this.#automaton.textOf(id).replaceAll(this.#memberPattern, "?");
     this.#shapes.set(id, shape);
     return shape;
   }
 
   #rename(id: number, names: Names): number {
-    if (this.#automaton.textOf(id).search(this.#pattern) < 0) return id;
+    if (this.#automaton.textOf(id).search(this.#memberPattern) < 0) return id;
     return this.#automaton.intern(this.#renameState(this.#automaton.stateOf(id), names));
   }
 
@@ -169,10 +172,10 @@ export class Symmetry {
   }
 
   /**
-   * Renames the members in a pending instruction: in its input facts, and as its sender or
+   * Renames the members in a pending instruction: in its input values, and as its sender or
    * receiver.
-   * @param isSelected true if the receivers were selected. A whole family is written to in a fixed
-   * order under any names
+   * @param isSelected true if the step selected its receivers. Otherwise it writes to a whole
+   * family in a fixed order, so `to` marks its progress and is not renamed
    */
   #renamePending(
     pending: Place["state"]["pending"],
@@ -215,7 +218,7 @@ export class Symmetry {
    */
   #renameText(text: string, names: Names): string {
     if (text.startsWith("[")) return JSON.stringify(this.#renameValue(JSON.parse(text), names));
-    return text.replaceAll(this.#pattern, (name) => names.get(name) ?? name);
+    return text.replaceAll(this.#memberPattern, (name) => names.get(name) ?? name);
   }
 
   #renameValue(value: unknown, names: Names): unknown {

@@ -1,4 +1,4 @@
-/** A counterexample as structured steps, and as a Mermaid diagram. */
+/** Presents a counterexample of the model checker as structured steps, and as a Mermaid diagram. */
 import { present } from "../../dsl/support/defined-fields.ts";
 import type { Act } from "./move-runner.ts";
 import { hasTrait } from "./condition.ts";
@@ -13,7 +13,7 @@ export interface TraceStep {
   readonly from: readonly string[];
   /** For display only: the rest of a sentence that starts with the device's name. */
   readonly text: string;
-  /** The block that an arbiter records as the winner. */
+  /** For a race between parallel blocks, the block that the deciding role records as the winner. */
   readonly winner?: string;
 }
 
@@ -56,8 +56,9 @@ export function traceOf({ path }: Found, search: StateSearch): readonly TraceSte
 }
 
 /**
- * Describes an act with the symmetry reduction's renaming undone. A read names those of its senders
- * that had written by then.
+ * Describes one action of a move. The search permutes interchangeable devices between moves, so
+ * this restores the names that they have throughout the run. A read names those of its senders that
+ * had written by then.
  */
 function describeAct(
   { text, heard }: Act,

@@ -17,8 +17,8 @@ interface CachedCondition {
 export class Traits {
   readonly #automaton: Automaton;
   readonly #names: readonly string[];
-  readonly #asked = new Map<Condition, CachedCondition>();
-  readonly #known = new Map<string, (boolean | undefined)[]>();
+  readonly #byCondition = new Map<Condition, CachedCondition>();
+  readonly #answersByTrait = new Map<string, (boolean | undefined)[]>();
 
   constructor(automaton: Automaton, names: readonly string[]) {
     this.#automaton = automaton;
@@ -34,7 +34,7 @@ export class Traits {
 
   /** Counts the condition's devices that have its trait, or for which `could` returns true. */
   count(condition: Condition, world: readonly number[], could?: (id: number) => boolean): number {
-    const { players, known } = this.#ask(condition);
+    const { players, known } = this.#cacheFor(condition);
     let count = 0;
     for (const player of players) {
       const id = world[player] ?? -1;
@@ -44,15 +44,15 @@ export class Traits {
     return count;
   }
 
-  #ask(condition: Condition): CachedCondition {
-    const before = this.#asked.get(condition);
+  #cacheFor(condition: Condition): CachedCondition {
+    const before = this.#byCondition.get(condition);
     if (before !== undefined) return before;
     const { slots, without, among } = condition;
     const trait = JSON.stringify([slots, without]);
-    const known = this.#known.get(trait) ?? [];
-    this.#known.set(trait, known);
+    const known = this.#answersByTrait.get(trait) ?? [];
+    this.#answersByTrait.set(trait, known);
     const asked = { players: among.map((name) => this.#names.indexOf(name)), known };
-    this.#asked.set(condition, asked);
+    this.#byCondition.set(condition, asked);
     return asked;
   }
 }

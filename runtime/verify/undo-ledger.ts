@@ -12,6 +12,10 @@ import type { TraceStep } from "./trace.ts";
 import type { ModelEvent } from "./undo-rule.ts";
 import type { Player } from "./model-setting.ts";
 
+/**
+ * A `confirmation` says that a role has finished its steps, and a `completion` that it has ended
+ * successfully. A `timeout` and a `cancellation` are aborts.
+ */
 export type EntryKind = "message" | "confirmation" | "completion" | "timeout" | "cancellation";
 
 export interface Entry extends ModelEvent {
@@ -54,7 +58,7 @@ export class EntryTable {
 
   /**
    * Returns the entry that follows a decider's `earlier` entries.
-   * @param slot the slot, if the entry is a message
+   * @param slot for a message, its step's name, followed by `#` and the iteration if that is not 0
    */
   after(
     earlier: readonly Entry[],

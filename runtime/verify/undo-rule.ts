@@ -2,8 +2,8 @@
  * Lets the model checker ask the runtime's own rules whether a role keeps or undoes its side
  * effects, by giving them a stub role over a model ledger. A role that has aborted is in doubt
  * until the ledger decides that. A role with side effects also holds: it delays its completion
- * until the others have confirmed. A commit point is a message after which earlier steps are never
- * undone.
+ * until the others have confirmed that their steps are finished. A commit point is a message after
+ * which earlier steps are never undone.
  */
 import { labelOf } from "../event/addressed.ts";
 import type { SignedEvent } from "../event/envelope.ts";
@@ -34,6 +34,7 @@ export type ModelEvent = Pick<
 
 export interface ModelLedger {
   readonly events: readonly ModelEvent[];
+  /** Checks whether the event with the hash `first` is in the causal past of `second`. */
   readonly isBefore: (first: string, second: string) => boolean;
 }
 
@@ -46,7 +47,8 @@ export class UndoRule {
   /** True if the role waits before completing even when it has nothing to undo. */
   readonly alwaysHolds: boolean;
   /**
-   * True if the last decision depended on this role's identity. Otherwise it applies to every role.
+   * True if the latest `decisionAt` read this role's own script or device. Otherwise its answer
+   * applies to every role.
    */
   isPersonal = false;
   readonly commitPoints: readonly CommitPoint[];
@@ -70,13 +72,17 @@ export class UndoRule {
     this.commitPoints = commitPointsOf(this.#role.env);
   }
 
+  /**
+   * The single-device roles that the session cannot do without. Among peers, their records decide
+   * the outcome.
+   */
   get requiredRoles(): readonly string[] {
     return requiredRoles(this.#role.env);
   }
 
   /**
-   * The roles whose events the server's rule also reads. Read this before passing any ledger to the
-   * rule.
+   * In a session with a server, the roles whose events decide the outcome: the server's own, and
+   * those whose end or messages it waits for. Read this before passing any ledger to the rule.
    */
   get servedRoles(): readonly string[] {
     const senders = pendingSenders(this.#role).map(({ role }) => role);
@@ -92,14 +98,16 @@ export class UndoRule {
     this.isPersonal = false;
     const role = this.#role;
     if (serverRoles(role.env).length === 0) return outlookOf(role).decision;
-    // A client can lose its connection at any point.
+    // A client may have to decide without the server's outcome, because it can lose its connection
+    // at any point.
     return serverDecision(role) ?? (failsWithoutServer(role) ? "undo" : undefined);
   }
 
   /**
    * Checks whether the role, having aborted, must wait for a possible commit point before it
    * undoes.
-   * @param hasOwn true if the ledger has the role's own messages
+   * @param hasOwn true if the ledger has the role's own messages. If not, any message that a commit
+   * point needs is assumed sent
    */
   awaitsCommitAt(ledger: ModelLedger, hasOwn: boolean): boolean {
     this.#ledger = ledger;
@@ -109,20 +117,21 @@ export class UndoRule {
   }
 
   /**
-   * Counts the commit points that take effect. The causal past of a server's abort stands in for
-   * its final record.
+   * Counts the commit points in the ledger that take effect. If the server has aborted, a client's
+   * commit point counts only if it is in the causal past of that abort. The real server lists those
+   * in a final record, which the model lacks.
    */
   commitsAt(ledger: ModelLedger): number {
     this.#ledger = ledger;
     const { env } = this.#role;
     const abort = serverAbort(env);
-    const { length: served } = serverRoles(env);
+    const { length: serverRoleCount } = serverRoles(env);
     const client = { ...env, device: { ...env.device, id: "" } };
     return env.ledger.events({ session: "" }).filter((event) => {
       if (!this.isCommit(event)) return false;
       // If the server has several roles, count only its own commit points, because the model does
       // not order those roles' events.
-      if (event.author === SERVER || served > 1) return event.author === SERVER;
+      if (event.author === SERVER || serverRoleCount > 1) return event.author === SERVER;
       return abort ? ledger.isBefore(event.hash, abort.hash) : isBinding(client, event);
     }).length;
   }

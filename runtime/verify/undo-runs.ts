@@ -12,8 +12,12 @@ import type { StateSearch } from "./search.ts";
  * on `undo`.
  */
 export interface UndoRun {
+  /** The history of each decider. */
   readonly deciders: readonly DeviceHistory[];
-  /** The players that are not deciders, have something to undo, and whose scripts return. */
+  /**
+   * The players that are not deciders, have something to undo, and whose scripts return. `returned`
+   * is the player's causal past at that moment.
+   */
   readonly followers: readonly { readonly player: number; readonly returned: Clock }[];
 }
 
@@ -28,12 +32,15 @@ export function undoRunsOf(
   deciders: readonly number[],
   hasMessages: boolean,
 ): readonly UndoRun[] {
-  const cut = (clock: Clock): Clock => deciders.map((at) => (hasMessages ? (clock[at] ?? 0) : 0));
+  const toDeciderClock = (clock: Clock): Clock =>
+    deciders.map((at) => (hasMessages ? (clock[at] ?? 0) : 0));
   const runs = search.ends.map((world): UndoRun => {
     const states = world.map((id) => search.automaton.stateOf(id));
     const all = historiesOf(states, search.names).map(({ sent, returned, hasUndo }) => ({
-      sent: hasMessages ? sent.map(({ slot, clock }) => ({ slot, clock: cut(clock) })) : [],
-      returned: returned && cut(returned),
+      sent: hasMessages
+        ? sent.map(({ slot, clock }) => ({ slot, clock: toDeciderClock(clock) }))
+        : [],
+      returned: returned && toDeciderClock(returned),
       hasUndo: hasUndo && returned !== undefined,
     }));
     return {
@@ -43,14 +50,14 @@ export function undoRunsOf(
       ),
     };
   });
-  return longest(runs);
+  return withoutPrefixes(runs);
 }
 
 /**
  * Drops the runs that are prefixes of others. A device can abort anywhere, so a longer run covers
  * them.
  */
-function longest(runs: readonly UndoRun[]): readonly UndoRun[] {
+function withoutPrefixes(runs: readonly UndoRun[]): readonly UndoRun[] {
   const kept: { run: UndoRun; parts: ReadonlySet<string> }[] = [];
   const all = runs.map((run) => ({ run, parts: new Set(partsOf(run)) }));
   for (const one of all.toSorted((a, b) => b.parts.size - a.parts.size)) {

@@ -1,12 +1,14 @@
 /**
  * Model-checks compensation: that all roles keep their side effects or all undo them, that none
- * undoes a step that a commit point has made final, and that none waits for ever to find out (stays
- * in doubt). The deciders are the roles whose records settle this.
+ * undoes a step that a commit point (a message that makes earlier steps final) covers, and that
+ * none waits for ever to find out (stays in doubt). The deciders are the roles whose records settle
+ * this. A decider writes its messages, usually a confirmation that its steps are finished, and an
+ * end record: a completion or an abort.
  *
- * For each run of the scripts, it builds every causally closed ledger of the deciders' entries, one
- * entry at a time, while any role may be cancelled or time out at any point. Those ledgers are also
- * all the views that a device can have. So the roles can disagree only if one ledger contains both
- * a view that keeps and a view that undoes.
+ * For each run of the scripts, the search builds every causally closed ledger of the deciders'
+ * entries, one entry at a time, while any role may be cancelled or time out at any point. Those
+ * ledgers are also all the views that a device can have. So the roles can disagree only if one
+ * ledger contains both a view that keeps and a view that undoes.
  */
 import { confirmedStep } from "../event/record.ts";
 import { getOrMake } from "../get-or-make.ts";
@@ -59,6 +61,7 @@ interface Ledger {
   releases: readonly (readonly Clock[])[];
 }
 
+/** A role's decision to undo, with the number of effective commit points that it had seen. */
 interface Undone {
   readonly commits: number;
   readonly step: TraceStep;
@@ -226,8 +229,8 @@ export class UndoSearch {
       ledger.outcomes = { ...ledger.outcomes, [decision]: step };
     };
     for (const [at, modelRole] of this.#deciders.entries()) {
-      const isKept = run.deciders[at]?.hasUndo === true || entries.every(hasCompleted);
-      if (isKept && hasCompleted(entries[at] ?? [])) note("keep", modelRole, "");
+      const completionMeansKeep = run.deciders[at]?.hasUndo === true || entries.every(hasCompleted);
+      if (completionMeansKeep && hasCompleted(entries[at] ?? [])) note("keep", modelRole, "");
     }
     for (const modelRole of this.#abortedRoles(entries)) {
       const decision = this.#undoDecision(modelRole, ledger);
@@ -301,13 +304,13 @@ export class UndoSearch {
     const waiting = this.#rolesAwaitingCompletion(entries, run).filter(
       (one) => this.#completionVerdict(one, ledger) === "waits",
     );
-    const isAtRest = this.#deciders.every((modelRole, at) => {
+    const haveDecidersStopped = this.#deciders.every((modelRole, at) => {
       const own = entries[at] ?? [];
       return hasAborted(own) || hasCompleted(own) || waiting.includes(modelRole);
     });
-    if (!isAtRest) return;
-    const open = this.#abortedRoles(entries).filter((one) => this.#isInDoubt(one, ledger));
-    const [modelRole] = [...waiting, ...open];
+    if (!haveDecidersStopped) return;
+    const inDoubt = this.#abortedRoles(entries).filter((one) => this.#isInDoubt(one, ledger));
+    const [modelRole] = [...waiting, ...inDoubt];
     if (modelRole !== undefined)
       violate("doubt", traceNote(modelRole.player.name, "stays in doubt"));
   }
@@ -341,15 +344,15 @@ export class UndoSearch {
   }
 
   /**
-   * Returns the deciders on the party's device, including itself. They complete together or not at
-   * all.
+   * Returns the positions of the deciders on this role's device, including the role itself. They
+   * complete together or not at all.
    */
   #decidersOnDevice({ rule }: ModelRole): readonly number[] {
     return this.#deciders.flatMap((each, at) => (each.rule.device === rule.device ? at : []));
   }
 
   /** Returns the minimal causal pasts at which all the given deciders may complete. */
-  #completions(
+  #completionPasts(
     { entries, releases }: Ledger,
     run: UndoRun,
     siblings: readonly number[],
@@ -387,7 +390,7 @@ export class UndoSearch {
     if (own.at(-1)?.kind === "confirmation") {
       const siblings = this.#decidersOnDevice(modelRole);
       const isDecided = siblings.some((at) => hasCompleted(entries[at] ?? []));
-      const pasts = this.#completions(ledger, run, siblings);
+      const pasts = this.#completionPasts(ledger, run, siblings);
       return [
         ...(isDecided ? [] : aborts),
         ...pasts.flatMap((past) => records("completion", past)),
@@ -403,7 +406,7 @@ export class UndoSearch {
         { author, decider, kind: "message", clock },
         slot,
       );
-      return this.#isTooLate(entry, modelRole, entries) ? aborts : [...aborts, entry];
+      return this.#isCommitAfterAbort(entry, modelRole, entries) ? aborts : [...aborts, entry];
     }
     if (returned === undefined || !hasMessagesOf(returned, entries)) return aborts;
     return [
@@ -416,7 +419,7 @@ export class UndoSearch {
    * Checks whether a message is a commit point that a server would not send, because one of its
    * roles has aborted.
    */
-  #isTooLate(message: Entry, modelRole: ModelRole, entries: Entries): boolean {
+  #isCommitAfterAbort(message: Entry, modelRole: ModelRole, entries: Entries): boolean {
     return (
       modelRole.rule.isCommit(message) &&
       this.#decidersOnDevice(modelRole).some((at) => hasAborted(entries[at] ?? []))

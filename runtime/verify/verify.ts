@@ -16,7 +16,10 @@ import { UndoSearch } from "./undo-search.ts";
 import { ModelSetting, withCalled } from "./model-setting.ts";
 import type { ModelOptions } from "./model-setting.ts";
 
-/** The entry of `unreached` if there is no run in which every device returns. Programs compare it. */
+/**
+ * The text that `Verification.unreached` lists if there is no run in which every device returns.
+ * Programs compare it, so it must not change.
+ */
 export const SUCCESSFUL_RUN = "an end at which all are done";
 
 export interface VerifyOptions extends ModelOptions {
@@ -50,7 +53,10 @@ export interface Verification {
   readonly ends: number;
   /** True if every reachable state was explored. */
   readonly isExhaustive: boolean;
-  /** Set if only the check of compensation stopped at the limit. */
+  /**
+   * Set if the main search finished, but the check of compensation (that all roles keep their side
+   * effects or all undo them) stopped at the limit.
+   */
   readonly unfinished?: "compensation";
   readonly counterexamples: readonly Counterexample[];
   /**
@@ -96,7 +102,7 @@ export function verifierOf(
     states: undo?.size ?? 0,
     violations: [...(undo?.violations ?? [])],
   };
-  return (faults) => check(scripts, setting, { ...searching, faults }, compensation);
+  return (faults) => searchAndReport(scripts, setting, { ...searching, faults }, compensation);
 }
 
 interface CompensationCheck extends Pick<Verification, "isExhaustive" | "states"> {
@@ -107,7 +113,7 @@ interface CompensationCheck extends Pick<Verification, "isExhaustive" | "states"
  * Runs the main search for one number of crashes, and combines its result with that of the
  * compensation check.
  */
-function check(
+function searchAndReport(
   scripts: Readonly<Record<string, Script>>,
   setting: ModelSetting,
   searching: SearchOptions,
@@ -121,12 +127,12 @@ function check(
       counterexampleOf(property, trace, search.names),
     ),
   ];
-  const isGood = (outcome: string) => !/gave up|crashed|stuck/.test(outcome);
+  const isAllReturned = (outcome: string) => !/gave up|crashed|stuck/.test(outcome);
   const expected = branchesOf(Object.values(scripts));
   const isEndless = withCalled(Object.values(scripts)).some((each) => endlessLoops(each).size > 0);
   const unreached = [
     ...expected.filter((branch) => !search.branches.has(branch)),
-    ...(isEndless || [...search.outcomes].some(isGood) ? [] : [SUCCESSFUL_RUN]),
+    ...(isEndless || [...search.outcomes].some(isAllReturned) ? [] : [SUCCESSFUL_RUN]),
   ];
   return {
     holds: counterexamples.length === 0 && (unreached.length === 0 || !isExhaustive),

@@ -1,4 +1,8 @@
-/** Ends a role's waits when its session is aborted, and builds the resulting errors. */
+/**
+ * Ends a role's waits when its session is aborted, and builds the resulting errors. A device that
+ * aborts writes an abort record to the ledger. Not every record ends the session: one member of a
+ * family (a role played by several devices) can abort while the others continue.
+ */
 import { ProtocolError } from "../../dsl/errors/errors.ts";
 import type { Blame, ErrorPlace, ProtocolErrorReason } from "../../dsl/errors/errors.ts";
 import type { WaitScope, Watch } from "./watch.ts";
@@ -20,7 +24,7 @@ export interface AbortCause {
 export interface Aborts {
   /** The devices that have aborted. */
   readonly by: readonly string[];
-  /** The devices that have aborted in the role that this wait is for. */
+  /** The devices that have aborted in the role from which this wait expects events. */
   readonly left: readonly string[];
   /** The author and the text of the first abort record. */
   readonly first?: { readonly author: string; readonly reason: string };
@@ -33,6 +37,7 @@ export interface Aborts {
   readonly decided: boolean;
 }
 
+/** The context of a wait inside a session, with access to the session's abort records. */
 export interface SessionWait extends WaitScope {
   /**
    * Reads the session's abort records.
@@ -60,7 +65,8 @@ export const computeAlike =
   "Check that schemas and steps at everyone do not depend on a library version, locale, clock or mutable state; or let one role compute the value and broadcast it";
 
 /**
- * Returns a watch without a deadline that ends when the session is aborted. Other waits extend it.
+ * Returns the options for a `waitFor` that has no deadline, and ends with an error once the session
+ * is aborted. Other waits override parts of them.
  */
 export function abortWatch(wait: SessionWait): Watch<ProtocolError, never> {
   // Copy the fields by name, because this runs for every action and spreading `wait` is several
@@ -88,6 +94,10 @@ export function abortWatch(wait: SessionWait): Watch<ProtocolError, never> {
   };
 }
 
+/**
+ * Builds the `Aborted` error of a wait. It names the author of the abort that ended the session, or
+ * all devices that aborted if the session continues.
+ */
 export function abortedError(
   { by, cause, decided }: Aborts,
   where: ErrorPlace,

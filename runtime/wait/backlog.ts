@@ -1,4 +1,9 @@
-/** The events that a device's relay or server holds for it, and that it has not applied yet. */
+/**
+ * A backlog is the events that a device's relay or server holds for it, and that it has not applied
+ * yet. A role must not act or time out on such an incomplete view. The same interface reports a
+ * host's other reasons to delay a timeout, such as a stall, in which a server's failed step waits
+ * for an operator's retry.
+ */
 import type { SessionState } from "../account/sessions.ts";
 import type { Lateness } from "./lateness.ts";
 import type { StallPeriod } from "./stall-periods.ts";
@@ -18,7 +23,8 @@ export interface Backlog {
   /** Calls `wake` when `isUnread` may have changed. Returns a function that unsubscribes. */
   watch(wake: () => void): () => void;
   /**
-   * On a server, returns true if an answer that was stored before this deadline has not become a
+   * Returns true if a wait with this deadline must not time out yet, because earlier work comes
+   * first. For example, a server has stored a person's answer in time, but has not sent it as a
    * message yet.
    */
   readonly holds?: (deadline: number) => boolean;
@@ -32,18 +38,18 @@ export interface Backlog {
   /** @internal On a server, tracks the time in which its roles were not run. */
   readonly lateness?: Lateness;
   /**
-   * On a client, returns the epoch in which it last sent events that had waited for a connection,
+   * On a client, returns the epoch in which it last sent events that it had queued while offline,
    * or `-Infinity`.
    */
   readonly lateDelivery?: () => number;
   /**
-   * @internal On a client, returns the epoch in which its server was last stalled, or `-Infinity`.
-   * A running action that can stall counts too.
+   * @internal On a client, returns the latest epoch in which its server was stalled, or ran an
+   * action that could stall. Returns `-Infinity` if there is none.
    */
   readonly lastStall?: () => number;
   /**
-   * Narrows the backlog to one session, if the host can. Calling it on a narrowed backlog adds a
-   * session that the first one calls.
+   * Returns a backlog of only this session's events, if the host can tell sessions apart. On such a
+   * narrowed backlog, it adds a nested session that the first one calls.
    */
   of?(session: BacklogScope): Backlog;
 }

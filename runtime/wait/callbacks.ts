@@ -1,9 +1,11 @@
 /**
- * Detects the deadlock in which `close` waits for a user's function that waits for `close`.
+ * Detects the deadlock in which a host's `close` waits for a user's function that itself awaits
+ * `close`. That function's `close` then resolves without waiting for it.
  *
- * V8's async stack trace lists the functions that await the current one, and costs nothing until it is taken. With
- * `AsyncLocalStorage`, Node 20 slows every promise, and a function that calls `close` without awaiting it would be cut off too.
- * A deadlock that is not detected, as in another engine, ends at `closeTimeout`.
+ * The detection uses V8's async stack trace, which lists the functions that await the current one
+ * and costs nothing until it is taken. `AsyncLocalStorage` would slow every promise in Node 20, and
+ * would also match a function that calls `close` without awaiting it. A deadlock that is not
+ * detected, as in another engine, ends at `closeTimeout`.
  */
 import type { Awaitable } from "../../dsl/model/action.ts";
 import { flushMicrotasks, isPromise } from "../task.ts";
@@ -15,11 +17,17 @@ interface Call {
   readonly session: string;
   /** Awaits the user's promise, and so represents it in an async stack trace. */
   readonly frame: () => Promise<unknown>;
-  /** Set once the call is known to await `close`. */
+  /**
+   * Called when the user's function settles. It is set only once the function is known to await
+   * `close`, and so also marks that.
+   */
   onReturn?: () => void;
 }
 
-/** The running `once` actions and callbacks of one host. */
+/**
+ * Tracks the user functions of one host that its `close` waits for: callbacks, and the actions of
+ * steps with `once`.
+ */
 export class Callbacks {
   readonly running = new Set<Call>();
   /** Notified when the answer of `awaitsClose` may have become true. */
@@ -68,6 +76,7 @@ export class Shutdown {
   readonly #closed: Promise<void>;
   readonly #options: ShutdownOptions;
   readonly #deadline: number;
+  /** The tracked functions that await `close` and have not returned yet. */
   readonly #callers = new Set<Call>();
   readonly #changes = new Notifier();
   #isClosed = false;
@@ -85,7 +94,8 @@ export class Shutdown {
 
   /**
    * Returns the promise for `close` to return. A tracked function that awaits it waits only for the
-   * shutdown. Any other caller also waits for those functions.
+   * shutdown. Any other caller also waits until those functions have returned, or `timeoutMs` has
+   * passed.
    */
   async wait(): Promise<void> {
     const { time } = this.#options;

@@ -1,4 +1,8 @@
-/** Ends a task that is waiting for a user's promise, such as an `accept`, an asynchronous schema or `save`. */
+/**
+ * Ends a task that is waiting for a user's promise, such as an `accept` check, an asynchronous
+ * schema or `save`, once its session has ended. Otherwise a promise that never settles would keep
+ * the role running. The promise first gets a grace period.
+ */
 import type { ProtocolError } from "../../dsl/errors/errors.ts";
 import type { Pause, Task } from "../task.ts";
 import { nowOf } from "../time/time-source.ts";
@@ -7,6 +11,7 @@ import type { SessionWait } from "./aborts.ts";
 import { waitFor } from "./watch.ts";
 
 export interface Interruption {
+  /** Returns the context for waiting in the role's session. */
   readonly wait: () => SessionWait;
   /** Returns the session's error, if it has ended. */
   readonly end: () => ProtocolError | undefined;
@@ -19,8 +24,9 @@ export interface Interruption {
 }
 
 /**
- * Runs a task, and interrupts its waits for user promises if the session ends. Its waits for events
- * end by themselves.
+ * Runs a task, and interrupts its waits for user promises if the session ends. Other pauses pass
+ * through: waits for events (`wake`) and for actions (`acting`) end by themselves, and storage
+ * writes (`isWriting`) must finish.
  * @throws ProtocolError the session's error, after closing the task
  */
 export function* interruptible<Result>(task: Task<Result>, by: Interruption): Task<Result> {
@@ -39,6 +45,10 @@ export function* interruptible<Result>(task: Task<Result>, by: Interruption): Ta
   }
 }
 
+/**
+ * Waits until the paused task can continue. If the session ends first and the grace period passes,
+ * aborts the role and throws.
+ */
 function* awaitPromise(
   { until }: Pause,
   { wait, end, grace, isUrgent, abort }: Interruption,

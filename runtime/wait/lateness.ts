@@ -2,15 +2,15 @@
  * Keeps a server's own downtime from timing its sessions out. If the server plays both the sender
  * and the receiver of a message and is down for an hour, the receiver's wait must not expire before
  * the sender has had its time. So an outage, in which the roles could have acted but were not run,
- * extends the deadlines between those roles. Sleeps, waits for clients and the deadlines of open
- * prompts keep running.
+ * extends the deadlines between those roles. This extension is called lateness. Sleeps, waits for
+ * clients and the deadlines of open prompts (questions to a person) keep running.
  */
 import { Notifier } from "../time/notifier.ts";
 import type { TimeSource } from "../time/time-source.ts";
 import { withOutage } from "./outages.ts";
 import type { Outage } from "./outages.ts";
 
-/** The messages that a wait is for, or that a prompt leads to. */
+/** Identifies the messages that a wait is for, or that are sent once a prompt is answered. */
 export interface Awaited {
   readonly session: string;
   readonly labels: readonly string[];
@@ -21,11 +21,15 @@ export interface Awaited {
    * retry) extend those, and outages do not.
    */
   readonly ignoresLateness?: true;
-  /** Set if the deadline is a date. Nothing extends it if the message comes from a prompt. */
+  /**
+   * Set if the deadline is a calendar date rather than a duration. If the message depends on a
+   * prompt, nothing extends such a deadline.
+   */
   readonly isDated?: true;
   /**
-   * Called at the deadline. Returns true if the server's action for the message is overdue and has
-   * been stalled, so that the wait continues.
+   * Called at the deadline. If the server's own action for the message is overdue, this may stall
+   * that step, so that it waits for an operator's retry. Returns true in that case, and the wait
+   * continues.
    */
   readonly stallAuthor?: () => boolean;
   /** Set with `stallAuthor` if a timeout would fail the waiting role. */
@@ -44,8 +48,8 @@ export const JITTER = 1;
 const PROBE_SHARE = 1 / 8;
 
 /**
- * Tracks the outages of all the server's roles in one session. The host stores `outages`, and
- * reports those that no late timer reveals.
+ * Tracks the outages of all the server's roles in one session. It detects an outage when a timer
+ * fires late. The host reports other outages with `begin`, and stores `outages` across restarts.
  */
 export class Lateness {
   readonly #changes = new Notifier();
@@ -62,8 +66,8 @@ export class Lateness {
   /** The known prompts, each with the epoch at which it expired, or `Infinity` while it is open. */
   readonly #prompts = new Map<Awaited, number>();
   /**
-   * A function for each running wait that returns its deadline, mapped to the awaited messages if
-   * lateness extends the wait.
+   * The running waits. Each key returns the wait's current deadline. The value is the awaited
+   * messages, or `undefined` if outages do not extend that wait.
    */
   readonly #timers = new Map<() => number, Awaited | undefined>();
   #past: readonly Outage[];
@@ -95,7 +99,7 @@ export class Lateness {
   begin(from: number = this.#time.epoch()): () => void {
     const outage = { from: Math.floor(from) };
     this.#ongoing.add(outage);
-    return () => void (this.#ongoing.delete(outage) && this.#add(outage.from));
+    return () => void (this.#ongoing.delete(outage) && this.#addOutageSince(outage.from));
   }
 
   /**
@@ -129,8 +133,9 @@ export class Lateness {
   }
 
   /**
-   * Registers an open prompt, and returns a function that closes it. Waits for an expired prompt
-   * get no further extension.
+   * Registers an open prompt, and returns a function that closes it. A withdrawn prompt is
+   * forgotten. An expired one is remembered if it had a date or overlapped an outage, so that the
+   * waits for its answer get no further extension.
    */
   addPrompt(prompt: Awaited): (end: "expired" | "withdrawn") => void {
     const spansOutage = (): boolean =>
@@ -168,8 +173,8 @@ export class Lateness {
   }
 
   /**
-   * Records an outage if a timer is overdue, which shows that the process was suspended or lacked
-   * its lease. Call it before a wait times out.
+   * Records an outage if a timer is overdue, which shows that the process was suspended or did not
+   * hold the session's lease. Call it before a wait times out.
    */
   checkTimers(): void {
     const ends = Array.from(this.#timers.keys(), (end) => end());
@@ -191,6 +196,7 @@ export class Lateness {
     this.#probe = { at, cancel };
   }
 
+  /** Cancels the timer of `probe`, and records an outage if it is overdue. */
   stopProbing(): void {
     if (this.#probe === undefined) return;
     this.#probe.cancel();
@@ -200,10 +206,10 @@ export class Lateness {
 
   #addIfOverdue(due: number): void {
     const from = Math.floor(due);
-    if (from + JITTER < this.#time.epoch()) this.#add(from);
+    if (from + JITTER < this.#time.epoch()) this.#addOutageSince(from);
   }
 
-  #add(from: number): void {
+  #addOutageSince(from: number): void {
     this.#past = withOutage(this.#past, [from, this.#time.epoch()]);
   }
 }

@@ -7,11 +7,15 @@
 export type Outage = readonly [from: number, to: number];
 
 /**
- * Bounds the list, because a stream can be woken any number of times and each write of its session
- * stores the whole list.
+ * The most outages that are kept. A long-lived session can have any number, and each write of the
+ * session stores the whole list.
  */
 const MAX_OUTAGES = 16;
 
+/**
+ * Adds an outage, and merges it with those that it touches. Beyond `MAX_OUTAGES`, the shortest is
+ * folded into its successor.
+ */
 export function withOutage(outages: readonly Outage[], [from, to]: Outage): readonly Outage[] {
   if (to <= from) return outages;
   const before = outages.filter(([, end]) => end < from);
@@ -31,8 +35,8 @@ export function extendedBy(outages: readonly Outage[], deadline: number, since: 
 }
 
 /**
- * Merges the shortest outage into the next one, so that a wait that spans both keeps its whole
- * extension.
+ * Removes the shortest outage other than the last, and makes the next one begin earlier by its
+ * length. A wait that spans both keeps its whole extension.
  */
 function withoutShortest(outages: readonly Outage[]): readonly Outage[] {
   const lengths = outages.slice(0, -1).map(([from, to]) => to - from);

@@ -1,6 +1,7 @@
 /**
- * Extends deadlines after a stall, in which a server's failed step waits for the operator. Time
- * stops for all roles of the session, so that none gets ahead of the stalled role.
+ * Extends deadlines after a stall, in which a server's failed step waits for an operator to retry
+ * it. The time from the step's first attempt to the end of the stall counts against no deadline of
+ * the session, so that no other role times out while waiting for the stalled one.
  */
 import { extendedBy, withOutage } from "./outages.ts";
 import type { Outage } from "./outages.ts";
@@ -33,6 +34,7 @@ export function withStallPeriod(
   return [[second[0] - length, second[1] - length, second[2]], ...rest];
 }
 
+/** Returns the total length of the periods in epochs, including their failed attempts. */
 export function stalledTime(periods: readonly StallPeriod[]): number {
   return periods.reduce((sum, [from, , to]) => sum + to - from, 0);
 }
@@ -47,9 +49,9 @@ export function countedBack(periods: readonly StallPeriod[], now: number): Stall
 }
 
 /**
- * Extends the deadline of a timer that began at `since`. A timer that began during the failed
- * attempts gets the whole period, because the retry takes the stalled role back to its first
- * attempt.
+ * Extends the deadline of a timer that began at `since` by the stall periods. A timer that began
+ * during a step's failed attempts gets that whole period, including the part before `since`,
+ * because the retry starts the step's attempts afresh.
  * @param outages further time that does not count against this timer
  */
 export function afterStalls(
@@ -59,7 +61,7 @@ export function afterStalls(
   outages: readonly Outage[] = [],
 ): number {
   const start = Math.floor(since);
-  const around = periods.find(([from, at, to]) => from < start && start <= at && start < to);
+  const periodAtStart = periods.find(([from, at, to]) => from < start && start <= at && start < to);
   const pauses = periods.reduce((all, [from, , to]) => withOutage(all, [from, to]), outages);
-  return extendedBy(pauses, deadline + (around ? start - around[0] : 0), since);
+  return extendedBy(pauses, deadline + (periodAtStart ? start - periodAtStart[0] : 0), since);
 }

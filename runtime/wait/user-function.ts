@@ -24,7 +24,7 @@ type Settled<Value> =
  * @param onPending called if the function does not answer at once
  * @returns the function's outcome, or the result of `needed`
  */
-export function* answerOf<Value, Over>(
+export function* awaitUserFunction<Value, Over>(
   run: Run<Value>,
   needed: Watch<Over, Over>,
   onLate?: (end: Settled<Value>) => void,
@@ -32,13 +32,13 @@ export function* answerOf<Value, Over>(
 ): Task<Settled<Value> | { readonly status: "over"; readonly over: Over }> {
   let controller: AbortController | undefined;
   let onChange = (): void => undefined;
-  let isOver = false;
+  let isAbortDue = false;
   let returned: Awaitable<Value>;
   try {
     returned = run(() => {
       if (controller === undefined) {
         controller = new AbortController();
-        if (isOver) controller.abort();
+        if (isAbortDue) controller.abort();
         else onChange();
       }
       return controller.signal;
@@ -57,7 +57,7 @@ export function* answerOf<Value, Over>(
     (error: unknown) => (result = { status: "threw", error }),
   );
   try {
-    // An immediate answer is used even if the step is already over.
+    // Let an already settled promise deliver its answer, which is used even if `needed` has ended.
     yield* settled(Promise.race([done, flushMicrotasks()]));
     if (result === undefined) onPending?.();
     const end = yield* waitFor({
@@ -80,9 +80,10 @@ export function* answerOf<Value, Over>(
     status = end.status === "over" ? "over" : "taken";
     return end;
   } finally {
-    // A simulated crash drops the task without a signal, and must run none of the user's code.
-    isOver = status !== "waiting" || needed.signals.some(({ aborted }) => aborted);
-    if (isOver) controller?.abort();
+    // A simulated crash drops the task while it waits. Do not fire the signal then, because its
+    // listeners are user code.
+    isAbortDue = status !== "waiting" || needed.signals.some(({ aborted }) => aborted);
+    if (isAbortDue) controller?.abort();
     if (status !== "taken") void done.then(onLate);
   }
 }

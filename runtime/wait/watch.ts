@@ -23,7 +23,9 @@ export interface WaitScope {
   readonly signals: readonly AbortSignal[];
   /** Called before each pause. `condition` is lazy because most roles have no observer. */
   readonly onWaiting: (condition: () => WakeCondition) => void;
+  /** The protocol, role and step of the wait, for errors and observers. */
   readonly place: ErrorPlace;
+  /** Tells whether the host has unread events or another reason to delay a timeout. */
   readonly backlog?: Backlog | undefined;
 }
 
@@ -39,11 +41,16 @@ export interface Watch<Answer, Late> extends WaitScope {
    */
   readonly deadline: number;
   /**
-   * Set if the deadline is extended by a server's outages, or by stalls, in which a failed step
-   * waits for an operator's retry.
+   * Identifies the awaited messages. If set, the deadline is extended by stalls, in which a failed
+   * step waits for an operator's retry, and usually by a server's outages.
    */
   readonly awaited?: Awaited | undefined;
+  /** Returns the wait's result if it times out. */
   readonly atDeadline: () => Late;
+  /**
+   * Orders the deadline's timer within its epoch. Defaults to `"deadline"`, which runs after
+   * ordinary work.
+   */
   readonly order?: DueOrder;
   /** Subscribes to other sources of change, and returns a function that unsubscribes. */
   readonly listen?: (wake: () => void) => () => void;
@@ -56,11 +63,17 @@ export interface Watch<Answer, Late> extends WaitScope {
   readonly call?: Promise<unknown>;
   /** Set if this wait ends with another role's wait, so that observers see only the other. */
   readonly isPassive?: true;
-  /** The remaining fields describe the wait to observers and to the simulator. */
+  /**
+   * The kind of wait. This and the following fields only describe the wait to observers and to the
+   * simulator.
+   */
   readonly kind: WakeCondition["kind"];
+  /** The number of events that the wait needs, of which `have` returns how many have arrived. */
   readonly need: number;
+  /** Set if the role waits for a person or for its server. */
   readonly isExternal?: true;
   readonly have?: () => number;
+  /** Returns the devices whose events have not arrived. */
   readonly missing: () => readonly string[];
 }
 
@@ -116,7 +129,8 @@ export function* waitFor<Answer, Late>(watch: Watch<Answer, Late>): Task<Answer 
       if (changes !== seen) continue;
       if (isDue(watch)) return atDeadline();
       if (changes !== seen) continue;
-      // A held wait sets no timer, because the backlog wakes it when the hold ends.
+      // A wait whose timeout is held back sets no timer, because the backlog wakes it when that
+      // ends.
       isHeld = watch.backlog?.isStalled?.() === true || (isPast(watch) && isHeldBack(watch));
       const stalled = stalledTime(watch.backlog?.stallPeriods?.() ?? []);
       const mustTell = mustNotify || stalled !== toldStalled;
@@ -139,8 +153,9 @@ export function* waitFor<Answer, Late>(watch: Watch<Answer, Late>): Task<Answer 
 }
 
 /**
- * Checks whether the wait has timed out. It has not while the awaited events may be in the backlog,
- * or if the server's overdue action stalls instead.
+ * Checks whether the wait times out now. That is normally so once its extended deadline has passed.
+ * The timeout is held back while the awaited events may be unread, and this call may instead stall
+ * the server's overdue action.
  */
 export function isDue(watch: Timing): boolean {
   return isPast(watch) && !isHeldBack(watch) && watch.awaited?.stallAuthor?.() !== true;
@@ -156,7 +171,10 @@ function isPast(watch: Timing): boolean {
   return now >= watch.deadline && now >= endOf(watch);
 }
 
-/** Returns the deadline, extended by stalls and by the server's lateness. */
+/**
+ * Returns the deadline, extended by stalls and by the server's outages. A calendar date for a
+ * person's answer is not extended.
+ */
 export function endOf(timing: Omit<Timing, "time">): number {
   const { deadline, awaited, backlog } = timing;
   if (awaited === undefined) return deadline;
@@ -165,7 +183,9 @@ export function endOf(timing: Omit<Timing, "time">): number {
   return afterStalls(backlog?.stallPeriods?.() ?? [], deadline, awaited.since, outages);
 }
 
-/** Returns the server's lateness, if it extends this wait. */
+/**
+ * Returns the tracker of the server's outages, or `undefined` if outages do not extend this wait.
+ */
 export function latenessOf({
   awaited,
   backlog,

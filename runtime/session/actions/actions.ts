@@ -28,7 +28,7 @@ import { secretFields } from "../../value/secret-fields.ts";
 import { restore, snapshotOf } from "../../value/snapshot.ts";
 import { mayVary } from "../../value/varying.ts";
 import type { SessionWait } from "../../wait/aborts.ts";
-import { answerOf } from "../../wait/user-function.ts";
+import { awaitUserFunction } from "../../wait/user-function.ts";
 import { endOf } from "../../wait/watch.ts";
 import type { Watch } from "../../wait/watch.ts";
 import { SKIPPED } from "../journal/answers.ts";
@@ -644,7 +644,7 @@ export class Actions {
     const followed: typeof run =
       effect === undefined ? run : (signal) => effects.follow(run(signal));
     let isOverdue = false;
-    const end = yield* answerOf(
+    const end = yield* awaitUserFunction(
       followed,
       attempts?.limited(watch) ?? watch,
       (late) => {

@@ -12,7 +12,7 @@ import { epochsIn } from "../../time/durations.ts";
 import { nowOf } from "../../time/time-source.ts";
 import { abortWatch } from "../../wait/aborts.ts";
 import type { SessionWait } from "../../wait/aborts.ts";
-import { answerOf } from "../../wait/user-function.ts";
+import { awaitUserFunction } from "../../wait/user-function.ts";
 import { tellError } from "../journal/orphan.ts";
 import type { Replay } from "../journal/replay.ts";
 import type { Hold } from "../journal/timeline.ts";
@@ -58,7 +58,7 @@ export function* rerunAction(
   const hold = env.timeline.hold();
   try {
     for (let attempt = 1; ; attempt += 1) {
-      const end = yield* answerOf<unknown, unknown>(run, {
+      const end = yield* awaitUserFunction<unknown, unknown>(run, {
         ...aborted,
         // This wait is not for events, so unread events must not extend it.
         backlog: undefined,

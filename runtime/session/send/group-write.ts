@@ -7,7 +7,7 @@ import { anything } from "../../schema.ts";
 import type { Task } from "../../task.ts";
 import { abortWatch } from "../../wait/aborts.ts";
 import type { SessionWait } from "../../wait/aborts.ts";
-import { answerOf } from "../../wait/user-function.ts";
+import { awaitUserFunction } from "../../wait/user-function.ts";
 import type { RoleEnv } from "../role/role-env.ts";
 import { judgeOf } from "./draft-approval.ts";
 import type { Group, PollingGroup } from "./group.ts";
@@ -65,7 +65,7 @@ function* signedByGroup(
   }
   const judge = judgeOf(event, { session, scripts });
   if ("awaitApproval" in group) yield* group.awaitApproval({ event, session, judge, wait });
-  const end = yield* answerOf(
+  const end = yield* awaitUserFunction(
     (signal) => group.sign(event, session, signal(), judge),
     abortWatch(wait),
   );

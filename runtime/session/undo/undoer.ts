@@ -6,7 +6,7 @@ import { callAuthor } from "../../interpreter/instruction.ts";
 import type { Task } from "../../task.ts";
 import { epochsIn } from "../../time/durations.ts";
 import { abortWatch } from "../../wait/aborts.ts";
-import { answerOf } from "../../wait/user-function.ts";
+import { awaitUserFunction } from "../../wait/user-function.ts";
 import type { Watch } from "../../wait/watch.ts";
 import type { Finishing } from "../finish/complete.ts";
 import type { ActionCall } from "../journal/effect.ts";
@@ -90,7 +90,7 @@ export class Undoer {
     const { effects, time } = this.role.env;
     const step = this.#steps.get(String(call.undo));
     if (step === undefined) throw new TypeError("a step without an undo was to be undone");
-    const end = yield* answerOf((signal) => effects.follow(run(step, signal)), {
+    const end = yield* awaitUserFunction((signal) => effects.follow(run(step, signal)), {
       ...this.watchAt(call.step),
       deadline: time.epoch() + epochsIn(UNDO_WITHIN, time),
       atDeadline: () => "late",
