@@ -11,7 +11,7 @@ import { memorySecrets } from "../../runtime/event/erasable.ts";
 import type { AnyProtocol } from "../../runtime/session/parties/requirements.ts";
 import { withSealingSecret } from "../../runtime/session/parties/sealing.ts";
 import { passedUndosIn } from "../../runtime/session/finish/idle-steps.ts";
-import { bindRoles, ownActions } from "../../runtime/session/host/passed-actions.ts";
+import { bindRoles, actionsForVersion } from "../../runtime/session/host/passed-actions.ts";
 import { isSealed } from "../../runtime/session/sealing/offers.ts";
 import type { ClientOptions } from "./options.ts";
 import type { Identity, StoredSession } from "./folder/session.ts";
@@ -51,7 +51,7 @@ export async function applicantFor(
   );
   const version = versionOf(protocol, digest) ?? protocol;
   const { scripts } = version;
-  const bound = bindRoles(scripts, roles, ownActions({ ...protocol, scripts }, actions));
+  const bound = bindRoles(scripts, roles, actionsForVersion({ ...protocol, scripts }, actions));
   const signing = signatures.keyPair(seed);
   const optional = present({
     room,

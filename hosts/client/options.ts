@@ -6,7 +6,7 @@ import type { OrphanHandlers } from "../../runtime/session/journal/orphan.ts";
 import type { Progress } from "../../runtime/session/observe/progress.ts";
 import type { Observer } from "../../runtime/session/observe/notices.ts";
 import { requireParams } from "../../runtime/session/open/arguments.ts";
-import { bindRoles, ownActions } from "../../runtime/session/host/passed-actions.ts";
+import { bindRoles, actionsForVersion } from "../../runtime/session/host/passed-actions.ts";
 import { anySignal } from "../../runtime/time/signals.ts";
 import type { TimeSource } from "../../runtime/time/time-source.ts";
 import { wallClock } from "../../runtime/time/wall-clock.ts";
@@ -60,7 +60,7 @@ export function checked(
   const roles = [...new Set([options.role].flat())].toSorted();
   requireAccountless(protocol);
   otherRoles(protocol, roles, room !== undefined);
-  bindRoles(protocol.scripts, roles, ownActions(protocol, options.actions));
+  bindRoles(protocol.scripts, roles, actionsForVersion(protocol, options.actions));
   if (folder === undefined) requireNewParams(protocol, options);
   if (!/^wss?:/i.test(url) || !URL.canParse(url))
     throw invalid(

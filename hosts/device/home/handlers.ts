@@ -13,7 +13,7 @@ import type { Asking } from "../../../protocols/index.ts";
 import type { DeviceAgent, Invitation, Joining, Orphan, Session } from "../../../runtime/index.ts";
 import { peerText } from "../../../runtime/event/peer-text.ts";
 import { mayUndo } from "../../../runtime/session/finish/late-abort.ts";
-import { retryStalled } from "../../../runtime/session/host/resume.ts";
+import { runHandlerWithRetries } from "../../../runtime/session/host/resume.ts";
 import type { Join } from "../../../runtime/session/host/resume.ts";
 import { answerInvitations } from "../../../runtime/session/open/answer-invitations.ts";
 import { requireProtocol } from "../../../runtime/session/open/arguments.ts";
@@ -62,7 +62,7 @@ export type Handler<Params, Who extends Participants, Inputs, Result, Actions = 
 interface AnswerContext {
   readonly signal: AbortSignal;
   /**
-   * Runs the function that joins the session. `retryStalled` supplies it, so that it can retry a
+   * Runs the function that joins the session. `runHandlerWithRetries` supplies it, so that it can retry a
    * run whose step has failed.
    */
   readonly join: Join;
@@ -110,7 +110,7 @@ export class Handlers {
       onJoined?: () => void,
     ): Promise<void> => {
       const signal = anySignal([stopped, open.closing]);
-      return retryStalled(agent.host, invitation, {
+      return runHandlerWithRetries(agent.host, invitation, {
         signal,
         onError: open.options.onError,
         attempt: (join) => this.#answer(agent, invitation, handler, { signal, join, onJoined }),

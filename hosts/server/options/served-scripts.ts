@@ -5,7 +5,7 @@
 import type { Script } from "../../../dsl/projection/script.ts";
 import { hasOnceStep } from "../../../runtime/monitor/local-types.ts";
 import { takesActions } from "../../../runtime/session/actions/empty-message.ts";
-import { bindRoles, ownActions } from "../../../runtime/session/host/passed-actions.ts";
+import { bindRoles, actionsForVersion } from "../../../runtime/session/host/passed-actions.ts";
 import type { Versioned } from "../../../runtime/session/host/passed-actions.ts";
 import type { Settings } from "./serve-options.ts";
 
@@ -18,7 +18,7 @@ export function servedScripts(protocol: Versioned, { role, actions }: Settings):
   const roles = [role].flat();
   return typeof actions === "function"
     ? roles.flatMap((each) => protocol.scripts[each] ?? [])
-    : bindRoles(protocol.scripts, roles, ownActions(protocol, actions));
+    : bindRoles(protocol.scripts, roles, actionsForVersion(protocol, actions));
 }
 
 /**

@@ -9,7 +9,7 @@ import { present } from "../../../dsl/support/defined-fields.ts";
 import { printable } from "../../../runtime/event/show.ts";
 import { callAuthor } from "../../../runtime/interpreter/instruction.ts";
 import type { Facts } from "../../../runtime/interpreter/instruction.ts";
-import { bindRoles, ownActions } from "../../../runtime/session/host/passed-actions.ts";
+import { bindRoles, actionsForVersion } from "../../../runtime/session/host/passed-actions.ts";
 import { sessionOn } from "../../../runtime/session/journal/opened-session.ts";
 import { loggableOrphan, withSecrets } from "../../../runtime/session/journal/orphan.ts";
 import type { Orphan } from "../../../runtime/session/journal/orphan.ts";
@@ -112,7 +112,7 @@ export class UnusedAnswers {
     const { served, settings, protocol: { scripts } = served } = context;
     if (typeof settings.actions === "function" && this.client === undefined) return undefined;
     try {
-      const actions = ownActions(
+      const actions = actionsForVersion(
         { ...served, scripts },
         await this.#resolveOption("actions", call),
       );

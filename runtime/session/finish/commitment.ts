@@ -30,7 +30,7 @@ const SealedHash = event(
  */
 export function* commitmentTo(hash: Uint8Array, env: RoleEnv): Task<Commitment> {
   const { script } = env;
-  if (env.call?.hasSealedParams !== true && !agreesOnSecrets(script)) return { result: hash };
+  if (env.call?.hasSealedParams !== true && !mayDependOnSecrets(script)) return { result: hash };
   const slot = { step: confirmedStep(script.role), iteration: 0, event: SealedHash };
   return { sealed: yield* sealToEach(toAllOthers(hash, env), slot, env) };
 }
@@ -58,8 +58,11 @@ export function* committedHash(
   return isBytes(hash) ? hash : "unreadable";
 }
 
-/** Checks whether a secret can reach the result, or a value that everyone computes. */
-function agreesOnSecrets({ steps, recursions = [] }: Script): boolean {
+/**
+ * Checks whether a secret can reach the result, or a value that everyone computes. A secret is a
+ * sealed message, or a device's private blinding that a step removes (`unblinds`).
+ */
+function mayDependOnSecrets({ steps, recursions = [] }: Script): boolean {
   const nodes = scriptFacts({ steps }).nodes;
   const read = new Set([
     ...nodes.flatMap(labelsRead),
@@ -68,11 +71,15 @@ function agreesOnSecrets({ steps, recursions = [] }: Script): boolean {
   return nodes.some((node) => {
     if (node.instruction === "Compute") return node.unblinds === true;
     if (!read.has(node.label ?? "")) return false;
-    if (node.instruction === "RunSubProtocol") return agreesOnSecrets(node.script);
+    if (node.instruction === "RunSubProtocol") return mayDependOnSecrets(node.script);
     return "sealed" in node || "sealedTo" in node;
   });
 }
 
+/**
+ * Returns the labels of the values that a node feeds into the result, a step at everyone, a call or
+ * a choice by everyone.
+ */
 function labelsRead(node: ScriptNode): readonly string[] {
   if (node.instruction === "Return") return [node.label ?? ""];
   if (node.instruction === "Compute") return [...(node.given ?? []), node.combines ?? ""];

@@ -1,9 +1,11 @@
 /**
- * Completes a role whose script has returned. In order: it commits to its agreed values, waits for its peers to confirm
- * the same events and values, stays while it can veto or undo, waits for its host's other roles, saves the result, and writes the completion record.
+ * Completes a role whose script has returned. In order, the role hashes its result and the values
+ * that all devices compute (its *commitment*), publishes that in a *confirmation* record, and waits
+ * for its peers' confirmations. It then stays while it can still veto or may have to undo, waits
+ * for its host's other roles, saves the result, and writes the completion record.
  *
- * A nested session only commits. The outermost role confirms and compares for all of its calls, so that a call does not
- * delay the steps after it.
+ * A nested session publishes its commitment, but does not wait for its peers'. The outermost role
+ * compares for all of its calls, so that a call does not delay the steps after it.
  */
 import type { Awaitable } from "../../../dsl/model/action.ts";
 import type { ProtocolError } from "../../../dsl/errors/errors.ts";
@@ -48,10 +50,14 @@ export interface Finishing {
   readonly abort: RoleAbort;
   readonly writer: EventWriter;
   readonly notices: Notices;
+  /** The calling role, if this session is nested. */
   readonly caller: Finishing | undefined;
   /** The nested sessions that have completed. */
   readonly callees: Finishing[];
-  /** Returns the wait that the outcome rule imposes before the role may complete, if any. */
+  /**
+   * Returns the wait, if any, that keeps the role from completing until it is known whether its
+   * side effects are kept or undone.
+   */
   readonly hold: () => Hold | undefined;
 }
 
@@ -61,7 +67,8 @@ export interface Hold {
   readonly needsRecord: boolean;
   /**
    * Waits until the role may complete. Returns the error if the session fails meanwhile.
-   * @param onFollowing called when the role waits only for the completion of a required role
+   * @param onFollowing called once the role waits only for the completion of a required role, a
+   * single-device role that no step can do without
    */
   readonly wait: (label: string, onFollowing: () => void) => Task<ProtocolError | undefined>;
 }
@@ -76,9 +83,16 @@ export interface ScriptReturn {
 }
 
 export interface CompleteOptions {
+  /** Stores the result. It is called before the completion record is written. */
   readonly save?: (result: unknown) => Awaitable<void>;
+  /**
+   * The most epochs to stay for an overdue `wait` step that this role may veto, in a session
+   * without `expires`.
+   */
   readonly maxVetoStay?: number;
+  /** The most epochs to wait for the peers' confirmations. */
   readonly confirmWithin?: number | undefined;
+  /** The other roles that this host plays in the session. */
   readonly siblings?: Siblings;
 }
 
@@ -145,8 +159,9 @@ function* awaitOutcome(
 }
 
 /**
- * Runs `task`, and answers requests for this role's confirmation meanwhile. A client waits for the
- * server, but a server with an `undo` may wait for that confirmation.
+ * Runs `task`, and calls `answer` whenever a peer asks for this role's confirmation meanwhile. This
+ * prevents a deadlock: a client waits for the server's end, while a server with an `undo` may wait
+ * for that client's confirmation.
  */
 function* answeringRequests<Result>(
   env: RoleEnv,
@@ -190,12 +205,14 @@ function* commit(
 /**
  * Exchanges confirmations with the peers. Returns an error if they show in time that they hold
  * other events or values. A silent peer causes none.
+ * @param needsRecord true to write the confirmation even if there is nothing to compare
+ * @param within the most epochs to wait for the peers
  */
 function* confirm(
   role: Finishing,
   label: string,
   commitment: Commitment | undefined,
-  isHeld: boolean,
+  needsRecord: boolean,
   within = Infinity,
 ): Task<ProtocolError | undefined> {
   const { env, records, confirmation } = role;
@@ -203,7 +220,8 @@ function* confirm(
   yield* judgeRemaining(all);
   const early = failureOf(role, label);
   if (early !== undefined) return early;
-  if (isHeld || confirmation.isDue || commitment !== undefined) writeConfirmed(role, commitment);
+  if (needsRecord || confirmation.isDue || commitment !== undefined)
+    writeConfirmed(role, commitment);
   const compareBy = env.keepDeadline(
     "compare",
     env.time.epoch() + Math.min(within, COMPARE_WITHIN),
@@ -233,7 +251,10 @@ function* confirm(
   return late ?? checks.flatMap((check) => check.verdict(placeOf(env, label)) ?? [])[0];
 }
 
-/** Judges the events that came too late to count, and then reads the commitments for these checks. */
+/**
+ * Judges the events that came too late to count, which may reveal an equivocation, and then lets
+ * each of `checks` read the commitments that have arrived.
+ */
 function* judgeRemaining(
   all: readonly Finishing[],
   checks: readonly ResultCheck[] = [],
@@ -243,7 +264,9 @@ function* judgeRemaining(
 }
 
 interface PeerWait {
+  /** Processes the events that have arrived, before each check of `missing`. */
   readonly judge: () => Task<void>;
+  /** Returns the devices that are still awaited. */
   readonly missing: () => readonly string[];
   readonly deadline: number;
 }

@@ -14,6 +14,10 @@ import { causalRecords } from "../../ledger/role-records.ts";
 import { isOptionalRole } from "../role/required-roles.ts";
 import type { RoleEnv } from "../role/role-env.ts";
 
+/**
+ * An event that all its receivers must see alike, and that this role has counted: accepted and
+ * continued with.
+ */
 interface AgreedEvent {
   readonly event: SignedEvent;
   /** The epoch until which peers can object to the event. */
@@ -68,7 +72,10 @@ export class Confirmation {
     this.#isDue = false;
   }
 
-  /** True if peers may be waiting for this role's confirmation. */
+  /**
+   * True if peers may be waiting for this role's confirmation, because it has counted an agreed
+   * event since it last wrote one of its own.
+   */
   get isDue(): boolean {
     return this.#isDue;
   }
@@ -87,7 +94,11 @@ export class Confirmation {
     return [...new Set(open.map(({ device }) => device))];
   }
 
-  /** Returns the agreed events that the peer must also count, and has not confirmed. */
+  /**
+   * Returns the agreed events that the peer must also count, and has not confirmed. A peer that has
+   * ended owes none. Nor does one that has written nothing, if its role is optional or this role
+   * waits until the session's expiry (`minDeadline`).
+   */
   #unconfirmed(peer: Peer): readonly AgreedEvent[] {
     const { monitor } = this.#env;
     const { device, role } = peer;

@@ -1,4 +1,8 @@
-/** Evaluates a session's abort records from the point of view of one running role. */
+/**
+ * Decides whether a session's abort records end one running role, or only one of its waits. An
+ * abort normally counts once its causal past has arrived, unless its author has also completed the
+ * role. On a server, a client's cancellation after the last step does not end the session.
+ */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { ErrorPlace } from "../../../dsl/errors/errors.ts";
 import type { SignedEvent } from "../../event/envelope.ts";
@@ -14,6 +18,7 @@ import { endsWithSteps, isLateCancellation } from "./server-rule.ts";
 
 export class EndRecords {
   readonly #env: RoleEnv;
+  /** The devices that play a role in the session. */
   readonly #players: ReadonlySet<string>;
   /**
    * The abort records that count. They are cached, because every wait reads them after every event.
@@ -31,7 +36,7 @@ export class EndRecords {
   /** Invalidates the cache if necessary. Call it for each admitted event of the session. */
   take({ type, step }: SignedEvent): void {
     const isAbort = type === this.#env.script.abort.name || recordStep(step)?.kind === "aborted";
-    // Any event can show that a cancellation came after the last step.
+    // On a server, any event can show that a recorded cancellation came after the last step.
     const mayBeLate = endsWithSteps(this.#env) && this.#recorded?.length !== 0;
     if (isAbort || mayBeLate || type === SessionCompleted.name) this.invalidate();
   }
@@ -43,9 +48,10 @@ export class EndRecords {
   }
 
   /**
-   * Returns the devices that have aborted, and whether that ends the session for this role. The
-   * abort of a single-device role ends it for all. A family member's abort only removes that
-   * member. A caller's abort ends its callees.
+   * Returns the devices that have aborted, with `decided` set if that ends the session for this
+   * role. The abort of a single-device role ends it for all, unless that role is the one awaited
+   * and the wait is optional. A family member's abort only removes that member. A caller's abort
+   * ends its callees.
    * @param outer the aborts of the calling session
    * @param from the role that is awaited
    * @param isOptional true if the wait can continue without that role
@@ -56,10 +62,11 @@ export class EndRecords {
     const authorsOf = (some: readonly SignedEvent[]) => some.map(({ author }) => author);
     const by = [...new Set([...authorsOf(events), ...(outer.decided ? outer.by : [])])].sort();
     const ofRole = events.filter(({ step }) => step === abortedStep(from));
-    const spared = isOptional ? ofRole.filter((event) => !this.#isServersEnd(event)) : [];
+    const toleratedAborts = isOptional ? ofRole.filter((event) => !this.#isServerAbort(event)) : [];
     const deciding = events.find(
       (event) =>
-        this.#isOwn(event) || (this.#isFromSingleDeviceRole(event) && !spared.includes(event)),
+        this.#isOwn(event) ||
+        (this.#isFromSingleDeviceRole(event) && !toleratedAborts.includes(event)),
     );
     const ending = deciding ?? (outer.decided ? undefined : (ofRole[0] ?? events[0]));
     const last = ending === undefined ? outer.cause : abortCauseOf(ending);
@@ -94,9 +101,11 @@ export class EndRecords {
   }
 
   /**
-   * Returns the aborts if the ledger has this role's own, or a single-device role's for which
-   * `stops` is true. Unlike `aborts`, it accepts a record whose causal past is incomplete, which is
-   * enough to stop an action, although not to continue without the record's author.
+   * Checks for an abort that must stop a running action: this role's own, or a single-device role's
+   * for which `stops` is true. Returns `undefined` if there is none, or this role has completed.
+   *
+   * Unlike `aborts`, it accepts a record whose causal past is incomplete. Such a record is enough
+   * to stop an action, but not to continue the script without its author.
    */
   recorded(stops: (abort: SignedEvent) => boolean): Aborts | undefined {
     const { monitor } = this.#env;
@@ -117,8 +126,8 @@ export class EndRecords {
   }
 
   #validAborts(): readonly SignedEvent[] {
-    // Keep a family member's late abort, because it ends only a wait that needs that member, such
-    // as a quorum that rejected another's message.
+    // Keep a family member's late abort. It cannot end the session, but only a wait that needs that
+    // member, such as a quorum that has rejected another member's message.
     this.#aborts ??= this.#recordedAborts().filter(
       (event) =>
         this.#isValid(event) && !(this.#isFromSingleDeviceRole(event) && this.isLate(event)),
@@ -144,7 +153,7 @@ export class EndRecords {
    * Recognises the server's abort of the outermost session. No role can complete after it, so none
    * may treat the server's optional message as merely absent.
    */
-  #isServersEnd({ author }: SignedEvent): boolean {
+  #isServerAbort({ author }: SignedEvent): boolean {
     const { hosting, session } = this.#env;
     return author === hosting.rule.server && session.origin.kind === "opened";
   }
@@ -175,8 +184,8 @@ export class EndRecords {
 
   /**
    * Checks whether an abort counts. Its causal past must be complete, so that this device's next
-   * event can name it and peers can see why it acted. Only a completion that the monitor accepts
-   * overrides it.
+   * event can name it and peers can see why it acted. It does not count if its author also has a
+   * completion record that the monitor accepts.
    */
   #isValid(abort: SignedEvent): boolean {
     const { ledger, session, monitor, past } = this.#env;

@@ -1,6 +1,9 @@
 /**
- * A client's `local` step without `once` or `undo` is *idle*: it has no side effect, so a server neither waits for it nor
- * undoes because of it. A contract does not show a passed `undo`, so a client names those steps when it connects.
+ * Finds the clients' *idle* steps in a served session: `local` steps without `once` or `undo`. They
+ * have no side effect, so the server neither waits for them nor undoes its own steps if they fail.
+ *
+ * A client can also pass an `undo` in its `actions`, which the server's scripts do not show. The
+ * client therefore lists those steps when it connects.
  */
 import type { Script } from "../../../dsl/projection/script.ts";
 import { rolesPlayedBy } from "../../event/session.ts";
@@ -62,8 +65,9 @@ function clientsOf({ session, hosting }: RoleEnv): readonly string[] {
 }
 
 /**
- * Returns the steps for which a client passes an `undo`, or `undefined` if unknown. On a client the
- * list is empty, because the server's end decides for it.
+ * Returns the steps for which a client passes an `undo`, or `undefined` if the client has not
+ * listed them. Only the server keeps these lists. Any other host returns an empty one, because the
+ * server's end decides the outcome for it.
  */
 function passedUndosOf(
   { hosting: { rule } }: RoleEnv,

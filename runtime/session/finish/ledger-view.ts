@@ -40,16 +40,19 @@ export function ledgerViewOf(env: ProgressReader, returned?: string): LedgerView
   return new LedgerView(env, choices, returned);
 }
 
+/** A snapshot of one session's events, indexed by step and iteration. */
 export class LedgerView {
   readonly env: ProgressReader;
+  /** The roles' confirmation, completion and abort records. */
   readonly records: RoleRecords;
   /**
-   * The labels of the messages and calls that are over, because a role that waits for them has
-   * returned.
+   * The labels of the messages and calls that no role is assumed to owe any more, because a
+   * single-device role that waits for them has returned from its script.
    */
   readonly over: ReadonlySet<string>;
   /** The number of the session's events. */
   readonly size: number;
+  /** The branches that this host's roles have taken at choices by everyone, if they may be used. */
   readonly #choices: SharedChoices | undefined;
   /** The events with a complete causal past, by label and iteration. */
   readonly #events = new Map<string, Map<number, SignedEvent[]>>();
@@ -107,7 +110,11 @@ export class LedgerView {
     return count;
   }
 
-  /** Returns the branch taken in each iteration of a choice by everyone, as far as known. */
+  /**
+   * Returns the branch taken in each iteration of a choice by everyone, as far as known. No event
+   * records such a choice, so the answer comes from this host's own roles, or is inferred from the
+   * messages sent.
+   */
   branches(choice: string): readonly string[] {
     const taken = this.#choices?.at(this.env.session.id, choice) ?? [];
     if (taken.length > 0) return taken;

@@ -1,6 +1,7 @@
 /**
- * Computes from a role's script alone which work it has left after its last known message. The
- * outcome rule for peers uses this (docs/internals/outcomes.md).
+ * Computes from a role's script alone which work it has left after its last known message. Peers
+ * use this to decide whether a role's abort means that the session has failed, and so whether to
+ * undo their side effects (docs/internals/outcomes.md).
  */
 import { allNodes, bodiesIn, isEventWrite } from "../../../dsl/projection/script.ts";
 import type {
@@ -14,6 +15,7 @@ import { wonStep } from "../../event/race.ts";
 import { fold, foldBack, skip } from "../../interpreter/fold.ts";
 import type { Cases, NodeOf } from "../../interpreter/fold.ts";
 
+/** A summary of the work that a role has left, over all paths through the rest of its script. */
 export interface Remaining {
   /**
    * True if, on some path, the role still sends a message, runs an action of its own, or can be
@@ -28,21 +30,24 @@ export interface Remaining {
   readonly mustAct: boolean;
 }
 
+/** No work is left. */
 export const NOTHING: Remaining = {
   mayAct: false,
   maySend: false,
   mustAct: false,
   mustSend: false,
 };
+/** An action is left, but no message. */
 export const ACTING: Remaining = { ...NOTHING, mayAct: true, mustAct: true };
+/** A message is left on every path. */
 export const SENDING: Remaining = { mayAct: true, maySend: true, mustAct: true, mustSend: true };
 /** The summary of an impossible path. It is the neutral element of `either`. */
 export const NO_PATH: Remaining = { ...NOTHING, mustAct: true, mustSend: true };
 
 /**
  * Summarises the work that a role has left after the messages that it has sent.
- * @param sent the `progressMarks` that the role has sent, oldest first
- * @param over the labels of the messages that do not count
+ * @param sent the labels from `progressMarks` that the role has sent, oldest first
+ * @param over the labels of the messages that nobody waits for any more, which are not work
  * @param acts returns true for the local steps that count as actions
  */
 export function remainingAfter(
@@ -51,7 +56,7 @@ export function remainingAfter(
   over: ReadonlySet<string> = new Set(),
   acts: typeof isAction = isAction,
 ): Remaining {
-  const walk = new Walk(role, sent, over, acts);
+  const walk = new BackwardWalk(role, sent, over, acts);
   const whole = walk.body(steps, NOTHING, new Map());
   return walk.afterLast.length === 0 ? whole : either(walk.afterLast);
 }
@@ -60,13 +65,14 @@ export function remainingAfter(
 type Loops = ReadonlyMap<string, Remaining>;
 
 /** Summarises a script from its end to its start. */
-class Walk {
+class BackwardWalk {
   /** One summary for each place where the last message can be written. */
   readonly afterLast: Remaining[] = [];
   readonly #role: string;
   readonly #sent: readonly string[];
+  /** The labels of the messages that nobody waits for any more. */
   readonly #over: ReadonlySet<string>;
-  readonly #acts: typeof isAction;
+  readonly #isAction: typeof isAction;
 
   constructor(
     role: string,
@@ -74,15 +80,16 @@ class Walk {
     over: ReadonlySet<string>,
     acts: typeof isAction,
   ) {
-    this.#acts = acts;
+    this.#isAction = acts;
     this.#role = role;
     this.#over = over;
     this.#sent = sent;
   }
 
+  /** Summarises `body` followed by the work `after`, and adds to `afterLast` on the way. */
   body(body: ScriptBody, after: Remaining, loops: Loops): Remaining {
     const local = (node: LocalStep, next: Remaining): Remaining =>
-      this.#acts(node) ? both([next, ACTING]) : next;
+      this.#isAction(node) ? both([next, ACTING]) : next;
     return foldBack<Remaining>(body, after, {
       WriteToLedger: (node, next) => this.#write(node, next),
       Compute: local,
@@ -92,7 +99,11 @@ class Walk {
       Branch: ({ branches }, next) =>
         either(Object.values(branches).map((branch) => this.body(branch, next, loops))),
       Loop: ({ label, steps }, next) => {
-        const iteration = new Walk(this.#role, [], this.#over, this.#acts).body(steps, next, loops);
+        const iteration = new BackwardWalk(this.#role, [], this.#over, this.#isAction).body(
+          steps,
+          next,
+          loops,
+        );
         return this.body(steps, next, new Map(loops).set(label, iteration));
       },
       Again: ({ label }) => loops.get(label) ?? NO_PATH,
@@ -125,6 +136,8 @@ class Walk {
   /**
    * Summarises parallel blocks. They advance independently, so each is read from its own last
    * message.
+   * @param weaken applied to each block's summary; a race passes `perhaps`, because a block may
+   * lose
    */
   #fork(
     blocks: readonly ScriptBody[],
@@ -134,11 +147,11 @@ class Walk {
   ): Remaining {
     const parts = blocks.map((block) => {
       const labels = new Set<string | undefined>(progressMarks(block, this.#role));
-      const walk = new Walk(
+      const walk = new BackwardWalk(
         this.#role,
         this.#sent.filter((label) => labels.has(label)),
         this.#over,
-        this.#acts,
+        this.#isAction,
       );
       const whole = walk.body(block, NOTHING, loops);
       return { labels, whole, rest: walk.afterLast.length === 0 ? whole : either(walk.afterLast) };
@@ -159,6 +172,10 @@ export function isAction(node: LocalStep): boolean {
   return node.instruction === "WaitEpochs" ? node.vetoedBy !== undefined : node.given === undefined;
 }
 
+/**
+ * Summarises a path that ends in an abort step. Unless the label is in `over`, the path counts as
+ * unfinished work, although only the aborting role has a record to send.
+ */
 export function remainingAtAbort(
   { instruction, label }: NodeOf<"Abort" | "AwaitAbort">,
   over: ReadonlySet<string>,
@@ -167,8 +184,9 @@ export function remainingAtAbort(
 }
 
 /**
- * Returns the labels of a role's messages. In a race, the arbiter's record stands for the messages
- * that it waits for.
+ * Returns the labels of a role's messages. Of a race, it returns only the record of the winner if
+ * the role is the arbiter, and otherwise the role's messages in `trailingBlocks`.
+ * @param more returns further labels for a race that another role decides
  */
 export function messagesIn(
   body: ScriptBody,
@@ -208,8 +226,9 @@ export function progressMarks(body: ScriptBody, role: string): readonly string[]
 }
 
 /**
- * Returns a role's messages inside a race. Nobody waits for them afterwards, but each shows that
- * the role's steps before the race are done.
+ * Returns the labels of a role's messages inside a race, unless it is the arbiter or has trailing
+ * blocks. These messages are not owed, since their block may lose, but each proves that the role's
+ * steps before the race are done.
  */
 function raceMarks(node: RaceNode, role: string): readonly string[] {
   if (node.first === role || trailingBlocks(node).length > 0) return [];
@@ -218,10 +237,7 @@ function raceMarks(node: RaceNode, role: string): readonly string[] {
     .map(({ label }) => label);
 }
 
-/**
- * Returns the blocks of a race in which this role may still have steps when the arbiter records
- * their end.
- */
+/** Returns the blocks that can win a race before this role has finished its own steps in them. */
 function trailingBlocks({ blocks, trailing = [] }: RaceNode): readonly ScriptBody[] {
   return trailing.map((name) => blocks[name] ?? []);
 }

@@ -1,13 +1,16 @@
 /**
- * Compares the values that all devices compute, and the result, before any device returns. No
+ * Checks that all devices computed the same values and result, before any of them returns. No
  * static analysis sees every source of difference, such as a library's version, a locale or a time
  * zone.
- * Each role's confirmation holds a commitment: a hash that every release computes alike. That hash
- * omits the order of Sets and the state of instances, and includes a role's changes to its own
- * copy. For such values, an exact hash is written first, and takes precedence if both devices have
- * one.
- * A false commitment cannot be proved false, so it gets no more power than an abort. Only required
- * devices can fail the others. Any other device that differs fails alone.
+ *
+ * Each role's confirmation record holds a *commitment*: a hash of those values that every release
+ * computes alike. That hash is coarse. It omits the order of Sets and the state of instances, and a
+ * role that mutates its own copy changes it. For such values, a role first writes an *exact hash*,
+ * which takes precedence if both devices have one.
+ *
+ * A false commitment cannot be proved false, so it gets no more power than an abort. Only a
+ * *required* device, one that the session cannot do without, fails the others by differing. Any
+ * other device that differs fails alone.
  */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { ErrorPlace } from "../../../dsl/errors/errors.ts";
@@ -54,6 +57,10 @@ interface Peer {
   readonly device: string;
   readonly role: string;
   readonly isRequired: boolean;
+  /**
+   * The outcome of the comparison with this peer: `pending` until its record arrives, and `unknown`
+   * if none is possible.
+   */
   status: "pending" | "same" | "differs" | "unknown";
 }
 
@@ -64,7 +71,10 @@ export class ResultCheck {
   readonly #computed: string[] = [];
   /** The step label of each line in `#computed`. */
   readonly #labels: string[] = [];
-  /** The hashes of the exact description of each computed value, and finally of the result. */
+  /**
+   * The hashes of the exact description of each computed value, and finally of the result. A
+   * difference in `text` is a disagreement, whereas one only in `detail` is inconclusive.
+   */
   readonly #exact: Pick<Description, "text" | "detail">[] = [];
   /**
    * The steps whose values need an exact hash, each mapped to true if that hash covers the value
@@ -73,6 +83,7 @@ export class ResultCheck {
   readonly #needsExactHash = new Map<string, boolean>();
   /** True if a peer's exact hash was missing, or differed only in its detail. */
   #isInexact = false;
+  /** The coarse hash that this role has committed to. */
   #hash: Uint8Array = new Uint8Array();
   #peers: readonly Peer[] = [];
 
@@ -83,6 +94,7 @@ export class ResultCheck {
 
   /**
    * Records a value that everyone computes, or a branch that everyone takes, for the comparison.
+   * @param call a name for this run of the step, which is hashed with the value
    */
   note(call: string, label: string, value: unknown): void {
     if (!this.#env.rules.comparesResults) return;
@@ -135,10 +147,10 @@ export class ResultCheck {
    * Returns the steps whose values may differ between devices although the comparison has passed.
    */
   uncompared(): readonly string[] {
-    const special = [...this.#needsExactHash].flatMap(([label, isComplete]) =>
+    const partlyCompared = [...this.#needsExactHash].flatMap(([label, isComplete]) =>
       this.#peers.length === 0 || (isComplete && !this.#isInexact) ? [] : label,
     );
-    return [...special, ...this.#env.computed.uncompared];
+    return [...partlyCompared, ...this.#env.computed.uncompared];
   }
 
   #description(): Pick<Description, "text" | "detail"> {
@@ -151,8 +163,9 @@ export class ResultCheck {
   }
 
   /**
-   * Starts the comparison, and returns this role's commitment. Returns `undefined` if nothing was
-   * computed, because the signed events then determine the result.
+   * Starts the comparison, and returns this role's commitment. Returns `undefined` if the protocol
+   * does not compare results, or if nothing was computed and the signed events determine the
+   * result.
    * @throws ProtocolError `InvalidInput` for a result that holds a secret
    */
   *commit(result: unknown, label: string | undefined): Task<Commitment | undefined> {
@@ -208,18 +221,18 @@ export class ResultCheck {
   }
 
   /**
-   * Returns a `Disagreement` if a required device differs. If no required device settles it, this
-   * device must be in the majority.
+   * Returns a `Disagreement` if a required device differs. If only other devices differ, this
+   * device passes if it is required itself, agrees with a required device, or is in the majority.
    */
   verdict(where: ErrorPlace): ProtocolError | undefined {
     const same = this.#peersWithStatus("same");
     const differing = this.#peersWithStatus("differs");
     if (differing.length === 0) return undefined;
-    const isBacked =
+    const outranksDiffering =
       isRequiredToAgree(this.#env, this.#env.script.role) ||
       same.some(({ isRequired }) => isRequired) ||
       same.length + 1 > differing.length;
-    if (isBacked && !differing.some(({ isRequired }) => isRequired)) return undefined;
+    if (outranksDiffering && !differing.some(({ isRequired }) => isRequired)) return undefined;
     return disagreement(this.#env.device.id, devicesOf(differing), where);
   }
 
@@ -243,10 +256,11 @@ export class ResultCheck {
     const exact = this.#env.computed.compare(own, result);
     // If a role has mutated an instance, as by filling a cache, the exact hashes can differ
     // harmlessly. Compare the final values instead.
-    const isBlurred =
+    const mayDifferByMutation =
       exact === "differs" && (touched !== undefined || this.#env.computed.describer.hasTouched);
-    this.#isInexact ||= exact === "unknown" || isBlurred;
-    if (typeof result === "string" && !isBlurred) return exact === "differs" ? exact : "same";
+    this.#isInexact ||= exact === "unknown" || mayDifferByMutation;
+    if (typeof result === "string" && !mayDifferByMutation)
+      return exact === "differs" ? exact : "same";
     const hash = confirmed === undefined ? "none" : yield* committedHash(confirmed, this.#env);
     if (typeof hash !== "string") return equalBytes(hash, this.#hash) ? "same" : "differs";
     // The peer made no commitment because its schema left the payload unchanged, whereas this

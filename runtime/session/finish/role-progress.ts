@@ -1,4 +1,7 @@
-/** Computes from the ledger how far each role of a session has progressed. */
+/**
+ * Computes from the ledger how far each role of a session has progressed. A device uses this to
+ * decide whether the session can still complete, and so whether to keep or undo its side effects.
+ */
 import type { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { Script, ScriptNode } from "../../../dsl/projection/script.ts";
 import { isEventWait, isEventWrite } from "../../../dsl/projection/script.ts";
@@ -40,7 +43,10 @@ export interface RoleProgress {
   readonly hasNoWorkLeft: boolean;
   /** True if the role may have a message left to send. */
   readonly maySend: boolean;
-  /** True if the role has a message left to send on every path. */
+  /**
+   * True if the role's script has not returned, and every remaining path either has a message of
+   * the role or aborts the session.
+   */
   readonly mustSend: boolean;
   /** True if the role's abort shows that the session cannot complete. */
   readonly hasFailed: boolean;
@@ -49,6 +55,7 @@ export interface RoleProgress {
   readonly hasCalls: boolean;
 }
 
+/** A running role, of which only the environment is needed. */
 export interface Role {
   readonly env: RoleEnv;
 }
@@ -56,6 +63,9 @@ export interface Role {
 /**
  * Computes the progress of one role on one device.
  * @param script absent if the session can do without the role's steps, so that only its end counts
+ * @param view if given, the role is traced through its loops, choices and calls; otherwise its
+ * remaining work is estimated from its last message
+ * @param counted selects whether optional messages and calls count as work
  */
 export function progressOf(
   env: ProgressReader,
@@ -98,7 +108,7 @@ export function progressOf(
       view?.actionsOf(device),
     );
   // A `send` to a family has an event for each member, so it can be partly done.
-  const isMidway =
+  const isPartlySent =
     traced === undefined &&
     writes.some(({ label, toEach, toOnly }) => {
       const events = sent.filter(({ step }) => labelOf(step) === label);
@@ -109,18 +119,18 @@ export function progressOf(
           : 1;
       return latest.length > 0 && latest.length < needed;
     });
-  const hasNoWorkLeft = hasFinished || !(mayAct || isMidway);
+  const hasNoWorkLeft = hasFinished || !(mayAct || isPartlySent);
   // A timeout alone proves no failure: the awaited message may be the session's last, and its
   // author may have completed.
   const isTimeout = abort !== undefined && abortCauseOf(abort)?.code === "Timeout";
   // With a ledger view, require work on every path, because later events may yet show that the role
   // had nothing left.
-  const isCutShort = !isTimeout && (view === undefined || mustAct || isMidway);
+  const isCutShort = !isTimeout && (view === undefined || mustAct || isPartlySent);
   const hasFailed = abort !== undefined && !hasNoWorkLeft && (mustSend || isCutShort);
   return {
     ...known,
     hasNoWorkLeft,
-    maySend: !hasFinished && (maySend || isMidway),
+    maySend: !hasFinished && (maySend || isPartlySent),
     mustSend: !hasFinished && mustSend,
     hasFailed,
     lastMessage: sent.at(-1),

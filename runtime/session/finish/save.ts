@@ -14,6 +14,12 @@ import { placeOf } from "../role/role-env.ts";
 import type { RoleAbort } from "./abort.ts";
 import { isServer } from "./server-rule.ts";
 
+/**
+ * Calls `run` until it succeeds, waiting for the operator's retry after each failure if the server
+ * may stall.
+ * @throws the error of `run` if there is no retry; on a server, the role is aborted first, unless
+ * the host was paused
+ */
 export function* save(abort: RoleAbort, label: string, run: () => Awaitable<void>): Task<void> {
   const { env } = abort;
   const stall = new StepStall(env, "save", "save");

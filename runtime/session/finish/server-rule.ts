@@ -45,19 +45,23 @@ export function isServerAlone({ session, hosting }: Served): boolean {
   return Object.values(session.participants).every((player) => player === hosting.rule.server);
 }
 
+/**
+ * Returns the host's knowledge of the server's roles beyond the ledger, such as that they have
+ * stopped without a record.
+ */
 export function serverState({ hosting: { rule } }: Served): ServerState | undefined {
   return rule.decider === "server" ? rule.serverState?.() : undefined;
 }
 
 /**
- * Returns the recorded outcome of the server's roles: `"completed"`, or the error for its clients.
- * A server without a role counts as completed.
+ * Returns the recorded outcome of the server's roles: `"completed"`, the error for its clients, or
+ * `undefined` while none is recorded. A server without a role counts as completed.
  */
 export function serverEnd(env: Served): "completed" | ProtocolError | undefined {
   const roles = rolesPlayedBy(env.session.participants, env.hosting.rule.server ?? "");
-  const open = roles.map((role) => endOnServer(env, role)).filter((end) => !end.isCompleted);
-  if (open.length === 0) return "completed";
-  const causes = open
+  const uncompleted = roles.map((role) => endOnServer(env, role)).filter((end) => !end.isCompleted);
+  if (uncompleted.length === 0) return "completed";
+  const causes = uncompleted
     .flatMap(({ abort }) => abort ?? [])
     .flatMap((abort) => abortCauseOf(abort) ?? []);
   const cause = causes.find(({ reason }) => reason === "OutcomeUnknown") ?? causes[0];
@@ -152,23 +156,25 @@ export function lateRejection(
 }
 
 /**
- * Recognises an abort that a rejection caused. A quorum that rejected a contribution fails by a
- * timeout or a peer's abort instead, but with blame.
+ * Recognises an abort that a rejected message caused. Usually its reason is `Rejected`. A role that
+ * rejects one contribution to a quorum keeps waiting, and later fails by a timeout or a peer's
+ * abort, so those count too if they blame a device.
  */
 function isRejection(event: SignedEvent): boolean {
   const cause = abortCauseOf(event);
   if (cause === undefined) return false;
   const record = readRecord(event);
-  const isShort = cause.isPassedOn === true || cause.code === "Timeout";
+  const mayLackQuorum = cause.isPassedOn === true || cause.code === "Timeout";
   return (
     cause.reason === "Rejected" ||
-    (isShort && record.kind === "aborted" && record.blamed.length > 0)
+    (mayLackQuorum && record.kind === "aborted" && record.blamed.length > 0)
   );
 }
 
 /**
- * Checks whether to wait for this party's commitment to the result. An offline client compares when
- * it reconnects.
+ * Checks whether to wait for this party's hash of the result, which is compared with this device's.
+ * There is no wait for an offline client, which compares when it reconnects, nor once the server
+ * has compared and completed.
  */
 export function awaitsCommitment(env: Served, party: string): boolean {
   const { rule } = env.hosting;

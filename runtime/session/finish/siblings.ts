@@ -15,11 +15,18 @@ import type { Role } from "./role-progress.ts";
 import { errorOfAbortRecord } from "./role-progress.ts";
 
 /**
- * A role's progress towards completion. A `returned` role may still wait for its peers, and a
- * `following` one only for a required role to complete. An error means that the role has stopped.
+ * A role's progress towards completion.
+ *
+ * - `running`: its script is running.
+ * - `returned`: its script has returned, but it may still wait for its peers.
+ * - `following`: it waits only for the completion of a required role, a single-device role that no
+ *   step can do without.
+ * - `ready`: it waits only for the host's other roles.
+ * - `{ error }`: it has stopped with this error.
  */
 type Stage = "running" | "returned" | "following" | "ready" | { readonly error: unknown };
 
+/** The stage of each role that one host plays in a session. */
 export class Siblings {
   readonly #stages = new Map<string, Stage>();
   readonly #returned = new Set<string>();
@@ -82,7 +89,7 @@ export function* awaitSiblings(
   );
   // Built-in protocols and earlier formats rely on the early completion of their roles.
   if (others.length === 0 || !env.rules.comparesResults) return undefined;
-  const stateOf = (name: string): ProtocolError | boolean => {
+  const readinessOf = (name: string): ProtocolError | boolean => {
     const stage = siblings.stageOf(name);
     const { abort: record, completion } = causalRecords(env).endOf(name, device.id);
     if (record !== undefined) return errorOfAbortRecord(env, label, record);
@@ -93,7 +100,7 @@ export function* awaitSiblings(
     return completion !== undefined || stage === "ready" || isFollowing;
   };
   const check = (): ProtocolError | true | undefined => {
-    const states = others.map(stateOf);
+    const states = others.map(readinessOf);
     return (
       abort.failure ??
       states.find((state) => state instanceof ProtocolError) ??
@@ -102,8 +109,8 @@ export function* awaitSiblings(
   };
   // Write the confirmation only if it has a reader, such as a role that learns from it that nobody
   // waits for its optional message.
-  const isRead = !isServerAlone(env) || others.some((name) => isOptionalRole(env, name));
-  if (isRead && check() === undefined) confirm();
+  const hasReader = !isServerAlone(env) || others.some((name) => isOptionalRole(env, name));
+  if (hasReader && check() === undefined) confirm();
   const end = yield* waitFor({
     ...abortWatch(abort.waitAt(label)),
     check,

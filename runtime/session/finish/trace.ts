@@ -1,6 +1,8 @@
 /**
- * Follows a role's script through a session's events, iteration by iteration, to find what the role has left to do. Where no
- * event shows a branch, it follows all of them.
+ * Follows a role's script through a session's events, iteration by iteration, to find the messages
+ * and actions that the role has left. Other devices use this to decide whether the session can
+ * still complete. Where no event shows which branch was taken, all branches are followed, each as a
+ * separate *path*.
  */
 import type {
   CallingNode,
@@ -48,12 +50,18 @@ import type { LocalStep, Remaining } from "./remaining.ts";
  */
 export type WorkFilter = "needed" | "all";
 
+/** The outcome of following one path, or of all paths together. */
 interface TraceResult {
+  /** The work that remains after the role's last event. */
   readonly left: Remaining;
   /** True if the role has written an event on this path, so that its earlier steps are done. */
   readonly hasWritten: boolean;
 }
 
+/**
+ * One possible route through the script. `turns` and `latest` are the interpreter's loop counters
+ * and latest step at its current position.
+ */
 interface Path extends TraceResult, Pick<Arrival, "turns" | "latest"> {
   /**
    * The next iteration of each step. The count stops at the last known iteration, because all later
@@ -67,9 +75,10 @@ interface Path extends TraceResult, Pick<Arrival, "turns" | "latest"> {
   readonly exit?: string | undefined;
 }
 
+/** The `exit` of a path that skips to the end of the script. */
 const END = "the end";
-const IDLE: TraceResult = { left: NOTHING, hasWritten: false };
-const START: Path = { ...IDLE, counts: {}, turns: [], latest: undefined };
+const NO_WORK: TraceResult = { left: NOTHING, hasWritten: false };
+const START: Path = { ...NO_WORK, counts: {}, turns: [], latest: undefined };
 /** Limits the number of paths, which unknown choices in a loop can multiply with each iteration. */
 const MAX_PATHS = 64;
 /**
@@ -80,17 +89,17 @@ const MAX_GAP = 1000;
 
 /**
  * Computes a role's remaining work from the session's events. Returns `undefined` if no path fits
- * them, or too many do.
+ * them, too many do, or an iteration number exceeds `MAX_GAP`.
  */
 export function trace(
   view: LedgerView,
   script: Script,
   device: string,
-  counted: WorkFilter,
+  workFilter: WorkFilter,
 ): TraceResult | undefined {
   if (view.records.endOf(script.role, device).hasReturned)
     return { left: NOTHING, hasWritten: true };
-  const tracer = new Tracer(view, script, device, counted);
+  const tracer = new Tracer(view, script, device, workFilter);
   const facts = scriptFacts(script);
   const writes = facts.writes.filter((node) => !facts.raced.includes(node));
   const paths = tracer
@@ -112,8 +121,8 @@ class Tracer {
   readonly #view: LedgerView;
   readonly #script: Script;
   readonly #device: string;
-  readonly #counted: WorkFilter;
-  readonly #acts: (node: LocalStep) => boolean;
+  readonly #workFilter: WorkFilter;
+  readonly #isAction: (node: LocalStep) => boolean;
   /** The waits, of all roles, that can end without some message. */
   readonly #partialWaits: readonly EventWait[];
   readonly #knownIterations = new Map<string, number>();
@@ -138,15 +147,16 @@ class Tracer {
     CheckForEvent: skip,
   };
 
-  constructor(view: LedgerView, script: Script, device: string, counted: WorkFilter) {
+  constructor(view: LedgerView, script: Script, device: string, workFilter: WorkFilter) {
     this.#view = view;
     this.#script = script;
     this.#device = device;
-    this.#counted = counted;
-    this.#acts = view.actionsOf(device);
+    this.#workFilter = workFilter;
+    this.#isAction = view.actionsOf(device);
     this.#partialWaits = protocolFacts(view.env.scripts).partialWaits;
   }
 
+  /** Extends each path through the nodes of `body`, and returns the resulting paths. */
   body(body: ScriptBody, from: readonly Path[]): readonly Path[] {
     return body.reduce(
       (paths, node) =>
@@ -157,6 +167,10 @@ class Tracer {
     );
   }
 
+  /**
+   * Removes duplicate paths. Abandons the walk, and returns none, if more than `MAX_PATHS` are
+   * unfinished.
+   */
   #distinct(paths: readonly Path[]): readonly Path[] {
     if (paths.length < 2) return paths;
     const distinct = [...new Map(paths.map((path) => [keyOf(path), path])).values()];
@@ -184,19 +198,23 @@ class Tracer {
   }
 
   #node(node: ScriptNode, from: Path): Path | readonly Path[] {
-    const isUnderWay = node.instruction === "AwaitThreshold" && node.from === this.#script.role;
-    const path = isStep(node) && !isUnderWay ? this.#arrive(from, node.label ?? "") : from;
+    const isOwnCollect = node.instruction === "AwaitThreshold" && node.from === this.#script.role;
+    const path = isStep(node) && !isOwnCollect ? this.#arrive(from, node.label ?? "") : from;
     return visit(node, path, this.#cases);
   }
 
   #local(node: LocalStep, path: Path): Path {
-    return this.#acts(node) ? followedBy(path, ACTING) : path;
+    return this.#isAction(node) ? followedBy(path, ACTING) : path;
   }
 
   #abort(node: NodeOf<"Abort" | "AwaitAbort">, path: Path): Path {
     return { ...followedBy(path, remainingAtAbort(node, this.#view.over)), exit: END };
   }
 
+  /**
+   * Moves the path past one iteration of a message. Abandons the walk if the step's iteration
+   * numbers exceed `MAX_GAP`.
+   */
   #pastMessage(node: EventWrite | EventWait, path: Path): Path {
     const known = getOrMake(this.#knownIterations, node.label, () =>
       this.#view.iterations(node.label),
@@ -206,8 +224,10 @@ class Tracer {
   }
 
   /**
-   * Follows one of the role's messages. If the ledger lacks it, it is remaining work, and a message
-   * that its receivers cannot do without ends the path.
+   * Follows one of the role's messages. If the ledger lacks it, it is normally remaining work, and
+   * the path ends there unless its receivers can continue without it. It is not work if nobody
+   * waits for it any more, if another member sent it under `only`, or if it is optional and only
+   * `needed` steps count.
    */
   #write(node: EventWrite, path: Path): Path {
     const { label, only } = node;
@@ -219,14 +239,14 @@ class Tracer {
     const events = this.#view.messages(this.#script.role, label, iteration);
     const own = events.filter(({ author }) => author === this.#device).length;
     const next = followedBy(this.#pastMessage(node, path), NOTHING, own > 0);
-    if (own >= eventsAt(node, session) || (own === 0 && over.has(label))) return next;
+    if (own >= eventCount(node, session) || (own === 0 && over.has(label))) return next;
     if (only !== undefined && own === 0 && events.length > 0) return next;
     const wait = this.#partialWaits.find((each) => each.label === label);
     if ((wait ?? only) === undefined) return { ...followedBy(next, SENDING), exit: END };
     const others = new Set(events.flatMap(({ author }) => (author === this.#device ? [] : author)));
     const isOptional =
       (wait ?? node).onTimeout !== undefined || others.size >= this.#quorumAt(wait ?? node, path);
-    if (isOptional && this.#counted === "needed") return next;
+    if (isOptional && this.#workFilter === "needed") return next;
     return followedBy(next, only === undefined ? SENDING : perhaps(SENDING));
   }
 
@@ -235,6 +255,9 @@ class Tracer {
     return Math.max("atLeast" in amounts ? amounts.atLeast : 0, 1);
   }
 
+  /**
+   * Follows a choice by everyone, which no event records: the known branch, or else all of them.
+   */
   #sharedChoice(node: NodeOf<"Branch">, path: Path): readonly Path[] {
     const known = this.#view.branches(node.label);
     const taken = known[iterationAt(node, path)];
@@ -291,8 +314,9 @@ class Tracer {
   }
 
   /**
-   * Follows a race. The arbiter's record stands for the steps that it waits for, but another role
-   * may have further steps in the winning block.
+   * Follows a race. For the arbiter, the role that decides the race, the only work is its record of
+   * the winner. Another role may have steps left in a `trailing` block, one that can win before the
+   * role has finished it.
    */
   #race(node: RaceNode, path: Path): Path {
     const { first, blocks, trailing = [] } = node;
@@ -305,11 +329,11 @@ class Tracer {
       .filter((name) => name === (blockIn(record?.payload) ?? name))
       .map((name) => {
         const steps = blocks[name] ?? [];
-        // Without a loop, a step's iteration is that of its race.
+        // With a `stride` of 1 the race holds no loop, so a step has its race's iteration number.
         const sent = messagesIn(steps, this.#script.role).filter(
           (label) => node.stride === 1 && this.#view.iterations(label, this.#device) > iteration,
         );
-        return remainingAfter({ ...this.#script, steps }, sent, undefined, this.#acts);
+        return remainingAfter({ ...this.#script, steps }, sent, undefined, this.#isAction);
       });
     // A message in a losing block counts too. Each earlier run of the race has used at most
     // `stride` iterations.
@@ -324,11 +348,11 @@ class Tracer {
    * of another.
    */
   #fork({ blocks }: NodeOf<"Fork">, path: Path): readonly Path[] {
-    let joined: readonly Path[] = [{ ...path, ...IDLE }];
+    let joined: readonly Path[] = [{ ...path, ...NO_WORK }];
     for (const block of Object.values(blocks))
       joined = this.#distinct(
         joined.flatMap((others) =>
-          this.body(block, [{ ...path, ...IDLE, counts: others.counts }]).map((end) => ({
+          this.body(block, [{ ...path, ...NO_WORK, counts: others.counts }]).map((end) => ({
             turns: path.turns,
             latest: path.latest,
             counts: end.counts,
@@ -363,12 +387,13 @@ class Tracer {
       NOTHING,
       parts.some(({ hasWritten }) => hasWritten),
     );
-    if (onAbort !== undefined && this.#counted === "needed") return next;
+    if (onAbort !== undefined && this.#workFilter === "needed") return next;
     const isOver = this.#view.over.has(label);
     const mayFail = (onAbort ?? node.each) !== undefined;
     const open = parts.filter(({ hasAborted }) => !(mayFail && hasAborted));
     const left = both(open.map((part) => part.left));
-    // The quorum of a call with `each` stands for the messages that its members owe.
+    // A call with `each` opens one session per member. Until a quorum of those has no message left,
+    // any member may still have to send.
     if (node.atLeast !== undefined && node.onTimeout === undefined && !isOver) {
       const complete = open.filter(({ callee }) => !this.#hasMessageLeft(callee));
       if (complete.length < this.#quorumAt(node, path)) return followedBy(next, perhaps(SENDING));
@@ -376,16 +401,20 @@ class Tracer {
     if (parts.length > 0) return followedBy(next, mayFail ? perhaps(left) : left);
     return isOver
       ? next
-      : followedBy(next, perhaps(remainingAfter(script, [], undefined, this.#acts)));
+      : followedBy(next, perhaps(remainingAfter(script, [], undefined, this.#isAction)));
   }
 
+  /**
+   * Traces a role in a nested session. If the trace fails, it assumes that the role may still send.
+   * A family member's work is never certain.
+   */
   #traceInCallee(
     callee: LedgerView,
     script: Script,
     device: string,
   ): TraceResult & { readonly callee: LedgerView; readonly hasAborted: boolean } {
     const { left = perhaps(SENDING), hasWritten = false } =
-      trace(callee, script, device, this.#counted) ?? {};
+      trace(callee, script, device, this.#workFilter) ?? {};
     const hasAborted = callee.records.endOf(script.role, device).abort !== undefined;
     const isNeeded = callee.env.session.participants[script.role] === device;
     return {
@@ -410,7 +439,7 @@ class Tracer {
  * Returns the number of events that a write produces. A `send` to a family has one for each member,
  * except the sender.
  */
-function eventsAt({ toEach, toOnly, addressed }: EventWrite, { participants }: Session): number {
+function eventCount({ toEach, toOnly, addressed }: EventWrite, { participants }: Session): number {
   if (toEach === undefined || toOnly !== undefined) return 1;
   return membersOf(participants, toEach).length - (addressed ? 1 : 0);
 }

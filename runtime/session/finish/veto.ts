@@ -31,8 +31,9 @@ import type { RoleAbort } from "./abort.ts";
 const MAX_STAY = 7 * 24 * 60 * 60;
 
 /**
- * Returns the vetoes against this role's cooldown. There are none against a cooldown that it passed
- * before a restart.
+ * Returns the vetoes against this role's cooldown: `left` lists the members of `family` that have
+ * aborted. It is empty for a cooldown that the role passed before a restart.
+ * @param level the role's abort state in the session or call that has the cooldown
  */
 export function vetoesAgainst(label: string, level: RoleAbort, family: string): Aborts {
   const vetoes = vetoesIn(level, family);
@@ -89,9 +90,9 @@ export function* stayForVetoes(
   const cooldowns = levels.flatMap(cooldownsIn);
   if (cooldowns.length === 0) return undefined;
   const veto = (): ProtocolError | undefined =>
-    cooldowns.flatMap((cooldown) => vetoOf(cooldown, wait) ?? [])[0];
+    cooldowns.flatMap((cooldown) => vetoErrorFor(cooldown, wait) ?? [])[0];
   const duration = levels.reduce((sum, { env }) => sum + sessionDuration(env), 0);
-  const after = (name: string, epochs: number): number =>
+  const deadlineAfter = (name: string, epochs: number): number =>
     levels[0]?.env.keepDeadline(name, wait.time.epoch() + epochs) ?? 0;
   const stay = (
     awaited: () => readonly Cooldown[],
@@ -113,7 +114,7 @@ export function* stayForVetoes(
       missing,
     });
   };
-  const onTime = yield* stay(() => cooldowns, after("cooldowns", duration));
+  const onTime = yield* stay(() => cooldowns, deadlineAfter("cooldowns", duration));
   if (onTime !== "over") return onTime;
   // The cooldown should be over by this time, but a sleeper may have been offline or busy, and
   // begun it late. Keep waiting until one sleeper has passed it, after which a veto is too late
@@ -125,10 +126,14 @@ export function* stayForVetoes(
     );
   };
   const expires = levels[0]?.env.session.expires;
-  const end = yield* stay(notPassed, expires ?? after("sleepers", maxVetoStay));
+  const end = yield* stay(notPassed, expires ?? deadlineAfter("sleepers", maxVetoStay));
   return end === "over" ? undefined : end;
 }
 
+/**
+ * Lists the cooldowns of other roles that this role may veto, one for each sleeper. Only a family
+ * can veto, and a role that sleeps at the same step need not stay for it.
+ */
 function cooldownsIn(level: RoleAbort): readonly Cooldown[] {
   const { script, scripts, session } = level.env;
   if (typeof session.participants[script.role] === "string") return [];
@@ -143,6 +148,7 @@ function cooldownsIn(level: RoleAbort): readonly Cooldown[] {
   );
 }
 
+/** Returns the labels of the writes that can only come after the step `label`. */
 function stepsAfter(label: string, script: Pick<Script, "steps">): ReadonlySet<string> {
   const earlier = new Set(writesBefore(label, script.steps));
   return new Set(
@@ -194,10 +200,15 @@ function contains(body: ScriptBody, label: string): boolean {
   return allNodes(body).some((node) => node.label === label);
 }
 
+/** Checks that the sleeper has neither passed its cooldown nor ended. */
 function isPending(cooldown: Cooldown): boolean {
   return !hasPassed(cooldown) && !sleeperEnd(cooldown).hasEnded;
 }
 
+/**
+ * Checks whether the ledger shows that the sleeper is past its cooldown: its script has returned,
+ * or it has written a later step.
+ */
 function hasPassed({ level, device, role, laterSteps }: Omit<Cooldown, "node">): boolean {
   const { ledger, session } = level.env;
   if (recordsIn(ledger, session.id).endOf(role, device).hasReturned) return true;
@@ -218,7 +229,7 @@ function sleeperEnd({ level, device, role }: Pick<Cooldown, "level" | "device" |
  * Returns the veto error for a cooldown. The sleeping role decides whether vetoes came in time, so
  * they count here only once it has aborted.
  */
-function vetoOf(cooldown: Cooldown, wait: SessionWait): ProtocolError | undefined {
+function vetoErrorFor(cooldown: Cooldown, wait: SessionWait): ProtocolError | undefined {
   if (hasPassed(cooldown) || sleeperEnd(cooldown).abort === undefined) return undefined;
   const { level, node } = cooldown;
   const { session, script } = level.env;

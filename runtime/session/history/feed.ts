@@ -18,12 +18,12 @@ interface YieldedMessage {
 export class HistoryFeed {
   readonly #onEvent: () => void;
   /** The messages already yielded, by event hash. */
-  readonly #shown = new Map<string, YieldedMessage>();
+  readonly #yielded = new Map<string, YieldedMessage>();
   #reader: HistoryReader | undefined;
   #unsubscribe: (() => void) | undefined;
   /**
-   * True if a role has left a stream's segment since the last review. The ledger will drop that
-   * segment.
+   * True if a role has left a segment of a stream since the last `#refreshAll`. A stream is an
+   * unbounded loop that runs as a series of sessions, and the ledger drops the old ones.
    */
   #hasLeftSegment = false;
 
@@ -36,12 +36,12 @@ export class HistoryFeed {
     const reader = this.#reader?.source === source ? this.#reader : this.#follow(source);
     if (this.#hasLeftSegment) this.#refreshAll();
     for (const message of reader.news()) {
-      const earlier = this.#shown.get(message.event.hash);
+      const earlier = this.#yielded.get(message.event.hash);
       if (earlier !== undefined) Object.assign(earlier, { reader, message });
       const entry = earlier ? undefined : await reader.entryOf(message);
       if (entry === undefined) continue;
       const shown = { reader, message, status: entry.status };
-      this.#shown.set(message.event.hash, shown);
+      this.#yielded.set(message.event.hash, shown);
       yield {
         ...entry,
         get status() {
@@ -69,9 +69,9 @@ export class HistoryFeed {
   /** Updates the status of each yielded message, and forgets those that the ledger has dropped. */
   #refreshAll(): void {
     this.#hasLeftSegment = false;
-    for (const [hash, shown] of this.#shown)
+    for (const [hash, shown] of this.#yielded)
       if (shown.reader.isKept(shown.message)) refreshStatus(shown);
-      else this.#shown.delete(hash);
+      else this.#yielded.delete(hash);
   }
 }
 

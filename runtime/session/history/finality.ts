@@ -42,8 +42,9 @@ function finalityInCallers(scope: HistoryScope): readonly Finality[] {
 }
 
 /**
- * Returns the finality of an optional call. Aborts are checked first, because a role that already
- * has its quorum of members' calls aborts the rest, even one that its member has completed.
+ * Returns the finality of the messages in an optional call: settled if the call completed, and
+ * discarded if it failed. An abort takes precedence over a completion. A role that already has its
+ * quorum of members' calls aborts the other calls, even one that its member has completed.
  */
 function finalityInOptionalCall(scope: HistoryScope): Finality {
   const { ledger, session, caller } = scope;
@@ -53,12 +54,18 @@ function finalityInOptionalCall(scope: HistoryScope): Finality {
   if (isAborted || status === "TimedOut") return "discarded";
   if (status === "Completed") return "settled";
   // A device that has aborted the caller may have left the call without a record.
-  const isLeft = singles.some(
+  const isAbandoned = singles.some(
     ([role]) => caller !== undefined && hasAborted(caller.scope, caller.roles[role] ?? role),
   );
-  return isLeft ? "discarded" : "provisional";
+  return isAbandoned ? "discarded" : "provisional";
 }
 
+/**
+ * Returns the finality of a message in one block of a race. It is provisional until the arbiter,
+ * the role that decides the race, records that the block has won or lost, or aborts.
+ * @param position the message's position in the history, which selects the iteration of a repeated
+ * race
+ */
 function finalityInRace(scope: HistoryScope, site: RaceSite, position: number): Finality {
   const { ledger, session } = scope;
   const { race, block, iteration = raceIterationAt(scope, site, position) } = site;
@@ -68,14 +75,14 @@ function finalityInRace(scope: HistoryScope, site: RaceSite, position: number): 
   const won = { session: session.id, step: wonStep(race.label), iteration, authors: [arbiter] };
   if (ledger.events(won).length > 0) return "settled";
   if (!hasAborted(scope, race.first)) return "provisional";
-  return hasEndedIn(scope, site) ? "settled" : "discarded";
+  return hasAbortStepRun(scope, site) ? "settled" : "discarded";
 }
 
 /**
  * Checks whether an `abort` step in this block ended the session, which decides the race for the
  * block.
  */
-function hasEndedIn(
+function hasAbortStepRun(
   { ledger, session, scripts }: HistoryScope,
   { race, block }: RaceSite,
 ): boolean {

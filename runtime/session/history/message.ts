@@ -20,9 +20,14 @@ export interface Receiver extends ReceivingRole {
 /** An event read as a message. Its roles have the names of its own session, which may be a call. */
 export interface Message {
   readonly event: SignedEvent;
+  /** The session of the history that the event belongs to. */
   readonly scope: HistoryScope;
   readonly node: EventWrite;
   readonly role: string;
+  /**
+   * The iteration of the innermost loop around the step, or else of the call that opened its
+   * session.
+   */
   readonly turn: number;
   readonly receivers: readonly Receiver[];
   /** The races around the message, within its own session. */
@@ -73,7 +78,8 @@ function callTurn({ caller, session }: HistoryScope): number {
 
 /**
  * Parses an unsealed message's value. A refinement that reads a clock or a database cannot reject
- * it a second time.
+ * it a second time. For a pin, a broadcast that fixes which events of a `collect` count, the value
+ * is those contributions.
  */
 export async function valueOf({ event, node, scope }: Message): Promise<Parsed> {
   if (node.pins === undefined)

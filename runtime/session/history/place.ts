@@ -16,10 +16,12 @@ import type { LocalState } from "../../monitor/local-state.ts";
 import type { SeenWorld } from "../../monitor/seen-world.ts";
 import type { RaceSite } from "./steps.ts";
 
+/** The position of an event in its author's script. */
 export interface Place {
   readonly role: string;
   /** The iterations of the loops around the step, the outermost first. */
   readonly turns: readonly Turn[];
+  /** The races around the step, each with the block that holds it. */
   readonly races: readonly RaceSite[];
 }
 
@@ -30,6 +32,7 @@ interface Candidate extends Pick<Place, "races"> {
 /**
  * Narrows the monitor to the branch whose message was sent first, as a running role does. The
  * monitor alone allows a repeated choice's branches in any order.
+ * @param world the monitor's view of the events that an author had seen
  */
 export function inDecidersOrder(world: SeenWorld, ledger: Ledger, session: string): SeenWorld {
   const branches: SeenWorld["branches"] = ({ alternatives }) => {
@@ -45,7 +48,10 @@ export function inDecidersOrder(world: SeenWorld, ledger: Ledger, session: strin
   return { ...world, branches };
 }
 
-/** Checks whether `only` selects the decider of a choice in a loop. */
+/**
+ * Checks whether a choice in a loop uses `only` to select the family member that decides, which can
+ * then differ between iterations.
+ */
 export function hasChangingDecider(script: Script): boolean {
   return scriptFacts(script).looped.some(
     (node) => node.instruction === "Branch" && node.only !== undefined,
@@ -86,8 +92,9 @@ function firstSlots({
 }
 
 /**
- * Picks an event's place among the monitor's states, of which a choice by everyone leaves several.
- * It takes the earliest iteration that is not before any message that the author had received.
+ * Picks an event's place among the monitor's states. There can be several, because no event records
+ * a choice by everyone. It takes the earliest loop iteration that is not before that of any message
+ * that the author had received.
  * @param placeAt returns the place of an earlier event of the session
  */
 export function placeIn(
@@ -99,17 +106,17 @@ export function placeIn(
     scriptFacts(script).waits.every(({ label, addressed }) => {
       const step = addressed ? addressedStep(label, event.author) : label;
       const taken = placeAt(step, iterationOf(performed, "wait", label) - 1);
-      return taken === undefined || compare(taken.turns, turns) <= 0;
+      return taken === undefined || compareTurns(taken.turns, turns) <= 0;
     });
   const all = candidatesIn(states, event, []).toSorted((a, b) =>
-    compare(a.state.turns, b.state.turns),
+    compareTurns(a.state.turns, b.state.turns),
   );
   const found = (all.length > 1 ? all.find(isPossible) : undefined) ?? all[0];
   return found && { role: found.state.script.role, turns: found.state.turns, races: found.races };
 }
 
 /** Compares two loop positions lexicographically, over the loops that they share. */
-function compare(one: readonly Turn[], other: readonly Turn[]): number {
+function compareTurns(one: readonly Turn[], other: readonly Turn[]): number {
   for (const [at, { loop, turn }] of one.entries()) {
     const theirs = other[at];
     if (theirs?.loop !== loop) break;
@@ -118,6 +125,10 @@ function compare(one: readonly Turn[], other: readonly Turn[]): number {
   return 0;
 }
 
+/**
+ * Returns the monitor's states that are about to write this event, including those inside parallel
+ * blocks.
+ */
 function candidatesIn(
   states: readonly LocalState[],
   event: SignedEvent,

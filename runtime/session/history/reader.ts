@@ -29,6 +29,7 @@ export interface HistorySource {
   readonly epochMs: number | undefined;
   /** The roles whose messages the history shows. If `undefined`, it shows every message. */
   readonly viewers: readonly Viewer[] | undefined;
+  /** The host's own record of which messages its roles continued with. */
   readonly host: HostKnowledge;
   /** Returns the value of a sealed message, or `undefined` if the host cannot read it. */
   readonly unseal: (message: Message) => unknown;
@@ -38,23 +39,28 @@ export interface HistorySource {
 
 export class HistoryReader {
   readonly source: HistorySource;
+  /** The sessions of this history by id: the outermost, its calls and its streams' segments. */
   readonly #scopes = new Map<string, HistoryScope>();
   /** The sessions whose caller is not known yet, and which may be unrelated. */
-  #unplaced: readonly Session[];
+  #unattached: readonly Session[];
   /**
    * The events not yet processed, by hash. An event stays here while its causal past is incomplete.
    */
   readonly #unread = new Map<string, SignedEvent>();
-  /** The messages that concern a viewer, but that no viewer knows yet. */
-  readonly #unknown: Message[] = [];
+  /**
+   * The messages that a viewer sends or waits for, but that are withheld until some viewer knows
+   * them, as by accepting them.
+   */
+  readonly #withheld: Message[] = [];
+  /** The number of events read so far, which numbers them in history order. */
   #position = 0;
 
   constructor(source: HistorySource) {
     const { ledger, session, scripts, calls = [] } = (this.source = source);
     this.#add(new HistoryScope(ledger, session, scriptsUnder(scripts, session.digest)));
     const ids = new Set([...recentSessions(ledger).map(({ id }) => id), ...calls]);
-    this.#unplaced = [...ids].flatMap((id) => sessionOn(ledger, id) ?? []);
-    this.#placeCalls();
+    this.#unattached = [...ids].flatMap((id) => sessionOn(ledger, id) ?? []);
+    this.#attachCalls();
   }
 
   /**
@@ -63,18 +69,18 @@ export class HistoryReader {
   take(event: SignedEvent): void {
     if (this.#scopes.has(event.session)) return void this.#unread.set(event.hash, event);
     if (event.step !== openedStep) return;
-    this.#unplaced = this.#unplaced.concat(sessionOn(this.source.ledger, event.session) ?? []);
-    this.#placeCalls();
+    this.#unattached = this.#unattached.concat(sessionOn(this.source.ledger, event.session) ?? []);
+    this.#attachCalls();
   }
 
   /** Returns the messages that have become known to a viewer since the last call. */
   news(): readonly Message[] {
     const { viewers, host } = this.source;
     this.#read();
-    const messages = this.#unknown.splice(0).filter((message) => this.isKept(message));
+    const messages = this.#withheld.splice(0).filter((message) => this.isKept(message));
     return messages.filter((message) => {
       const isKnown = viewers?.some((viewer) => isKnownTo(message, viewer, host)) ?? true;
-      if (!isKnown) this.#unknown.push(message);
+      if (!isKnown) this.#withheld.push(message);
       return isKnown;
     });
   }
@@ -129,7 +135,7 @@ export class HistoryReader {
       scope.position = Math.min(scope.position, this.#position);
       const message = messageOf(event, scope);
       if (message && (viewers?.some((viewer) => concerns(message, viewer)) ?? true))
-        this.#unknown.push(message);
+        this.#withheld.push(message);
     }
   }
 
@@ -143,13 +149,13 @@ export class HistoryReader {
    * Adds a scope for each session whose caller is part of this history, and removes the scopes of
    * calls that the ledger has dropped.
    */
-  #placeCalls(): void {
+  #attachCalls(): void {
     const { ledger } = this.source;
     const isKept = (id: string): boolean => ledger.heads(id).length > 0;
     for (const [id, { caller }] of this.#scopes) if (caller && !isKept(id)) this.#scopes.delete(id);
-    for (let count = Infinity; this.#unplaced.length < count;) {
-      count = this.#unplaced.length;
-      this.#unplaced = this.#unplaced.filter((session) => {
+    for (let count = Infinity; this.#unattached.length < count;) {
+      count = this.#unattached.length;
+      this.#unattached = this.#unattached.filter((session) => {
         const parent = callerOf(session.origin);
         const caller = this.#scopes.get(parent ?? "");
         const scope = caller?.enter(session);

@@ -1,6 +1,7 @@
 /**
- * Implements `run.history()`. It keeps the facts that a run's roles know beyond the ledger: counted
- * messages and sealed values.
+ * Implements `run.history()`. It keeps two things that a run's roles know and the ledger does not
+ * show: the plaintext of sealed messages, and *counts*. A count records which authors' messages a
+ * role continued with at one wait.
  */
 import type { HistoryEntry } from "../../../dsl/application/history.ts";
 import { rolesPlayedBy } from "../../event/session.ts";

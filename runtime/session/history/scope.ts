@@ -42,6 +42,7 @@ export class HistoryScope {
   readonly session: Session;
   readonly scripts: ScriptsByRole;
   readonly caller: Caller | undefined;
+  /** Replays each author's script to check the session's events, and to find their `places`. */
   readonly monitor: SessionMonitor;
   /** The script position of each event that the monitor has followed, by hash. */
   readonly places = new Map<string, Place>();
@@ -50,8 +51,9 @@ export class HistoryScope {
   /** The position in the history of this session's first event. */
   position = Infinity;
   /**
-   * A second monitor, which finds places when deciders must be read from the ledger. Its verdicts
-   * are not used, because a member that writes out of order would make honest messages look faulty.
+   * A second monitor, used only to fill `places` if the member that decides a repeated choice can
+   * change. It assumes that the member who wrote first was the decider. Its verdicts are ignored,
+   * because a member that writes out of order would make honest messages look faulty.
    */
   readonly #placer: SessionMonitor | undefined;
 
@@ -130,11 +132,12 @@ export class HistoryScope {
     if (session.segment ? !isStream : calls.length === 0) return undefined;
     const scripts = session.segment ? this.scripts : calledScripts(this.scripts, label);
     const roles = calls[0]?.roles ?? {};
-    const isCast = Object.keys(session.participants).every((role) => {
+    const hasCallersDevices = Object.keys(session.participants).every((role) => {
       const players = membersOf(this.session.participants, roles[role] ?? role);
       return membersOf(session.participants, role).every((device) => players.includes(device));
     });
-    if (!isCast || Object.values(scripts)[0]?.digest !== session.digest) return undefined;
+    if (!hasCallersDevices || Object.values(scripts)[0]?.digest !== session.digest)
+      return undefined;
     const isOptional = calls.some(({ onAbort, each }) => (onAbort ?? each) !== undefined);
     const { pace, epochMs, sealingKeys } = this.session;
     const called = { ...session, ...present({ pace, epochMs, sealingKeys }) };

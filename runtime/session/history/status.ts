@@ -12,7 +12,7 @@ import type { StepCount } from "./step-counts.ts";
 
 /** A host's knowledge of its own roles, beyond the ledger. */
 export interface HostKnowledge {
-  /** The host's devices, whose waits the counts cover. */
+  /** The host's devices. `stepCounts` records which messages their roles have counted. */
   readonly devices: readonly string[];
   readonly stepCounts: () => readonly StepCount[];
   /**
@@ -47,8 +47,9 @@ export function concerns(message: Message, viewer: Viewer): boolean {
 }
 
 /**
- * Checks whether a viewer knows a message. A receiver knows it once it has counted it, and a
- * receiver on another host is assumed to know every message sent to it.
+ * Checks whether the history may show a message to a viewer. An author always knows it. A receiver
+ * knows it once it has counted it, or may have. A receiver on another host is assumed to know every
+ * valid message sent to it, except its own family's contributions to a collect.
  */
 export function isKnownTo(message: Message, viewer: Viewer, host: HostKnowledge): boolean {
   if (isAuthor(message, viewer)) return true;
@@ -73,8 +74,10 @@ function receiverFor({ scope, receivers }: Message, viewer: Viewer): Receiver | 
 }
 
 /**
- * Combines the receivers' outcomes into a status. A member nearly always counts its own
- * contribution, so the author's family decides only if no other role receives it.
+ * Combines the receivers' outcomes into a status. It is `disputed` if one role counted the message
+ * and others, which can do without it, did not. It is `sent` while the outcome is open. A member
+ * nearly always counts its own contribution, so the author's family decides only if no other role
+ * receives it.
  */
 function receiversStatus(message: Message, host: HostKnowledge): MessageStatus {
   const others = message.receivers.filter(({ role }) => role !== message.role);
@@ -134,8 +137,9 @@ function outcomeOf(
 }
 
 /**
- * Checks whether a receiver must have counted the message, because it continued with no more
- * messages than it needs.
+ * Checks whether a receiver must have counted the message, because it continued when only as many
+ * messages existed as it needs. For example, a quorum of 2 that had seen exactly 2 has counted
+ * both.
  */
 function wasNeeded(message: Message, { role, need }: Receiver, device: string): boolean {
   if (need === 0) return false;

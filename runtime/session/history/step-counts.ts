@@ -14,6 +14,7 @@ interface Wait {
   readonly label: string;
 }
 
+/** The messages of one step that a role has counted, over all its devices and iterations. */
 export interface StepCount extends Wait {
   /** True if the role cannot complete without every message of the step. */
   readonly isRequired: boolean;
@@ -30,6 +31,7 @@ export interface StepCount extends Wait {
 export interface Count extends Wait, Pick<StepCount, "isRequired"> {
   readonly device: string;
   readonly iteration: number;
+  /** The devices whose messages the role continued with. */
   readonly authors: readonly string[];
 }
 
@@ -90,8 +92,9 @@ function addToRanges(
 }
 
 /**
- * Checks whether a count must be kept. It need not once its segment has left the ledger, or once
- * the role's completion implies it for a required step.
+ * Checks whether a step's count must be kept. It can go once the ledger has dropped its session. It
+ * can also go once the role has completed, if the role needs every message of the step, because the
+ * completion implies that all were counted.
  */
 function isNeeded({ session, role, isRequired, next }: StepCount, ledger: Ledger): boolean {
   if (ledger.events({ session, step: openedStep }).length === 0) return false;

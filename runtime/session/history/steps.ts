@@ -23,6 +23,7 @@ export interface ReceivingRole {
   readonly isCollecting: boolean;
 }
 
+/** A race, and the block of it that holds a step. */
 export interface RaceSite {
   readonly race: RaceNode;
   readonly block: string;
@@ -40,13 +41,13 @@ export function receivingRole(script: Script, label: string): ReceivingRole | un
     return {
       role: script.role,
       isPartial: waits.some((node) => !isEventWait(node) || isPartial(node)),
-      need: Math.min(...waits.map(needOf)),
+      need: Math.min(...waits.map(messagesNeeded)),
       isCollecting: waits.some(({ instruction }) => instruction === "AwaitThreshold"),
     };
   });
 }
 
-function needOf(node: ScriptNode): number {
+function messagesNeeded(node: ScriptNode): number {
   if (!isEventWait(node) || node.onTimeout !== undefined || "failover" in node) return 0;
   if (node.instruction !== "AwaitThreshold") return 1;
   return typeof node.atLeast === "number" ? node.atLeast : 0;

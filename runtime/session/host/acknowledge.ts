@@ -11,8 +11,8 @@ import { writeRecordAlone } from "../send/write.ts";
 import type { Participant } from "../send/write.ts";
 
 /**
- * Writes this device's abort records, if a peer's abort asks for them. Call it for an aborted
- * session that this device is not running.
+ * Writes this device's abort records, if a peer's abort has the `[undo]` tag, which asks every role
+ * to record its end. Call it for an aborted session that this device is not running.
  */
 export function acknowledgeAbort(participant: Omit<Participant, "session">, id: string): void {
   const { ledger, device } = participant;

@@ -15,9 +15,9 @@ export async function closeHosts(
   clocks: readonly TimeSource[],
 ): Promise<void> {
   const cancels: (() => void)[] = [];
-  let isOver = ms === 0;
+  let isTimeUp = ms === 0;
   const over = new Promise<void>((resolve) => {
-    const end = (): void => resolve(void (isOver = true));
+    const end = (): void => resolve(void (isTimeUp = true));
     for (const clock of clocks)
       cancels.push(clock.at(clock.epoch() + Math.ceil(ms / (clock.epochMs ?? 1000)) + 1, end));
   });
@@ -27,7 +27,7 @@ export async function closeHosts(
     // answer can send it.
     await flushMicrotasks();
     const busy = all().filter(({ delaysClose }) => delaysClose);
-    if (isOver || busy.length === 0) break;
+    if (isTimeUp || busy.length === 0) break;
     await Promise.race([over, Promise.all(busy.map(untilClosable))]);
   }
   for (const cancel of cancels) cancel();

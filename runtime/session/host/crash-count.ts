@@ -9,6 +9,9 @@ import { FORMAT } from "../../format.ts";
 import { crashCountName } from "../journal/secret.ts";
 
 const recordShape = v.object({ crashes: v.number(), retryAt: v.number() });
+/**
+ * The number of consecutive crashes, and the epoch before which the session must not be resumed.
+ */
 type Crashes = v.InferOutput<typeof recordShape>;
 
 export class CrashCount {

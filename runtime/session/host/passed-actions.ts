@@ -22,6 +22,7 @@ import type { Orphan } from "../journal/orphan.ts";
 import type { Versions } from "../../../dsl/application/protocol.ts";
 import { retryFault } from "../../../dsl/model/retry.ts";
 
+/** A function that the application can pass for one step, as in `actions.Role.Label.undo`. */
 type Part = "run" | "accept" | "undo" | "inputs";
 
 /** The fields in which a script node can hold the role's function. */
@@ -69,7 +70,11 @@ export function requireActions(
   device: string,
   actions: unknown,
 ): void {
-  bindRoles(protocol.scripts, rolesPlayedBy(participants, device), ownActions(protocol, actions));
+  bindRoles(
+    protocol.scripts,
+    rolesPlayedBy(participants, device),
+    actionsForVersion(protocol, actions),
+  );
 }
 
 /** A protocol, which may serve earlier versions too. */
@@ -79,7 +84,7 @@ export interface Versioned {
 }
 
 /** Returns the actions without those that only other versions need. */
-export function ownActions({ scripts, versions }: Versioned, actions: unknown): unknown {
+export function actionsForVersion({ scripts, versions }: Versioned, actions: unknown): unknown {
   return versions === undefined ? actions : versions.actionsFor(scripts, actions);
 }
 
@@ -172,6 +177,10 @@ function bind(script: Script, entries: unknown, keys: readonly string[]): Script
   return { ...script, steps };
 }
 
+/**
+ * Adds a passed `undo` to a node, which makes it a `once` step. `isPrivatelyOnce` marks a step that
+ * the contract itself does not declare as `once`.
+ */
 function withUndo(node: ScriptNode, compensate?: (...given: unknown[]) => unknown): ScriptNode {
   if (compensate === undefined) return node;
   const undo = (_: unknown, orphan: Orphan): unknown => compensate(returnedAnswer(orphan), orphan);
@@ -183,8 +192,8 @@ function withUndo(node: ScriptNode, compensate?: (...given: unknown[]) => unknow
 }
 
 /**
- * Returns an action entry's `retry` option. An inherited method of that name, or a field of a
- * function, belongs to the application.
+ * Returns an action entry's `retry` option. It ignores an inherited method named `retry`, and an
+ * entry that is itself a function, because there the name belongs to the application.
  */
 export function retryOf(entry: unknown): unknown {
   if (typeof entry !== "object" || entry === null) return undefined;
@@ -197,6 +206,10 @@ function requireRetry(script: Script, node: ScriptNode): ScriptNode {
   return fault === undefined ? node : refuse(script, fault.what, fault.todo, node.label);
 }
 
+/**
+ * Rejects an entry that no step has taken, such as one with a misspelt label.
+ * @param used the parts that were bound, as `Label.part`, and the labels of calls
+ */
 function refuseUnused(
   script: Script,
   entries: unknown,

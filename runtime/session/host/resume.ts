@@ -23,20 +23,26 @@ const SURVIVAL_SECONDS = 30;
  */
 const MAX_CRASH_PAUSE_SECONDS = 3600;
 
+/** The fields of an invitation that decide whether it is retried. */
 interface Offer {
   readonly session: Session;
+  /** Set if this device took part before a restart. */
   readonly resumed?: true;
+  /** Set if the session has ended, and is joined only to run its `undo` functions. */
   readonly undoes?: true;
+  /** Set if this device lacks the session's version of the protocol. */
   readonly outdated?: true;
 }
 
 /**
- * Wraps the call that starts the roles. A later error belongs to the session, and is not retried as
- * a failure of the handler.
+ * A wrapper through which the application's handler must start the roles. It counts a crash in
+ * advance, and clears the count if the process survives. An error after it belongs to the session,
+ * and is not retried as a failure of the handler.
  */
 export type Join = <Run extends FollowedRun<unknown, unknown>>(start: () => Run) => Run;
 
 interface HandlerOptions {
+  /** Calls the application's handler once. */
   readonly attempt: (join: Join) => Promise<void>;
   readonly onError: (error: unknown) => void;
   readonly signal: AbortSignal;
@@ -46,7 +52,7 @@ interface HandlerOptions {
  * Runs the application's handler for an invitation. If the host has taken part in the session
  * before, a failing handler does not abort it, but is retried with backoff.
  */
-export async function retryStalled(
+export async function runHandlerWithRetries(
   host: SessionHost,
   { session, resumed, undoes, outdated }: Offer,
   { attempt, onError, signal }: HandlerOptions,
@@ -54,7 +60,7 @@ export async function retryStalled(
   if (resumed !== true || outdated === true) return attempt((start) => start());
   const { ledger, time, device } = host.options;
   const { id, protocol } = session;
-  const isWaiting = (): boolean => {
+  const needsJoin = (): boolean => {
     const recorded = ledger.state.session(id);
     if (signal.aborted || host.playing.has(id) || recorded === undefined) return false;
     // A session that ends meanwhile is offered anew if it has steps to undo.
@@ -69,7 +75,7 @@ export async function retryStalled(
     const todo = "Correct the action that ends the process. The session is retried automatically";
     onError(stalledError({ protocol, session: id, attempts: crashes, why, todo }));
     await sleepUntil(Math.min(retryAt, epochAfterSeconds(host, MAX_CRASH_PAUSE_SECONDS)));
-    if (!isWaiting()) return;
+    if (!needsJoin()) return;
   }
   const state = { hasJoined: false };
   const join: Join = (start) => {
@@ -83,7 +89,7 @@ export async function retryStalled(
       void awaitSurvival(host, id, run?.["~progress"], signal).then(() => count.clear());
     }
   };
-  for (let attempts = 1; attempts === 1 || isWaiting(); attempts += 1) {
+  for (let attempts = 1; attempts === 1 || needsJoin(); attempts += 1) {
     try {
       return await attempt(join);
     } catch (cause) {

@@ -43,7 +43,7 @@ import { eraseKeys } from "../sealing/one-time-keys.ts";
 import { groupKeyFault } from "../send/group.ts";
 import type { Group } from "../send/group.ts";
 import { announce } from "../send/write.ts";
-import { bindRoles, ownActions } from "./passed-actions.ts";
+import { bindRoles, actionsForVersion } from "./passed-actions.ts";
 import type { Versioned } from "./passed-actions.ts";
 import type { OutcomesByRole, PromptingRun, RunOptions } from "./run.ts";
 import { Settlement } from "./settlement.ts";
@@ -76,9 +76,11 @@ interface RoleSettings {
   readonly progress?: Progress;
   readonly save?: (result: unknown) => Awaitable<void>;
   readonly onOrphan?: OrphanHandlers["onOrphan"];
+  /** The epoch until which required waits last, whatever their `within`. Set by `untilExpiry`. */
   readonly waitUntil?: number | undefined;
   readonly sleepsSince?: RunOptions<unknown>["sleepsSince"];
   readonly confirmWithin?: number | undefined;
+  /** True if the device joins only to record that it declines. */
   readonly isDeclined?: boolean;
 }
 
@@ -88,6 +90,10 @@ export class SessionHost {
   /** The running sessions, by id. */
   readonly playing = new Map<string, PromptingRun<unknown>>();
   readonly options: HostOptions;
+  /**
+   * The settings in which this kind of host differs from the others: storage, retries, and whose
+   * records decide the outcome.
+   */
   readonly hosting: Hosting;
   /** Settles the side effects of this host's roles, including roles that have ended. */
   readonly settlement: Settlement;
@@ -137,6 +143,11 @@ export class SessionHost {
     return this.#runChecked(session, scripts, inputs, more, own);
   }
 
+  /**
+   * Implements `run`, once the scripts are known to be runnable. It announces the session if
+   * necessary.
+   * @param own the scripts of this device's roles, with their actions bound
+   */
   async #runChecked<const Scripts extends ScriptsByRole>(
     session: Session,
     scripts: Scripts,
@@ -210,7 +221,12 @@ export class SessionHost {
     const confirmWithin = confirmEpochs(options.confirmWithin, this.options.time);
     // A device that declines runs no action, and may have none.
     const isDeclined = signal?.reason instanceof Cancellation;
-    const own = this.#boundScripts(scripts, session, ownActions(protocol, actions), isDeclined);
+    const own = this.#boundScripts(
+      scripts,
+      session,
+      actionsForVersion(protocol, actions),
+      isDeclined,
+    );
     const { progress = new Progress() } = options;
     const { ledger, device, time } = this.options;
     progress.begin(session.participants);
@@ -307,9 +323,10 @@ export class SessionHost {
   }
 
   /**
-   * Selects the roles to run in a session that is joined again for its `undo`. Other roles'
-   * journals are settled without a run, which would report their orphans twice. Such a role runs
-   * only if it must record its end, and after those reports.
+   * Selects the roles to run in an ended session that is joined again to run its `undo` functions:
+   * those with an `undo`, and those that have not recorded their end. The other roles' journals are
+   * settled without a run, which would report their orphans twice. Waits until the selected roles'
+   * pending reports are done. Returns all roles if none is selected.
    */
   async #rolesToRejoin(session: Session, own: readonly Script[]): Promise<readonly Script[]> {
     const effects = this.#effects;
@@ -325,6 +342,7 @@ export class SessionHost {
     return open.length === 0 ? own : open;
   }
 
+  /** Checks that this device has a role in the session, and is not running it already. */
   #requireFreeRole({ id: session, protocol, participants }: Session): void {
     const { id } = this.options.device;
     if (this.playing.has(session)) {
@@ -346,8 +364,9 @@ export class SessionHost {
 }
 
 /**
- * Adds the cause to a timeout from the device's other roles: the error of the action that was
- * awaited, or the reason why a race's blocks have lost.
+ * Gives a `Timeout` without a cause the cause from another role of this device: the error of the
+ * action that was awaited, or the reason why a race's blocks have lost. If that role timed out at
+ * the same step, its error is returned instead.
  */
 function withSiblingsCause(error: unknown, failures: readonly PromiseRejectedResult[]): unknown {
   if (!(error instanceof ProtocolError) || error.code !== "Timeout" || error.cause !== undefined)

@@ -54,23 +54,24 @@ export class Settlement {
    * journalled yet.
    */
   get isBusy(): boolean {
-    return this.#some(({ isBusy }) => isBusy);
+    return this.#someRole(({ isBusy }) => isBusy);
   }
 
+  /** The running calls of the application's functions, which `close` waits for. */
   get callbacks(): Callbacks {
     return this.#effects.callbacks;
   }
 
   /** Like `isBusy`, but ignores the sessions that are themselves waiting for `close`. */
   get delaysClose(): boolean {
-    return this.#some(
+    return this.#someRole(
       ({ isBusy, options }) => isBusy && !this.callbacks.awaitsClose(options.session.id),
     );
   }
 
   /** True if any role has a step that may have to be undone. */
   get hasUndo(): boolean {
-    return this.#some(({ hasUndo }) => hasUndo);
+    return this.#someRole(({ hasUndo }) => hasUndo);
   }
 
   /**
@@ -78,12 +79,12 @@ export class Settlement {
    * commit point sent.
    */
   get awaitsRecords(): boolean {
-    return this.#some(({ awaitsRecords }) => awaitsRecords);
+    return this.#someRole(({ awaitsRecords }) => awaitsRecords);
   }
 
   /** True if a journal with unsettled effects is kept for the next start. */
   get hasUnhandled(): boolean {
-    return this.#some(({ isUnhandled }) => isUnhandled);
+    return this.#someRole(({ isUnhandled }) => isUnhandled);
   }
 
   /** Checks whether the session has ended, and must be joined again to run its `undo` functions. */
@@ -107,8 +108,8 @@ export class Settlement {
   }
 
   /**
-   * Declares that no session will be joined again, so that settling one passes its steps to
-   * `onOrphan`.
+   * Declares that no ended session will be joined again to run its `undo` functions. Settling such
+   * a session then passes its steps to `onOrphan`.
    */
   endJoining(): void {
     this.#effects.endJoining();
@@ -143,8 +144,8 @@ export class Settlement {
   }
 
   /**
-   * Settles every current and future aborted session, and records the end of its roles for peers
-   * that ask for that.
+   * Settles every current and future aborted session. If a peer's abort asks every role to record
+   * its end, it also writes this device's abort records.
    * @param later runs the work once the session is not running
    */
   followAborts(
@@ -200,19 +201,19 @@ export class Settlement {
   }
 
   /**
-   * Waits until nothing is busy. Past the limit, it waits only for an `undo` that no later start
-   * would run.
+   * Waits until nothing is busy, or until `limit`. If the journals will not survive the stop, it
+   * then waits without limit for pending `undo` functions, because no later start would run them.
    * @returns false if steps are left to undo
    */
   async drain(limit: Omit<WaitOptions, "watch"> = {}): Promise<boolean> {
     const { watch } = this;
     await waitUntil(() => !this.isBusy, { ...limit, watch });
     if (!this.#effects.keepsJournals)
-      await waitUntil(() => !this.#some(({ undoing }) => undoing === "pending"), { watch });
-    return !this.#some(({ undoing }) => undoing === "unfinished");
+      await waitUntil(() => !this.#someRole(({ undoing }) => undoing === "pending"), { watch });
+    return !this.#someRole(({ undoing }) => undoing === "unfinished");
   }
 
-  #some(test: (role: TrackedRole) => boolean | undefined): boolean {
+  #someRole(test: (role: TrackedRole) => boolean | undefined): boolean {
     return [...this.#effects.roles].some((role) => test(role) === true);
   }
 
@@ -232,6 +233,10 @@ export class Settlement {
     await this.settleIfOver(id);
   }
 
+  /**
+   * Settles and erases each role of this device in the session. If the host has shut down, it first
+   * decides the open effects on the events that it has, since no more will arrive.
+   */
   *#erase(id: string): Task<void> {
     const { device, ledger, time, off } = this.#owner;
     // Omit an `off` signal that has fired, because a paused host also settles a session when it is

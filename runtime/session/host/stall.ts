@@ -8,6 +8,7 @@ import { labelled } from "../../crypto/hash.ts";
 import { backoff } from "../../time/backoff.ts";
 import type { BackoffPolicy } from "../../time/backoff.ts";
 
+/** The backoff after a failed attempt, in seconds. */
 const AFTER_FAILURE: BackoffPolicy = { first: 2, max: 600 };
 /** The backoff after crashes is much longer, because each attempt may kill a process. */
 const AFTER_CRASHES: BackoffPolicy = { first: 120, factor: 4, max: 24 * 60 * 60 };
@@ -47,6 +48,8 @@ export function crashPause(session: string, crashes: number): number {
 
 /**
  * Validates the option `onFailure`.
+ * @param needed the name of the storage option that `"stall"` requires
+ * @param hasNeeded true if that option was passed
  * @throws ProtocolError `InvalidInput` for an unknown value, or for "stall" without the option that
  * it needs
  */

@@ -40,7 +40,11 @@ export function keepAnswer(journal: Journal, key: string, answer: unknown): void
   if (typeof part === "string") journal.record(FIELDS + key, part);
 }
 
-/** Returns the answer that the action gave in an earlier run. */
+/**
+ * Returns the answer that the action gave in an earlier run, or `undefined` if none is journalled.
+ * If the original was not kept whole, it is approximated from the replay entry, plus the original's
+ * plain fields if that entry is a payload.
+ */
 export function keptAnswer(
   journal: Journal,
   key: string,

@@ -9,11 +9,12 @@ const MAX_CAUSE_LENGTH = 500;
 const MAX_DEPTH = 4;
 const MAX_INNER_ERRORS = 3;
 
+/** Returns the text that is stored for an error. It is never empty. */
 export function causeOf(error: unknown): string {
-  return shown(errorText(error)) || "an error without a message";
+  return tidied(errorText(error)) || "an error without a message";
 }
 
-function shown(text: string): string {
+function tidied(text: string): string {
   return printable(text).replace(/\.$/, "");
 }
 
@@ -21,10 +22,10 @@ function shown(text: string): string {
  * Returns the error's message or code, followed by those of its inner errors. Other fields may be
  * secret, and are not read.
  */
-export function errorText(error: unknown, outer: readonly unknown[] = []): string {
-  if (error === undefined || outer.length > MAX_DEPTH || outer.includes(error)) return "";
+export function errorText(error: unknown, enclosing: readonly unknown[] = []): string {
+  if (error === undefined || enclosing.length > MAX_DEPTH || enclosing.includes(error)) return "";
   const own = messageOf(error).slice(0, MAX_CAUSE_LENGTH);
-  const inner = innerText(error, outer);
+  const inner = innerText(error, enclosing);
   if (inner === "") return own;
   // Truncate a long message, such as a failed query, to leave room for its cause.
   const room = Math.max(MAX_CAUSE_LENGTH / 2, MAX_CAUSE_LENGTH - `: ${inner}`.length);
@@ -33,11 +34,11 @@ export function errorText(error: unknown, outer: readonly unknown[] = []): strin
 }
 
 /** Returns the texts of the inner errors, except those that the outer message repeats. */
-export function innerText(error: unknown, outer: readonly unknown[] = []): string {
-  const own = shown(messageOf(error).slice(0, MAX_CAUSE_LENGTH));
+export function innerText(error: unknown, enclosing: readonly unknown[] = []): string {
+  const own = tidied(messageOf(error).slice(0, MAX_CAUSE_LENGTH));
   const texts = innerErrors(error)
-    .map((each) => errorText(each, [...outer, error]))
-    .filter((text) => !own.includes(shown(text)));
+    .map((each) => errorText(each, [...enclosing, error]))
+    .filter((text) => !own.includes(tidied(text)));
   return [...new Set(texts)].map(withoutPasswords).join("; ").slice(0, MAX_CAUSE_LENGTH);
 }
 

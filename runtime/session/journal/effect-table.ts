@@ -53,10 +53,12 @@ interface TableOptions extends Pick<OrphanHandlers, "onOrphan"> {
 /** Receives the rows that have changed or left the table. */
 type Listener = (changed: readonly Effect[]) => void;
 
+/** The key prefix of the journal entries that `dependOn` writes. */
 const DEPENDENCY = "counted ";
 
 export class EffectTable {
   readonly options: TableOptions;
+  /** The side-effect state of the host, which all its roles share. */
   readonly device: Effects;
   readonly #rows = new Map<string, Effect>();
   readonly #running = new Set<Effect>();
@@ -64,10 +66,15 @@ export class EffectTable {
   readonly #intended = new Map<string, ActionCall>();
   readonly #dependencies = new Map<string, string>();
   readonly #listeners: Listener[] = [];
+  /** Set once the role has stopped. `isRecorded` is true if its end is on the ledger. */
   #stop: { readonly end: RoleEnd; readonly isRecorded: boolean } | undefined;
+  /**
+   * The state of the role's `save`. It is `cutOff` if a shutdown interrupted it, and absent before
+   * it starts or after it fails.
+   */
   #save: "running" | "cutOff" | "done" | undefined;
   /** The number of reports and writes in progress. */
-  #tasks = 0;
+  #pendingTasks = 0;
 
   constructor(device: Effects, options: TableOptions) {
     this.device = device;
@@ -123,13 +130,14 @@ export class EffectTable {
 
   /** True while an action, `save`, a report or a write is in progress. */
   get isBusy(): boolean {
-    return this.#running.size > 0 || this.isSaving || this.#tasks > 0;
+    return this.#running.size > 0 || this.isSaving || this.#pendingTasks > 0;
   }
 
   watch(listener: Listener): void {
     this.#listeners.push(listener);
   }
 
+  /** Checks that this row is current: neither removed nor replaced by a later attempt's. */
   has(effect: Effect): boolean {
     return this.#rows.get(effect.call.key) === effect;
   }
@@ -163,8 +171,9 @@ export class EffectTable {
   }
 
   /**
-   * Keeps an answer that came too late or was invalid, so that its step waits for an operator's
-   * retry. The role does not use the answer, but `undo` may need it.
+   * Keeps an answer that the role does not use, because it came too late or was invalid and the
+   * step waits for an operator's retry. The side effect has happened, so `undo` may need the
+   * answer.
    */
   setAside(attempt: Effect, answer: unknown): void {
     const { key } = attempt.call;
@@ -178,7 +187,9 @@ export class EffectTable {
   }
 
   /**
-   * Records the end of an attempt that had used up its step's time.
+   * Records the end of an attempt that had used up its step's time, and so stalled the session. If
+   * the step is over, the attempt is treated as `late`. Otherwise its answer is set aside, or its
+   * error recorded.
    * @param isStepOpen true if the step may still be retried in this run
    */
   overdue(attempt: Effect, end: ActionEnd, isStepOpen: boolean): void {
@@ -190,8 +201,8 @@ export class EffectTable {
   }
 
   /**
-   * Records that an awaited action has ended. If its only call threw, the row is dropped, because
-   * the role fails with that error and so reports it.
+   * Records that an awaited action has ended. If it threw and no earlier attempt may have had an
+   * effect, the row is dropped: the role fails with that error, which is report enough.
    */
   ended(call: ActionCall, end: ActionEnd): void {
     const { earlier } = this.#rows.get(call.key) ?? {};
@@ -207,7 +218,11 @@ export class EffectTable {
     this.flushSoon();
   }
 
-  /** Records the end of an action that the role had stopped waiting for. */
+  /**
+   * Records the end of an action that the role had stopped waiting for.
+   * @param once false for a step without `once`, which gets a row only so that its late answer is
+   * reported
+   */
   late(call: ActionCall, end: ActionEnd, once: boolean): void {
     const effect = this.#rows.get(call.key) ?? this.#add(call, once);
     // Ignore the error if the role will resume, because the action usually threw only because its
@@ -256,8 +271,9 @@ export class EffectTable {
   }
 
   /**
-   * Marks the effects of a failed optional call as unused. Answers with an `undo` are excepted,
-   * because the call's records decide on them.
+   * Marks the effects of a failed optional call as unused, and journals that. An action with an
+   * `undo` is left alone unless it threw, because the end records of the call's roles decide
+   * whether it is undone.
    */
   *discard(session: string): Task<void> {
     const discarded = [...this.#rows.values()].filter(
@@ -303,8 +319,8 @@ export class EffectTable {
   }
 
   /**
-   * Journals the records that an effect depends on, in the format of `../undo/dependencies.ts`. The
-   * first entry is kept.
+   * Journals which of the peers' records decide whether an effect is kept, in the format of
+   * `../undo/dependencies.ts`. Only the first entry for a key is stored.
    */
   dependOn(key: string, entry: string): void {
     if (this.dependencyOf(key) !== undefined) return;
@@ -393,9 +409,9 @@ export class EffectTable {
 
   /** Runs `work`, and counts the role as busy until it is done. */
   track(work: () => Awaitable<void>): void {
-    this.#tasks += 1;
+    this.#pendingTasks += 1;
     void andThen(work(), () => {
-      this.#tasks -= 1;
+      this.#pendingTasks -= 1;
       this.#notifyListeners([]);
     });
   }

@@ -29,7 +29,9 @@ export interface ActionCall {
 export interface Site extends Knowledge {
   readonly session: Session;
   readonly role: string;
+  /** The name of this run of the step. */
   readonly call: string;
+  /** The family member that the message is for, if the step sends one to each. */
   readonly to?: string | undefined;
 }
 
@@ -69,8 +71,14 @@ export interface Effect {
   earlier?: ActionEnd | undefined;
 }
 
+/** The key prefix of the journal entry that says that an action has begun. */
 const EFFECT = "effect ";
+/** The value of an `EFFECT` entry once the action needs no undo and no report. */
 const SETTLED = "";
+/**
+ * The key prefix of the entry that says that an action's block has lost or its optional call has
+ * failed.
+ */
 const DISCARDED = "discarded ";
 /**
  * The value of the `DISCARDED` entry for a step of a failed optional call. For a lost block, the
@@ -108,8 +116,10 @@ export function recordThrow(journal: Journal, { key, ...entry }: ActionCall): vo
 }
 
 /**
- * Checks whether an action whose last attempt throws is reported as an orphan. Attempts that began
- * under release 0.3 are not, unless a crash interrupted one: their last error is their only report.
+ * Checks whether an action whose last attempt throws is reported as an orphan. Normally it is,
+ * because an earlier attempt may have had an effect. The exception is an action that release 0.3
+ * journalled with `isRepeat: false`, meaning that no crash interrupted it: as in that release, only
+ * the role's error reports it.
  */
 export function reportsLastThrow(journal: Journal, key: string): boolean {
   const entry = journal.recovered(EFFECT + key) ?? SETTLED;

@@ -1,4 +1,8 @@
-/** The side-effect state that all roles of one `SessionHost` share. */
+/**
+ * The side-effect state that all roles of one `SessionHost` share. Each side effect is eventually
+ * *settled*: kept as part of a result, undone, or reported to `onOrphan`. An `undo` function cannot
+ * be stored, so after a restart the application must join an ended session again to supply it.
+ */
 import type { Session } from "../../event/session.ts";
 import { Notifier } from "../../time/notifier.ts";
 import { Callbacks } from "../../wait/callbacks.ts";
@@ -37,8 +41,12 @@ export interface TrackedRole {
   readonly awaitsRecords?: boolean;
   /** Reports the role's running actions with an unknown outcome, because the process may exit. */
   abandon?(): void;
-  /** Called when `isHeld` is set. */
+  /** Called when the host stops starting `once` actions, as it does before it closes. */
   onHold?(): void;
+  /**
+   * Reports the actions that are still running as orphans, so that the steps before them can be
+   * undone.
+   */
   reportRunning?(): void;
   /** Decides again whether to keep, undo or report each of the role's effects. */
   review?(): void;
@@ -74,7 +82,8 @@ export class Effects {
   /** True if a `once` action has answered since the last call of `stored`. */
   hasNewAnswer = false;
   /**
-   * True once the ledger gets no further events, so that a message that is still undecided counts.
+   * True once the ledger gets no further events, because the host has shut down. A message on which
+   * no peer's record has decided yet is then assumed to have counted.
    */
   isLedgerFinal = false;
   /**

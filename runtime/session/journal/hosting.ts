@@ -24,8 +24,8 @@ export interface ServerRule {
    */
   readonly passedUndos?: (client: string) => readonly string[] | undefined;
   /**
-   * Set for a family member that the server plays, which stays in the session until this fires. It
-   * fires when the server's own roles have stopped.
+   * Set for a family member that the server plays. It fires when the server's own roles have
+   * stopped, and the member stays in the session until then.
    */
   readonly leadEnd?: AbortSignal | undefined;
 }
@@ -46,8 +46,8 @@ export const PEERS: OutcomeRule = { decider: "peers" };
 
 export interface HostSettings {
   /**
-   * Controls whether a stopped role's journal stays for the next start. If it does not, the role
-   * reports all of its effects.
+   * Controls whether a stopped role's journal stays for the next start: always, only if the host
+   * was paused, or never. If it does not stay, the role reports all of its effects.
    */
   readonly journals: "kept" | "keptIfPaused" | "lost";
   /** Controls whether a wait keeps its deadline across a restart, or starts again. */
@@ -55,8 +55,8 @@ export interface HostSettings {
   /** The maximum number of calls of a failing `undo` in one run of its role. */
   readonly undoAttempts: number;
   /**
-   * The epochs after which a role stops waiting for the outcome. If set, the role also ends only
-   * after its `undo`.
+   * The epochs after which a role stops waiting to learn whether its side effects are kept or
+   * undone. If set, the role also ends only after its `undo`.
    */
   readonly maxDoubt?: number;
   /**
@@ -64,7 +64,11 @@ export interface HostSettings {
    * `undo`, because it may have caused the crash.
    */
   readonly distrustsCutOff?: boolean;
-  /** With `"stall"`, a failed action or `save` waits for the operator. The host must pass `shared`, and serve its `Stalls`. */
+  /**
+   * With `"stall"`, a failed action or `save` waits for an operator's retry instead of aborting the
+   * session. The host must then set `Hosting.shared`, and pass the retries to its timeline's
+   * `Stalls`.
+   */
   readonly onFailure?: "abort" | "stall" | undefined;
 }
 
@@ -98,8 +102,8 @@ export interface Hosting {
    */
   readonly sent?: () => Promise<void>;
   /**
-   * The state shared by the hosts that each play one party of a server in the same session, and
-   * must act as one.
+   * The timeline and other state that several `SessionHost`s share. A server has one host for each
+   * party that it plays in a session, and they must catch up and stall together.
    */
   readonly shared?: SharedRun | undefined;
   /**

@@ -32,10 +32,11 @@ export function storedInputs(inputs: unknown): StoredInputs {
 }
 
 /**
- * Merges stored and given inputs, preferring the stored data. Where the application passes equal
- * data, its own objects are used, as before the restart.
+ * Merges the stored inputs with those passed after a restart, for a role that has already acted, so
+ * that the stored data wins. Where the application passes equal data, its own objects are used, as
+ * before the restart.
  */
-export function resumedInputs(stored: unknown, given: unknown): unknown {
+export function mergePreferringStored(stored: unknown, given: unknown): unknown {
   if (!isPlainObject(stored) || !isPlainObject(given))
     return stored === undefined || isSame(stored, given) ? given : stored;
   const changed = Object.entries(stored).filter(([key, value]) => !isSame(value, given[key]));
@@ -43,10 +44,10 @@ export function resumedInputs(stored: unknown, given: unknown): unknown {
 }
 
 /**
- * Merges stored and given inputs, preferring the given ones. The stored data only fills in missing
- * fields.
+ * Merges the stored inputs with those passed after a restart, for a role that has not acted yet.
+ * The stored data only fills in missing fields.
  */
-export function renewedInputs(stored: unknown, given: unknown): unknown {
+export function mergePreferringGiven(stored: unknown, given: unknown): unknown {
   if (!isPlainObject(stored) || !isPlainObject(given)) return given ?? stored;
   return Object.keys(stored).every((key) => key in given) ? given : { ...stored, ...given };
 }

@@ -37,12 +37,15 @@ const encoder = new TextEncoder();
 export class Journal {
   readonly #store: ErasableSecrets;
   readonly #name: string;
+  /** The entries of earlier runs. */
   readonly #recovered = new Map<string, string>();
   /** The recovered keys that this run has written again. */
   readonly #replaced = new Set<string>();
   /** The entries of this run, kept only if the journal may be compacted. */
   readonly #recorded: Map<string, string> | undefined;
+  /** The lines that the next flush writes. */
   readonly #unsaved: string[] = [];
+  /** The last page, as it is stored. */
   #page = { index: 0, text: HEADER };
   #saving: Promise<void> | undefined;
   #isUnsynced = false;
@@ -59,8 +62,8 @@ export class Journal {
    */
   #isCompacting = false;
 
-  constructor(store: ErasableSecrets, name: string, isCompacted = false) {
-    this.#recorded = isCompacted ? new Map() : undefined;
+  constructor(store: ErasableSecrets, name: string, mayCompact = false) {
+    this.#recorded = mayCompact ? new Map() : undefined;
     this.#store = store;
     this.#name = name;
   }

@@ -53,6 +53,10 @@ export interface OrphanHandlers {
 const SECRETS = Symbol("secret fields");
 const RETURNED = Symbol("returned answer");
 
+/**
+ * An orphan with two hidden properties: its answer's secret fields, and a getter for the unmasked
+ * answer.
+ */
 interface Marked {
   readonly step: string;
   readonly answer?: unknown;
@@ -96,8 +100,9 @@ export function returnedAnswer(orphan: Marked): unknown {
 }
 
 /**
- * Passes an orphan to `onOrphan`, or else warns of it. Never throws or rejects, but returns false
- * if `onOrphan` did.
+ * Passes an orphan to `onOrphan`. Without a handler, it warns of a `once` action and ignores any
+ * other. Never throws or rejects.
+ * @returns false if `onOrphan` failed, so that the orphan must be reported again
  */
 export function reportOrphan(orphan: Orphan, handlers: OrphanHandlers): Awaitable<boolean> {
   const { onOrphan } = handlers;

@@ -1,7 +1,10 @@
 /**
- * Journals readings: the output of a schema for each payload and for the params. A refinement that
- * reads a clock or a database then cannot reject them on replay. A schema that only checks a shape
- * needs no entry.
+ * Journals *readings*: the output of a schema for each payload and for the params. A refinement
+ * that reads a clock or a database then cannot reject them on replay. A schema that only checks a
+ * shape needs no entry.
+ *
+ * A host validates a person's answer to a prompt when it arrives. The role *adopts* that reading,
+ * and shares it with the host's other roles.
  */
 import { labelled, toHex } from "../../crypto/hash.ts";
 import type { SignedEvent } from "../../event/envelope.ts";
@@ -27,7 +30,9 @@ type Slot = Pick<SignedEvent, "author" | "step" | "iteration">;
 export class Readings {
   readonly #secret: RoleSecret;
   readonly #session: string;
+  /** The adopted readings by key, shared by all roles of the host. */
   readonly #accepted: Map<string, string>;
+  /** The keys that this run has journalled. */
   readonly #recorded = new Set<string>();
 
   /**
@@ -66,6 +71,10 @@ export class Readings {
     return `read ${this.#session} ${step} ${iteration} ${author} ${hash}`;
   }
 
+  /**
+   * Parses a value. If a journalled or adopted reading exists, it takes precedence. Otherwise a
+   * successful output is journalled.
+   */
   #read(key: string, ...[schema, value]: Parameters<Parser>): Parsed {
     const { journal } = this.#secret;
     const entry = (replayOf(this.#secret) && journal.recovered(key)) ?? this.#accepted.get(key);

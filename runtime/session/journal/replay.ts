@@ -1,7 +1,8 @@
 /**
- * Limits how long a resumed role waits for functions that it calls again. Its journalled past is
- * final, but the functions still run in order, because they may rebuild state on `device`. Those
- * that do not use `device` are awaited only briefly.
+ * Limits how long a resumed role waits for the actions and checks that it calls again during its
+ * replay. Their journalled answers stand, but the functions still run in order, because they may
+ * rebuild state on `device`, the private inputs. Those that do not use `device` are awaited only
+ * briefly.
  */
 import { getOrMake } from "../../get-or-make.ts";
 import { nowOf } from "../../time/time-source.ts";
@@ -24,13 +25,15 @@ export function replayOf({ journal, isResumed }: RoleSecret): Replay | undefined
 }
 
 export class Replay {
+  /** The steps whose repeated call has exceeded its limit. */
   readonly #hanging = new Set<string>();
   readonly #sessions = new WeakSet<object>();
+  /** The epoch after which no repeated call is awaited. */
   #end = Infinity;
 
   /**
    * Limits the replay to half of the time until the session's next deadline, leaving the rest to
-   * the role.
+   * the role. Only the first call for each session has an effect.
    */
   endBefore(session: object, time: TimeSource, deadline: () => number): void {
     if (this.#sessions.has(session)) return;

@@ -37,7 +37,7 @@ import { encode, readCbor } from "../../value/cbor.ts";
 import { mutableCopy } from "../../value/plain.ts";
 import { restore } from "../../value/snapshot.ts";
 import { checkBeforeRepeat } from "../../wait/aborts.ts";
-import { renewedInputs, resumedInputs, storedInputs } from "./inputs.ts";
+import { mergePreferringGiven, mergePreferringStored, storedInputs } from "./inputs.ts";
 import type { RestoredInputs } from "./inputs.ts";
 import { Journal } from "./journal.ts";
 
@@ -49,6 +49,7 @@ interface RoleIdentity {
 }
 
 export interface RoleSecret {
+  /** Derives the role's random bytes from its seed, so that a replay gets the same ones. */
   readonly derive: SecretStreams;
   /** True if no earlier run had stored this secret. */
   readonly isNew: boolean;
@@ -74,7 +75,9 @@ interface StoredRole extends RestoredInputs {
   readonly version?: number | undefined;
   /** The snapshot of the inputs. Records of earlier releases have `data` instead. */
   readonly snapshot?: string | undefined;
+  /** The seed of the role's randomness. */
   readonly secret: Uint8Array;
+  /** The epoch at which each sleep ends, by the sleep's name. */
   readonly pauses: Readonly<Record<string, number>>;
 }
 
@@ -112,7 +115,7 @@ export function* beginSecret(
   const journal = new Journal(store, name, hasStream(script));
   if (!isNew) yield* journal.recover();
   const areInputsFixed = hasWritten || journal.keys.some((key) => key.startsWith("action "));
-  const inputs = (areInputsFixed ? resumedInputs : renewedInputs)(
+  const inputs = (areInputsFixed ? mergePreferringStored : mergePreferringGiven)(
     before && inputsIn(before, journal),
     identity.inputs,
   );
@@ -170,8 +173,9 @@ export function* storedInputsOf(
 }
 
 /**
- * Returns the secret of a nested session, which is the caller's. It counts as lost if it is new but
- * the callee has already acted.
+ * Returns the secret of a nested session, which is the caller's. If that secret was just created
+ * although the callee has already written events, the original is lost, and using the returned one
+ * throws.
  */
 export function nestedSecret(secret: RoleSecret, identity: RoleIdentity): RoleSecret {
   return secret.isNew && hasActed(identity)

@@ -35,8 +35,8 @@ type WorkState =
   | { readonly status: "stalled"; readonly failure: StepFailure; readonly retries: number };
 
 /**
- * A `wait` until a date, in a race. A stall delays its timer, but must not let another block win
- * with a step taken after that date.
+ * A `wait` until a date, inside a race. A stall delays its timer like any other. The sleep is
+ * registered so that a rival block cannot use that delay to win with a step taken after the date.
  */
 export interface DatedSleep {
   readonly date: number;
@@ -74,6 +74,7 @@ export class Stalls {
     this.#changes.notify();
   }
 
+  /** True if any call is stalled, or overdue and about to stall. */
   get isStalled(): boolean {
     for (const { status } of this.#states.values()) if (status !== "running") return true;
     return false;
@@ -90,6 +91,7 @@ export class Stalls {
     return all.filter(({ step }, at) => all.findIndex((each) => each.step === step) === at);
   }
 
+  /** Every call that is running, overdue or stalled. */
   get all(): readonly Work[] {
     return [...this.#states.keys()];
   }

@@ -11,7 +11,7 @@ import { peerText } from "../../event/peer-text.ts";
 import type { Session } from "../../event/session.ts";
 import { sentParams } from "../../event/session.ts";
 import { drive } from "../../task.ts";
-import { bindRoles, fieldOf, ownActions, requireNoPrompts } from "../host/passed-actions.ts";
+import { bindRoles, fieldOf, actionsForVersion, requireNoPrompts } from "../host/passed-actions.ts";
 import type { PromptingRun, RunOptions } from "../host/run.ts";
 import type { SessionHost } from "../host/session-host.ts";
 import { storedInputsOf } from "../journal/secret.ts";
@@ -91,7 +91,7 @@ export function refusePrompts<Params, Who extends Participants, Inputs, Result, 
   { protocol, roles, earlier }: Invitation<Params, Who, Inputs, Result, Actions>,
   joining: object,
 ): void {
-  const actions = ownActions({ ...protocol, ...earlier }, fieldOf(joining, "actions"));
+  const actions = actionsForVersion({ ...protocol, ...earlier }, fieldOf(joining, "actions"));
   requireNoPrompts(bindRoles(protocol.scripts, roles, actions));
 }
 

@@ -11,7 +11,7 @@ import { instructionOf } from "../../interpreter/request.ts";
 import type { Task } from "../../task.ts";
 import { restore } from "../../value/snapshot.ts";
 import type { CallPlan, RunCallee } from "../calls/calls.ts";
-import { resumedInputs, storedInputs } from "../journal/inputs.ts";
+import { mergePreferringStored, storedInputs } from "../journal/inputs.ts";
 import { replayOf } from "../journal/replay.ts";
 import { collectCalls } from "./call-quorum.ts";
 import { MemberCall } from "./member-call.ts";
@@ -109,7 +109,7 @@ function* withInputs(
   const value = given.kind === "Computed" ? given.value : undefined;
   const earlier = secret.journal.recovered(key);
   if (earlier !== undefined)
-    return { ...plan, inputs: { value: resumedInputs(restore(earlier), value) } };
+    return { ...plan, inputs: { value: mergePreferringStored(restore(earlier), value) } };
   const { snapshot, isWhole } = storedInputs(value);
   if (snapshot !== undefined) secret.journal.record(key, snapshot);
   if (isWhole) secret.journal.record(`whole ${key}`, "");

@@ -12,7 +12,7 @@ import type { Device } from "../../event/device.ts";
 import { getOrMake } from "../../get-or-make.ts";
 import type { AccountKeeper } from "../../membership/keeper.ts";
 import type { ScriptsByRole } from "../../monitor/local-types.ts";
-import { bindRoles, ownActions } from "../../session/host/passed-actions.ts";
+import { bindRoles, actionsForVersion } from "../../session/host/passed-actions.ts";
 import { requireOnFailure } from "../../session/host/stall.ts";
 import { openingParams, requireProtocol, requireRoles } from "../../session/open/arguments.ts";
 import { epochsOf } from "../../time/durations.ts";
@@ -109,7 +109,7 @@ export class FleetWorld {
         const scripts = bindRoles(
           protocol.scripts,
           Object.keys(protocol.scripts),
-          ownActions(protocol, actions),
+          actionsForVersion(protocol, actions),
         );
         return Object.fromEntries(scripts.map((script) => [script.role, script]));
       });
