@@ -49,6 +49,7 @@ interface QueueEntry {
 
 interface FollowedRole {
   readonly device: string;
+  /** True unless the role is paused. */
   isRunning: boolean;
   /** The role's latest pause: one part for each parallel block. */
   parts: readonly Pause[];
@@ -56,12 +57,19 @@ interface FollowedRole {
 
 /** Work that the timeline waits for without limit, such as an action that is called again. */
 export interface Hold {
-  /** Records that the work hangs, which stops hiding peers' aborts. */
+  /**
+   * Records that the work hangs. The replay then stops hiding peers' aborts, so that the session
+   * can still be cancelled.
+   */
   readonly stall: (cause: string) => void;
   readonly release: () => void;
 }
 
 export class Timeline {
+  /**
+   * The failed actions that wait for an operator's retry. This is unrelated to `stall`, which
+   * reports a function that hangs in a replay.
+   */
   readonly stalls: Stalls = new Stalls();
   readonly #time: TimeSource;
   readonly #roles = new Set<FollowedRole>();
@@ -80,7 +88,7 @@ export class Timeline {
    * both advance together.
    */
   #reached = { epoch: 0, at: 0 };
-  /** The epoch up to which deadlines have been released. */
+  /** The latest deadline that the queue has let fire, as an epoch. */
   #releasedUntil = -Infinity;
   /** The running attempts in races that have begun since the session fell behind. */
   readonly #lateAttempts = new Set<Task<unknown>>();
@@ -133,7 +141,7 @@ export class Timeline {
   follow<Result>(device: string, task: Task<Result>): Task<Result> {
     const role: FollowedRole = { device, isRunning: true, parts: [] };
     this.#roles.add(role);
-    return this.#run(role, task);
+    return this.#trackPauses(role, task);
   }
 
   /**
@@ -168,8 +176,8 @@ export class Timeline {
   }
 
   /**
-   * Wraps a host's backlog, which every wait consults before it times out, so that it also enforces
-   * the timeline's order.
+   * Wraps a host's backlog, the object that every wait asks whether it may time out yet. The
+   * wrapper also holds a timeout back until its place in the queue is reached.
    */
   ordering(host: Backlog | undefined): Backlog {
     return {
@@ -200,8 +208,9 @@ export class Timeline {
   }
 
   /**
-   * Waits until the replay is over, and everything due before `due` has happened. It also ends if
-   * the role stops.
+   * Queues a step or a race block's end, and waits until the replay is over and everything due
+   * before the epoch `due` has happened. It also ends if the role stops. It returns at once in the
+   * `live` phase.
    */
   *awaitEarlierWork(kind: QueueEntry["kind"], due: number, waitOf: () => SessionWait): Task<void> {
     if (this.#phase === "live" || !this.#isRunning()) return;
@@ -220,8 +229,9 @@ export class Timeline {
   }
 
   /**
-   * Runs one attempt of an action in a race. If the attempt starts late, overdue timers wait for as
-   * long as it would have had before them on a punctual host.
+   * Runs one attempt of an action in a race. An attempt that starts late still gets the time that
+   * it would have had on a punctual host. For example, if it was due 10 epochs before a rival
+   * block's timer, that overdue timer waits 10 epochs for it.
    */
   *attempt<Result>(task: Task<Result>): Task<Result> {
     if (this.#phase !== "behind") return yield* task;
@@ -234,7 +244,7 @@ export class Timeline {
   }
 
   /** Runs a role's task, and records each time that it pauses or is woken. */
-  *#run<Result>(role: FollowedRole, task: Iterator<Pause, Result, void>): Task<Result> {
+  *#trackPauses<Result>(role: FollowedRole, task: Iterator<Pause, Result, void>): Task<Result> {
     try {
       for (;;) {
         const next = task.next();
@@ -313,7 +323,11 @@ export class Timeline {
     if (!this.#allPauses().some(isTransient)) for (const call of this.#onResumed.splice(0)) call();
   }
 
-  /** Returns the epoch until which the roles' pending work holds up the first queue entry. */
+  /**
+   * Returns the epoch until which the roles' pending work holds up the first queue entry. It is
+   * `Infinity` during a hold or a write to storage. A role that waits for a message or a time holds
+   * up nothing, and the application's code does so only for a limited time.
+   */
   #busyUntil(): number {
     if (this.#holds.size > 0) return Infinity;
     const timers = this.#queue.filter(({ kind }) => kind === "timer");
@@ -329,8 +343,8 @@ export class Timeline {
     const [first] = this.#queue;
     // An action that started late holds back overdue entries, but not a deadline that expired after
     // the catching up began, such as its own.
-    const isOnTime = timers.some(({ epoch }) => epoch > Math.ceil(this.#behindSince));
-    if (first !== undefined && this.#lateAttempts.size > 0 && !isOnTime) {
+    const hasFreshTimer = timers.some(({ epoch }) => epoch > Math.ceil(this.#behindSince));
+    if (first !== undefined && this.#lateAttempts.size > 0 && !hasFreshTimer) {
       const span = first.epoch - this.#reached.epoch;
       // A timer waits for all the time that the action would have had. Any other entry waits only
       // briefly, because a message or an answer may be meant to interrupt the action.

@@ -15,6 +15,10 @@ const ACTIVITIES = ["advancing", "working", "acting", "held", "idle"] as const;
 
 export type Activity = (typeof ACTIVITIES)[number];
 
+/**
+ * Classifies a role's pause. A pause without `wake` waits for a promise, and `calls` lists the
+ * application's actions that are running.
+ */
 export function activityOf({ wake, calls = [] }: Pause): Activity {
   if (calls.length > 0) return "acting";
   if (wake === undefined) return "working";

@@ -34,8 +34,11 @@ export interface RunProgress<Asked = Prompt, Known = Values> {
   /** The messages that the roles wait for, in all parallel blocks. A role that is busy has none. */
   readonly waits: readonly WakeCondition[];
   readonly connection?: RunConnection;
+  /** True if every role waits for a message, a time or input, and none is computing. */
   readonly isWaiting?: boolean;
+  /** The latest value of each step that the roles know, by label. */
   readonly values: Known;
+  /** The prompts that wait for an answer. */
   readonly open: readonly Asked[];
   readonly watch: (listener: () => void) => () => void;
 }
@@ -80,8 +83,9 @@ export class Progress implements RunProgress {
   readonly #changes = new Notifier();
   readonly watch = this.#changes.watch;
   #isOver = false;
-  #dropped = 0;
-  #answers = 0;
+  /** The number of notices that `trim` has removed. */
+  #trimmedCount = 0;
+  #pendingAnswers = 0;
 
   constructor(history = new RunHistory()) {
     this.history = history;
@@ -111,17 +115,17 @@ export class Progress implements RunProgress {
   /** True if the roles are waiting, and no action or answer is about to become a message. */
   get isIdle(): boolean {
     const hasAction = this.pauses.some(({ attempts = [] }) => attempts.length > 0);
-    return this.isWaiting && !hasAction && this.#answers === 0;
+    return this.isWaiting && !hasAction && this.#pendingAnswers === 0;
   }
 
   /** Tracks a call of a prompt's `answer`, during which the run is not idle. */
   async answering(call: () => Promise<void>): Promise<void> {
-    this.#answers += 1;
+    this.#pendingAnswers += 1;
     this.#changes.notify();
     try {
       await call();
     } finally {
-      this.#answers -= 1;
+      this.#pendingAnswers -= 1;
       this.#changes.notify();
     }
   }
@@ -167,7 +171,7 @@ export class Progress implements RunProgress {
 
   /** Keeps only the latest `count` notices. A reader that is further behind skips the others. */
   trim(count: number): void {
-    this.#dropped += this.#notices.splice(0, this.#notices.length - count).length;
+    this.#trimmedCount += this.#notices.splice(0, this.#notices.length - count).length;
   }
 
   /** Marks a role as running. Listeners are notified only at its next pause. */
@@ -182,11 +186,13 @@ export class Progress implements RunProgress {
     this.#changes.notify();
   }
 
+  /** Sets the value of a step in `values`. */
   learn(label: string, value: unknown): void {
     this.values = { ...this.values, [label]: value };
     this.#changes.notify();
   }
 
+  /** Removes these steps from `values`. */
   forget(labels: readonly string[]): void {
     this.values = Object.fromEntries(
       Object.entries(this.values).filter(([label]) => !labels.includes(label)),
@@ -215,8 +221,8 @@ export class Progress implements RunProgress {
     return this.#read(() => {
       let at = 0;
       return () => {
-        at = Math.max(at, this.#dropped);
-        const notice = this.#notices[at - this.#dropped];
+        at = Math.max(at, this.#trimmedCount);
+        const notice = this.#notices[at - this.#trimmedCount];
         if (notice !== undefined) at += 1;
         return notice;
       };

@@ -44,7 +44,7 @@ export function spansTo<Span extends SpanLike, Context>(
   api: TracingApi<Span, Context>,
 ): Observer {
   const runs = new Map<Promise<unknown> | undefined, Map<string, RoleSpans>>();
-  const rolesOf = (end: Promise<unknown> | undefined): Map<string, RoleSpans> =>
+  const spansOfRun = (end: Promise<unknown> | undefined): Map<string, RoleSpans> =>
     getOrMake(runs, end, () => {
       void end?.then(() => {
         runs.get(end)?.forEach((spans) => spans.end());
@@ -53,7 +53,7 @@ export function spansTo<Span extends SpanLike, Context>(
       return new Map<string, RoleSpans>();
     });
   return (notice) => {
-    const roles = rolesOf(runEnds.get(notice));
+    const roles = spansOfRun(runEnds.get(notice));
     const { session, device, role, protocol } = notice;
     const key = `${session} ${device} ${role}`;
     let spans = roles.get(key);
@@ -70,7 +70,7 @@ export function spansTo<Span extends SpanLike, Context>(
 
 class RoleSpans {
   readonly #root: SpanLike;
-  readonly #begin: () => SpanLike;
+  readonly #startStepSpan: () => SpanLike;
   /** The spans of waiting steps. Parallel blocks can have several. */
   readonly #waiting = new Map<string, SpanLike>();
   /**
@@ -81,7 +81,7 @@ class RoleSpans {
 
   constructor(root: SpanLike, begin: () => SpanLike) {
     this.#root = root;
-    this.#begin = begin;
+    this.#startStepSpan = begin;
     this.#next = begin();
   }
 
@@ -119,7 +119,7 @@ class RoleSpans {
       this.#waiting.get(stopped)?.end();
       this.#waiting.delete(stopped);
     }
-    this.#next ??= this.#begin();
+    this.#next ??= this.#startStepSpan();
     return false;
   }
 
@@ -130,7 +130,7 @@ class RoleSpans {
   #spanOf(step: string): SpanLike {
     const waiting = this.#waiting.get(step);
     if (waiting !== undefined) return waiting;
-    const span = this.#next ?? this.#begin();
+    const span = this.#next ?? this.#startStepSpan();
     this.#next = undefined;
     span.updateName(step);
     return span;

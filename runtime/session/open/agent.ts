@@ -54,6 +54,7 @@ export class DeviceAgent {
   readonly #options: AgentOptions;
   /** @internal */
   readonly host: SessionHost;
+  /** Lets the running roles judge events that this device is asked to co-sign. */
   readonly #drafts = new Drafts();
   readonly #versions = new ServedVersions();
   #followsAborts = false;
@@ -64,15 +65,16 @@ export class DeviceAgent {
       drafts: this.#drafts,
       renewKey,
     });
-    this.host.settlement.onAwaitingUndo((session) => this.#remind(session));
+    this.host.settlement.onAwaitingUndo((session) => this.#warnUnlessJoined(session));
     advertiseFormat(options.device, options.ledger, options.off);
     this.host.group = options.group?.(this);
     if ((options.onOrphan ?? options.onError) !== undefined) this.#followAborts();
   }
 
   /**
-   * Starts settling aborted sessions. An agent without handlers or listeners does not, and leaves
-   * the orphans to another agent of its device.
+   * Starts settling aborted sessions: undoing or reporting their side effects. It is called only
+   * once the agent has `onOrphan`, `onError` or a listener for invitations. An agent without any
+   * leaves that work to another agent of its device.
    */
   #followAborts(): void {
     if (this.#followsAborts) return;
@@ -83,7 +85,7 @@ export class DeviceAgent {
   /**
    * Reports an error if the application does not soon join an ended session that has steps to undo.
    */
-  #remind({ id, protocol }: EndedSession): void {
+  #warnUnlessJoined({ id, protocol }: EndedSession): void {
     const { time, off } = this.#options;
     const error = new ProtocolError({
       code: "Aborted",
@@ -118,7 +120,8 @@ export class DeviceAgent {
   }
 
   /**
-   * Returns the verdict of this device's roles on an event that another device is about to write.
+   * Returns the verdict of this device's roles on an event that the account's devices are asked to
+   * sign together, before it is written.
    * @returns `undefined` if no role has reached the step when the signal fires
    */
   foresee(event: GroupEvent, signal: AbortSignal): Promise<DraftVerdict | undefined> {

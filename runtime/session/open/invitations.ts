@@ -75,6 +75,7 @@ export interface InvitationsOptions<
    * loops end, and `next` rejects.
    */
   readonly off?: AbortSignal | undefined;
+  /** Reports whether events that were sent to this device are still being fetched. */
   readonly backlog?: Backlog | undefined;
   /** @internal */
   readonly settlement?: Settlement;
@@ -113,7 +114,9 @@ export class Invitations<Params, Who extends Participants, Device, Result, Actio
    * has not received yet.
    */
   now(): readonly Invitation<Params, Who, Device, Result, Actions>[] {
-    return this.#openInvitations().filter((invitation) => this.#faultOf(invitation) === undefined);
+    return this.#openInvitations().filter(
+      (invitation) => this.#invalidReason(invitation) === undefined,
+    );
   }
 
   /**
@@ -171,7 +174,7 @@ export class Invitations<Params, Who extends Participants, Device, Result, Actio
           await changed;
           continue;
         }
-        const fault = this.#faultOf(invitation);
+        const fault = this.#invalidReason(invitation);
         if (fault === undefined) yield invitation;
         else this.#options.refuse(invitation, peerText(fault));
       }
@@ -184,15 +187,16 @@ export class Invitations<Params, Who extends Participants, Device, Result, Actio
   }
 
   /**
-   * Returns the first invitation that has not been yielded. An interrupted role can resume even if
-   * its peers have completed.
+   * Returns the first invitation that has not been yielded, and marks it as yielded. It skips a
+   * session whose events are still being fetched. An interrupted role is offered even if its peers
+   * have completed.
    */
   async #takeNext(): Promise<Invitation<Params, Who, Device, Result, Actions> | undefined> {
     const { ledger, isPlaying, storedInputsOf, backlog } = this.#options;
     const isUnread = backlog?.isUnread() === true;
     for (const session of recentSessions(ledger)) {
       const { id, status } = session;
-      const undoes = this.#undoes(id);
+      const undoes = this.#awaitsUndo(id);
       // Use a separate name, so that a session that ended while its invitation was being answered
       // is offered again for its `undo`.
       const name = undoes ? `${id} undo` : id;
@@ -210,13 +214,13 @@ export class Invitations<Params, Who extends Participants, Device, Result, Actio
     return undefined;
   }
 
-  #undoes(session: string): boolean {
+  #awaitsUndo(session: string): boolean {
     return this.#options.settlement?.awaitsUndo(session) === true;
   }
 
   /** Checks whether it is too late to join a session. */
   #isClosed(state: SessionState): boolean {
-    if (this.#undoes(state.id)) return false;
+    if (this.#awaitsUndo(state.id)) return false;
     const invitation = state.status === "Completed" ? this.#invitationTo(state) : undefined;
     if (invitation === undefined || invitation.outdated === true) return isOver(state);
     return !isStillAwaited(this.#options, invitation.session, invitation.protocol.scripts);
@@ -231,7 +235,7 @@ export class Invitations<Params, Who extends Participants, Device, Result, Actio
    * Returns the reason why the opener's names or params are invalid, if they are. Params of an
    * unknown version are not checked, because `join` refuses it.
    */
-  #faultOf({
+  #invalidReason({
     protocol,
     session,
     resumed,
@@ -258,8 +262,9 @@ export class Invitations<Params, Who extends Participants, Device, Result, Actio
   }
 
   /**
-   * Builds the invitation to a session, if this device has an open role in it.
-   * @param before given if this device has joined the session
+   * Builds the invitation to a session. Returns `undefined` for another protocol, or if this
+   * device's roles have ended and have nothing to undo.
+   * @param before given if this device has joined the session; `data` holds its stored inputs
    */
   #invitationTo(
     state: SessionState,
@@ -276,7 +281,7 @@ export class Invitations<Params, Who extends Participants, Device, Result, Actio
     const roles = rolesPlayedBy(participants, device);
     // Skip a session that continues after this device's roles have ended, as when a family member
     // has left.
-    const undoes = this.#undoes(id) || undefined;
+    const undoes = this.#awaitsUndo(id) || undefined;
     if (!undoes && roles.every((role) => recordsIn(ledger, id).endOf(role, device).hasEnded))
       return undefined;
     for (const event of ledger.events({ session: id, step: openedStep })) {

@@ -52,7 +52,7 @@ export function joinOn<Params, Who extends Participants, Inputs, Result, Actions
   invitation: Invitation<Params, Who, Inputs, Result, Actions>,
   joining: NoInfer<RunOptions<Result>>,
 ): PromptingRun<Result, PromptsIn<Actions>, ValuesIn<Actions>, HistoryIn<Actions>> {
-  requireAwaited(invitation, host.options.device.id);
+  requireNotPromise(invitation, host.options.device.id);
   requireSameVersion(invitation, host.options.device.id);
   const { protocol, session } = invitation;
   if (invitation.resumed !== true) requireParams(protocol, sentParams(session));
@@ -71,7 +71,7 @@ export function declineOn<Params, Who extends Participants, Inputs, Result, Acti
   invitation: Invitation<Params, Who, Inputs, Result, Actions>,
   reason?: string,
 ): void {
-  requireAwaited(invitation, host.options.device.id);
+  requireNotPromise(invitation, host.options.device.id);
   const { protocol, session } = invitation;
   const [script] = Object.values(protocol.scripts);
   if (session.digest !== protocol.digest && script !== undefined) {
@@ -95,7 +95,8 @@ export function refusePrompts<Params, Who extends Participants, Inputs, Result, 
   requireNoPrompts(bindRoles(protocol.scripts, roles, actions));
 }
 
-function requireAwaited(invitation: object, device: string): void {
+/** Rejects a promise that was passed in place of an invitation. */
+function requireNotPromise(invitation: object, device: string): void {
   if ("then" in invitation) {
     throw new ProtocolError({
       code: "InvalidInput",

@@ -13,8 +13,9 @@ import { nodesWithin } from "../../monitor/local-types.ts";
 import type { ScriptsByRole } from "../../monitor/local-types.ts";
 
 /**
- * Checks whether an unfinished device waits for one of this device's steps that no single-device
- * role waited for.
+ * Checks whether another device that has not ended still waits for one of this device's messages. A
+ * step that a single-device role also waited for is excluded, because that role's completion shows
+ * that the step is over.
  */
 export function isStillAwaited(
   { ledger, device }: { readonly ledger: Ledger; readonly device: string },
@@ -37,9 +38,9 @@ export function isStillAwaited(
       (other) => other !== device && !recordsIn(ledger, id).endOf(role, other).hasEnded,
     ),
   );
-  const settled = labels(singles, isEventWait);
+  const passedBySingles = labels(singles, isEventWait);
   const awaited = labels(unfinished, isEventWait);
   return labels(rolesPlayedBy(participants, device), isEventWrite).some(
-    (label) => awaited.includes(label) && !settled.includes(label),
+    (label) => awaited.includes(label) && !passedBySingles.includes(label),
   );
 }

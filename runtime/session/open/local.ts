@@ -32,7 +32,7 @@ export function localAgents(...names: readonly string[]): readonly DeviceAgent[]
   agents.forEach((one, index) => {
     // Use a timer, so that segments are not deleted while the ledger is admitting an event.
     one.ledger.subscribe(({ type }) => {
-      if (type === CONTINUED) time.at(time.epoch(), () => forgetPassed(one.ledger));
+      if (type === CONTINUED) time.at(time.epoch(), () => deleteOldSegments(one.ledger));
     });
     for (const other of agents.slice(index + 1)) {
       const [near, far] = inProcessChannel();
@@ -44,7 +44,7 @@ export function localAgents(...names: readonly string[]): readonly DeviceAgent[]
 }
 
 /** Deletes the old segments of streams, because there is no disk to archive them on. */
-function forgetPassed({ history }: MemoryLedger): void {
+function deleteOldSegments({ history }: MemoryLedger): void {
   const events = history.memory.events();
   const passed = obsoleteSessions(events);
   const leaves = events.filter(({ session }) => passed.has(session)).map(leafOf);

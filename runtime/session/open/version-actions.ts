@@ -9,11 +9,14 @@ import { isAsk } from "../actions/asking.ts";
 import { takesOptionalAction } from "../actions/empty-message.ts";
 import { fieldOf, isWait, passedField, retryOf } from "../host/passed-actions.ts";
 
+/** The fields of one step's entry in `actions`. */
 const PARTS: ReadonlySet<string> = new Set(["run", "accept", "undo", "retry"]);
 
 /**
- * Removes the actions that only other versions use. Those that no version uses stay, for
- * `bindRoles` to reject.
+ * Returns the actions without those that only other versions use. Those that no version uses stay,
+ * for `bindRoles` to reject.
+ * @param own the scripts of the version to run
+ * @param all the scripts of every version that is served
  * @param params if given, replaces the session's params in the functions' context
  */
 export function actionsOfVersion(

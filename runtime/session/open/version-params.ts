@@ -8,7 +8,12 @@ import { parse } from "../../value/parse.ts";
 import { isPlainObject, mutableCopy, partOf } from "../../value/plain.ts";
 import { nodeOf } from "../../value/schema-node.ts";
 
-/** Adds the defaults of `schema` for the fields that the session's params lack. */
+/**
+ * Adds the defaults of `schema` for the fields that the session's params lack.
+ * @param schema the current version's schema
+ * @param params the params as the session's own version parsed them
+ * @param sent the params as their opener sent them, before any schema
+ */
 export function withCurrentDefaults(
   schema: PayloadSchema<unknown> | undefined,
   params: unknown,

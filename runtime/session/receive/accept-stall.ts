@@ -17,7 +17,9 @@ interface Check {
   readonly label: string;
   /** The hash of the message. */
   readonly hash: string;
+  /** Calls the step's `accept` on the message. */
   readonly judge: () => Awaitable<Verdict>;
+  /** Returns the signals and aborts that end a wait at this step. */
   readonly waitAt: (label: string) => SessionWait;
 }
 

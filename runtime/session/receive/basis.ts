@@ -16,8 +16,9 @@ import type { RoleEnv } from "../role/role-env.ts";
 import type { Hashes } from "../send/computed-record.ts";
 
 /**
- * Drops the payload's hash from the author's commitments if it belongs to another payload, as after
- * a restart of the author.
+ * Drops the hash of the parsed payload from the author's commitments, unless their `wire` hash
+ * matches the event that arrived. An author that restarts after writing its commitments may send
+ * another payload than it committed to.
  */
 export function withoutStalePayloadHash(hashes: Hashes, wire: unknown, env: RoleEnv): Hashes {
   if (hashes["payload"] === undefined || compare(wire, hashes["wire"], env) === "same")
@@ -27,8 +28,8 @@ export function withoutStalePayloadHash(hashes: Hashes, wire: unknown, env: Role
 }
 
 /**
- * Returns a verdict without blame if the author's schema gave another value for the payload or the
- * params.
+ * Returns a verdict that ignores the event without blame, if the author's schema gave another value
+ * for the payload or the params. Returns `undefined` otherwise.
  */
 export function differentReading(
   payload: unknown,
@@ -48,7 +49,9 @@ export function differentReading(
   return { accepted: false, explanation, differs: true };
 }
 
+/** One call of `accept`, and the values that it used. */
 interface Check {
+  /** The wait that the event is for, with the values that the role knew then. */
   readonly wanted: Wanted;
   readonly payload: unknown;
   /** True if this device's schema transformed the payload. */
@@ -59,7 +62,9 @@ interface Check {
 
 /**
  * Returns the verdict of `accept`, but without its blame if the author may hold other computed
- * values.
+ * values. If `accept` read one of this role's own values that derives from a computed one, all
+ * computed values are compared.
+ * @param hashes the author's commitments, by the name of each value
  */
 export function fairVerdict(
   verdict: Verdict,
@@ -71,7 +76,7 @@ export function fairVerdict(
   if (verdict.accepted || verdict.reason === undefined) return verdict;
   const readsAll = [...reads].some((label) => computed.derived.has(label));
   const author = scripts[wanted.from];
-  const isShared = (label: string): boolean =>
+  const isKnownToAuthor = (label: string): boolean =>
     author === undefined || label === "params" || nodesOf(author, label).length > 0;
   const values: readonly NamedValue[] = [
     ...computed.valuesIn(wanted).filter(({ label }) => readsAll || reads.has(label)),
@@ -79,16 +84,16 @@ export function fairVerdict(
   ];
   const isComputed = ({ name, label }: NamedValue): boolean =>
     name in hashes ||
-    (name === "payload" ? isTransformed : computed.labels.has(label) && isShared(label));
-  const doubts = values
+    (name === "payload" ? isTransformed : computed.labels.has(label) && isKnownToAuthor(label));
+  const unconfirmed = values
     .filter(isComputed)
     .map(({ name, value }) => ({ name, result: compare(value, hashes[name], env) }))
     .filter(({ result }) => result !== "same");
-  const doubt = doubts.find(({ result }) => result === "differs") ?? doubts[0];
-  if (doubt === undefined) return verdict;
-  const differs = doubt.result === "differs";
+  const worst = unconfirmed.find(({ result }) => result === "differs") ?? unconfirmed[0];
+  if (worst === undefined) return verdict;
+  const differs = worst.result === "differs";
   const why = differs ? "its author computed differently" : "cannot be compared with its author's";
-  const explanation = `accept rejected it as ${verdict.reason} after reading '${doubt.name}', which ${why}`;
+  const explanation = `accept rejected it as ${verdict.reason} after reading '${worst.name}', which ${why}`;
   return { accepted: false, explanation, differs };
 }
 

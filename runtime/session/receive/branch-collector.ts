@@ -12,6 +12,10 @@ import type { Task } from "../../task.ts";
 import type { CausalPast } from "../role/causal-past.ts";
 import type { Explanation, StepCollector } from "./step-collector.ts";
 
+/**
+ * One branch of the choice, with the collector that judges its first event. `later` has the labels
+ * of the steps that can follow the branch.
+ */
 interface Branch extends Alternative {
   readonly collector: Pick<
     StepCollector,
@@ -47,16 +51,18 @@ export class BranchCollector {
     for (let hasJudged = true; hasJudged;) {
       hasJudged = false;
       for (const branch of this.#options.branches) {
-        if (yield* branch.collector.judge((event) => this.#isDue(branch, event))) hasJudged = true;
+        if (yield* branch.collector.judge((event) => this.#isInCurrentIteration(branch, event)))
+          hasJudged = true;
       }
     }
   }
 
   /**
-   * Checks that an event belongs to the current iteration. One that follows another branch is
-   * judged later, with that iteration's values.
+   * Checks that an event belongs to the current iteration of the choice. If its author began
+   * another branch before it, and that branch can lead to this one, the event belongs to a later
+   * iteration. It is judged then, with that iteration's values.
    */
-  #isDue(branch: Branch, { author, hash }: SignedEvent): boolean {
+  #isInCurrentIteration(branch: Branch, { author, hash }: SignedEvent): boolean {
     const { branches, past } = this.#options;
     // Skip other members' events, because one of them may decide a later iteration.
     if ((branch.wanted.only ?? author) !== author) return false;

@@ -1,6 +1,7 @@
 /**
- * Manages a role's collectors, which validate incoming events. There is one for each iteration of
- * each step that the role waits for.
+ * Manages a role's collectors, which validate incoming events. There is one for each *slot*,
+ * meaning one iteration of one step, that the role waits for. This file also connects them to the
+ * step's schema and `accept`, and gathers their blame.
  */
 import { accepted, rejected, uncounted } from "../../../dsl/model/action.ts";
 import type { AnyAccept, Awaitable, Contribution, Verdict } from "../../../dsl/model/action.ts";
@@ -53,21 +54,24 @@ export class Collectors {
   readonly #views: Views;
   readonly #signal: AbortSignal;
   readonly #waitAt: CollectorsHooks["waitAt"];
-  readonly #base: Collectors | undefined;
+  readonly #beforeStream: Collectors | undefined;
   readonly #byKey = new Map<string, StepCollector>();
   /** The collectors of `#byKey`, indexed by the step and iteration that they read. */
   readonly #bySlot = new Map<string, StepCollector[]>();
   /** Each collector's latest wait, whose values `accept` receives. */
   readonly #wanted = new Map<string, Wanted>();
-  /** The branch waits, by the collectors of their first events. */
+  /** The collectors of choices, indexed by the collector of each branch's first event. */
   readonly #branches = new Map<StepCollector, BranchCollector[]>();
-  /** The branch waits in which a decider took two branches. */
+  /** The collectors of the choices whose decider took two branches at once. */
   readonly #contradictory = new Set<BranchCollector>();
   /** The collectors of values that all devices must agree on. */
   readonly #agreed = new Set<StepCollector>();
   /** The collectors that blame a device. Empty in an honest session. */
   readonly #faulty = new Set<StepCollector>();
-  /** The payloads that were read, by slot and author. */
+  /**
+   * The payloads that were read, by slot and author: each as it was sent, and whether this device's
+   * schema changed it.
+   */
   readonly #payloads = new Map<
     string,
     { readonly wire: unknown; readonly isTransformed: boolean }
@@ -79,7 +83,7 @@ export class Collectors {
    * @param base in a segment of a stream, the collectors of the steps before the stream
    */
   constructor(env: RoleEnv, { views, signal, waitAt }: CollectorsHooks, base?: Collectors) {
-    this.#base = base;
+    this.#beforeStream = base;
     this.#env = env;
     this.#views = views;
     this.#signal = signal;
@@ -126,7 +130,7 @@ export class Collectors {
             readings,
             place: placeOf(this.#env, wanted.label),
             pins: () => this.#wanted.get(key)?.pins ?? first,
-            check: (contribution, { collect }) => this.#recheck(contribution, collect),
+            check: (contribution, { collect }) => this.#judgePinned(contribution, collect),
           }),
     );
     this.#byKey.set(key, collector);
@@ -174,8 +178,8 @@ export class Collectors {
   }
 
   /**
-   * Handles a retracted event by judging its author's step again, or all steps if other verdicts
-   * depended on it.
+   * Handles an event that the ledger has withdrawn, by judging its author's events in that slot
+   * again. If other verdicts depended on it, all slots are judged again.
    */
   retract({ step, iteration, author }: SignedEvent, hasDependents: boolean): void {
     if (hasDependents) for (const collector of this.#byKey.values()) collector.rebuild();
@@ -301,14 +305,17 @@ export class Collectors {
       if ("issue" in valid) return valid;
       const isTransformed = computed.noteParsed(wanted.label, valid.value, wire);
       this.#payloads.set(`${slotKey(wanted)} ${from}`, { wire, isTransformed });
-      return andThen(this.#hashesOf(wanted, from), (hashes) => {
+      return andThen(this.#authorHashes(wanted, from), (hashes) => {
         if (isTransformed && !("payload" in hashes)) computed.uncompared.add(wanted.label);
         return { value: valid.value, uncounted: differentReading(valid.value, hashes, this.#env) };
       });
     });
   }
 
-  #hashesOf(wanted: Wanted, author: string): Awaitable<Hashes> {
+  /**
+   * Returns the hashes of computed values that the author recorded before its event in this slot.
+   */
+  #authorHashes(wanted: Wanted, author: string): Awaitable<Hashes> {
     const slot = { step: this.#stepOf(wanted), iteration: wanted.iteration };
     const { wire } = this.#payloads.get(`${slotKey(wanted)} ${author}`) ?? {};
     return andThen(committedHashes(slot, author, this.#env), (hashes) =>
@@ -366,7 +373,10 @@ export class Collectors {
     // judged.
     const written = (label: string): unknown => {
       const key = slotKey({ label, iteration: iterationOf(performed, "wait", label) - 1 });
-      return (this.#byKey.get(key) ?? (this.#base && this.#base.#byKey.get(key)))?.written(author);
+      return (
+        this.#byKey.get(key) ??
+        (this.#beforeStream && this.#beforeStream.#byKey.get(key))
+      )?.written(author);
     };
     const known = {
       facts: wanted.facts,
@@ -399,7 +409,7 @@ export class Collectors {
     return andThen(answer, (given) => {
       if (given.accepted || given.reason === undefined) return given;
       const { isTransformed = false } = this.#payloads.get(`${slotKey(wanted)} ${author}`) ?? {};
-      return andThen(this.#hashesOf(wanted, author), (hashes) => {
+      return andThen(this.#authorHashes(wanted, author), (hashes) => {
         const check = { wanted, payload, isTransformed, reads };
         const isCompared = rules.comparesResults && hash !== undefined;
         const fair = isCompared ? fairVerdict(given, check, hashes, this.#env) : given;
@@ -425,8 +435,14 @@ export class Collectors {
     return yield* settled(this.#judge(wanted, reading.value, author));
   }
 
-  /** Returns this device's verdict on a pinned contribution. */
-  #recheck({ author, payload, hash }: Contribution<unknown>, collect: Wanted): Awaitable<Verdict> {
+  /**
+   * Returns this device's verdict on a contribution that a pin names. A pin is a broadcast that
+   * fixes which events of a `collect` count for everyone.
+   */
+  #judgePinned(
+    { author, payload, hash }: Contribution<unknown>,
+    collect: Wanted,
+  ): Awaitable<Verdict> {
     const key = slotKey(collect);
     const counted = this.#byKey.get(key)?.accepted() ?? [];
     if (counted.some((each) => each.hash === hash)) return accepted;

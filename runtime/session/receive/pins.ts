@@ -20,8 +20,8 @@ import type { Readings } from "../journal/readings.ts";
 
 interface Pinning {
   /**
-   * Returns the pinnable collect of the latest wait. A branch that was not taken is waited for
-   * again in a later iteration.
+   * Returns the `collect` that the pin refers to. It is a function because the pin may begin a
+   * branch that is waited for again in a later iteration, with a later collect.
    */
   readonly pins: () => Pinnable;
   readonly session: Session;
@@ -42,7 +42,7 @@ export function asPin(
   const { ledger, event, monitor, parserOf } = options;
   const get: PinContext["get"] = (hash) => ledger.get(hash);
   const judge: PinContext["judge"] = (each) => monitor.judge(each);
-  const require = (contribution: Contribution<unknown>): Awaitable<void> => {
+  const requireAccepted = (contribution: Contribution<unknown>): Awaitable<void> => {
     const take = (verdict: Verdict): void => {
       if (!verdict.accepted) throw pinRejectedError(contribution, verdict, pins(), place);
     };
@@ -72,9 +72,9 @@ export function asPin(
       // whatever has arrived.
       const explanation = pinShortfall(value, pins());
       if (explanation !== undefined) return { accepted: false, explanation };
-      const open = isCollected(value) ? value.map(require).filter(isPromise) : [];
-      if (open.length === 0) return options.judge(value, author, hash);
-      return Promise.all(open).then(() => options.judge(value, author, hash));
+      const pendingChecks = isCollected(value) ? value.map(requireAccepted).filter(isPromise) : [];
+      if (pendingChecks.length === 0) return options.judge(value, author, hash);
+      return Promise.all(pendingChecks).then(() => options.judge(value, author, hash));
     },
   };
 }

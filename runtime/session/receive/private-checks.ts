@@ -1,8 +1,11 @@
 /**
- * Coordinates quorums that a role checks with a private `accept`, which the other roles cannot see.
- * That check can reject a contribution that they count, so their own quorum does not show that the
- * step is over. Such a role announces these steps in a record when it starts. After each, it writes
- * a tally: a record of the contributions that it counted.
+ * Coordinates quorums that a role checks with a private `accept`: one passed in its `actions`,
+ * which the other roles cannot see. That check can reject a contribution that the others count.
+ * Their own quorum therefore does not show that the step is over, and members must keep
+ * contributing.
+ *
+ * Such a role announces these steps in a record when it starts. After each, it writes a *tally*: a
+ * record of the contributions that it counted, which tells the others that it needs no more.
  */
 import type { Script } from "../../../dsl/projection/script.ts";
 import { isComputedPayload } from "../../event/computed.ts";
@@ -45,8 +48,9 @@ export function announceChecks(env: RoleEnv, writer: EventWriter): void {
 }
 
 /**
- * Lists the quorums of other roles that have a passed `accept`, each as its path, such as
- * `Stay.Bid`, and the collecting role.
+ * Lists the quorums that this role collects from another role and checks with a private `accept`,
+ * including those of its calls. Each entry has the step's path, such as `Stay.Bid`, and the
+ * collecting role's name in that step's session.
  */
 function checkedSteps(script: Script, prefix = ""): readonly (readonly [string, string])[] {
   return scriptFacts(script).nodes.flatMap((node) => {
@@ -59,7 +63,7 @@ function checkedSteps(script: Script, prefix = ""): readonly (readonly [string, 
   });
 }
 
-/** Returns the collecting roles that have announced a passed `accept` for this step. */
+/** Returns the collecting roles that have announced a private `accept` for this step. */
 function checkersOf(env: RoleEnv, label: string): readonly Receiver[] {
   let root = env;
   let path = label;
@@ -101,7 +105,11 @@ export function stillCollecting(env: RoleEnv, { label, iteration }: Wanted): rea
   );
 }
 
-/** Returns a watch that ends when a member's contribution is not needed any more. */
+/**
+ * Returns a watch that ends when a member's contribution is not needed any more: the quorum is met
+ * and no role with a private `accept` is still collecting, or the deadline has passed, or the step
+ * has failed.
+ */
 export function contributionWatch(
   env: RoleEnv,
   wanted: Wanted,
@@ -118,6 +126,7 @@ export function contributionWatch(
   };
 }
 
+/** A collect that this role has just finished. */
 interface Collected {
   readonly wait: EventsWait;
   readonly state: InterpreterState;
@@ -137,7 +146,7 @@ export function* awaitCollectors(
 ): Task<void> {
   const missing = (): readonly string[] =>
     stillCollecting(env, wanted)
-      .filter(({ role }) => awaitsNext(state, role))
+      .filter(({ role }) => nextStepWaitsFor(state, role))
       .map(({ device }) => device);
   if (missing().length === 0) return;
   const scope = waitAt();
@@ -154,7 +163,7 @@ export function* awaitCollectors(
   });
 }
 
-function awaitsNext({ frames }: InterpreterState, role: string): boolean {
+function nextStepWaitsFor({ frames }: InterpreterState, role: string): boolean {
   const next = nodeAfter(frames);
   const firsts = next === undefined ? [] : leading([next]);
   return (

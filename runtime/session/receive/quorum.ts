@@ -30,11 +30,16 @@ type Judging = Pick<
   Partial<Pick<StepCollector, "explanation" | "isJudged">> & { judge: () => Task<unknown> };
 
 export interface QuorumWait extends Quorum {
+  /** The wait's context: the ledger, the clock, the stop signals and the session's aborts. */
   readonly scope: SessionWait;
   readonly collector: Judging;
   readonly deadline: number;
+  /** Set if stalls or outages of the server can extend the deadline. */
   readonly awaited?: Awaited | undefined;
-  /** Returns the devices that a timeout names, given the missing authors. */
+  /**
+   * Maps the authors whose events are missing to the devices that a timeout error names. They can
+   * differ if an author was itself waiting for another device.
+   */
   readonly silent: (missing: readonly string[]) => readonly string[];
   /** Returns an error if a peer has equivocated on an agreed value that this wait builds on. */
   readonly equivocation: () => ProtocolError | undefined;
@@ -78,8 +83,9 @@ export function quorumWatch(wait: QuorumWait): Watch<QuorumEnd, QuorumEnd> {
 }
 
 /**
- * Decides whether a wait below its quorum is over. The order of the checks decides which cause an
- * error names: this device's own findings come before peers' aborts.
+ * Decides whether a wait below its quorum is over, and returns `undefined` if it continues. An
+ * optional wait ends with the events that it has, and any other with an error. The order of the
+ * checks decides which cause an error names: this device's own findings come before peers' aborts.
  */
 function endBelowQuorum(wait: QuorumWait): QuorumEnd | undefined {
   const { authors, collector, scope, deadline, awaited, isOptional } = wait;
@@ -106,16 +112,17 @@ function endBelowQuorum(wait: QuorumWait): QuorumEnd | undefined {
 }
 
 /**
- * Checks whether a failed wait only loses its race block. In a race, an uncounted event is like one
- * that never comes, so the session fails only if the wait would be over without it.
+ * Checks whether a failed wait only loses its race block, instead of failing the session. That is
+ * so if the quorum would still be possible had the uncounted events (those ignored without blame)
+ * never arrived.
  */
 function onlyLosesBlock(wait: QuorumWait, tally: Tally): boolean {
   return wait.scope.isInRace === true && waitStatus(wait, { ...tally, declined: 0 }) === "open";
 }
 
 /**
- * Returns the awaited authors whose events do not count. It filters, because with `only` the
- * collector also sees the rest of the family.
+ * Returns the awaited authors whose events do not count: `faulty` ones are blamed, and `uncounted`
+ * ones are not. It filters, because with `only` the collector also sees the rest of the family.
  */
 function notCounted({
   authors,

@@ -24,6 +24,7 @@ interface ReceiverHooks {
   readonly notices: Notices;
 }
 
+/** A journal entry: the hashes of the events that the role continued with. */
 const entryShape = v.object({
   hashes: v.array(v.string()),
   /**
@@ -54,8 +55,8 @@ export class Receiver {
     const key = this.#keyOf(wanted);
     const entry = this.#entry(key);
     const replayed =
-      entry && this.#isReached(entry)
-        ? yield* sameEvents(this.#env, collectors.of(wanted), entry)
+      entry && this.#hasCaughtUpWith(entry)
+        ? yield* journalledEvents(this.#env, collectors.of(wanted), entry)
         : undefined;
     if (replayed !== undefined) {
       notices.tell(wanted.label, { kind: "received", from: replayed.map(({ author }) => author) });
@@ -83,16 +84,17 @@ export class Receiver {
     const collector = isPerformed ? collectors.of(wanted) : collectors.ofLatest(wanted, found);
     yield* collector.judge();
     const events =
-      (entry && (yield* sameEvents(this.#env, collector, entry))) ?? collector.accepted();
+      (entry && (yield* journalledEvents(this.#env, collector, entry))) ?? collector.accepted();
     yield* this.#record(key, events);
     return events;
   }
 
   /**
-   * Checks that the clock and ledger have reached the journalled state. A crash can lose events or
-   * set the clock back, and continuing early would look like a violation.
+   * Checks that the clock and the ledger have caught up with the moment at which the role continued
+   * before the restart. A crash can lose events or set the clock back. A role that then continued
+   * at once would seem to its peers to have cut its wait short.
    */
-  #isReached({ at }: Entry): boolean {
+  #hasCaughtUpWith({ at }: Entry): boolean {
     const { ledger, time } = this.#env;
     if (at === undefined || time.epoch() < at.epoch) return false;
     return at.heads.every((hash) => ledger.get(hash) !== undefined);
@@ -116,7 +118,7 @@ export class Receiver {
 }
 
 /** Returns the journalled events, if all of them still count. */
-function* sameEvents(
+function* journalledEvents(
   env: RoleEnv,
   collector: StepCollector,
   { hashes }: Entry,

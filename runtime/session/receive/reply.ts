@@ -14,6 +14,7 @@ export interface ReplyLimit {
   /** The name under which the deadline is journalled. */
   readonly slot: string;
   readonly deadline: number;
+  /** The epochs that the peers have for their reply. */
   readonly within: number;
   /** True if a timeout would fail the role. */
   readonly isRequired?: boolean | undefined;
@@ -23,7 +24,8 @@ const POSTPONED = Symbol("postponed");
 
 /**
  * Runs the wait that `watchUntil` builds for a deadline, and starts it again whenever that deadline
- * is postponed.
+ * is postponed. The new deadline is `within` after the late delivery, or after the server's last
+ * stall. On a host that is not a client, nothing is postponed.
  */
 export function* awaitReply<End>(
   { backlog, keepDeadline, time }: RoleEnv,
@@ -34,9 +36,9 @@ export function* awaitReply<End>(
   if (lateDelivery === undefined || awaitsInterrupt({ within }))
     return yield* waitFor(watchUntil(deadline));
   const lastStall = isRequired === true && within > 0 ? backlog?.lastStall : undefined;
-  const postponed = (watch: Watch<End, End>): number => {
-    const isOver = nowOf(time) >= endOf(watch) && backlog?.isStalled?.() !== true;
-    return Math.max(lateDelivery(), lastStall && isOver ? lastStall() : -Infinity) + within;
+  const postponedDeadline = (watch: Watch<End, End>): number => {
+    const isExpired = nowOf(time) >= endOf(watch) && backlog?.isStalled?.() !== true;
+    return Math.max(lateDelivery(), lastStall && isExpired ? lastStall() : -Infinity) + within;
   };
   // A postponed wait begins again, so earlier stalls do not extend it.
   const restarted = (until: number): Watch<End, End> => {
@@ -46,7 +48,7 @@ export function* awaitReply<End>(
   for (let watch = watchUntil(deadline); ;) {
     let until = deadline;
     const check = (): End | typeof POSTPONED | undefined => {
-      until = postponed(watch);
+      until = postponedDeadline(watch);
       return until > endOf(watch) ? (restarted(until).check() ?? POSTPONED) : watch.check();
     };
     const end = yield* waitFor({ ...watch, check });

@@ -1,8 +1,10 @@
 /**
- * Judges the events of one step: which of them count, and which devices to blame. Each event is
- * judged once, and only when its causal past has arrived, or else a reveal could be judged before
- * its commitment. The cost per event is constant, because lists are built and sorted only on
- * request.
+ * Judges the events of one iteration of a step. An event is *accepted* (it counts), *rejected* (its
+ * author is blamed), or *uncounted* (ignored without blame).
+ *
+ * Each event is judged once, and only when its causal past has arrived, or else a reveal could be
+ * judged before its commitment. The cost per event is constant, because lists are built and sorted
+ * only on request.
  */
 import { rejected } from "../../../dsl/model/action.ts";
 import type { Awaitable, Contribution, Rejection, Verdict } from "../../../dsl/model/action.ts";
@@ -44,6 +46,7 @@ export interface CollectorOptions {
   /** The devices that may write the step. */
   readonly authors: readonly string[];
   readonly read: Read;
+  /** Returns the parser for an event's payload, which may replay a journalled output. */
   readonly parserOf?: (event: SignedEvent) => Parser;
   readonly judge: Judge;
   /** Wraps each call of `judge` whose verdict the role needs. It may repeat a call that throws. */
@@ -80,12 +83,12 @@ export class StepCollector {
   /** The events to judge, which have just arrived or whose causal past has. */
   readonly #pending = new Map<string, SignedEvent>();
   /** Each author's first event in causal order, with its verdict. Later ones are ignored. */
-  readonly #firsts = new Map<string, Judged>();
+  readonly #firstByAuthor = new Map<string, Judged>();
   readonly #equivocations = new Map<string, Equivocation>();
   readonly #faulty = new Set<string>();
   readonly #uncounted = new Set<string>();
   /** The hashes of all events that were ever accepted, or left uncounted without blame. */
-  readonly #counted = new Set<string>();
+  readonly #actedOn = new Set<string>();
   #count = 0;
   #accepted: readonly Contribution<unknown>[] | undefined;
 
@@ -107,7 +110,7 @@ export class StepCollector {
 
   /** Checks whether the author has a contribution that counts. */
   has(author: string): boolean {
-    return this.#firsts.get(author)?.verdict.accepted === true;
+    return this.#firstByAuthor.get(author)?.verdict.accepted === true;
   }
 
   /** The authors that are blamed. None of their events counts. */
@@ -123,15 +126,15 @@ export class StepCollector {
   /** The reason why the runtime left an event uncounted, or rejected a sealed one. */
   get explanation(): Explanation | undefined {
     const { isSealed = false } = this.#options;
-    return [...this.#firsts.values()].flatMap(({ verdict }) =>
+    return [...this.#firstByAuthor.values()].flatMap(({ verdict }) =>
       "explanation" in verdict ? [{ ...verdict, isSealed }] : [],
     )[0];
   }
 
   /** True if there is no device to blame. */
   get isClean(): boolean {
-    const inOrder = this.#count + this.uncounted.size;
-    return inOrder === this.#firsts.size && this.#equivocations.size === 0;
+    const unblamed = this.#count + this.uncounted.size;
+    return unblamed === this.#firstByAuthor.size && this.#equivocations.size === 0;
   }
 
   /**
@@ -158,9 +161,12 @@ export class StepCollector {
     }
   }
 
-  /** After a retraction, judges one author's events again from the ledger, or those of all. */
+  /**
+   * Judges one author's events again, or those of all authors, after the ledger has withdrawn an
+   * event.
+   */
   rebuild(author?: string): void {
-    const all = [...this.#firsts.keys(), ...this.#equivocations.keys()];
+    const all = [...this.#firstByAuthor.keys(), ...this.#equivocations.keys()];
     const authors = new Set(author === undefined ? all : [author]);
     for (const each of authors) {
       this.#equivocations.delete(each);
@@ -185,25 +191,25 @@ export class StepCollector {
   ): Task<boolean> {
     if (this.#pending.size === 0) return false;
     const { ledger, session } = this.#options;
-    let isNew = false;
+    let hasJudged = false;
     for (const event of ledger.ordered(session, [...this.#pending.values()])) {
       if (!this.#isNext(event) || !isDue(event)) continue;
       const judged = yield* this.#judge(event, awaitVerdict);
       // Events may have been admitted or retracted while `accept` ran.
       if (!this.#isNext(event)) continue;
       this.#pending.delete(event.hash);
-      if (rejectionIn(judged) === undefined) this.#counted.add(event.hash);
+      if (rejectionIn(judged) === undefined) this.#actedOn.add(event.hash);
       this.#setVerdict(event.author, judged);
-      isNew = true;
+      hasJudged = true;
     }
-    if (isNew && this.#options.flush !== undefined) yield* this.#options.flush();
-    return isNew;
+    if (hasJudged && this.#options.flush !== undefined) yield* this.#options.flush();
+    return hasJudged;
   }
 
   /** Returns the accepted contributions, one per author, ordered by author. */
   accepted(): readonly Contribution<unknown>[] {
     if (this.#count === 0) return [];
-    this.#accepted ??= [...this.#firsts.values()]
+    this.#accepted ??= [...this.#firstByAuthor.values()]
       .filter(({ verdict }) => verdict.accepted)
       .map(({ event: { author, hash }, value }) => Object.freeze({ author, payload: value, hash }))
       .sort((a, b) => (a.author < b.author ? -1 : 1));
@@ -211,11 +217,11 @@ export class StepCollector {
   }
 
   /**
-   * The hashes of the events that this device has acted on, even if their author has equivocated
-   * since.
+   * The hashes of the events that this device has acted on, by accepting them or by ignoring them
+   * without blame. They stay even if their author has equivocated since.
    */
   get counted(): ReadonlySet<string> {
-    return this.#counted;
+    return this.#actedOn;
   }
 
   /** Returns the step's events, in causal order. */
@@ -232,7 +238,7 @@ export class StepCollector {
     const { ledger, event, session, step, iteration } = this.#options;
     const [own] = ledger.events({ session, step, iteration, authors: [author] });
     if (own?.type !== event.name || ledger.equivocation(own).length > 0) return undefined;
-    const judged = this.#firsts.get(author);
+    const judged = this.#firstByAuthor.get(author);
     if (judged?.event.hash === own.hash && "value" in judged) return judged.value;
     return andThen(
       awaited(readPayload(event, own.payload, this.#options.parserOf?.(own))),
@@ -259,7 +265,7 @@ export class StepCollector {
     const { author, hash } = event;
     if (!this.#pending.has(hash)) return false;
     if (ledger.get(hash) !== undefined && !this.#equivocations.has(author)) {
-      const first = this.#firsts.get(author)?.event;
+      const first = this.#firstByAuthor.get(author)?.event;
       const isFirst = first === undefined || ledger.ordered(session, [first, event])[0] !== first;
       if (isFirst && past.isComplete(event)) return true;
       if (isFirst) past.whenComplete(event, () => void this.#pending.set(hash, event));
@@ -271,15 +277,15 @@ export class StepCollector {
   /** Replaces the author's judged event. */
   #setVerdict(author: string, judged: Judged | undefined): void {
     const had = this.has(author);
-    if (judged === undefined) this.#firsts.delete(author);
-    else this.#firsts.set(author, judged);
+    if (judged === undefined) this.#firstByAuthor.delete(author);
+    else this.#firstByAuthor.set(author, judged);
     this.#count += Number(this.has(author)) - Number(had);
     this.#updateAuthor(author);
   }
 
   /** Updates whether the author is faulty or uncounted, and notifies the listener. */
   #updateAuthor(author: string): void {
-    const first = this.#firsts.get(author);
+    const first = this.#firstByAuthor.get(author);
     const isRefused = first !== undefined && rejectionIn(first) !== undefined;
     const isFaulty = isRefused || this.#equivocations.get(author)?.isProvable === true;
     if (first?.verdict.accepted === false && !isRefused) this.#uncounted.add(author);
@@ -293,10 +299,10 @@ export class StepCollector {
   /** Returns the blame for rejected events, in causal order. */
   #rejectionBlame(): readonly Blame[] {
     const { ledger, session } = this.#options;
-    const refused = [...this.#firsts.values()].filter((judged) => rejectionIn(judged));
+    const refused = [...this.#firstByAuthor.values()].filter((judged) => rejectionIn(judged));
     const events = refused.map(({ event }) => event);
     return ledger.ordered(session, events).flatMap(({ author, hash }): readonly Blame[] => {
-      const judged = this.#firsts.get(author);
+      const judged = this.#firstByAuthor.get(author);
       const rejection = judged && rejectionIn(judged);
       if (rejection === undefined) return [];
       return [{ device: author, reason: rejection.reason, evidence: judged?.evidence ?? [hash] }];

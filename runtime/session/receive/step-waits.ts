@@ -37,7 +37,9 @@ interface StepWaitsHooks {
   readonly notices: Notices;
   /** Returns the options of a wait at this step, for events of the role `from`. */
   readonly waitAt: (label: string, from?: string) => SessionWait;
-  /** Returns the aborts of `family` that count against this role's cooldown. */
+  /**
+   * Returns the aborts of `family` that veto this role's cooldown, a `wait` step with `vetoedBy`.
+   */
   readonly vetoes: (label: string, family: string) => Aborts;
   /**
    * Called when the role continues with events that all devices must agree on. Peers can object
@@ -58,15 +60,15 @@ export class StepWaits {
   readonly #env: RoleEnv;
   readonly #hooks: StepWaitsHooks;
   /**
-   * The deadlines of waits that began while this role's action computed its own contribution to the
-   * step.
+   * The deadlines of the steps that this role contributes to, by step and iteration. Each is fixed
+   * when the role's action starts, so that the wait after the action does not begin anew.
    */
   readonly #deadlines = new Map<string, number>();
   /** The number of sleeps that this role has begun, by label. */
   readonly #sleeps = new Map<string, number>();
   /**
-   * The total epochs of this role's sleeps, and of its optional waits that ended short. Peers'
-   * monitors check that this time has passed.
+   * The total epochs of this role's sleeps, and of its optional waits that ended without all their
+   * events. Peers' monitors check that this time has passed.
    */
   #epochsWaited = 0;
   /** The latest date that one of this role's sleeps or optional waits has waited out. */
@@ -267,7 +269,8 @@ export class StepWaits {
       const roles = typeof receivers === "object" ? receivers.map(({ role }) => role) : [];
       const { deadline, awaited } = deadlineFor(this.#env, open, {
         slot,
-        // No labels, because a caller's delays apply only to the receivers' waits.
+        // Pass no labels, because the extra time that a caller grants applies only to the
+        // receivers' waits.
         labels: [],
         lastsUntilMinDeadline: false,
         known: this.#deadlines.get(slot),
@@ -292,14 +295,18 @@ export class StepWaits {
     return collector.count >= wait.count && stillCollecting(this.#env, wait.wanted).length === 0;
   }
 
-  /** Records that a wait has ended with these events, and advances the time of its race block. */
+  /**
+   * Records that a wait has ended with these events. If it ended without all that it asked for, its
+   * full length counts as waited. Also advances the time of its race block, which orders blocks
+   * that end together.
+   */
   ended(wait: EventsWait, events: Contributions): void {
     const { ledger, timeline } = this.#env;
-    const isShort = events.length < (wait.kind === "AwaitThreshold" ? wait.count : 1);
-    if (isShort) this.#epochsWaited += wait.within;
-    if (isShort && wait.date !== undefined) this.#notePassedDate(wait.date);
+    const endedShort = events.length < (wait.kind === "AwaitThreshold" ? wait.count : 1);
+    if (endedShort) this.#epochsWaited += wait.within;
+    if (endedShort && wait.date !== undefined) this.#notePassedDate(wait.date);
     blockAt(this.#env, wait.wanted.label)?.reach(
-      isShort
+      endedShort
         ? timeline.position
         : Math.max(
             ...events
@@ -310,8 +317,9 @@ export class StepWaits {
   }
 
   /**
-   * Shortens this role's wait in a collect that the other roles have already left. Peers check that
-   * an optional wait has lasted its full time, so it still lasts that long from the role's last
+   * Shortens this role's wait in an optional collect that the other roles have already left. It
+   * cannot end at once, because peers' monitors reject a role that continues early. It ends at the
+   * earliest time that they accept: `within`, plus all time waited so far, after the role's last
    * message.
    */
   hurry({ wait }: OpenStep): void {
@@ -357,8 +365,8 @@ export class StepWaits {
   *#awaitQuorum(label: string, wait: QuorumWait & ReplyLimit): Task<Contributions> {
     const { collector, need } = wait;
     // The first wait of a branch finds the event that decided the choice, and need not subscribe.
-    const isMet = collector.isJudged === true && collector.count >= need;
-    const end = isMet
+    const hasQuorumAlready = collector.isJudged === true && collector.count >= need;
+    const end = hasQuorumAlready
       ? collector.accepted()
       : yield* awaitReply(this.#env, wait, (deadline) =>
           quorumWatch(deadline === wait.deadline ? wait : { ...wait, deadline }),

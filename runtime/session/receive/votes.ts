@@ -1,6 +1,7 @@
 /**
- * Binary consensus among a family with a crashed minority, on whether the leader's event counts. It
- * is Ben-Or's protocol ("Another advantage of free choice", PODC 1983) with a fixed coin, which
+ * Binary consensus among a family, of which a minority may crash. At a step with `failover`, the
+ * members use it to agree whether the message of the leader, the member selected to send, counts.
+ * It is Ben-Or's protocol ("Another advantage of free choice", PODC 1983) with a fixed coin, which
  * lets both of its phases follow one rule.
  *
  * Each round favours one value: even rounds `true`, odd rounds `false`. A majority for the favoured
@@ -17,6 +18,7 @@ export type ConsensusState =
   | {
       /** The round after the latest one in which a majority has voted. */
       readonly round: number;
+      /** The vote to cast in `round`. */
       readonly vote: boolean;
       /** True if the missing votes could still change `vote`, or decide the outcome. */
       readonly isSplit: boolean;

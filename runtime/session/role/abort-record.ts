@@ -1,11 +1,14 @@
 /**
- * Writes and reads the reason of an abort record. Released devices refuse any new field, and match how the record's
- * sentence starts and ends. So a sentence that does not already stand for its reason gets a tag after its fixed opening,
- * where no text that a user gave can stand:
+ * Writes and reads the reason of an abort record. The record holds one English sentence, from which
+ * a reader infers the machine-readable reason. No field can be added for it, because earlier
+ * releases refuse unknown fields, and they also match how the sentence starts and ends.
  *
- *     Aborted: this device cancelled its part [reason=Declined]: not today
+ * If the sentence does not imply the reason, a tag is inserted after its fixed opening, where no
+ * user's text can appear. An example is `Aborted: this device cancelled its part [reason=Declined]:
+ * not today`.
  *
- * The tag `[undo]` may follow. It asks every role to record its end, because its author has steps to undo.
+ * The tag `[undo]` may follow. It asks every role to record its end, because its author has steps
+ * to undo.
  */
 import type { Blame, ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { AbortPayload } from "../../../dsl/model/event.ts";
@@ -16,9 +19,10 @@ import { peerText } from "../../event/peer-text.ts";
 import { plainBlames, readRecord, truncateReason } from "../../event/record.ts";
 import type { AbortCause } from "../../wait/aborts.ts";
 
-type Reading = Omit<AbortCause, "author"> & {
+type ParsedAbort = Omit<AbortCause, "author"> & {
   /** The code of the author's error. */
   readonly code: string;
+  /** True if the record has the tag `[undo]`. */
   readonly hasUndo: boolean;
 };
 
@@ -47,10 +51,10 @@ export function abortRecord(
  * Parsed abort records are cached, because every wait reads all of its session's aborts after each
  * event.
  */
-const causes = new WeakMap<SignedEvent, (AbortCause & Reading) | undefined>();
+const causes = new WeakMap<SignedEvent, (AbortCause & ParsedAbort) | undefined>();
 
 /** Returns the cause of an abort record, or `undefined` for any other event. */
-export function abortCauseOf(event: SignedEvent): (AbortCause & Reading) | undefined {
+export function abortCauseOf(event: SignedEvent): (AbortCause & ParsedAbort) | undefined {
   if (!causes.has(event)) {
     const record = readRecord(event);
     causes.set(event, record.kind === "aborted" ? causeIn(record, event.author) : undefined);
@@ -62,7 +66,10 @@ export function abortCauseOf(event: SignedEvent): (AbortCause & Reading) | undef
  * Parses an abort's payload. The detail of a rejection is the reason that `accept` gave, so that
  * the sender can show it to its user.
  */
-function causeIn({ reason, blamed: [blame] }: AbortPayload, author: string): AbortCause & Reading {
+function causeIn(
+  { reason, blamed: [blame] }: AbortPayload,
+  author: string,
+): AbortCause & ParsedAbort {
   const reading = readAbort(reason);
   const isRejection = reading.reason === "Rejected" && blame !== undefined;
   return { ...reading, ...(isRejection && { detail: peerText(blame.reason) }), author };
@@ -73,7 +80,7 @@ function causeIn({ reason, blamed: [blame] }: AbortPayload, author: string): Abo
  * and `detail` are safe to print.
  * @param outerName the reason in the tag of a record that quotes this one
  */
-export function readAbort(recorded: string, outerName?: string): Reading {
+export function readAbort(recorded: string, outerName?: string): ParsedAbort {
   const text = peerText(recorded);
   const opening = openingOf(text);
   const [tag = "", ownName, undo] =

@@ -8,6 +8,7 @@ import type { SignedEvent } from "../../event/envelope.ts";
 import { getOrMake } from "../../get-or-make.ts";
 import type { Ledger } from "../../ledger/ledger.ts";
 
+/** A breadth-first search of one event's ancestors. `at` is the next index of `queue` to visit. */
 interface Search {
   readonly found: Set<string>;
   readonly queue: string[];
@@ -89,9 +90,9 @@ export class CausalPast {
    * Clears the cache after an event is retracted. Returns true if a cached result depended on it.
    */
   forget(hash: string): boolean {
-    const isPast = this.#complete.has(hash);
-    if (isPast) this.#complete.clear();
-    return isPast;
+    const wasComplete = this.#complete.has(hash);
+    if (wasComplete) this.#complete.clear();
+    return wasComplete;
   }
 
   /**

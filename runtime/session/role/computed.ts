@@ -1,7 +1,8 @@
 /**
  * Tracks which of a role's values its device computed instead of reading them from the ledger:
  * steps at everyone, results of calls, and payloads and params that a schema transformed. Another
- * device may compute different values, for example in another time zone.
+ * device may compute different values, for example in another time zone. To detect that, a role
+ * records hashes of them, its *commitments*, before an event that depends on them.
  */
 import type { Script, ScriptNode } from "../../../dsl/projection/script.ts";
 import { labelled, toHex } from "../../crypto/hash.ts";
@@ -28,10 +29,11 @@ export type Comparison = "same" | "differs" | "unknown";
 
 export class ComputedValues {
   /**
-   * Describes values for hashing. It is shared with the role's callers, whose values pass through
-   * this session.
+   * Turns values into text for hashing. It is shared with the role's callers, whose values pass
+   * through this session.
    */
   readonly describer: Describer;
+  /** The labels of the computed values, and `params` if a schema transformed those. */
   readonly labels = new Set<string>();
   /** The role's own steps whose actions read a computed value. */
   readonly derived = new Set<string>();
@@ -94,6 +96,10 @@ export class ComputedValues {
     return [...named("", { ...facts, params: this.#session.params }), ...named("last.", last)];
   }
 
+  /**
+   * Hashes a value's description. The hash of its `detail` is appended separately, so that
+   * `compare` can tell which part differs.
+   */
   hashOf({ text, detail }: Pick<Description, "text" | "detail">): string {
     const hex = (part: string): string =>
       toHex(labelled("aura/session/computed/v1", this.#session.id, part)).slice(0, TEXT_DIGITS);
@@ -101,7 +107,9 @@ export class ComputedValues {
   }
 
   /**
-   * Compares a value of this device with a peer's commitment.
+   * Compares a value of this device with a peer's commitment. The result is `unknown` if there is
+   * no commitment, if only the descriptions' `detail` differs, or if the description does not cover
+   * the whole value.
    * @param hash the peer's hash of the same value, if it committed to one
    */
   compare(own: Omit<Description, "isPlain">, hash: unknown): Comparison {

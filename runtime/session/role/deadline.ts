@@ -7,19 +7,29 @@ import type { RoleEnv } from "./role-env.ts";
 
 export interface Deadline {
   readonly deadline: number;
-  /** The wait's own length in epochs, including its delays. It is 0 for a date. */
+  /**
+   * The wait's own length in epochs, including the extra time that its callers grant. It is 0 for a
+   * date.
+   */
   readonly within: number;
-  /** Set if stalls or the server's lateness extend the deadline. */
+  /**
+   * Set if the deadline is extended by the server's outages, or by stalls: periods in which the
+   * session waits for an operator's retry.
+   */
   readonly awaited: Awaited | undefined;
 }
 
-export interface WaitFor {
+export interface DeadlineOptions {
   /** The name under which the deadline is journalled. */
   readonly slot: string;
   /** The labels of the steps that can end the wait. */
   readonly labels: readonly string[];
-  /** If true, the wait lasts at least until the role's `minDeadline`, unless it has a date. */
+  /**
+   * If true, the wait lasts at least until the role's `minDeadline`, which is the session's expiry
+   * under `untilExpiry`. A wait until a date ignores this.
+   */
   readonly lastsUntilMinDeadline: boolean;
+  /** Builds `Deadline.awaited` for a wait that began at the epoch `since`. */
   readonly awaitedSince: (since: number) => Awaited | undefined;
   /** The deadline, if the wait has already begun. */
   readonly known?: number | undefined;
@@ -32,10 +42,11 @@ export interface WaitFor {
 const CATCH_UP_SECONDS = 60;
 
 /**
- * Computes a wait's deadline, including the delays of enclosing calls. A host that keeps deadlines
- * returns the same one after a restart.
+ * Computes a wait's deadline. In a nested session it adds the delay that the caller grants, because
+ * the sender may enter the call later than this role. A host that keeps deadlines returns the same
+ * one after a restart.
  */
-export function deadlineFor(env: RoleEnv, times: WaitTimes, wait: WaitFor): Deadline {
+export function deadlineFor(env: RoleEnv, times: WaitTimes, wait: DeadlineOptions): Deadline {
   const { time, call, keepDeadline, minDeadline = 0 } = env;
   const { slot, labels, lastsUntilMinDeadline, awaitedSince, known } = wait;
   if (times.date !== undefined) return deadlineAtDate(env, times.date(), wait);
@@ -53,8 +64,9 @@ export function deadlineFor(env: RoleEnv, times: WaitTimes, wait: WaitFor): Dead
 }
 
 /**
- * Returns the end of a sleep or wait whose date may have passed. On a host that is catching up,
- * such dates keep their order.
+ * Returns the end of a sleep or wait until `date`. A date in the past normally ends now. A host
+ * that is catching up after an outage uses its logical time instead of now, so that overdue dates
+ * fire in their order.
  */
 export function dueAt({ time, timeline }: RoleEnv, date: number): number {
   return Math.max(date, Math.min(nowOf(time), timeline.position));
@@ -67,7 +79,7 @@ export function dueAt({ time, timeline }: RoleEnv, date: number): number {
 function deadlineAtDate(
   env: RoleEnv,
   date: number,
-  { slot, awaitedSince, known }: WaitFor,
+  { slot, awaitedSince, known }: DeadlineOptions,
 ): Deadline {
   const { time, backlog, keepDeadline } = env;
   const now = nowOf(time);

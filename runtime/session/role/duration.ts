@@ -34,6 +34,10 @@ export function noteDates({ script, dates }: RoleEnv, state: InterpreterState): 
     dates.set(name, Math.max(dates.get(name) ?? 0, latestDate(name, state)));
 }
 
+/**
+ * The dates that the running role has evaluated, and its clock. Both are absent before the roles
+ * run.
+ */
 type Dated = Partial<Pick<RoleEnv, "dates" | "time">>;
 
 /** Returns the epochs from the present to the last of the role's dates. */
@@ -80,8 +84,9 @@ export function longestRun({
 }
 
 /**
- * Sums the deadlines and sleeps in a list of steps. A callee's params are unknown here, so spans
- * that need them count as `unknown`, and such loops as one iteration.
+ * Sums the deadlines and sleeps in a list of steps. A callee's params are unknown here, so a wait
+ * whose length depends on them counts as `unknown` epochs, and such a loop as one iteration. A step
+ * with `failover` counts three times.
  */
 function durationOf(body: ScriptBody, session: ScriptSession, iteration = 0, unknown = 0): number {
   const amountsAt = (node: ScriptNode): Omit<Amounts, "atLeast"> => ({

@@ -15,6 +15,7 @@ interface RaceBlockOptions {
   readonly id: BlockId;
   /** The block around the race, in this session or in a caller. */
   readonly outer: RaceBlock | undefined;
+  /** True if this role decides the race. */
   readonly isArbiter: boolean;
   /** The label of the role's last step in the block. */
   readonly lastStep: string | undefined;
@@ -23,8 +24,9 @@ interface RaceBlockOptions {
   /** Waits until the block may proceed. */
   readonly awaitPermission: (occasion: Occasion) => Task<void>;
   /**
-   * Suspends the block after a timeout or an uncounted message. Returns true if it wins
-   * nevertheless, or the arbiter sends an awaited event after all.
+   * Suspends the block after a timeout, or a message that was ignored without blame, until the race
+   * is decided. Returns true if the block wins nevertheless, or the arbiter sends one of the
+   * `awaited` events after all.
    */
   readonly suspend: (failure: ProtocolError, awaited?: readonly Wanted[]) => Task<boolean>;
 }
@@ -40,6 +42,7 @@ export class RaceBlock {
    * arbiter finds ended together.
    */
   epoch = 0;
+  /** The epoch at which the enclosing block reached this race, or 0 if there is none. */
   readonly #start: number;
   readonly #lost = new AbortController();
   readonly #cleanups: (() => void)[] = [];
@@ -86,6 +89,7 @@ export class RaceBlock {
     this.options.outer?.reach(epoch);
   }
 
+  /** Waits until this block, and each block around it, may proceed. */
   *awaitPermission(occasion: Occasion): Task<void> {
     const { awaitPermission, outer } = this.options;
     yield* awaitPermission(occasion);
