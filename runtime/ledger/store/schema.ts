@@ -52,7 +52,10 @@ export interface StoredState {
   readonly account: string;
   readonly device: string;
   readonly incarnation: number;
-  /** The log files, each with its length. */
+  /**
+   * The files that the folder must still have, with their lengths. Automerge copies are listed with
+   * length 0.
+   */
   readonly files: readonly FileLength[];
   /**
    * The files whose last write failed, as in {@link Origin}. Repeated here because no later log
