@@ -270,7 +270,7 @@ export function fits<Value>(schema: Schema<Value>, value: unknown): value is Val
  * another library's schema.
  */
 function valibot<Value>(schema: Schema<Value>): v.GenericSchema<unknown, Value> {
-  if (isValibots(schema)) return schema;
+  if (isValibotSchema(schema)) return schema;
   throw new ProtocolError({
     code: "InvalidDeclaration",
     what: "a nested schema comes from another library",
@@ -278,7 +278,7 @@ function valibot<Value>(schema: Schema<Value>): v.GenericSchema<unknown, Value> 
   });
 }
 
-function isValibots<Value>(
+function isValibotSchema<Value>(
   schema: Schema<Value>,
 ): schema is Schema<Value> & v.GenericSchema<unknown, Value> {
   return "~run" in schema;

@@ -1,6 +1,7 @@
 /**
- * Gives a database to one tab at a time, with two Web Locks. Only the holder of the first writes, and it is never stolen.
- * Tabs queue for it behind the second, and stealing that one asks its holder to close.
+ * Gives a database to one tab at a time, with two Web Locks. A tab takes the queue lock first and
+ * then the write lock, and holds both. To take over, another tab steals the queue lock, which tells
+ * the holder to close. The write lock is never stolen, so two tabs never write at once.
  */
 import { ProtocolError } from "../../dsl/errors/errors.ts";
 import type { DiskAccess } from "./files.ts";
@@ -20,8 +21,8 @@ export async function lock(name: string, access: DiskAccess): Promise<Unlock> {
     throw missingApiError("the Web Locks API");
   const { ifOpen, signal, onAsked } = access;
   const waiting = ifOpen === undefined ? { ifAvailable: true } : signal ? { signal } : {};
-  const place = ifOpen === "take-over" ? { steal: true } : waiting;
-  const leaveQueue = await request(name, `queue/${name}`, place, onAsked);
+  const queueOptions = ifOpen === "take-over" ? { steal: true } : waiting;
+  const leaveQueue = await request(name, `queue/${name}`, queueOptions, onAsked);
   try {
     const unlock = await request(name, name, waiting);
     heldHere.add(name);
@@ -36,6 +37,10 @@ export async function lock(name: string, access: DiskAccess): Promise<Unlock> {
   }
 }
 
+/**
+ * Requests the Web Lock `key` for the database `name`, and resolves with a function that releases
+ * it. `onStolen` is called if another tab steals it later.
+ */
 function request(
   name: string,
   key: string,

@@ -6,6 +6,7 @@
 import { ProtocolError } from "../../dsl/errors/errors.ts";
 import { fileFault, remedyOf } from "../../dsl/errors/file-error.ts";
 
+/** An outgoing message that waits for earlier changes to become durable. */
 interface Held {
   readonly send: () => void;
   /** The number of changes that must be durable before the message is sent. */
@@ -15,10 +16,10 @@ interface Held {
 export class WriteBehind<Change> {
   readonly #write: (changes: readonly Change[]) => Promise<void>;
   readonly #onError: (error: unknown) => void;
-  readonly #waiting: Change[] = [];
+  readonly #unwritten: Change[] = [];
   readonly #held: Held[] = [];
-  #made = 0;
-  #written = 0;
+  #addedCount = 0;
+  #durableCount = 0;
   #writing: Promise<void> | undefined;
   #failure: ProtocolError | undefined;
 
@@ -34,11 +35,14 @@ export class WriteBehind<Change> {
     this.#onError = onError;
   }
 
-  /** @throws ProtocolError `Storage` where an earlier change could not be written */
+  /**
+   * Queues a change for writing.
+   * @throws ProtocolError `Storage` if an earlier change could not be written
+   */
   add(change: Change): void {
     if (this.#failure !== undefined) throw this.#failure;
-    this.#waiting.push(change);
-    this.#made += 1;
+    this.#unwritten.push(change);
+    this.#addedCount += 1;
     this.#writing ??= this.#writeAll();
   }
 
@@ -48,8 +52,8 @@ export class WriteBehind<Change> {
    */
   after(send: () => void): void {
     if (this.#failure !== undefined) return;
-    if (this.#written === this.#made && this.#held.length === 0) send();
-    else this.#held.push({ send, after: this.#made });
+    if (this.#durableCount === this.#addedCount && this.#held.length === 0) send();
+    else this.#held.push({ send, after: this.#addedCount });
   }
 
   /**
@@ -69,11 +73,11 @@ export class WriteBehind<Change> {
   async #writeAll(): Promise<void> {
     // Wait one microtask, so that changes made synchronously are written in one batch.
     await Promise.resolve();
-    while (this.#waiting.length > 0 && this.#failure === undefined) {
-      const changes = this.#waiting.splice(0);
+    while (this.#unwritten.length > 0 && this.#failure === undefined) {
+      const changes = this.#unwritten.splice(0);
       try {
         await this.#write(changes);
-        this.#written += changes.length;
+        this.#durableCount += changes.length;
       } catch (cause) {
         this.fail(cause);
       }
@@ -83,7 +87,7 @@ export class WriteBehind<Change> {
   }
 
   #sendHeld(): void {
-    for (let [next] = this.#held; next && next.after <= this.#written; [next] = this.#held) {
+    for (let [next] = this.#held; next && next.after <= this.#durableCount; [next] = this.#held) {
       try {
         next.send();
       } catch (error) {

@@ -1,8 +1,9 @@
 /**
  * Adds warnings (`doubts`) to the receipt of a completed session in which some participants did not
- * complete. A role with several devices, a family, does not decide the outcome. The opener chooses
- * which roles are families, and so could complete a session that the others never agreed to.
- * Released verifiers refuse unknown warnings, so these are added only when a receipt is checked.
+ * complete. A session can complete without the members of a family, a role with several devices.
+ * Its opener chooses which roles are families, and so could complete a session that the others
+ * never agreed to. Earlier releases reject a receipt with unknown warnings, so these are added when
+ * a receipt is checked, and not when it is made.
  */
 import { abortedStep, completedStep } from "../event/record.ts";
 import { membersOf } from "../event/session.ts";

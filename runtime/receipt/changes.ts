@@ -7,6 +7,10 @@ import type { Constitution } from "../account/constitution.ts";
 
 /** One change of an account's members or keys, as a receipt lists it. @tier advanced */
 export interface AccountChange {
+  /**
+   * The sequence number of the constitution (membership configuration) that results from the
+   * change.
+   */
   readonly height: number;
   /** The change in words, such as "laptop joins". */
   readonly says: string;
@@ -18,7 +22,7 @@ export interface AccountChange {
 }
 
 /** Returns the history entry for an account's creation. */
-export function beginningOf(first: Constitution): AccountChange {
+export function creationEntry(first: Constitution): AccountChange {
   return { height: first.height, says: describeChange(first, undefined), votedBy: [] };
 }
 
@@ -42,16 +46,16 @@ export function memberOf({ members, former }: Constitution, id: string) {
 }
 
 export function describeChange(one: Constitution, previous: Constitution | undefined): string {
-  const named = (list: Constitution["members"]) => list.map(({ id }) => id).join(", ");
-  if (previous === undefined) return `the account begins with ${named(one.members)}`;
-  const isIn = (list: Constitution["members"]) => new Set(list.map(({ id }) => id));
-  const now = isIn(one.members);
-  const then = isIn(previous.members);
+  const joinIds = (list: Constitution["members"]) => list.map(({ id }) => id).join(", ");
+  if (previous === undefined) return `the account begins with ${joinIds(one.members)}`;
+  const idsOf = (list: Constitution["members"]) => new Set(list.map(({ id }) => id));
+  const now = idsOf(one.members);
+  const then = idsOf(previous.members);
   const came = one.members.filter(({ id }) => !then.has(id));
   const left = previous.members.filter(({ id }) => !now.has(id));
   const changes = [
-    ...(came.length > 0 ? [`${named(came)} joins`] : []),
-    ...(left.length > 0 ? [`${named(left)} leaves`] : []),
+    ...(came.length > 0 ? [`${joinIds(came)} joins`] : []),
+    ...(left.length > 0 ? [`${joinIds(left)} leaves`] : []),
   ];
   return changes.length > 0 ? changes.join(", ") : "its keys change";
 }

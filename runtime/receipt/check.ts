@@ -53,18 +53,19 @@ function verifyReceipt(text: string): { readonly receipt: Receipt; readonly proo
   if (!reading.success) throw invalidReceipt("the file is not a receipt of a supported version");
   const { roster, votes, events } = reading.output.proof;
   const proof = {
-    roster: rosterIn(roster),
-    votes: votes.map((one, at) => eventIn(one, `vote ${at + 1}`)),
-    events: events.map((one, at) => eventIn(one, `event ${at + 1}`)),
+    roster: decodeRosterHex(roster),
+    votes: votes.map((one, at) => decodeEventHex(one, `vote ${at + 1}`)),
+    events: events.map((one, at) => decodeEventHex(one, `event ${at + 1}`)),
   };
   const isVersion1 = reading.output.version === 1;
-  const made = receiptOf(proof, isVersion1 ? version1Wording : currentWording);
-  const place = difference(made, given);
-  const receipt = withCheckedDoubts(made, proof.events);
+  const rebuilt = receiptOf(proof, isVersion1 ? version1Wording : currentWording);
+  const place = difference(rebuilt, given);
+  const receipt = withCheckedDoubts(rebuilt, proof.events);
   if (place === undefined) return { receipt, proof };
-  // Also accept a format 1 maker's wording, and the result of an earlier check.
+  // Also accept a receipt that already has the warnings that a check adds, and one worded by a
+  // device on ledger format 1.
   const forms = [receipt, withAbsences(receipt, "devices")];
-  if (isVersion1) forms.push(inFormat1Wording(made, proof.events));
+  if (isVersion1) forms.push(inFormat1Wording(rebuilt, proof.events));
   if (forms.some((form) => difference(form, given) === undefined)) return { receipt, proof };
   throw invalidReceipt(`the field ${place.join(" ")} does not match the signed events`);
 }
@@ -85,7 +86,7 @@ function parsed(text: string): unknown {
   }
 }
 
-function rosterIn(digits: string) {
+function decodeRosterHex(digits: string) {
   try {
     return readRoster(fromHex(digits));
   } catch (error) {
@@ -94,7 +95,7 @@ function rosterIn(digits: string) {
   }
 }
 
-function eventIn(digits: string, name: string): SignedEvent {
+function decodeEventHex(digits: string, name: string): SignedEvent {
   if (!/^(?:[0-9a-f]{2})+$/.test(digits)) throw invalidReceipt(`${name} is malformed`);
   const reading = readEvent(fromHex(digits), EVENT_LIMITS);
   if (!reading.ok) throw invalidReceipt(`${name} is malformed (${reading.detail})`);

@@ -23,6 +23,7 @@ export interface ReceiptFault {
 }
 
 type Events = readonly SignedEvent[];
+/** Each event's number in the receipt, from 1, by its hash. */
 type Numbers = ReadonlyMap<string, number>;
 
 /**
@@ -39,6 +40,10 @@ export function faultsOf(
   return [...contradictions(index, events, numbers, prefix, wording), ...blames(events, numbers)];
 }
 
+/**
+ * Returns the faults that a device's own events prove: two contents for one step (equivocation), or
+ * two events with one sequence number (fork).
+ */
 function contradictions(
   index: SessionIndex,
   events: Events,
@@ -63,6 +68,7 @@ function contradictions(
   return [...faults.values()];
 }
 
+/** Returns the accusations in the roles' end records, merged by accused device and reason. */
 function blames(events: Events, numbers: Numbers): readonly ReceiptFault[] {
   const faults = new Map<string, ReceiptFault>();
   for (const { author, step, payload } of events) {

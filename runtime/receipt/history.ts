@@ -1,7 +1,9 @@
 /**
- * Builds and verifies the membership history in a receipt. It leads by votes from the account's
- * first constitution, whose hash is the account id, to the session's devices. Anyone who knows the
- * account id can therefore verify their keys.
+ * Builds and verifies the membership history in a receipt. A constitution is one version of an
+ * account's members and keys, and the hash of the first is the account id. The history has the
+ * votes that lead from the first to one that lists the session's devices, so anyone who knows the
+ * account id can verify their keys. A change without a quorum is proved instead by two survivors'
+ * signatures on a device's loss, or by the guardians' endorsements of a recovery.
  */
 import { successionFault } from "../account/amendment.ts";
 import type { Constitution } from "../account/constitution.ts";
@@ -44,8 +46,10 @@ export function historyOf(ledger: Ledger, devices: readonly string[]): History {
   const known = devices.filter((id) => memberOf(constitution, id) !== undefined);
   const end = all.findIndex((one) => known.every((id) => memberOf(one, id) !== undefined));
   const endorsed = endorsements.read(ledger);
-  // A recovery admits its new devices one constitution before the one that the guardians endorse.
-  const last = all[recoveryAt(all, end + 1, endorsed).length > 0 ? end + 1 : end] ?? constitution;
+  // A recovery makes two constitutions: one admits the new devices, and the guardians endorse the
+  // next. Include that one too, as the proof.
+  const last =
+    all[recoveryProofAt(all, end + 1, endorsed).length > 0 ? end + 1 : end] ?? constitution;
   const before = all.slice(0, all.indexOf(last));
   const votes = ledger.events({ session: account, type: "AdoptConstitution" });
   const losses = ledger.events({ session: lossReports.session });
@@ -53,23 +57,25 @@ export function historyOf(ledger: Ledger, devices: readonly string[]): History {
     const previous = chain[at - 1];
     if (previous === undefined) return [];
     const own = votes.filter((vote) => isVoteFor(vote, previous, one));
-    const firsts = new Map(own.map((vote) => [vote.author, vote]));
-    const hasQuorum = firsts.size >= previous.quorum;
-    const loss = hasQuorum ? [] : lossProof(losses, previous, one, [...firsts.keys()]);
-    // Too few votes prove nothing. They remain when a manual override completes a change, or while the rest are in transit.
-    const counted = hasQuorum || loss.length > 0 ? [...firsts.values()] : [];
-    return [...counted.slice(0, previous.quorum), ...loss, ...recoveryAt(chain, at, endorsed)];
+    const voteByAuthor = new Map(own.map((vote) => [vote.author, vote]));
+    const hasQuorum = voteByAuthor.size >= previous.quorum;
+    const loss = hasQuorum ? [] : lossProof(losses, previous, one, [...voteByAuthor.keys()]);
+    // Leave out votes that are short of a quorum, as after a manual override or while the rest are
+    // in transit. A verifier would reject them.
+    const counted = hasQuorum || loss.length > 0 ? [...voteByAuthor.values()] : [];
+    return [...counted.slice(0, previous.quorum), ...loss, ...recoveryProofAt(chain, at, endorsed)];
   });
   return { roster: { account, constitution: last, earlier: before }, votes: needed };
 }
 
 /**
- * Verifies a membership history, and returns its changes.
+ * Verifies a membership history, and returns its changes. A change with no proof at all is
+ * accepted, and has an empty `votedBy`.
  * @returns the changes, or a description of the fault if a vote or the order is invalid
  */
-export function changesOf({ roster, votes }: History): readonly AccountChange[] | string {
+export function verifyHistory({ roster, votes }: History): readonly AccountChange[] | string {
   const chain = [...roster.earlier, roster.constitution];
-  const left = new Set(votes);
+  const unusedVotes = new Set(votes);
   const changes: AccountChange[] = [];
   for (const [at, one] of chain.entries()) {
     const previous = chain[at - 1];
@@ -78,11 +84,11 @@ export function changesOf({ roster, votes }: History): readonly AccountChange[] 
     const { height } = one;
     const own =
       previous === undefined ? [] : votes.filter((vote) => isVoteFor(vote, previous, one));
-    for (const vote of own) left.delete(vote);
+    for (const vote of own) unusedVotes.delete(vote);
     const votedBy = [...new Set(own.map(({ author }) => author))].toSorted();
     const loss = previous === undefined ? [] : lossProof(votes, previous, one, votedBy);
     if (loss.length > 0) {
-      for (const event of loss) left.delete(event);
+      for (const event of loss) unusedVotes.delete(event);
       const survivors = new Set([...votedBy, ...loss.map(({ author }) => author)]);
       changes.push({
         height,
@@ -93,8 +99,8 @@ export function changesOf({ roster, votes }: History): readonly AccountChange[] 
     }
     if (previous !== undefined && votedBy.length > 0 && votedBy.length < previous.quorum)
       return `${votedBy.join(" and ")} cannot authorize membership change ${height} without a quorum`;
-    const endorsed = [at, at + 1].flatMap((index) => recoveryAt(chain, index, votes));
-    for (const endorsement of endorsed) left.delete(endorsement);
+    const endorsed = [at, at + 1].flatMap((index) => recoveryProofAt(chain, index, votes));
+    for (const endorsement of endorsed) unusedVotes.delete(endorsement);
     const guardians = endorsed.map(({ author }) => author).toSorted();
     const says = describeChange(one, previous);
     changes.push(
@@ -103,7 +109,7 @@ export function changesOf({ roster, votes }: History): readonly AccountChange[] 
         : { height, says, votedBy },
     );
   }
-  if (left.size > 0) return "a vote is malformed or has an invalid signature";
+  if (unusedVotes.size > 0) return "a vote is malformed or has an invalid signature";
   return changes;
 }
 
@@ -124,8 +130,11 @@ function orderFault(before: Constitution, next: Constitution): string | undefine
     : `${other.id} has a changed or missing signing key in a later configuration`;
 }
 
-/** The guardians' endorsements that prove the constitution at this index to be the result of a recovery. */
-function recoveryAt(
+/**
+ * Returns the guardians' endorsements that prove the constitution at this index to be the result of
+ * a recovery, or an empty list if there are too few.
+ */
+function recoveryProofAt(
   chain: readonly Constitution[],
   index: number,
   events: readonly SignedEvent[],

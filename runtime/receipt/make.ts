@@ -5,7 +5,7 @@ import type { SignedEvent } from "../event/envelope.ts";
 import { openedStep } from "../event/record.ts";
 import type { FixedLedger } from "../ledger/fixed.ts";
 import type { Ledger } from "../ledger/ledger.ts";
-import { beginningOf } from "./changes.ts";
+import { creationEntry } from "./changes.ts";
 import { historyOf } from "./history.ts";
 import { devicesIn, receiptOf, receiptWith } from "./receipt.ts";
 import type { Receipt } from "./receipt.ts";
@@ -20,18 +20,22 @@ import { openedBy, treeOf } from "./sessions.ts";
  * @tier advanced
  */
 export function makeReceipt(ledger: Ledger, session: string): Receipt {
-  const { participants, events } = recorded(ledger, session);
+  const { participants, events } = readSessionEvents(ledger, session);
   return receiptOf({ ...historyOf(ledger, devicesIn(participants, events)), events });
 }
 
 /** Like {@link makeReceipt}, for a ledger whose membership never changes. */
 export function makeFixedReceipt(ledger: FixedLedger, session: string): Receipt {
   const { roster } = ledger.state;
-  const { events } = recorded(ledger, session);
-  return receiptWith({ roster, votes: [], events }, [beginningOf(roster.constitution)]);
+  const { events } = readSessionEvents(ledger, session);
+  return receiptWith({ roster, votes: [], events }, [creationEntry(roster.constitution)]);
 }
 
-function recorded(
+/**
+ * Returns a session's participants, and its events with those of its calls. Throws if the ledger
+ * does not have them.
+ */
+function readSessionEvents(
   ledger: Ledger,
   session: string,
 ): { readonly participants: Participants; readonly events: readonly SignedEvent[] } {

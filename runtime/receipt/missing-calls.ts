@@ -1,9 +1,9 @@
 /**
- * Adds warnings (`doubts`) about sub-protocol calls that a receipt leaves out. No event names a
- * parent in another session, so an omitted call leaves no gap in the causal graph. Each role
- * therefore records how many calls it completed, and this module compares those counts with the
- * receipt. Earlier releases make receipts without calls, so the warnings are added only when a
- * receipt is checked.
+ * Adds warnings (`doubts`) about sub-protocol calls that a receipt leaves out. A call is a session
+ * of its own, and an event's parents are all in its own session, so an omitted call leaves no gap
+ * in the causal graph. Each role therefore records how many calls it completed, and this module
+ * compares those counts with the receipt. Receipts of earlier releases have no calls and must still
+ * verify, so the warnings are added only when a receipt is checked.
  */
 import { callsStep, isComputedPayload } from "../event/computed.ts";
 import type { SignedEvent } from "../event/envelope.ts";

@@ -23,7 +23,7 @@ import { lastProved, memberOf } from "./changes.ts";
 import type { AccountChange } from "./changes.ts";
 import { faultsOf } from "./faults.ts";
 import type { ReceiptFault } from "./faults.ts";
-import { changesOf } from "./history.ts";
+import { verifyHistory } from "./history.ts";
 import type { History } from "./history.ts";
 import { inCausalOrder, openedBy, treeOf } from "./sessions.ts";
 import type { SessionInTree } from "./sessions.ts";
@@ -43,6 +43,7 @@ export interface ReceiptEvent {
   readonly call?: number;
   /** The loop iteration, from 0. */
   readonly turn: number;
+  /** The event in words, as a phrase that follows its author's name. */
   readonly says: string;
   /** The numbers of the event's parents in the receipt. The first event has number 1. */
   readonly after: readonly number[];
@@ -128,7 +129,7 @@ export interface Proof extends History {
   readonly events: readonly SignedEvent[];
 }
 
-/** One session of a receipt, with its events in order. */
+/** One session of a receipt, either its own or a call, with its events in order. */
 interface Part extends SessionInTree {
   readonly events: readonly SignedEvent[];
 }
@@ -138,12 +139,15 @@ interface Part extends SessionInTree {
  * @throws ProtocolError `NotAdmitted` for the first check that fails
  */
 export function receiptOf(proof: Proof, wording: Wording = currentWording): Receipt {
-  const history = changesOf(proof);
+  const history = verifyHistory(proof);
   if (typeof history === "string") throw invalidReceipt(history);
   return receiptWith(proof, history, wording);
 }
 
-/** Like {@link receiptOf}, for a proof whose votes are known to give this history. */
+/**
+ * Like {@link receiptOf}, for a proof whose membership history is already verified. It still
+ * verifies the events.
+ */
 export function receiptWith(
   { roster, votes, events }: Proof,
   history: readonly AccountChange[],
@@ -154,9 +158,10 @@ export function receiptWith(
   if (new Set(events.map(({ hash }) => hash)).size < events.length)
     throw invalidReceipt("it contains a duplicate event");
   const tree = sessionsIn(events);
-  const ordered = tree.length > 1 ? inCausalOrder(events, tree) : indexOf(events).ordered(events);
+  const ordered =
+    tree.length > 1 ? inCausalOrder(events, tree) : buildIndex(events).ordered(events);
   const numbers = new Map(ordered.map(({ hash }, at) => [hash, at + 1]));
-  const parts = partsOf(tree, ordered);
+  const parts = groupBySession(tree, ordered);
   for (const { id: session, events: own } of parts)
     for (const event of own) verifyEvent(event, { account, session, constitution, numbers });
   const [root, ...calls] = parts;
@@ -170,7 +175,7 @@ export function receiptWith(
   const places = new Map(
     calls.map((part, at) => [part.id, { call: at + 1, prefix: prefixOf(part) }]),
   );
-  const said = ordered.map((event) => {
+  const receiptEvents = ordered.map((event) => {
     const { call, prefix = "" } = places.get(event.session) ?? {};
     return {
       ...toReceiptEvent(event, numbers, wording),
@@ -193,10 +198,10 @@ export function receiptWith(
     participants,
     ...present({ expires }),
     ...(calls.length > 0 && { calls: calls.map((call) => toReceiptCall(call, wording)) }),
-    events: said,
+    events: receiptEvents,
     outcome: outcomeOf(sessionOutcome(root.events, participants, () => true)),
     faults: parts.flatMap((part) =>
-      faultsOf(indexOf(part.events), part.events, numbers, prefixOf(part), wording),
+      faultsOf(buildIndex(part.events), part.events, numbers, prefixOf(part), wording),
     ),
     doubts: [
       ...doubtsOnKeys(history, unproved, wording),
@@ -216,7 +221,7 @@ function encodeProof({ roster, votes, events }: Proof): Receipt["proof"] {
   };
 }
 
-function indexOf(events: readonly SignedEvent[]): SessionIndex {
+function buildIndex(events: readonly SignedEvent[]): SessionIndex {
   const index = new SessionIndex();
   for (const event of events) index.add(event);
   return index;
@@ -278,18 +283,21 @@ function doubtsOnEvents(
 ): readonly string[] {
   const missing = events.reduce((sum, event) => sum + event.missing, 0);
   const players = devicesIn(participants, []);
-  const unasked = events.filter(
+  const eventsWithoutRole = events.filter(
     ({ author, step }) => step !== openedStep && !players.includes(author),
   );
   return [
-    ...new Set(unasked.map(({ author }) => wording.noRole(author))),
+    ...new Set(eventsWithoutRole.map(({ author }) => wording.noRole(author))),
     ...(missing === 0 ? [] : [wording.missingEvents(missing)]),
   ];
 }
 
 export const DIFFERENT_RESULTS = "devices committed to different results";
 
-/** Returns a warning if the participants' public commitments to the agreed values differ. */
+/**
+ * Returns a warning if the participants ended with different results. Each role publishes a hash of
+ * the values that all must agree on when it confirms its last step.
+ */
 function doubtsOnResults(
   events: readonly SignedEvent[],
   participants: Participants,
@@ -305,10 +313,11 @@ function doubtsOnResults(
     const exact = hashes["result"]?.slice(0, TEXT_DIGITS);
     return [{ author, hash: toHex(payload.result), exact, isTouched: "touched" in hashes }];
   });
-  // As on the devices, the exact hashes decide, unless a role mutated its copy of the result and
-  // the plain hashes agree.
-  const isAlike = commitments.every(({ hash }) => hash === commitments[0]?.hash);
-  if (isAlike && commitments.some(({ isTouched }) => isTouched)) return [];
+  // A role may also publish an `exact` hash, and those decide if all roles have one. But a role
+  // that mutated a value (`touched`), as by filling a cache, can have a different exact hash
+  // harmlessly. Equal plain hashes then suffice.
+  const plainHashesAgree = commitments.every(({ hash }) => hash === commitments[0]?.hash);
+  if (plainHashesAgree && commitments.some(({ isTouched }) => isTouched)) return [];
   const isExact = commitments.every(({ exact }) => exact !== undefined);
   const groups = new Map<string | undefined, Set<string>>();
   for (const { author, hash, exact } of commitments)
@@ -327,8 +336,11 @@ function sessionsIn(events: readonly SignedEvent[]): readonly [SessionInTree, ..
   return [root, ...calls];
 }
 
-/** The sessions in the order of their first events, the root first. An event of no call counts as the root's. */
-function partsOf(
+/**
+ * Groups the events by session: the root first, and then the calls in the order of their first
+ * events. An event that belongs to no known call goes to the root.
+ */
+function groupBySession(
   [root, ...calls]: ReturnType<typeof sessionsIn>,
   ordered: readonly SignedEvent[],
 ): readonly [Part, ...Part[]] {
@@ -376,10 +388,10 @@ function doubtsOnPart(
   wording: Wording,
 ): readonly string[] {
   const { events, participants, path } = part;
-  const said = events.map((event) => toReceiptEvent(event, numbers, wording));
+  const receiptEvents = events.map((event) => toReceiptEvent(event, numbers, wording));
   const place = path.length === 0 ? "" : ` (in the call ${printable(path.join("."))})`;
   return [
-    ...doubtsOnEvents(said, participants, wording),
+    ...doubtsOnEvents(receiptEvents, participants, wording),
     ...doubtsOnResults(events, participants),
   ].map((doubt) => doubt + place);
 }

@@ -8,6 +8,10 @@ import { getOrMake } from "../get-or-make.ts";
 
 /** A session as its opening record describes it. Its id is the hash of that description. */
 export interface OpenedSession extends Omit<Session, "account" | "origin"> {
+  /**
+   * The parent session, step and iteration that called this session. `undefined` unless it is a
+   * call.
+   */
   readonly site: ReturnType<typeof callSiteOf>;
   /** The devices that have signed the record. */
   readonly openers: readonly string[];
@@ -32,8 +36,8 @@ export function openedBy(events: readonly SignedEvent[]): readonly OpenedSession
 }
 
 /**
- * Returns the root, followed by the sessions that it calls, directly or not. A stream's segments do
- * not count as calls.
+ * Returns the root, followed by the sessions that it calls, directly or not. Segments, the nested
+ * sessions in which an unbounded loop runs, are left out.
  */
 export function treeOf(
   root: OpenedSession,
@@ -51,7 +55,11 @@ export function treeOf(
   return tree;
 }
 
-/** Any member of the account can sign a session that names another as its caller, so only the caller's players count. */
+/**
+ * Whether a call is genuine: a participant of the caller opened it, and all its participants are
+ * the caller's. Any member of the account could sign a session that merely names another as its
+ * caller.
+ */
 function isCalledBy(caller: OpenedSession, { participants, openers }: OpenedSession): boolean {
   const players = new Set(Object.values(caller.participants).flat());
   const isPlayer = (device: string): boolean => players.has(device);
@@ -59,8 +67,8 @@ function isCalledBy(caller: OpenedSession, { participants, openers }: OpenedSess
 }
 
 /**
- * The events of several sessions by their epochs, but none before its parents or its author's previous event, which may
- * be in another session. This order is part of the receipt format.
+ * Sorts the events of several sessions by epoch, but puts none before its parents or its author's
+ * previous event, which may be in another session. This order is part of the receipt format.
  */
 export function inCausalOrder(
   events: readonly SignedEvent[],

@@ -11,9 +11,9 @@ export interface Wording {
   readonly completed: (role: string) => string;
   readonly aborted: (role: string, reason: string) => string;
   readonly cooldown: (until: number) => string;
-  /** Stands for a payload or params without fields. */
+  /** The text for a payload or params without fields. */
   readonly empty: string;
-  /** Stands for an object without fields inside another value. */
+  /** The text for an object without fields inside another value. */
   readonly emptyObject: string;
   readonly equivocation: (step: string, iteration: number) => string;
   /**
@@ -21,7 +21,9 @@ export interface Wording {
    * @param position of the two events in their author's chain, from 1
    */
   readonly fork: (position: number) => string;
+  /** The warning for a membership change that the receipt cannot prove. */
   readonly noVotes: (change: string) => string;
+  /** The warning for an author that has no role in the session. */
   readonly noRole: (author: string) => string;
   readonly missingEvents: (count: number) => string;
 }

@@ -12,7 +12,7 @@ import { labelled, toHex } from "../../../runtime/crypto/hash.ts";
 import { systemEntropy as random } from "../../../runtime/crypto/system-entropy.ts";
 import {
   acceptAnswer,
-  closedBranch,
+  closedBranchError,
   requireNoValue,
 } from "../../../runtime/session/actions/check-answer.ts";
 import type { CheckedAnswer } from "../../../runtime/session/actions/check-answer.ts";
@@ -351,7 +351,7 @@ async function validateAnswer(
   if (lacksRoutes(target)) throw refusalError("unrouted", where);
   const route = routeTo(target, step);
   if (route === undefined)
-    throw closedBranch(labelOf({ party, role, step }), branchesOf(target) ?? [], where);
+    throw closedBranchError(labelOf({ party, role, step }), branchesOf(target) ?? [], where);
   if (route.payload === "asked")
     return validateAgainstSchema(protocol, { party, role, step }, value);
   requireNoValue(route.payload === "empty", value, where);

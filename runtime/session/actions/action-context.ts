@@ -12,6 +12,10 @@ import type { Facts, Knowledge } from "../../interpreter/instruction.ts";
 import { iterationContext } from "../../interpreter/turns.ts";
 import type { RoleEnv } from "../role/role-env.ts";
 
+/**
+ * One call of a user's function. `facts` are the step values that it may read, by label, and
+ * `turns` are the iterations of the loops around it.
+ */
 interface Call extends Knowledge {
   /**
    * The name of this call of the action, which is unique within the role's session and the same in
@@ -34,7 +38,7 @@ export function actionContext(
   const { session, script, device, inputs, ledger, time, secret } = env;
   const entropy: ActionContext<unknown, unknown>["entropy"] = (purpose, ...bound) => {
     // Each iteration has its own entropy streams, so that no nonce is drawn twice.
-    const path = pathOf(turns);
+    const path = iterationPath(turns);
     const stream =
       path === ""
         ? ["aura/session/entropy/v1", session.id, script.role]
@@ -61,12 +65,12 @@ export function actionContext(
       return time.epoch();
     },
   };
-  return Object.assign(withKnown(context, session, { facts, turns }), extra);
+  return Object.assign(addSharedFields(context, session, { facts, turns }), extra);
 }
 
 /**
- * Builds the context of a shared computation: the fields of `CommonContext`, and the agreed values
- * by label.
+ * Builds the context of a shared computation, a function that every device runs and that must give
+ * the same result on all. It has the fields of `CommonContext`, and the agreed values by label.
  */
 export function commonContext(env: RoleEnv, known: Call): Facts {
   const context = {
@@ -74,7 +78,7 @@ export function commonContext(env: RoleEnv, known: Call): Facts {
       return idempotencyKeyOf(env, known.call, true);
     },
   };
-  return Object.freeze(withKnown(context, env.session, known));
+  return Object.freeze(addSharedFields(context, env.session, known));
 }
 
 /**
@@ -98,7 +102,7 @@ export function idempotencyKeyOf(
 const copies = new WeakMap<Session, Pick<Session, "params" | "participants">>();
 
 /** Adds the role's step values, the session's fields and the loop iteration to a context. */
-function withKnown(
+function addSharedFields(
   context: Record<string, unknown>,
   session: Session,
   { facts, turns }: Knowledge,
@@ -118,7 +122,7 @@ function withKnown(
  * Encodes the enclosing loops' iterations as text. It is unambiguous, because loop labels contain
  * neither spaces nor slashes.
  */
-function pathOf(turns: Knowledge["turns"]): string {
+function iterationPath(turns: Knowledge["turns"]): string {
   const repeated = turns.filter(({ isOnce }) => isOnce === undefined);
   return repeated.map(({ loop, turn }) => `${loop} ${turn}`).join("/");
 }

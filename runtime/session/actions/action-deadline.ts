@@ -1,8 +1,10 @@
 /**
- * Sets deadlines on a role's own actions. Usually a slow action is ended by the timeout of the role
- * that waits for its message. The author must enforce the limit itself in three cases: the message
- * has a date (`until`); the author is the arbiter, which decides the race around the step; or the
- * action can stall (wait for an operator's retry) while its receivers are offline.
+ * Sets deadlines on a role's own actions. Usually an action has none: if it is slow, the role that
+ * waits for its message times out. The action's own role must enforce the limit in three cases:
+ * - The message has a date (`until`), which is an absolute deadline.
+ * - The role is the arbiter, which decides the race around the step.
+ * - The action can stall (wait for an operator's retry), which must also work while its receivers
+ *   are offline.
  */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { ErrorPlace } from "../../../dsl/errors/errors.ts";
@@ -34,8 +36,9 @@ interface RunningAction {
 const deadlines = new WeakMap<InterpreterState, number>();
 
 /**
- * Adds a deadline to the wait for an action, if its author must enforce one: the date or the
- * `within` of the message that the action leads to.
+ * Adds a deadline to `watch`, the wait for an action, if the action's own role must enforce one.
+ * The deadline is the date or the `within` of the message that the action leads to. Returns `watch`
+ * unchanged otherwise, and for a dated message that is optional.
  */
 export function withActionDeadline(
   watch: Watch<unknown, unknown>,
@@ -43,17 +46,17 @@ export function withActionDeadline(
   { step, call, state }: RunningAction,
 ): Watch<unknown, unknown> {
   if (state === undefined) return watch;
-  const isOwnStep = step.open === undefined && step.isCommon !== true;
-  const date = isOwnStep ? nextDate(state) : undefined;
+  const isRequiredOwnStep = step.open === undefined && step.isCommon !== true;
+  const date = isRequiredOwnStep ? nextDate(state) : undefined;
   if (date !== undefined)
     return nextWrites(state).some(({ onTimeout }) => onTimeout)
       ? watch
       : withDateDeadline(watch, env, { step, call }, date);
   const isArbiter = env.blocks.get(step.label)?.options.isArbiter === true;
-  // A quorum may not need a family member, so a member's action is stalled only by a role that
-  // waits for it.
-  const isSingle = typeof env.session.participants[env.script.role] === "string";
-  const canStall = isSingle && isOwnStep && !isAsk(step.action) && mayStall(env);
+  // Only a single-device role stalls its own slow action. A quorum may not need a family's member,
+  // so that is left to a role that waits for the member.
+  const isSingleDeviceRole = typeof env.session.participants[env.script.role] === "string";
+  const canStall = isSingleDeviceRole && isRequiredOwnStep && !isAsk(step.action) && mayStall(env);
   const within = isArbiter || canStall ? nextWithin(env, state) : undefined;
   if (within === undefined) return watch;
   const proposed = Math.max(nowOf(env.time) + within, env.minDeadline ?? 0);
@@ -94,17 +97,18 @@ function withDateDeadline(
       awaitedSince: (since) => requiredOnServer(env, env.script.role, since, [step.label]),
     },
   );
-  return { ...watch, deadline, awaited, atDeadline: () => datePassed(watch.place) };
+  return { ...watch, deadline, awaited, atDeadline: () => datePassedError(watch.place) };
 }
 
-function datePassed(where: ErrorPlace): ProtocolError {
+function datePassedError(where: ErrorPlace): ProtocolError {
   const what = "its date has passed without an answer";
   return new ProtocolError({ code: "Timeout", what, todo: checkBeforeRepeat, where });
 }
 
 /**
- * Returns the receivers' time limit for the role's next required message, or `undefined` unless
- * only actions precede one. At a choice, the slowest branch counts.
+ * Returns how many epochs the receivers wait for the role's next required message. At a choice, the
+ * slowest branch counts. Returns `undefined` if anything but actions precedes that message, or if a
+ * next message is an interrupt, which has no time limit.
  */
 function nextWithin({ scripts, time }: RoleEnv, state: InterpreterState): number | undefined {
   const writes = nextWrites(state);

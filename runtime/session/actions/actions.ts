@@ -1,11 +1,15 @@
 /**
  * Calls the user's actions for a role, and journals their answers (return values), so that a replay
  * after a restart continues with the same values. A `once` action has a side effect, so its intent
- * is journalled before it starts. An action may be retried, or stall the session until an operator
- * retries it.
- * An unencrypted payload is not journalled, because the ledger holds it. A payload that never
- * reached the ledger is computed again, which FROST relies on: a commitment must not outlive its
- * nonces, and those stay in memory.
+ * is journalled before it starts. A failed action may be retried, or stall the session until an
+ * operator retries it. An unencrypted payload is not journalled, because the ledger holds it. A
+ * payload that never reached the ledger is computed again, which FROST relies on: a commitment must
+ * not outlive its nonces, and those stay in memory.
+ *
+ * `step.open` is set for a step that can end without this device's message, such as an optional
+ * message or a quorum's `collect`. A step is "over" once no role can use its answer. A step is
+ * "derived" if its answer may depend on a value that every role computes. A watch describes a wait:
+ * the condition that ends it, and its deadline.
  */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { present } from "../../../dsl/support/defined-fields.ts";
@@ -72,6 +76,7 @@ interface ActionsHooks {
     ): Watch<unknown, unknown>;
     /** Checks whether this device's own wait for the step already has enough contributions. */
     hasQuorum(open: OpenStep): Task<boolean>;
+    /** Shortens this role's own wait in a collect that the other roles have already left. */
     hurry(open: OpenStep): void;
   };
   /** The ids of the role's session and of its callers. */
@@ -85,9 +90,17 @@ interface ActionsHooks {
   readonly onAgreed: (call: string, label: string, value: unknown) => void;
   /** Called just before an action with an `undo` is journalled as begun. */
   readonly prepareUndo: (key: string, site: Site) => void;
-  /** Called when a `once` action has returned a payload. */
+  /**
+   * Called when a `once` action has returned a message's payload, so that the role can track
+   * whether that message counts.
+   */
   readonly onPayload: (effect: ActionCall, site: Pick<Site, "call" | "to">) => void;
+  /**
+   * Asks the receivers to record which messages they counted, so that a prompt can close once they
+   * have a quorum without it.
+   */
   readonly requestTallies: () => void;
+  /** The destination of the role's prompts. */
   readonly audience: Audience;
 }
 
@@ -101,11 +114,15 @@ interface Answer {
 }
 
 /** A call whose answer the role still needs from its action. */
-interface OpenCall {
+interface PendingCall {
   readonly step: Compute;
   readonly call: string;
-  /** The interpreter's state at the step. Absent if the step already has an answer. */
+  /**
+   * The interpreter's state at the step. Absent if an answer from before the restart exists, and
+   * the action is called only to rebuild its state.
+   */
   readonly state: InterpreterState | undefined;
+  /** True if the step is `open` and this device's message for it is already on the ledger. */
   readonly isWritten: boolean;
 }
 
@@ -125,8 +142,8 @@ export class Actions {
   /** The number of calls so far of each action, from which the calls are named. */
   readonly #counts = new Map<string, number>();
   /**
-   * True once a `local` step was skipped, so that later actions that could read its value are
-   * skipped too.
+   * True once the action of a `local` step was skipped, so that later actions that could read its
+   * value are skipped too.
    */
   #lacksLocal = false;
 
@@ -150,14 +167,14 @@ export class Actions {
     const call = this.#nameCall(given);
     // A call that is journalled as a side effect stays `once`, even if a deployment has removed the
     // `undo` that made it so.
-    const step: Compute = this.#env.effects.all.has(this.#keyOf(call))
+    const step: Compute = this.#env.effects.all.has(this.#journalKey(call))
       ? { ...given, once: true }
       : given;
     const { computed, rules } = this.#env;
     if (step.writes !== undefined) computed.writing.set(label, step);
     if (isAgreed === true && rules.comparesResults) computed.beforeSharedStep(step);
-    // If the role's first message of a branch is already on the ledger, the role has made this
-    // choice before. That does not work for a choice that every role computes, where the same
+    // If the role's first message of a branch is already on the ledger, the role made this choice
+    // before a restart. That does not work for a choice that every role computes, where the same
     // message may follow another branch.
     const decided =
       firsts === undefined || isAgreed === true ? undefined : branchWritten(this.#env, firsts);
@@ -168,8 +185,8 @@ export class Actions {
         ? { kind: "Computed", value: undefined }
         : { kind: "Overtaken" };
     if (step.once === true) {
-      onEffect?.(this.#keyOf(call));
-      this.#env.effects.used(this.#keyOf(call), this.#hooks.sessions);
+      onEffect?.(this.#journalKey(call));
+      this.#env.effects.used(this.#journalKey(call), this.#hooks.sessions);
     }
     const { value, diverged }: Answer = answer;
     if (isAgreed === true) onAgreed(call, label, value);
@@ -202,8 +219,8 @@ export class Actions {
   *#rerun(step: Compute, call: string, replay: Replay, needs: Needs): Task<Answer | undefined> {
     const env = this.#env;
     const { label } = step;
-    // The timeline treats the replay as finished once all roles are idle. Hold it, because `mayAct`
-    // can leave this role idle while unread events are fetched.
+    // The host treats the replay as finished once all roles are idle. Prevent that, because
+    // `mayAct` can leave this role idle while unread events are fetched.
     const hold = env.timeline.hold();
     try {
       yield* this.#hooks.mayAct(label, false);
@@ -212,7 +229,7 @@ export class Actions {
     }
     const use = new DeviceUse(env, label);
     const run = this.#bindContext(step, call, use);
-    const key = this.#keyOf(call);
+    const key = this.#journalKey(call);
     const answer = needsRerun(env, key, use)
       ? yield* rerunAction({ env, replay, label, use }, run, this.#hooks.waitAt(label), needs)
       : undefined;
@@ -235,7 +252,7 @@ export class Actions {
   }
 
   /** Returns the journal key of a call's answer. */
-  #keyOf(call: string): string {
+  #journalKey(call: string): string {
     return `action ${this.#env.session.id} ${call}`;
   }
 
@@ -243,7 +260,7 @@ export class Actions {
   #effectOf({ label, isCommon, action, writes }: Compute, call: string): ActionCall {
     const idempotencyKey = idempotencyKeyOf(this.#env, call, isCommon === true);
     return {
-      key: this.#keyOf(call),
+      key: this.#journalKey(call),
       step: label,
       idempotencyKey,
       undo: Reflect.get(action, "undo"),
@@ -281,7 +298,7 @@ export class Actions {
     const { secret } = this.#env;
     const { label, open, once, writes, purpose, isCommon, action } = step;
     const state = open === undefined ? "open" : contributionState(this.#env, open);
-    const key = this.#keyOf(call);
+    const key = this.#journalKey(call);
     if (state === "passed") {
       this.#env.effects.skipped(key);
       return undefined;
@@ -304,12 +321,12 @@ export class Actions {
       yield* this.#rerun(step, call, replay, state === "written" ? "state" : "answer");
       return earlier;
     }
-    const wanted = { step, call, state: earlier ? undefined : at, isWritten: state === "written" };
+    const pending = { step, call, state: earlier ? undefined : at, isWritten: state === "written" };
     if (earlier !== undefined) {
-      yield* this.#attempt(wanted);
+      yield* this.#attempt(pending);
       return earlier;
     }
-    const answer = yield* this.#unlessSkipped(step, call, this.#callWithRetries(wanted));
+    const answer = yield* this.#unlessSkipped(step, call, this.#callWithRetries(pending));
     if (answer === undefined) return undefined;
     const value = isForEmptyMessage(action) ? {} : answer.value;
     if (entry?.startsWith(OPAQUE) === true) warnOfRepeat(this.#env, step, "opaque");
@@ -324,9 +341,10 @@ export class Actions {
   }
 
   /**
-   * Runs `calling`. If the step ends without an answer, journals that the call was skipped, so that
-   * a replay skips it too, although the ledger may not show that end. Such a replay still calls
-   * inline code, to rebuild its state on `device`.
+   * Runs `calling`, unless the journal says that this call was skipped before a restart. If the
+   * step ends without an answer, journals the skip, because the ledger may not show it. A replay of
+   * a skipped call returns `undefined`, but still calls code that is inline in the choreography, to
+   * rebuild its state on `device`.
    */
   *#unlessSkipped(
     step: Compute,
@@ -334,7 +352,7 @@ export class Actions {
     calling: Task<Answer | undefined>,
   ): Task<Answer | undefined> {
     const { secret, effects } = this.#env;
-    const key = this.#keyOf(call);
+    const key = this.#journalKey(call);
     if (secret.journal.recovered(SKIPPED + key) === undefined) {
       const answer = yield* calling;
       if (answer !== undefined) return answer;
@@ -354,19 +372,19 @@ export class Actions {
    * Attempts an action until it answers, as far as its `retry` option and the operator's retries
    * allow. Returns `undefined` if the step ends first.
    */
-  *#callWithRetries(wanted: OpenCall): Task<Answer | undefined> {
-    const attempts = Attempts.of(this.#env, this.#keyOf(wanted.call), wanted.step);
-    if (attempts === undefined) return yield* this.#attempt(wanted);
+  *#callWithRetries(pending: PendingCall): Task<Answer | undefined> {
+    const attempts = Attempts.of(this.#env, this.#journalKey(pending.call), pending.step);
+    if (attempts === undefined) return yield* this.#attempt(pending);
     try {
       for (;;) {
         const { number } = attempts;
         const isDue = yield* attempts.awaitNext(
-          () => this.#unneededWatch(wanted),
+          () => this.#unneededWatch(pending),
           this.#hooks.notices,
         );
-        const answer = isDue ? yield* this.#attempt(wanted, attempts) : undefined;
+        const answer = isDue ? yield* this.#attempt(pending, attempts) : undefined;
         if (answer !== undefined && attempts.canStall)
-          yield* this.#stallIfInvalid(wanted, answer, attempts);
+          yield* this.#stallIfInvalid(pending, answer, attempts);
         if (attempts.number > number) continue;
         yield* attempts.end(answer !== undefined);
         return answer;
@@ -383,7 +401,7 @@ export class Actions {
    * Stalls the session if an answer fails its schema or cannot be journalled, because a deployment
    * can correct such an action.
    */
-  *#stallIfInvalid({ step, call }: OpenCall, { value }: Answer, attempts: Attempts): Task<void> {
+  *#stallIfInvalid({ step, call }: PendingCall, { value }: Answer, attempts: Attempts): Task<void> {
     const { writes, label, action, once } = step;
     const { effects } = this.#env;
     if (isForEmptyMessage(action)) return;
@@ -392,7 +410,7 @@ export class Actions {
       else if (once === true) this.#requirePlain(label, snapshotOf(value));
     } catch (error) {
       attempts.stall(error);
-      const row = effects.all.get(this.#keyOf(call));
+      const row = effects.all.get(this.#journalKey(call));
       if (row !== undefined) effects.setAside(row, value);
     }
   }
@@ -411,25 +429,25 @@ export class Actions {
    * Makes one attempt at an action. Returns `undefined` if the step is over, or if `attempts` has
    * scheduled a retry.
    */
-  *#attempt(wanted: OpenCall, attempts?: Attempts): Task<Answer | undefined> {
-    const { step, call } = wanted;
+  *#attempt(pending: PendingCall, attempts?: Attempts): Task<Answer | undefined> {
+    const { step, call } = pending;
     yield* this.#awaitTimeline(step, call, attempts?.number);
     const { timeline } = this.#env;
     const block = blockAt(this.#env, step.label);
     if (block === undefined || this.#mayHavePassed(step, call))
-      return yield* this.#startAttempt(wanted, attempts);
-    const answer = yield* timeline.attempt(this.#startAttempt(wanted, attempts));
+      return yield* this.#startAttempt(pending, attempts);
+    const answer = yield* timeline.attempt(this.#startAttempt(pending, attempts));
     block.reach(Math.floor(timeline.position));
     return answer;
   }
 
   /**
-   * Checks whether an earlier run may already have passed this call: its outcome is journalled, or
-   * it is of a kind that never is.
+   * Checks whether the role may already have got past this call before a restart: its answer or
+   * skip is journalled, or it is a computation that is never journalled.
    */
   #mayHavePassed(step: Compute, call: string): boolean {
     const { journal } = this.#env.secret;
-    const key = this.#keyOf(call);
+    const key = this.#journalKey(call);
     if (step.writes === undefined && !isJournalled(step)) return true;
     return (journal.recovered(key) ?? journal.recovered(SKIPPED + key)) !== undefined;
   }
@@ -443,7 +461,7 @@ export class Actions {
       timeline,
       secret: { journal },
     } = this.#env;
-    const key = this.#keyOf(call);
+    const key = this.#journalKey(call);
     if (this.#mayHavePassed(step, call)) return;
     const wait = (): SessionWait => this.#hooks.waitAt(step.label);
     const block = blockAt(this.#env, step.label);
@@ -461,11 +479,11 @@ export class Actions {
    * Starts one attempt, unless its step is over or its date has passed. The intent of a `once`
    * action is made durable first.
    */
-  *#startAttempt(wanted: OpenCall, attempts?: Attempts): Task<Answer | undefined> {
+  *#startAttempt(pending: PendingCall, attempts?: Attempts): Task<Answer | undefined> {
     const { secret, effects } = this.#env;
-    const { step, call, state } = wanted;
+    const { step, call, state } = pending;
     const { label, once, isCommon } = step;
-    if (this.#isPastDate(wanted)) return undefined;
+    if (this.#isPastDate(pending)) return undefined;
     const attempt = attempts?.current ?? { step: label, attempt: 1 };
     if (once === true) {
       secret.requireJournal();
@@ -481,11 +499,11 @@ export class Actions {
     // because it cannot reach the device. A `once` action is checked a second time, because the
     // flush took time.
     if ((once === true || isCommon !== true) && !(yield* this.#mayStart(step, state))) {
-      const key = this.#keyOf(call);
+      const key = this.#journalKey(call);
       if (once === true && !effects.all.has(key)) effects.drop(key);
       return undefined;
     }
-    return yield* attempting(attempt, this.#invoke(wanted, attempts));
+    return yield* attempting(attempt, this.#invoke(pending, attempts));
   }
 
   /**
@@ -493,11 +511,11 @@ export class Actions {
    * start.
    * @throws ProtocolError `Timeout` if that message is required
    */
-  #isPastDate(wanted: OpenCall): boolean {
-    const { step, call, state } = wanted;
+  #isPastDate(pending: PendingCall): boolean {
+    const { step, call, state } = pending;
     if (state === undefined || this.#mayHavePassed(step, call) || nextDate(state) === undefined)
       return false;
-    const watch = this.#unneededWatch(wanted);
+    const watch = this.#unneededWatch(pending);
     if (nowOf(watch.time) < endOf(watch)) return false;
     const end = watch.atDeadline();
     if (end instanceof ProtocolError) throw end;
@@ -521,15 +539,17 @@ export class Actions {
       hasQuorum = yield* waits.hasQuorum(open);
       yield* mayAct(label, once);
     }
-    const readsLost = this.#lacksLocal && open === undefined && step.isAgreed !== true;
-    if (!readsLost && !isStepOver(this.#env, step, state, hasQuorum)) return true;
+    const mayReadSkipped = this.#lacksLocal && open === undefined && step.isAgreed !== true;
+    if (!mayReadSkipped && !isStepOver(this.#env, step, state, hasQuorum)) return true;
     const error = this.#skip(step);
     if (error !== undefined) throw error;
     return false;
   }
 
   /**
-   * Skips the action of a step that is over. Returns an error if the whole optional call is over.
+   * Handles a step that is over before its action ran: shortens the role's wait if the step is
+   * `open`, and otherwise notes that a `local` value is missing. Returns an error instead if the
+   * other roles have abandoned this whole nested session.
    */
   #skip({ label, open }: Compute): ProtocolError | undefined {
     if (open !== undefined) this.#hooks.waits.hurry(open);
@@ -551,7 +571,7 @@ export class Actions {
   }
 
   /** Returns a watch that ends when the action's answer is not needed any more. */
-  #unneededWatch({ step, call, state, isWritten }: OpenCall): Watch<unknown, unknown> {
+  #unneededWatch({ step, call, state, isWritten }: PendingCall): Watch<unknown, unknown> {
     const { waits } = this.#hooks;
     const { label, open } = step;
     const watch = withActionDeadline(waits.answerWatch(label, open, isWritten), this.#env, {
@@ -580,7 +600,7 @@ export class Actions {
   ): Task<Answer | undefined> {
     const env = this.#env;
     const { once, facts, turns, to } = step;
-    const key = this.#keyOf(call);
+    const key = this.#journalKey(call);
     if (once === true) env.secret.requireJournal();
     const watch = (): Watch<unknown, unknown> =>
       this.#unneededWatch({ step, call, state, isWritten });
@@ -628,13 +648,14 @@ export class Actions {
    * another attempt follows.
    */
   *#invoke(
-    { step, call, state, isWritten }: OpenCall,
+    { step, call, state, isWritten }: PendingCall,
     attempts?: Attempts,
   ): Task<Answer | undefined> {
     const watch = this.#unneededWatch({ step, call, state, isWritten });
     const onPending =
       blockAt(this.#env, step.label) &&
-      (() => recordAttempt(this.#env.secret.journal, this.#keyOf(call), attempts?.number ?? 1));
+      (() =>
+        recordAttempt(this.#env.secret.journal, this.#journalKey(call), attempts?.number ?? 1));
     const { isCommon } = step;
     const { effects } = this.#env;
     const effect = step.once === true ? this.#effectOf(step, call) : undefined;
@@ -649,7 +670,7 @@ export class Actions {
       attempts?.limited(watch) ?? watch,
       (late) => {
         if (isOverdue) return row && effects.overdue(row, late, attempts?.isOpen === true);
-        if (late.status === "answered") noteAnswered(this.#env, step, this.#keyOf(call), use);
+        if (late.status === "answered") noteAnswered(this.#env, step, this.#journalKey(call), use);
         if (effect !== undefined || isCommon !== true)
           effects.late(effect ?? this.#effectOf(step, call), late, effect !== undefined);
       },
@@ -659,21 +680,21 @@ export class Actions {
     if (isOverdue && row !== undefined) row.isOverdue = true;
     if (isOverdue) attempts?.stall(new Error("the action did not return within its step's time"));
     // If the role has already aborted, the action's error must not replace the role's first error.
-    const isLost = end.status === "threw" && watch.signals.some(({ aborted }) => aborted);
-    if (end.status === "threw" && !isLost && attempts?.retries(end.error) === true) {
+    const threwAfterAbort = end.status === "threw" && watch.signals.some(({ aborted }) => aborted);
+    if (end.status === "threw" && !threwAfterAbort && attempts?.retries(end.error) === true) {
       if (effect !== undefined) effects.failed(effect, end.error);
       return undefined;
     }
     if (effect !== undefined && end.status !== "over") {
-      if (isLost) effects.late(effect, end, true);
+      if (threwAfterAbort) effects.late(effect, end, true);
       else effects.ended(effect, end);
       // An error normally reaches the application by failing the session. If the action's block
       // loses its race, the session continues, so report the error as a late outcome instead.
-      if (!isLost && !effects.all.has(effect.key))
+      if (!threwAfterAbort && !effects.all.has(effect.key))
         blockAt(this.#env, step.label)?.onLoss(() => effects.late(effect, end, true));
     }
     if (end.status === "answered") {
-      noteAnswered(this.#env, step, this.#keyOf(call), use);
+      noteAnswered(this.#env, step, this.#journalKey(call), use);
       return { value: end.answer };
     }
     if (end.status === "threw") return rethrowOwn(end.error);

@@ -1,4 +1,11 @@
-/** Turns the call of an action into a prompt, and waits for a valid answer. */
+/**
+ * Turns the call of an action into a prompt, and waits for a person's valid answer. A `Question` is
+ * the runtime's description of one prompt.
+ * Times are in epochs, the session's unit of time, unless stated otherwise. A timeout (`within`) is
+ * relative, and is extended by a server's outage or a stall (a failed step that waits for an
+ * operator's retry). A date (`until`) is absolute, and closes a prompt regardless. A prompt's
+ * public `deadline` is an estimate of the first moment at which any of these ends the step.
+ */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { Prompt } from "../../../dsl/application/prompt.ts";
 import { acrossCopies } from "../../../dsl/support/across-copies.ts";
@@ -60,69 +67,73 @@ function* askPerson(question: Question): Task<{ readonly value: unknown } | unde
     });
   }
   const watch = promptWatch(question);
-  const open = new OpenPrompt(question);
-  const closePrompt = env.backlog?.lateness?.addPrompt(messagesAfter(question));
+  const openPrompt = new OpenPrompt(question);
+  const unregisterPrompt = env.backlog?.lateness?.addPrompt(describeForOutages(question));
   const block = blockAt(env, question.step.label);
   let isShown = false;
-  let effect: ValidAnswer | undefined;
+  let onceAnswer: ValidAnswer | undefined;
   try {
-    // Do not show an expired prompt while its timeout is queued behind earlier timers.
+    // If the deadline has passed but earlier timers must fire first, wait for those, so that an
+    // expired prompt is not shown meanwhile.
     if (nowOf(env.time) >= endOf(watch) && !isDue(watch))
       yield* env.timeline.awaitEarlierWork("timer", endOf(watch), question.wait);
     const end = yield* waitFor({
       ...watch,
-      check: () => open.valid ?? wrapEnd(watch.check()),
+      check: () => openPrompt.valid ?? asStepEnd(watch.check()),
       atDeadline: () => ({ over: watch.atDeadline() }),
-      listen: (wake) => open.listen(wake),
+      listen: (wake) => openPrompt.listen(wake),
       isBusy: () => false,
       isExternal: true,
       // Show the prompt only when the role really waits, so that a step that is already over shows
       // none.
       onWaiting: (condition) => {
-        if (!isShown) progress.show(open.prompt(progress));
+        if (!isShown) progress.show(openPrompt.prompt(progress));
         isShown = true;
         watch.onWaiting(condition);
       },
     });
     if ("over" in end) {
       if (end.over instanceof ProtocolError) throw end.over;
-      closePrompt?.("expired");
+      unregisterPrompt?.("expired");
       return undefined;
     }
-    // Let overdue timers fire before the answer is taken. A server holds back those that expired
-    // after it had stored the answer.
+    // Let overdue timers fire first. An answer that a server stored in time still wins: the server
+    // holds back any timer that expired after it stored the answer.
     env.timeline.findOverdue();
     yield* env.timeline.awaitEarlierWork("step", Infinity, question.wait);
-    if (question.step.once === true) effect = end;
+    if (question.step.once === true) onceAnswer = end;
     yield* keep(end.answer, end.stored);
-    open.close(end);
+    openPrompt.close(end);
     return end;
   } finally {
-    closePrompt?.("withdrawn");
-    // If the block loses while the answer is being journalled, still accept it. The role undoes or
-    // reports that effect, so the answer's sender must not do so too.
-    open.close(block?.isLost === true ? effect : undefined);
+    unregisterPrompt?.("withdrawn");
+    // If this block loses its race while a `once` answer is being journalled, still report the
+    // answer as accepted. The role undoes or reports it, so the caller of `answer` must not.
+    openPrompt.close(block?.isLost === true ? onceAnswer : undefined);
   }
 }
 
 /**
- * Returns the watch that closes the prompt. A lost connection or a stall (a failed step that waits
- * for an operator's retry) normally holds timeouts back, but must not keep a prompt open past its
- * step's date. A host that stores prompts closes them itself.
+ * Returns the watch (the end condition and deadline) that closes the prompt. Timeouts normally
+ * pause during a lost connection or a stall, but a prompt with a date must close at that date, so
+ * its watch does not pause. A host that stores prompts closes them itself, and keeps the normal
+ * watch.
  */
 function promptWatch(question: Question): Question["watch"] {
   const { watch } = question;
   const { backlog } = watch;
-  const isStored = backlog?.lateness?.openingOf !== undefined;
-  if (backlog === undefined || isStored || ownDate(question) === undefined) return watch;
+  const hostStoresPrompts = backlog?.lateness?.openingOf !== undefined;
+  if (backlog === undefined || hostStoresPrompts || closingDate(question) === undefined)
+    return watch;
   return { ...watch, backlog: { ...backlog, isUnread: () => false, isStalled: () => false } };
 }
 
 /**
- * Describes the prompt's step and the messages that follow it, with the epoch at which the prompt
- * opened, for a server that extends waits when it is late.
+ * Describes a prompt to the server's outage tracking, which extends the waits that depend on the
+ * prompt. Returns the labels of its step and of the role's next messages, and the epoch at which
+ * the prompt opened. Journals that epoch unless the host stores prompts.
  */
-function messagesAfter({ env, key, idempotencyKey, step, state }: Question): Awaited {
+function describeForOutages({ env, key, idempotencyKey, step, state }: Question): Awaited {
   const { openingOf } = env.backlog?.lateness ?? {};
   const session = env.session.id;
   const labels = [step.label, ...nextMessages({ ...state, outer: [] })];
@@ -137,7 +148,11 @@ function messagesAfter({ env, key, idempotencyKey, step, state }: Question): Awa
   };
 }
 
-/** Computes the `deadline` of a prompt that opens at this moment, in milliseconds. */
+/**
+ * Computes the public `deadline` of a prompt that opens at this moment, in milliseconds: the
+ * earliest of the peers' timeouts and the session's expiry. Returns `undefined` if nothing limits
+ * the prompt.
+ */
 export function deadlineOf(question: Question): Prompt["deadline"] {
   const { env, state, epochMs = 1000 } = question;
   const later = laterDeadlines(env, state, nextMessages(state));
@@ -147,41 +162,43 @@ export function deadlineOf(question: Question): Prompt["deadline"] {
 
 /**
  * Returns the epoch after which no answer counts, even in an outage or a stall: the step's date, or
- * the date at which its block loses.
+ * the date at which its block loses a race. Returns `undefined` if there is neither.
  */
 export function promptClosesAt(question: Question): number | undefined {
   const { env, step } = question;
   const loss = env.timeline.stalls.losesAt(blockAt(env, step.label)?.ids ?? []);
-  const date = Math.min(ownDate(question) ?? Infinity, loss);
+  const date = Math.min(closingDate(question) ?? Infinity, loss);
   return date === Infinity ? undefined : date;
 }
 
 /**
- * Returns the date that limits the prompt, if any. A `local` step before an optional message has no
- * deadline, and outlasts that message's date.
+ * Returns the date of the message that the prompt leads to, if that date closes the prompt. It does
+ * not for a `local` step before an optional message, whose prompt has no deadline.
  */
-function ownDate({ state, watch }: Question): number | undefined {
+function closingDate({ state, watch }: Question): number | undefined {
   const date = nextDate(state);
   return date === undefined || watch.deadline === Infinity ? undefined : date();
 }
 
 /**
- * Returns a getter for an open prompt's deadline, which only a stall changes. It is computed lazily
- * on a host that stores prompts.
+ * Returns a getter for an open prompt's `deadline`. The value is cached, and computed again after a
+ * stall has extended the timeouts. On a host that stores prompts, it is first computed when it is
+ * read.
  */
 function deadlineGetter(question: Question): () => Prompt["deadline"] {
   const { backlog } = question.env;
   const stalled = (): number => stalledTime(backlog?.stallPeriods?.() ?? []);
   const current = () => ({ stalled: stalled(), deadline: deadlineOf(question) });
-  const isStored = backlog?.lateness?.openingOf !== undefined;
-  let known = isStored ? undefined : current();
+  const hostStoresPrompts = backlog?.lateness?.openingOf !== undefined;
+  let known = hostStoresPrompts ? undefined : current();
   return () => {
     if (known?.stalled !== stalled()) known = current();
     return known.deadline;
   };
 }
 
-function wrapEnd(over: unknown): { readonly over: unknown } | undefined {
+/** Wraps a watch's result, to distinguish the end of the step from an answer. */
+function asStepEnd(over: unknown): { readonly over: unknown } | undefined {
   return over === undefined ? undefined : { over };
 }
 

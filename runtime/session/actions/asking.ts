@@ -23,6 +23,7 @@ export interface Asks {
 
 /** The destination of a role's prompts, and the data needed to compute their deadlines. */
 export interface Audience {
+  /** The run's list of open prompts. `undefined` if the host offers no way to read prompts. */
   readonly progress: Progress | undefined;
   readonly epochMs: number | undefined;
   /** Returns the session ids of the calls that the role has completed. */
@@ -40,11 +41,16 @@ export interface Question extends Audience {
   /** The journal key of the answer. */
   readonly key: string;
   readonly idempotencyKey: string;
+  /** Returns the options that all waits at this step share. */
   readonly wait: () => SessionWait;
   /** A watch that ends when the answer is not needed any more. */
   readonly watch: Watch<unknown, unknown>;
+  /** Builds the context that an action would have received, which the prompt shows. */
   readonly context: (signal: () => AbortSignal) => Facts;
-  /** Makes a valid answer durable. */
+  /**
+   * Makes a valid answer durable. `answer` is the value as the person gave it, and `stored` is the
+   * form to journal.
+   */
   readonly keep: (answer: unknown, stored: unknown) => Task<unknown>;
 }
 

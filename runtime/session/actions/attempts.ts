@@ -25,19 +25,20 @@ import type { RoleEnv } from "../role/role-env.ts";
 import { StepStall, hasStalled, isRefusal } from "./step-stall.ts";
 
 const PREFIX = "attempts ";
+/** The result of the wait for a retry whose backoff has elapsed. */
 const DUE = "due";
 /** The result of the wait for an action that has used up its step's time. */
 export const OVERDUE = "overdue";
 /**
- * The journalled retry state. Without `retryAt`, the step has ended without this action. `since` is
- * the epoch of the first attempt.
+ * The journalled retry state. `retryAt` is the epoch of the next attempt, and is absent if none
+ * follows because the step ended without an answer. `since` is the epoch of the first attempt.
  */
 const stateShape = v.object({
   failures: v.number(),
   retryAt: v.optional(v.number()),
   since: v.optional(v.number()),
 });
-type State = v.InferOutput<typeof stateShape>;
+type RetryState = v.InferOutput<typeof stateShape>;
 
 type RetriedStep = Extract<Instruction, { readonly kind: "Compute" }>;
 
@@ -53,7 +54,7 @@ export class Attempts {
   isOpen = true;
   readonly #env: RoleEnv;
   readonly #call: RetriedCall;
-  #state: State = { failures: 0, retryAt: 0 };
+  #state: RetryState = { failures: 0, retryAt: 0 };
   #error: unknown;
   readonly #since: number;
   /** Set if a failure stalls the session instead of aborting it. */
@@ -132,7 +133,10 @@ export class Attempts {
     this.#beginStall();
   }
 
-  /** Makes the watch end with `OVERDUE` once the action has used up its step's time. */
+  /**
+   * Makes `watch`, the wait for the action, end with `OVERDUE` once the action has missed its
+   * step's deadline. Has no effect unless the call can stall.
+   */
   limited(watch: Watch<unknown, unknown>): Watch<unknown, unknown> {
     const stall = this.#stall;
     if (stall === undefined) return watch;
@@ -205,10 +209,10 @@ export class Attempts {
     const deadline = Math.floor(retryAt);
     if (retryAt > nowOf(this.#env.time))
       notices.tell(step, { kind: "waiting", from: [], have: 0, need: 0, deadline, attempt });
-    const isInTime = Math.max(retryAt, nowOf(this.#env.time)) < endOf(needed);
+    const isRetryBeforeDeadline = Math.max(retryAt, nowOf(this.#env.time)) < endOf(needed);
     const wait = waitFor({
       ...needed,
-      ...(isInTime && {
+      ...(isRetryBeforeDeadline && {
         deadline: retryAt,
         awaited: undefined,
         atDeadline: () => DUE,
@@ -223,8 +227,9 @@ export class Attempts {
   }
 
   /**
-   * Journals the end of the attempts. After an answer, a replay that must compute it again gets all
-   * attempts. After a step that ended unanswered, it gets none.
+   * Journals the end of the attempts, if any failed. If the action answered, the count is reset, so
+   * that a replay that calls it again may retry as often. Otherwise a replay makes no further
+   * attempt.
    */
   *end(isAnswered: boolean): Task<void> {
     const { secret } = this.#env;
@@ -274,7 +279,7 @@ export class Attempts {
     return typeof span === "number" ? span : epochsIn(secondsOf(span) ?? 1, this.#env.time);
   }
 
-  #record(state: State): void {
+  #record(state: RetryState): void {
     this.#state = state;
     this.#env.secret.journal.record(PREFIX + this.#call.key, JSON.stringify(state));
   }

@@ -16,7 +16,10 @@ export interface Place {
   readonly calls: readonly CallingNode[];
 }
 
-/** The first required step that a role cannot pass. A role has several stops at a choice and in parallel blocks. */
+/**
+ * The first required step that a role cannot pass. A role can have several stops: one per branch of
+ * a choice, and one per parallel block.
+ */
 export interface Stop extends Place {
   /** The outermost choice around the step. */
   readonly choice?: ScriptNode;
@@ -24,13 +27,18 @@ export interface Stop extends Place {
   readonly omitted: readonly Place[];
 }
 
+/** The state of one pass over one role's script. */
 interface Walk {
+  /** The paths of the messages that are assumed never to be sent. */
   readonly unsent: readonly string[];
   /** The paths of all steps that cannot happen. */
   readonly missing: Set<string>;
   /** The loops whose next iteration was known to be blocked at the start of this pass. */
   readonly blockedLoops: ReadonlySet<ScriptNode>;
-  /** The `blockedLoops`, plus the loops whose `Again` a blocked role has reached in this pass. */
+  /**
+   * The `blockedLoops`, plus the loops that a blocked role would repeat (`Again`), as found in this
+   * pass.
+   */
   readonly foundLoops: Set<ScriptNode>;
   readonly omitted: Place[];
   readonly stops: Stop[];
@@ -79,6 +87,7 @@ function findStops(unsent: readonly string[], scripts: ScriptsByRole): StopsByRo
   }
 }
 
+/** The role whose steps are being walked, and the calls, choice and loops around them. */
 type Surroundings = Pick<Stop, "calls" | "choice"> & {
   readonly role: string;
   readonly loops: ScriptBody;
@@ -99,10 +108,10 @@ function isBlockedAfter(
     const path = pathOf(place);
     if (isBlocked && isAuthor) walk.missing.add(path);
     if (isBlocked || !walk.missing.has(path)) return isBlocked;
-    const isOmitted = "onTimeout" in node && !walk.unsent.includes(path);
-    if (isOmitted) walk.omitted.push(place);
+    const isOptionalWait = "onTimeout" in node && !walk.unsent.includes(path);
+    if (isOptionalWait) walk.omitted.push(place);
     else walk.stops.push({ ...place, omitted: [...walk.omitted] });
-    return !isOmitted;
+    return !isOptionalWait;
   };
   const inside = (node: ScriptNode, isBlocked: boolean, more: Partial<Surroundings>): boolean =>
     bodiesIn<ScriptNode>(node)

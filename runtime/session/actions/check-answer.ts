@@ -38,7 +38,10 @@ export interface ValidAnswer {
 export interface Expected {
   readonly writes?: { readonly event: AnyEvent; readonly isSealed: boolean };
   readonly branches?: readonly string[];
-  /** The `branches` that are currently open. Defaults to all. */
+  /**
+   * The `branches` that can still be chosen. A branch closes when its date passes or it would
+   * exceed its loop's `atMost`. Defaults to all.
+   */
   readonly open?: readonly string[] | undefined;
 }
 
@@ -107,7 +110,8 @@ export function* checkAnswer(question: Question, answer: unknown): Task<ValidAns
 }
 
 /**
- * Returns the branches that a prompt currently offers, or `undefined` if its step is not a choice.
+ * Returns the branches that a prompt currently offers, without those whose date has passed or that
+ * would exceed their loop's `atMost`. Returns `undefined` if its step is not a choice.
  */
 export function branchesAt({ env, step, state }: Question): readonly string[] | undefined {
   if (step.purpose !== "branch") return undefined;
@@ -181,6 +185,10 @@ export function* readAnswer(
   return yield* parseTask(writes.event.schema, fromWire(wire));
 }
 
+/**
+ * Returns the payload for an answer: the answer itself, or `{}` for an empty message, which refuses
+ * `false`.
+ */
 function payloadOf(event: AnyEvent, answer: unknown, where: ErrorPlace): unknown {
   if (!isEmptyEvent(event)) return answer;
   refuseFalse(answer, where);
@@ -221,7 +229,7 @@ function requireBranch(
 ): void {
   if (open.some((branch) => branch === answer)) return;
   const named = branches.find((branch) => branch === answer);
-  if (named !== undefined) throw closedBranch(named, open, where);
+  if (named !== undefined) throw closedBranchError(named, open, where);
   throw invalidAnswerError(
     where,
     "the answer names no branch",
@@ -229,7 +237,7 @@ function requireBranch(
   );
 }
 
-export function closedBranch(
+export function closedBranchError(
   name: string,
   open: readonly string[],
   where: ErrorPlace,
@@ -242,7 +250,11 @@ export function closedBranch(
   );
 }
 
-/** Validates the value given with a branch whose first step is not a prompt, and so takes none. */
+/**
+ * Checks the value that came with the choice of a branch, if that branch's first step is not a
+ * prompt and so takes no value. Throws unless the value is `undefined`.
+ * @param isEmpty true if the first step is an empty message, which allows any value but `false`
+ */
 export function requireNoValue(isEmpty: boolean, answer: unknown, where: ErrorPlace): void {
   if (isEmpty) return refuseFalse(answer, where);
   if (answer === undefined) return;

@@ -1,6 +1,7 @@
 /**
- * Detects whether a user's function may leave state on `device`, the private inputs. Only reads are
- * observed, because any method can hide a write.
+ * Detects whether a user's function may leave state on `device`, the private inputs. That state is
+ * lost in a restart, so the replay must call such a function again. Any read of `device` counts,
+ * because any of its methods can hide a write.
  */
 import type { RoleEnv } from "../role/role-env.ts";
 
@@ -36,10 +37,12 @@ export class DeviceUse {
 
   #noteRead(): void {
     const { inputs, secret, script, rules } = this.#env;
-    // Ignore format 1 scripts, such as the built-in protocols: they ask people through `device`,
-    // and a person must not be asked twice.
-    const isRebuilt = rules.comparesResults && script.rerun !== false && Object(inputs) === inputs;
-    if (this.#hasRead || !isRebuilt) return;
+    // Ignore the read if the script has `rerun: false`, or `device` is a primitive. Also ignore
+    // format 1 scripts, such as the built-in protocols: they ask people through `device`, and a
+    // person must not be asked twice.
+    const replayRebuildsState =
+      rules.comparesResults && script.rerun !== false && Object(inputs) === inputs;
+    if (this.#hasRead || !replayRebuildsState) return;
     this.#hasRead = true;
     // Journal a read that happens after the function's first `await`. A replay must know in advance
     // that the call will read `device`, in order to wait for it.

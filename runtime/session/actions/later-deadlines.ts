@@ -2,7 +2,7 @@
  * Finds the deadlines of later steps that also limit a prompt. If A's prompt leads to a message to
  * B, and C waits for B's next message, C can time out before B does, and so end the session. A
  * *stop* is the step at which a role blocks while the prompt is unanswered (see
- * `blocked-roles.ts`).
+ * `blocked-roles.ts`). A date (`until`) is an absolute deadline.
  */
 import { isRaceNode } from "../../../dsl/projection/race-node.ts";
 import { allNodes } from "../../../dsl/projection/script.ts";
@@ -32,7 +32,7 @@ export function laterDeadlines(
   unsent: readonly string[],
 ): readonly number[] {
   const { session, scripts, call, time } = env;
-  const isLater = ({ node, calls }: Stop): boolean =>
+  const isBeyondNextMessage = ({ node, calls }: Stop): boolean =>
     !unsent.some((path) => path.split(" ")[0] === (calls[0] ?? node).label);
   const ends = [...stopsWithout(unsent, scripts)].flatMap(([role, stops]) => {
     // Ignore a family (a role with several devices), because the session can continue after one
@@ -40,7 +40,7 @@ export function laterDeadlines(
     if (typeof session.participants[role] !== "string") return [];
     const latest = new Map<unknown, number>();
     for (const stop of stops) {
-      const end = isLater(stop) ? timeoutAtStop(env, state, stop, role) : Infinity;
+      const end = isBeyondNextMessage(stop) ? timeoutAtStop(env, state, stop, role) : Infinity;
       // At a choice, a peer waits as long as the slowest branch allows.
       const wait = stop.choice ?? stop;
       latest.set(wait, Math.max(end, latest.get(wait) ?? end));
@@ -73,7 +73,7 @@ function timeoutAtStop(env: RoleEnv, state: InterpreterState, stop: Stop, role: 
   const [path] = pathsTo((each) => each === (calls[0] ?? node), env.scripts[role]?.steps ?? []);
   if (path === undefined) return Infinity;
   const before = path[1].filter((each) => !omitted.some((wait) => wait.node === each));
-  if (!hasReached(env, stop, before)) return Infinity;
+  if (!hasReachedStop(env, stop, before)) return Infinity;
   const span = [...omitted, stop].reduce(
     (sum, each) => sum + waitLengthAt(env, turn, each, role),
     0,
@@ -89,8 +89,9 @@ function timeoutAtStop(env: RoleEnv, state: InterpreterState, stop: Stop, role: 
 }
 
 /**
- * Checks whether a wait has no deadline, or one that depends on a date that `endOfWait` does not
- * evaluate.
+ * Checks whether a wait's end cannot be estimated. An interrupt has no deadline, and a wait that
+ * depends on a date needs that date's value.
+ * @param isEvaluated true if `endOfWait` evaluates this wait's own date
  */
 function hasUnknownEnd({ node, calls }: Place, isEvaluated: boolean): boolean {
   const delays = [node, ...calls].flatMap((each) =>
@@ -104,7 +105,7 @@ function hasUnknownEnd({ node, calls }: Place, isEvaluated: boolean): boolean {
  * Checks that the role has reached its blocking step, or has only sleeps left before it, according
  * to the ledger. Otherwise the start of its wait is unknown.
  */
-function hasReached(env: RoleEnv, { node, calls, choice }: Stop, before: ScriptBody): boolean {
+function hasReachedStop(env: RoleEnv, { node, calls, choice }: Stop, before: ScriptBody): boolean {
   const raced = new Set(
     before.filter(isRaceNode).flatMap((race) => allNodes<ScriptNode>([race]).slice(1)),
   );
@@ -128,8 +129,8 @@ function hasReached(env: RoleEnv, { node, calls, choice }: Stop, before: ScriptB
 }
 
 /**
- * Returns the epochs that a role waits at a blocking step, including the delays that the enclosing
- * calls add.
+ * Returns the epochs that a role waits at a blocking step. Each enclosing call adds a delay, the
+ * time that it allows for the steps before the call.
  */
 function waitLengthAt(env: RoleEnv, turn: number, { node, calls }: Place, role: string): number {
   const { session, call } = env;

@@ -6,9 +6,10 @@ import { leading, remaining } from "../../interpreter/frames.ts";
 import type { InterpreterState } from "../../interpreter/instruction.ts";
 
 /**
- * Returns a getter for the date of the message that the role's current actions lead to. At a choice
- * it is the latest date, and every message must have one. A branch that aborts does not count,
- * because receivers wait only for messages.
+ * Returns a getter for the date (`until`, an absolute deadline) of the message that the role's
+ * current actions lead to. At a choice it is the latest date among the branches' messages, ignoring
+ * branches that abort. Returns `undefined` if any of those messages has no date, or the date cannot
+ * be computed yet.
  */
 export function nextDate(state: InterpreterState): (() => number) | undefined {
   if (state.script.dates === undefined) return undefined;

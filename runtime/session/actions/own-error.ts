@@ -5,9 +5,9 @@ import { acrossCopies } from "../../../dsl/support/across-copies.ts";
 import { causeOf } from "../journal/cause.ts";
 
 /**
- * The error reasons that are passed on to peers unchanged. Any other may come from a session that
- * the function ran, and would be false of this one. A peer that read `ServerFull`, for example,
- * would retry and repeat the function's side effects.
+ * The reasons that a `ProtocolError` thrown by a user's function may keep. Any other may come from
+ * another session that the function ran, and would be false of this session. A peer that read
+ * `ServerFull`, for example, would retry and repeat the function's side effects.
  */
 const REASONS_PASSED_ON = new Set<ProtocolErrorReason | undefined>([
   "Declined",
@@ -19,8 +19,8 @@ const REASONS_PASSED_ON = new Set<ProtocolErrorReason | undefined>([
 const userErrors = acrossCopies("thrown.1", new WeakSet<ProtocolError>());
 
 /**
- * Rethrows the error of a user's function. A `ProtocolError` keeps its code, and usually gets the
- * reason `ActionFailed`.
+ * Rethrows the error of a user's function, and marks it for {@link isOwnError}. A `ProtocolError`
+ * keeps its code, but gets the reason `ActionFailed` unless its reason is in `REASONS_PASSED_ON`.
  */
 export function rethrowOwn(cause: unknown): never {
   if (!(cause instanceof ProtocolError)) throw cause;
@@ -39,7 +39,10 @@ export function rethrowOwn(cause: unknown): never {
   });
 }
 
-/** Checks whether an error came from a user's function, and not from the runtime itself. */
+/**
+ * Checks whether an error came from a user's function, and not from the runtime itself. Anything
+ * that is not a `ProtocolError` counts as the user's.
+ */
 export function isOwnError(error: unknown): boolean {
   if (!(error instanceof ProtocolError)) return true;
   return [error, error.cause].some((each) => each instanceof ProtocolError && userErrors.has(each));

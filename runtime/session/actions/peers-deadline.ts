@@ -4,6 +4,9 @@
  * after the last event that it wrote or received, so its deadline follows from its script and the
  * ledger, and is the same after a restart. A peer that was busy or offline began later, and waits
  * longer than the estimate.
+ * A date (`until`) is an absolute deadline. A delay is extra time that a wait inside a call gets
+ * from its caller. An outage is a period in which a server did not run its roles, and extends
+ * waits.
  */
 import { allNodes, bodiesIn, isEventWait, isEventWrite } from "../../../dsl/projection/script.ts";
 import type { CallingNode, ScriptBody, ScriptNode } from "../../../dsl/projection/script.ts";
@@ -37,6 +40,7 @@ type WaitPath = readonly [wait: ScriptNode, before: ScriptBody];
 interface SenderPosition extends Pick<Question, "env"> {
   /** Returns the events that show when the peer finished these calls. */
   readonly eventsIn: (calls: readonly CallingNode[]) => readonly SignedEvent[];
+  /** The current loop iteration, on which the length of a wait may depend. */
   readonly turn: number;
   /** The role's interpreter state. Absent during a replay, when the role knows no dates yet. */
   readonly state?: InterpreterState | undefined;
@@ -45,8 +49,9 @@ interface SenderPosition extends Pick<Question, "env"> {
 }
 
 /**
- * Returns the earliest deadline that may be ahead, for a role that is replaying and so does not
- * know its next message yet.
+ * Returns the earliest future epoch at which a peer may stop waiting for any message that this role
+ * has yet to send, or the session expires. Used during a replay, when the role does not know its
+ * next message yet.
  */
 export function nextDeadline(env: RoleEnv): number {
   const { ledger, session, script, scripts, device, time } = env;
@@ -54,8 +59,8 @@ export function nextDeadline(env: RoleEnv): number {
   const { nodes, writes, looped } = scriptFacts(script);
   const own = ledger.events({ session: session.id, authors: [device.id] });
   const sent = new Set(own.map(({ step }) => labelOf(step)));
-  const left = writes.filter((node) => !sent.has(node.label) || looped.includes(node));
-  const labels = left.map(({ label }) => label);
+  const unsentWrites = writes.filter((node) => !sent.has(node.label) || looped.includes(node));
+  const labels = unsentWrites.map(({ label }) => label);
   const position = { env, eventsIn: () => [], turn: 0, isAwaited: () => false };
   const ends = Object.values(scripts).flatMap(({ role, steps }) =>
     pathsTo(isWaitFor(labels), steps).map((path) => endOfWait(position, path, role)),
@@ -133,8 +138,8 @@ function isWaitFor(labels: readonly string[]): (node: ScriptNode) => boolean {
 }
 
 /**
- * Finds the wanted nodes in a peer's steps, each with the nodes that can precede it. `earlier` has
- * the nodes that can precede `body`.
+ * Finds the nodes that satisfy `isWanted` in a peer's steps, each with the nodes that can precede
+ * it. `earlier` has the nodes that can precede `body`.
  */
 export function pathsTo(
   isWanted: (node: ScriptNode) => boolean,
@@ -145,13 +150,14 @@ export function pathsTo(
   const inside = (node: ScriptNode, before: ScriptBody): WaitPath[] =>
     bodiesIn<ScriptNode>(node).flatMap((inner) => pathsTo(isWanted, inner, before));
   // An earlier iteration of a loop precedes a wait, but a parallel block does not.
-  const parallel = (node: ScriptNode, passed: ScriptBody): WaitPath[] => {
+  const parallel = (node: ScriptNode, priorSteps: ScriptBody): WaitPath[] => {
     const blocks = allNodes([node]);
-    return inside(node, [...earlier.filter((each) => !blocks.includes(each)), ...passed]);
+    return inside(node, [...earlier.filter((each) => !blocks.includes(each)), ...priorSteps]);
   };
   const cases: Cases<ScriptBody, WaitPath[]> = {
-    Branch: (node, passed) => inside(node, [...earlier, ...passed]),
-    Loop: (node, passed) => inside(node, [...earlier, ...allNodes<ScriptNode>([node]), ...passed]),
+    Branch: (node, priorSteps) => inside(node, [...earlier, ...priorSteps]),
+    Loop: (node, priorSteps) =>
+      inside(node, [...earlier, ...allNodes<ScriptNode>([node]), ...priorSteps]),
     Fork: parallel,
     Race: parallel,
     AwaitEvent: none,
@@ -170,8 +176,8 @@ export function pathsTo(
   };
   return body.flatMap((node, index): WaitPath[] => {
     if (!allNodes([node]).some(isWanted)) return [];
-    const passed = allNodes(body.slice(0, index));
-    return isWanted(node) ? [[node, [...earlier, ...passed]]] : visit(node, passed, cases);
+    const priorSteps = allNodes(body.slice(0, index));
+    return isWanted(node) ? [[node, [...earlier, ...priorSteps]]] : visit(node, priorSteps, cases);
   });
 }
 
@@ -190,7 +196,7 @@ export function endOfWait(
   const { ledger, session, time, call } = env;
   if ("interrupts" in wait) return Infinity;
   if ("until" in wait) return state ? latestDate(wait.until, state) : Infinity;
-  const passed = new Set([
+  const priorSteps = new Set([
     openedStep,
     ...before.map((node) => (isRaceNode(node) ? wonStep(node.label) : node.label)),
   ]);
@@ -201,7 +207,7 @@ export function endOfWait(
     // the peer may have entered the call first and begun to wait then.
     if (step === openedStep && delay > 0) return openings.every((each) => each.epoch >= epoch);
     const label = messageLabel(step);
-    return passed.has(label) && !isAwaited(label, iteration);
+    return priorSteps.has(label) && !isAwaited(label, iteration);
   });
   const calls = before.filter((node) => node.instruction === "RunSubProtocol");
   const called = calls.length > 0 ? eventsIn(calls) : [];
@@ -240,7 +246,10 @@ export function endOfWait(
   return running ?? endOf({ deadline, awaited, backlog: env.backlog });
 }
 
-/** Removes the nodes of the branches that have no message among these events. */
+/**
+ * Removes the nodes of branches that were not taken: those that have messages, none of which is
+ * among these events.
+ */
 export function withoutOtherBranches(
   nodes: ScriptBody,
   events: readonly SignedEvent[],
@@ -259,15 +268,19 @@ interface PeerProgress extends Pick<SenderPosition, "env" | "turn" | "state"> {
   readonly peer: string;
   /** The epoch of the latest event that the peer wrote or received before its wait. */
   readonly heard: number;
+  /** The labels of the events at the epoch `heard`. */
   readonly sent: readonly string[];
-  /** The races and calls, whose end the ledger shows although they have no message of their own. */
+  /**
+   * The races and calls before the wait whose end the ledger shows. They count like messages for
+   * finding the start of the wait.
+   */
   readonly dated: ScriptBody;
 }
 
 /**
- * Returns when the peer finished its last message among these nodes, and its sleeps since. If that
- * is an optional message to this role, its deadline is used, because no event shows that the peer
- * skipped it.
+ * Returns the epoch at which the peer finished its last message among these nodes (`start`), and
+ * the sleeps that follow that message. Normally `start` is `heard`. But if the peer let an optional
+ * message to this role time out, no event shows that, so `start` is that message's deadline.
  */
 function lastMessageEnd(
   past: PeerProgress,

@@ -29,9 +29,12 @@ interface Rerun {
 }
 
 /**
- * How long the role waits for a repeated call: for its `answer`; only if it may leave `state` on
- * `device`, once its optional message has been sent; or for `nothing`, if its step ended without
- * the first call.
+ * The reason to wait for a repeated call.
+ * - `"answer"`: always wait for it, up to the time limit.
+ * - `"state"`: its optional message is already sent, so wait only if the call may leave state on
+ *   `device`.
+ * - `"nothing"`: its step ended without an answer before the restart, so start the call and do not
+ *   wait.
  */
 export type Needs = "answer" | "state" | "nothing";
 
@@ -68,7 +71,7 @@ export function* rerunAction(
             : aborted.check(),
         // A getter, because the limit depends on whether the call turns out to use `device`.
         get deadline() {
-          return deadlineOf(rerun, attempt);
+          return rerunDeadline(rerun, attempt);
         },
         atDeadline: () => "late",
       });
@@ -108,12 +111,12 @@ export function rerunCheck(
       cancel();
       for (const stop of stops) stop.removeEventListener("abort", end);
       resolve();
-      // Let the role continue before the release, or the timeline would mistake its pause for the
-      // end of the replay.
+      // Release the hold only after the role has continued. The host ends the replay once all roles
+      // are idle, and would mistake this pause for that.
       void flushMicrotasks().then(hold.release);
     };
     const follow = (call: Promise<unknown> | undefined, attempt: number): void => {
-      cancel = time.at(deadlineOf(rerun, attempt), () =>
+      cancel = time.at(rerunDeadline(rerun, attempt), () =>
         handleOverrun(rerun, attempt, hold) ? follow(ignoringError(run), attempt + 1) : end(),
       );
       void Promise.resolve(call).then(end);
@@ -133,7 +136,11 @@ function ignoringError(run: () => unknown): Promise<unknown> | undefined {
   }
 }
 
-function deadlineOf({ env, replay, label, use }: Rerun, attempt: number): number {
+/**
+ * Returns the epoch until which the role waits for a repeated call. A call that reads `device` gets
+ * a long limit. Any other gets the replay's short one, so that the peers do not time out meanwhile.
+ */
+function rerunDeadline({ env, replay, label, use }: Rerun, attempt: number): number {
   const { session, time } = env;
   if (use.mayLeaveState) return nowOf(time) + epochsIn(STALL_SECONDS * 2 ** (attempt - 1), time);
   replay.endBefore(session, time, () => nextDeadline(env));

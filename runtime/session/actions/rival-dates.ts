@@ -25,8 +25,8 @@ function firstRivalDate(env: RoleEnv, state: InterpreterState, label: string): n
   const own = (blockAt(env, label)?.ids ?? [])
     .filter(({ session }) => session === env.session.id)
     .flatMap((block) => datesOfRivals(env, block))
-    // The date may depend on a message of the other block, so also use the value that was computed
-    // there.
+    // The date may depend on a message that only the rival block has seen, so also use the value
+    // that the rival block computed. 0 means unknown.
     .map((name) => Math.max(latestDate(name, state), env.dates.get(name) ?? 0) || Infinity);
   const from = env.call?.from;
   return Math.min(...own, from ? firstRivalDate(from.env, from.state, from.label) : Infinity);

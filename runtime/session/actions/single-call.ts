@@ -22,6 +22,10 @@ const REPEAT_CAUSES = {
   opaque: "its answer is not plain data. Return no functions or class instances",
 };
 
+/**
+ * Whether a replay should avoid calling the action again: it has `retry` or `commits`. False for a
+ * `once` action, which has its own, stricter handling.
+ */
 export function isSingleCall({ once, retry, commits }: Compute): boolean {
   return once !== true && (retry ?? commits) !== undefined;
 }

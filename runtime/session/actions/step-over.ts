@@ -1,5 +1,7 @@
 /**
  * Detects from the ledger that a step is already over, so that its action or prompt does not start.
+ * A step is over if its receivers have continued without this device's message, as they may for an
+ * optional message or a quorum (`step.open`), or if no later step can use its `local` value.
  */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { ErrorPlace } from "../../../dsl/errors/errors.ts";
@@ -49,9 +51,10 @@ export function isStepOver(
 
 /**
  * Checks whether a prompt must ask its receivers for tallies, their records of which messages they
- * counted. A tally closes the prompt as soon as a quorum is reached without it, which the
- * receivers' next events may show only days later. Only served sessions ask, because among peers a
- * member that has asked would be awaited at the end.
+ * counted. With tallies, a family member's prompt closes as soon as a quorum is reached without it.
+ * The receivers' next events might show that only days later. Only sessions on a server ask,
+ * because among peers the others would wait for a member that has asked before they end the
+ * session.
  */
 export function needsTallies(env: RoleEnv, { label, open }: Compute): boolean {
   const { hosting, session, script } = env;
@@ -62,13 +65,13 @@ export function needsTallies(env: RoleEnv, { label, open }: Compute): boolean {
 }
 
 /**
- * Checks whether all other roles have aborted an optional call. This needs its own check, because a
- * family's aborts alone end no session.
+ * Checks whether this session is an optional call that all other roles have aborted. The usual
+ * abort check misses this if they are families, whose aborts alone end no session.
  */
 export function isCallOver(env: RoleEnv): boolean {
   if (env.call?.isOptional !== true) return false;
   const others = playersOf(env).filter(({ role }) => role !== env.script.role);
-  return others.length > 0 && others.every((each) => endOf(env, each).abort !== undefined);
+  return others.length > 0 && others.every((each) => recordedEnd(env, each).abort !== undefined);
 }
 
 export function callOverError(where: ErrorPlace): ProtocolError {
@@ -94,19 +97,21 @@ function receiversHavePassed(
     .filter((each) => each.role !== script.role || each.device !== device.id)
     .filter((each) => to?.includes(each.device) !== false);
   const heads = ledger.heads(session.id).flatMap((hash) => ledger.get(hash) ?? []);
-  const hasPassed = (each: Receiver): boolean =>
-    endOf(env, each).hasReturned ||
+  const hasMovedOn = (each: Receiver): boolean =>
+    recordedEnd(env, each).hasReturned ||
     (readsTallies && hasTally(env, each, label, iteration)) ||
     monitor.hasWaited(each, { label, iteration }, heads);
   // A `failover` vote has one outcome for all, so one receiver that has passed is enough.
   const isAwaited =
-    receivers !== "vote" && others.some((each) => !hasPassed(each) && !endOf(env, each).hasEnded);
-  return !isAwaited && others.some(hasPassed);
+    receivers !== "vote" &&
+    others.some((each) => !hasMovedOn(each) && !recordedEnd(env, each).hasEnded);
+  return !isAwaited && others.some(hasMovedOn);
 }
 
 /**
- * Recognises a family member's `local` action that stores a replica, which must run even if the
- * member is late for the quorum. An action with `undo` is wanted only if it counts.
+ * Whether a `local` action is taken to store a replica, and so must run even if the quorum is
+ * reached without this device. That is assumed of every family member's action, except a prompt or
+ * an action with `undo`.
  */
 function isReplicaWrite({ session, script }: RoleEnv, { action }: Compute): boolean {
   return (
@@ -115,23 +120,24 @@ function isReplicaWrite({ session, script }: RoleEnv, { action }: Compute): bool
 }
 
 /**
- * Checks whether a `local` step is useless: it directly precedes an optional message, and only
- * messages whose receivers have finished could read it.
+ * Checks whether nobody can use a `local` step's value. Only other `local` steps may lie between it
+ * and a message whose receivers have finished. No later step may read or return the value, except
+ * more such messages.
  */
 function isUselessLocalStep(env: RoleEnv, { frames, outer }: InterpreterState): boolean {
   const { body = [], index = 0 } = frames.at(-1) ?? {};
   const end = body.findIndex(
     (node, at) => at > index && (node.instruction !== "Compute" || node.given !== undefined),
   );
-  const isOver = (node: ScriptNode | undefined): boolean =>
+  const isUnneededMessage = (node: ScriptNode | undefined): boolean =>
     node !== undefined &&
     isEventWrite(node) &&
     node.only === undefined &&
     receiversHavePassed(env, node.label, Infinity);
-  if (outer.length > 0 || !isOver(body[end])) return false;
+  if (outer.length > 0 || !isUnneededMessage(body[end])) return false;
   const locals = body.slice(index, end);
   return allNodes(reachable(frames, [])).every((node) => {
-    if (isEventWrite(node)) return isOver(node);
+    if (isEventWrite(node)) return isUnneededMessage(node);
     if (node.instruction === "Return") return !locals.some((each) => each.label === node.label);
     const hasCode = "action" in node || "accept" in node || "decide" in node;
     const isShared = Array.isArray(Reflect.get(node, "given"));
@@ -145,6 +151,6 @@ function playersOf({ session: { participants } }: RoleEnv): readonly Receiver[] 
   );
 }
 
-function endOf({ ledger, session }: RoleEnv, { role, device }: Receiver): RoleEnd {
+function recordedEnd({ ledger, session }: RoleEnv, { role, device }: Receiver): RoleEnd {
   return recordsIn(ledger, session.id).endOf(role, device);
 }

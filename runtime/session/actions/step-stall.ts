@@ -15,8 +15,9 @@ import type { RoleEnv } from "../role/role-env.ts";
 const PREFIX = "stall ";
 const RETRIED = "retried";
 /**
- * A stall's journal entry. `waiting` has the session's count of retries at the stall, and the
- * epochs of the first attempt and of the stall.
+ * A stall's journal entry. `attempts` counts the failed attempts. `waiting` is present until the
+ * operator retries, which shows as the session's count of retries rising above `retries`. `since`
+ * is the epoch of the first attempt, and `at` that of the stall.
  */
 const entryShape = v.object({
   attempts: v.number(),
@@ -35,8 +36,8 @@ export function hasStalled({ secret }: RoleEnv, key: string): boolean {
 }
 
 /**
- * Waits for the retry of a stalled action that a deployment has replaced with `ask`. Returns false
- * if the step ends first.
+ * Handles a step that stalled as an action, and that a deployment has since changed to a prompt.
+ * Waits for the operator's retry, if a stall is pending. Returns false if the step ends first.
  */
 export function* awaitEarlierStall(
   env: RoleEnv,
@@ -84,6 +85,7 @@ export class StepStall {
     return this.#entry.attempts;
   }
 
+  /** True while the call is stalled and waits for the operator's retry. */
   get isWaiting(): boolean {
     return this.#entry.waiting !== undefined;
   }

@@ -26,7 +26,7 @@ export class Views {
   /** Records whether a step's value is a View. Call it after each instruction. */
   record(step: Step): void {
     const node = nodeOf(step.state.frames);
-    if (node?.label !== undefined && !("failover" in node) && givesView(step))
+    if (node?.label !== undefined && !("failover" in node) && producesView(step))
       this.labels.add(node.label);
   }
 
@@ -74,7 +74,7 @@ export class Views {
 }
 
 /** Checks whether a step's own value can differ between honest devices. */
-function givesView({ instruction, state }: Step): boolean {
+function producesView({ instruction, state }: Step): boolean {
   const node = nodeOf(state.frames);
   const isWrite = node?.instruction === "WriteToLedger";
   // A message to selected members is a View, because the others hold `undefined`. Within one

@@ -15,8 +15,8 @@ import type { RoleEnv } from "../role/role-env.ts";
 import type { CriticalSection } from "./lock-gate.ts";
 
 /**
- * Waits until this iteration of the section's acquire has succeeded. Returns the error if the
- * session aborts or times out first.
+ * Waits until the call that acquires the section's lock has succeeded in this iteration. Returns
+ * `undefined` then, or the error if the session aborts or times out first.
  */
 export function* awaitLock(
   section: CriticalSection,

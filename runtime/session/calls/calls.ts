@@ -1,5 +1,7 @@
 /**
- * Tracks a role's calls: the locks that they took, and the params that derive from sealed values.
+ * Holds a role's state about its calls of nested choreographies: the locks that they took, and
+ * which of them have params that derive from sealed (encrypted) values and so must stay off the
+ * ledger.
  */
 import type { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { addressedStep } from "../../event/addressed.ts";
@@ -36,13 +38,19 @@ export type RunCallee = (plan: CallPlan) => Task<InstructionResult>;
 /** The result of an optional call that has failed. */
 export const ABSENT = { kind: "SubProtocol", result: undefined, isAbsent: true } as const;
 
-/** The result of an optional call that failed because a message did not count. */
+/**
+ * The result of an optional call that failed because one of its messages did not count: the
+ * receiver ignored it without blaming the sender.
+ */
 export const UNCOUNTED = { ...ABSENT, isUncounted: true } as const;
 
 export class Calls {
   readonly locks: SessionLocks;
   readonly sealedParams: SealedParams;
-  /** Absent unless the role acts under a lock that other roles take. */
+  /**
+   * Finds the locks that a step must wait for. Absent unless the role acts under a lock that other
+   * roles take.
+   */
   readonly gate: LockGate | undefined;
   readonly #env: RoleEnv;
   readonly #waitAt: (label: string) => SessionWait;

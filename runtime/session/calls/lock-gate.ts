@@ -1,7 +1,9 @@
 /**
- * Makes a role that takes no part in an acquire wait for the lock before it writes or calls inside the critical
- * section. Rule AURA1515 orders such steps for `acquire`, but not for a plain `call` of `takeLock`, or in scripts
- * generated before the rule. The scripts of the lock's players show which steps they are.
+ * Finds the steps at which a role must wait for a lock that other roles acquire. Without that wait,
+ * the role could write or call inside the critical section before the lock is held. For the
+ * `acquire` verb, rule AURA1515 already orders such steps after it. A plain `call` of `takeLock`,
+ * and scripts generated before that rule, have no such guarantee. The critical sections are read
+ * from the scripts of the roles that take the lock.
  */
 import { allNodes, bodiesIn } from "../../../dsl/projection/script.ts";
 import type { Script, ScriptNode } from "../../../dsl/projection/script.ts";
@@ -18,7 +20,10 @@ export interface CriticalSection {
   readonly acquire: CallNode;
   /** The labels of the steps that occur only after the acquire. */
   readonly labels: ReadonlySet<string>;
-  /** The subset of `labels` that runs at most once per acquire. */
+  /**
+   * The subset of `labels` outside the section's inner loops. Iteration n of such a step belongs to
+   * iteration n of the acquire. Any other step waits only for the first acquire.
+   */
   readonly unrepeated: ReadonlySet<string>;
 }
 

@@ -25,8 +25,8 @@ export function explainTimeout(error: ProtocolError, call: Calling, env: RoleEnv
       const record = readRecord(event);
       if (record.kind !== "opened" || record.session.protocol !== call.script.protocol)
         return false;
-      // The session belongs to this call if its params derive its id at this step. They are in wire
-      // form, so no schema applies.
+      // The other session is this call's if its params, used at this step, give its id. Those
+      // params are already in wire form, so leave out the schema.
       const script = {
         protocol: call.script.protocol,
         digest: call.script.digest,

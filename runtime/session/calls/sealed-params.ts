@@ -13,7 +13,7 @@ export class SealedParams {
   readonly #script: Script;
   readonly #hasSealedParams: boolean;
   #labels: ReadonlySet<string> | undefined;
-  readonly #calls = new Set<string>();
+  readonly #callsWithSealedParams = new Set<string>();
 
   /**
    * Starts tracking the calls of one script.
@@ -30,17 +30,17 @@ export class SealedParams {
    */
   track(call: string, params: Action): Action {
     const labels = (this.#labels ??= sealedLabels(this.#script, this.#hasSealedParams));
-    this.#calls.delete(call);
+    this.#callsWithSealedParams.delete(call);
     if (labels.size === 0) return params;
     return (context: Facts) => {
-      const watched = watchReads(context, labels, () => this.#calls.add(call));
+      const watched = watchReads(context, labels, () => this.#callsWithSealedParams.add(call));
       return callAuthor(params, watched);
     };
   }
 
   /** Checks whether the call's latest params were computed from a sealed value. */
   has(call: string): boolean {
-    return this.#calls.has(call);
+    return this.#callsWithSealedParams.has(call);
   }
 }
 
@@ -50,15 +50,15 @@ export class SealedParams {
  */
 function sealedLabels(script: Script, hasSealedParams: boolean): ReadonlySet<string> {
   const labels = new Set(hasSealedParams ? ["params"] : []);
-  const hasAccess = (label: string, given: readonly string[] = [...labels]): boolean => {
+  const canReadSealed = (label: string, given: readonly string[] = [...labels]): boolean => {
     const loops = script.recursions?.filter(({ steps }) => steps.includes(label)) ?? [];
     const last = loops.flatMap(({ agreed = [] }) => agreed);
     return ["params", ...given, ...last].some((each) => labels.has(each));
   };
   const isSealed = (node: ScriptNode): boolean => {
-    if (node.instruction === "Compute") return hasAccess(node.label, node.given);
+    if (node.instruction === "Compute") return canReadSealed(node.label, node.given);
     if (node.instruction !== "RunSubProtocol") return "sealed" in node || "sealedTo" in node;
-    const inner = sealedLabels(node.script, hasAccess(node.label, node.given));
+    const inner = sealedLabels(node.script, canReadSealed(node.label, node.given));
     return scriptFacts(node.script).nodes.some(
       ({ instruction, label = "" }) => instruction === "Return" && inner.has(label),
     );

@@ -40,7 +40,8 @@ export class SessionLocks {
     const { device, script, ledger } = caller;
     const released = lockOf(callee, callee.params);
     if (released.holder !== device.id) return;
-    // A role that took no part in the acquire can still look its token up.
+    // A role that took no part in the acquire has recorded no lock, so compare with the ledger's
+    // grant of that token.
     const granted = ledger.state.lock(String(released.operation));
     const isGranted = granted !== undefined && granted.token === released.token;
     const known = this.#held.length === 0 && isGranted ? [{ ...released, ...granted }] : this.#held;
@@ -58,8 +59,8 @@ export class SessionLocks {
 }
 
 /**
- * Recognises hand-over-hand locking: the device holds the lock from an earlier session, or released
- * it before a restart.
+ * Whether a release is valid although this session did not take the lock. Either the device still
+ * holds it from an earlier session, or it had already begun this release before a restart.
  */
 function isFromEarlierSession(lock: Lock, callee: Session, caller: RoleEnv): boolean {
   const { ledger, device } = caller;
@@ -69,6 +70,10 @@ function isFromEarlierSession(lock: Lock, callee: Session, caller: RoleEnv): boo
   return (isOwn && !granted.isReleased) || written.some(({ step }) => step !== openedStep);
 }
 
+/**
+ * Describes the lock of a `takeLock` or `giveLock` session. `withToken` has the fencing token: it
+ * is the result of the first, or the params of the second.
+ */
 function lockOf({ params, participants }: Session, withToken: unknown): Lock {
   const operation = fieldOf(params, "operation");
   return { operation, holder: participants["holder"], token: fieldOf(withToken, "token") };

@@ -28,6 +28,7 @@ interface AbortHooks {
   readonly notices: Notices;
   /** Fired to stop the role's waits and its running `accept` functions. */
   readonly stopped: AbortController;
+  /** Called just before the abort record is written, for records that must precede it. */
   readonly beforeRecord: () => void;
 }
 
@@ -56,11 +57,12 @@ export class RoleAbort {
   }
 
   /**
-   * Checks whether the abort record must ask the other devices to record their ends, even if they
-   * are not running the session. Roles with side effects read those records to decide on their
-   * `undo`, and a device never resumes a session after a single-device role has aborted. A role
-   * that the session can do without also asks after a timeout, because nothing else would show that
-   * the awaited message is missing.
+   * Checks whether the abort record must ask the other devices to write their own end records, even
+   * if they are not running the session. Normally they would write none, because a device does not
+   * resume an aborted session. But roles with side effects read those records to decide on their
+   * `undo`, so the abort asks if there is an `undo` or a commit point. Among peers, a role that the
+   * session can do without also asks after a timeout, if any role may have side effects: nothing
+   * else would show that the awaited message is missing.
    */
   #asksForEnds({ code }: ProtocolError): boolean {
     const { effects, hosting, session, device, script } = this.env;
@@ -113,8 +115,8 @@ export class RoleAbort {
   /** Returns the error as the abort record states it, without private text. */
   #forPeers(error: ProtocolError): ProtocolError {
     const { env, caller } = this;
-    // The interrupted `save` may have succeeded. With any reason but `OutcomeUnknown`, clients and
-    // members would undo steps that may be in a saved result.
+    // A crash interrupted the server's `save`, which may have succeeded. With any reason but
+    // `OutcomeUnknown`, other roles would undo steps that may be in a saved result.
     if (caller === undefined && isServer(env) && serverState(env) === "unknown") {
       return new ProtocolError({
         code: "Aborted",
@@ -164,7 +166,10 @@ export class RoleAbort {
   }
 
   /**
-   * Returns the aborts that concern one of this role's waits.
+   * Returns the aborts that concern one of this role's waits. In the result, `decided` means that
+   * they end the session for this role, and `left` lists the awaited role's devices that have
+   * aborted. During a replay, other devices' aborts are normally hidden, because the role first
+   * passed these steps without seeing them.
    * @param from the role that is awaited
    * @param isOptional true if the wait can continue without that role
    */
@@ -204,8 +209,8 @@ export class RoleAbort {
 }
 
 /**
- * Checks whether the error arose in a sealed step, or in a call or session whose params may derive
- * from one.
+ * Checks whether the error's text may quote a sealed (encrypted) value: it arose in a sealed step,
+ * or in a call or session whose params may derive from one.
  */
 function mayQuoteSealed({ where }: ProtocolError, { script, call }: RoleEnv): boolean {
   if (call?.hasSealedParams === true) return true;

@@ -3,7 +3,7 @@ import { expect, it } from "vitest";
 import type { AccountRoster } from "../../../runtime/index.ts";
 import { MemoryLedger, encodeRoster, readRoster } from "../../../runtime/index.ts";
 import type { SignedEvent } from "../../../runtime/event/envelope.ts";
-import { changesOf, historyOf } from "../../../runtime/receipt/history.ts";
+import { verifyHistory, historyOf } from "../../../runtime/receipt/history.ts";
 import { ROSTER, adopted, deviceMember, withFrank } from "../account/fixtures.ts";
 
 const invitation: AccountRoster = {
@@ -15,10 +15,10 @@ const invitation: AccountRoster = {
 function changesOn(
   votes: readonly SignedEvent[],
   devices: readonly string[],
-): ReturnType<typeof changesOf> {
+): ReturnType<typeof verifyHistory> {
   const ledger = new MemoryLedger(readRoster(encodeRoster(invitation)));
   for (const { bytes } of votes) expect(ledger.append(bytes).status).toBe("admitted");
-  return changesOf(historyOf(ledger, devices));
+  return verifyHistory(historyOf(ledger, devices));
 }
 
 it("lists a constitution once, though both the invitation and the votes carry it", () => {
