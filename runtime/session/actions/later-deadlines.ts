@@ -129,8 +129,8 @@ function hasReachedStop(env: RoleEnv, { node, calls, choice }: Stop, before: Scr
 }
 
 /**
- * Returns the epochs that a role waits at a blocking step. Each enclosing call adds a delay, the
- * time that it allows for the steps before the call.
+ * Returns the epochs that a role waits at a blocking step. Each enclosing call can add a delay,
+ * because its roles enter it at different times.
  */
 function waitLengthAt(env: RoleEnv, turn: number, { node, calls }: Place, role: string): number {
   const { session, call } = env;
