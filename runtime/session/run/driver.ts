@@ -62,7 +62,7 @@ import type { Outcome } from "./outcome-type.ts";
 import { perform, performReturn } from "./perform.ts";
 import type { Track } from "./perform.ts";
 import { requireRunnable } from "./preconditions.ts";
-import { outlivesFailure, Race } from "./race.ts";
+import { suspendIfFailed, Race } from "./race.ts";
 import { awaitActions, closeStages, forgetCallee, openStages } from "./stages.ts";
 import type { Stages } from "./stages.ts";
 import type { Breakpoint } from "./stepper.ts";
@@ -281,7 +281,7 @@ function* runSteps(
         ? guarded.result
         : yield* syncAtPause(journal, runRequest(stages, guarded.request, state, track));
     noteForHistory(stages, instruction, result);
-    if (block !== undefined && (yield* outlivesFailure(stages, block, instruction, result)))
+    if (block !== undefined && (yield* suspendIfFailed(stages, block, instruction, result)))
       continue;
     stages.views.record(step);
     const { progress } = stages.options;

@@ -59,7 +59,9 @@ interface Lane extends Track, Timespan {
   readonly labels: readonly string[];
   /** The error that suspended this role's part of the block, while it is suspended. */
   failure?: ProtocolError | undefined;
-  /** The step at which the block failed because its receivers accepted too few of its messages. */
+  /**
+   * The label of the step that missed its quorum (`NoQuorum`), if the block failed for that reason.
+   */
   uncounted?: string | undefined;
   /** The interpreter's final state, once the role has finished its part of the block. */
   end?: InterpreterState;
@@ -79,8 +81,12 @@ const RECORD_WITHIN = 60;
  */
 const ABORT_DELAY = 2;
 
-/** Suspends a block whose step has timed out, or whose messages did not count. Returns true if the wait is to be repeated. */
-export function* outlivesFailure(
+/**
+ * Suspends a block whose step has timed out or missed its quorum, and does nothing for any other
+ * result. Returns true if the driver must repeat the instruction's wait, and false if the result
+ * stands.
+ */
+export function* suspendIfFailed(
   { abort }: Stages,
   block: RaceBlock,
   instruction: Instruction,
@@ -151,6 +157,7 @@ export class Race {
     const tasks = this.#lanes.flatMap((lane) => {
       const first = firsts[own.indexOf(lane.name)];
       for (const label of lane.labels) env.blocks.set(label, lane.block);
+      // The entry exists if the block lost in an earlier run. It holds `uncounted`, or is empty.
       const lost = env.secret.journal.recovered(lostKey(lane.block.options.id));
       if (lost !== "") lane.uncounted = lost;
       if (lost !== undefined) this.#lose(lane);
@@ -426,8 +433,8 @@ export class Race {
 
   /**
    * Checks whether the arbiter should abort without recording the last block's loss, because a
-   * block failed on uncounted messages. A loss record gives no cause, so other roles would report a
-   * timeout before the abort with the real cause arrives.
+   * block missed a quorum. A loss record gives no cause, so other roles would report a timeout
+   * before the abort with the real cause arrives.
    */
   #abortsWithCause(): boolean {
     return (
@@ -438,7 +445,7 @@ export class Race {
   /**
    * Checks whether no block can win any more: at least one has failed, and the rest are endless
    * streams or still wait for an interrupt (a first message without a deadline). A block in which
-   * the arbiter has no step is always one of those two kinds.
+   * the arbiter has no step is always such a stream or interrupt.
    */
   #cannotBeWon(): boolean {
     const open = this.#viableLanes();

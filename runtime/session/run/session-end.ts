@@ -24,15 +24,20 @@ import { expiryError } from "./expiry.ts";
 const GRACE = 2;
 const LONG_GRACE = 60;
 
+/**
+ * The cause of a server's abort if its `save`, which stores the result, outlasts the grace period.
+ */
 const SAVE_CUT_OFF = new Cancellation(
   "OutcomeUnknown",
   "the session has ended, and save has not returned",
 );
 
-/** Returns true if a single-device role's abort stops this role. */
+/**
+ * Returns true if the abort record of another role, which a single device plays, must stop `role`.
+ */
 type AbortFilter = (abort: SignedEvent, role: Finishing) => boolean;
 
-const always: AbortFilter = () => true;
+const anyAbort: AbortFilter = () => true;
 
 /**
  * An abort keeps this role from completing, unless every step can do without its author, or it came
@@ -59,6 +64,7 @@ const stopsActions: AbortFilter = (abort, role) =>
  * Waits until an action may start: the device has received its pending events, which may include an
  * abort, and for a `once` action the host is not holding such actions back. The caller must start
  * the action before the task pauses again.
+ * @param off the host's shutdown signal
  * @throws ProtocolError if the session has ended
  */
 export function* mayAct(
@@ -70,7 +76,7 @@ export function* mayAct(
   const { backlog, effects } = role.env;
   const check = (): ProtocolError | true | undefined => {
     const isHeld = backlog?.isUnread() === true || (once && effects.device.isHeld);
-    return sessionEnd(role, label, once ? always : stopsActions) ?? (isHeld ? undefined : true);
+    return sessionEnd(role, label, once ? anyAbort : stopsActions) ?? (isHeld ? undefined : true);
   };
   // Yield after a shutdown, so that the action does not start. The scheduler can drop a task only
   // while the task is paused.
@@ -98,7 +104,7 @@ export function untilSessionEnd<Result>(
     isServer(env) && env.effects.isSaving && abort.failure === undefined;
   return interruptible(task, {
     wait: () => abort.waitAt(label),
-    end: () => sessionEnd(role, label, always),
+    end: () => sessionEnd(role, label, anyAbort),
     grace: () =>
       isServerSaving() || sessionEnd(role, label, stopsCompletion) === undefined
         ? LONG_GRACE
@@ -109,7 +115,10 @@ export function untilSessionEnd<Result>(
   });
 }
 
-/** Returns the error if this device knows that the role's session or a calling one has ended. */
+/**
+ * Returns the error if this device knows that the role's session or a calling one has ended.
+ * @param stops selects the recorded aborts that count as an end
+ */
 export function sessionEnd(
   role: Finishing,
   label: string,

@@ -48,6 +48,7 @@ import { obeySignals } from "./cancel.ts";
 import type { DriverOptions } from "./options.ts";
 import { mayAct } from "./session-end.ts";
 
+/** The runtime state of one role in one session. A call or a stream's segment has its own. */
 export interface Stages extends Finishing {
   readonly options: DriverOptions;
   readonly actions: Actions;
@@ -59,7 +60,10 @@ export interface Stages extends Finishing {
   /** Settles the side effects of the outermost role and of its calls. */
   readonly settlement: RoleSettlement;
   readonly caller: Stages | undefined;
-  /** The stages of the completed calls whose events are yet to be confirmed with this role's. */
+  /**
+   * The stages of the completed calls. Their events are confirmed (compared with the peers' views)
+   * together with this role's, at its end.
+   */
   readonly callees: Stages[];
   /** The label of the step that the role reached last. */
   step: string;
@@ -81,6 +85,7 @@ export function openStages(
   const { observe, drafts } = options;
   const env = roleEnv(options, secret, caller?.env);
   const stopped = new AbortController();
+  // For a stream's segment, the stages of the session in which the stream begins.
   const base = env.session.segment && caller;
   const views = new Views();
   const collectors: Collectors = new Collectors(

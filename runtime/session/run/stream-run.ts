@@ -40,7 +40,13 @@ export class StreamRun {
   stages: Stages;
   /** The stages of the session in which the stream begins. */
   readonly #base: Stages;
+  /**
+   * The role's vector clock of side effects, which each checkpoint carries into the next segment.
+   */
   readonly #thread: Thread | undefined;
+  /**
+   * The streams that the role may enter. After the first change of segment, only the current one.
+   */
   #streams: readonly Stream[];
   /**
    * The segment before the current one. It stays open, because peers may still show that they
@@ -53,7 +59,8 @@ export class StreamRun {
     this.#thread = thread;
     const { session, script } = base.env;
     this.stages = this.#base = base;
-    // A parallel block inside a segment ends in that segment, so it follows no stream.
+    // Only a run that begins outside any segment changes segments. A run that begins inside one is
+    // that of a parallel block, which ends in the same segment.
     this.#streams = session.segment === undefined ? (script.streams ?? []) : [];
   }
 
@@ -126,6 +133,7 @@ export class StreamRun {
       const isWait = instruction.kind === "AwaitEvent" || instruction.kind === "AwaitBranch";
       const alternatives = isWait ? wantedBy(instruction) : [];
       const inside = alternatives.filter(({ label }) => stream.steps.includes(label));
+      // A message that leads out of the stream has arrived, so the role stays in this segment.
       if (alternatives.some((wanted) => !inside.includes(wanted) && hasArrived(env, wanted)))
         return step;
       if (this.stages === this.#base && hasCheckpoint(env, stream)) {
@@ -251,14 +259,16 @@ export class StreamRun {
       for (const label of labels[at] ?? []) set.add(label);
     if (checkpoint.past !== undefined) this.#thread?.join(checkpoint.past);
     yield* forgetBefore(base, stream, index);
-    const outside = <Value>(values: Readonly<Record<string, Value>>): Record<string, Value> =>
+    const withoutStreamSteps = <Value>(
+      values: Readonly<Record<string, Value>>,
+    ): Record<string, Value> =>
       Object.fromEntries(
         // The key of an iteration count is a word followed by the step's label.
         Object.entries(values).filter(([key]) => !stream.steps.includes(key.replace(/^\w+ /, ""))),
       );
     const known = {
-      facts: { ...outside(state.facts), ...last },
-      performed: outside(state.performed),
+      facts: { ...withoutStreamSteps(state.facts), ...last },
+      performed: withoutStreamSteps(state.performed),
       earlierDates: checkpoint.earlierDates,
     };
     const place = entriesOf(env.script, stream)[entry];

@@ -121,6 +121,7 @@ export function* awaitLeader(stages: Stages, stream: Stream, wait: Wait): Task<W
   const end = endOf({ ...scope, deadline, awaited });
   if (hasLeft) return undefined;
   if (wait.date !== undefined || awaitsInterrupt(wait)) return wait;
+  // Subtract the delay that a caller grants, because the wait that follows adds it again.
   return { ...wait, within: Math.max(0, end - nowOf(time)) - (within - wait.within) };
 }
 
@@ -141,6 +142,7 @@ export function* awaitPeers(
 ): Task<void> {
   const { ledger, session, time, script, device: self } = base.env;
   const index = segment?.index ?? 0;
+  // The session ids of segments n, n − 1 and n − 2. Segment 0 is the base session itself.
   const [left = "", awaited = "", before] = [index, index - 1, index - 2].map((at) =>
     at > 0 ? segmentOf(session, stream, at).id : at === 0 ? session.id : undefined,
   );

@@ -1,7 +1,9 @@
 /**
- * Writes and reads `SessionComputed` records, in which an author commits to hashes of the values
- * that it computed. A receiver compares them with its own, so that it does not blame an honest
- * author whose device computed differently.
+ * Writes and reads `SessionComputed` records, which hold an author's hashes of its *computed
+ * values*: those that each device derives itself instead of reading them from the ledger, such as a
+ * call's result or a payload that a schema transformed. A receiver compares the hashes with its
+ * own, so that it does not blame an honest author whose device computed differently. "Commit" here
+ * means a hash commitment, and is unrelated to commit points.
  */
 import { scriptFacts } from "../../interpreter/script-facts.ts";
 import { hasPassedSteps } from "../../monitor/local-types.ts";
@@ -38,23 +40,27 @@ const SealedHashes = event(SessionComputed.name, hashesShape, "device");
  * encrypted to each receiver.
  * @param payload the payload, if its schema transformed it
  */
-export function* commitBeforeStep(
+export function* writeHashesBeforeStep(
   slot: Slot,
   payload: { readonly value: unknown; readonly wire: unknown } | undefined,
   env: RoleEnv,
   writer: Pick<EventWriter, "writeStep">,
 ): Task<void> {
   const { computed, script, scripts, session, call } = env;
-  const known = computed.writing.get(slot.label);
-  if (known === undefined || (payload === undefined && computed.labels.size === 0)) return;
-  const all = computed.valuesIn(known).filter(({ label }) => computed.labels.has(label));
-  if (payload === undefined && all.length === 0) return;
+  const valuesAtStep = computed.writing.get(slot.label);
+  if (valuesAtStep === undefined || (payload === undefined && computed.labels.size === 0)) return;
+  const computedValues = computed
+    .valuesIn(valuesAtStep)
+    .filter(({ label }) => computed.labels.has(label));
+  if (payload === undefined && computedValues.length === 0) return;
   const receivers = receiversOf(slot, env);
-  // A contract leaves out each role's private `accept`, so the author must assume that the
-  // receivers have one.
+  // Shared scripts that leave a step's code to its role do not show that role's private `accept`,
+  // so the author must assume that the receivers have one.
   const mayHaveAccept =
     receivers.some(({ node }) => "accept" in node) || hasPassedSteps(Object.values(scripts));
-  const values: NamedValue[] = all.filter(({ label }) => mayHaveAccept || label === "params");
+  const values: NamedValue[] = computedValues.filter(
+    ({ label }) => mayHaveAccept || label === "params",
+  );
   const mustSendParams = !computed.hasSentParams && call === undefined;
   if (payload === undefined && !mayHaveAccept && !mustSendParams) return;
   const { label: own } = slot;

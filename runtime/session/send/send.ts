@@ -15,7 +15,7 @@ import type { RoleEnv } from "../role/role-env.ts";
 import { writeForGroup } from "./group-write.ts";
 import type { Outlet } from "./group-write.ts";
 import { requireSameCiphertext, seal } from "../sealing/seal.ts";
-import { commitBeforeStep } from "./computed-record.ts";
+import { writeHashesBeforeStep } from "./computed-record.ts";
 import { encodePayload } from "./payload.ts";
 import type { StepContent } from "./write.ts";
 
@@ -36,8 +36,8 @@ export function* send(instruction: Write, env: RoleEnv, outlet: Outlet): Task<un
     env,
   );
   const { ledger, session, device, rules, computed } = env;
-  const own = { session: session.id, step, iteration, authors: [device.id] };
-  const [earlier] = ledger.events(own);
+  const ownEventFilter = { session: session.id, step, iteration, authors: [device.id] };
+  const [earlier] = ledger.events(ownEventFilter);
   // If an earlier run has written the step, use the payload on the ledger instead of the new one. A
   // sealed payload cannot be read back, so its ciphertext is compared below instead.
   const usesNewPayload = earlier === undefined || sealedTo !== undefined;
@@ -47,15 +47,21 @@ export function* send(instruction: Write, env: RoleEnv, outlet: Outlet): Task<un
       ? earlier.payload
       : authorPayload(earlier.payload);
   const value = yield* readBack({ label, step, iteration, event, wire: sent }, env);
-  // Nothing is sent before the answers that it depends on are durable.
+  // Nothing is sent before the actions' answers that it depends on are durable in the journal.
   yield* env.secret.journal.flush();
   const isTransformed =
     rules.comparesResults &&
     (computed.noteParsed(label, value, sent) || computed.normalized.has(label));
   if (rules.comparesResults && earlier === undefined)
-    yield* commitBeforeStep(slot, isTransformed ? { value, wire } : undefined, env, outlet.writer);
+    yield* writeHashesBeforeStep(
+      slot,
+      isTransformed ? { value, wire } : undefined,
+      env,
+      outlet.writer,
+    );
   if (sealedTo === undefined) {
     yield* signAndWrite({ label, step, iteration, event, wire }, env, outlet);
+    // A pin lists the events of a `collect` that count. The step's value is then those events.
     return pins === undefined ? value : yield* settled(pinnedContributions(value, pins, env));
   }
   const receiver = to ?? membersOf(env.session.participants, sealedTo)[0] ?? "";

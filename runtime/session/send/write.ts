@@ -15,6 +15,10 @@ import { placeOf } from "../role/role-env.ts";
 import type { RoleEnv } from "../role/role-env.ts";
 import { EncodedPayload, encodeRecord } from "./payload.ts";
 
+/**
+ * An event to write, with its slot. `label` is the step's label in the script, and `wire` the
+ * encoded payload.
+ */
 export interface StepContent {
   readonly label: string;
   /**
@@ -77,6 +81,7 @@ export class EventWriter {
     const nonce = ledger.nextNonce(device.id, session.id);
     const epoch = Math.max(time.epoch(), this.#lastEpoch);
     const written = writeEvent({ ledger, past, counted, device, session, epoch, ...content });
+    // An event with a lower nonce was already in the slot.
     if (written.nonce >= nonce) onWritten();
     return written;
   }
@@ -176,6 +181,7 @@ function earlierEvent({
   });
 }
 
+/** The parts of a role's environment that are needed to write a record without running the role. */
 export type Participant = Pick<RoleEnv, "session" | "device" | "ledger" | "time">;
 
 /** Writes a session record outside a running role. */

@@ -1,7 +1,7 @@
 /**
- * Decides from the ledger which commit points count, and whether another may follow. A commit point
- * is a message after which earlier side effects are never undone, so a failed role must know all of
- * them before it undoes. `docs/internals/outcomes.md` states the rule.
+ * Decides from the ledger which commit points have taken effect, and whether another may follow. A
+ * commit point is a message after which earlier side effects are never undone, so a failed role
+ * must know all of them before it undoes. `docs/internals/outcomes.md` states the rule.
  */
 import { allNodes, bodiesIn } from "../../../dsl/projection/script.ts";
 import type { ScriptBody, ScriptNode } from "../../../dsl/projection/script.ts";
@@ -38,7 +38,10 @@ export interface CommitPoint {
 /** The parts of a role's environment that are needed to judge commit points. */
 export type CommitEnv = Pick<RoleEnv, "ledger" | "session" | "hosting" | "device" | "past">;
 
-/** The number of epochs by which a device's clock may be behind the session opener's. */
+/**
+ * The number of epochs by which a device's clock may be behind the session opener's. It bounds the
+ * search back through an author's events.
+ */
 const MAX_SKEW = 3600;
 
 /** Lists the commit points of all roles' scripts, including those in calls. */
@@ -110,9 +113,9 @@ function requiredMessagesFrom(role: string, body: ScriptBody): readonly string[]
 }
 
 /**
- * Checks whether a commit point has taken effect. In a served session, a client's commit point does
- * so only once the server has received it, which a later event of the server proves. Any other does
- * so at once. Use this only until the server's final record, which lists the effective commit
+ * Checks whether a commit point has taken effect. If the server has a role, a client's commit point
+ * does so only once the server has received it, which a later event of the server proves. Any other
+ * does so at once. Use this only until the server's final record, which lists the effective commit
  * points, has arrived.
  */
 export function isBinding(env: CommitEnv, commit: SignedEvent): boolean {
@@ -144,6 +147,8 @@ export function awaitedCommitters(
   const { server = "" } = env.hosting.rule;
   const open = points.filter((point) => !isSettled(env, point));
   if (open.length === 0) return [];
+  // Until a server with a role completes, it alone decides which commit points take effect. Where
+  // no server has a role, `serverEnd` is always "completed".
   if (serverEnd(env) !== "completed") return isServer(env) || serverAbort(env) ? [] : [server];
   const awaited = open.filter((point) => point.role !== role && !hasSenderEnded(env, point));
   return [...new Set(awaited.map(({ device }) => device))];
@@ -158,6 +163,9 @@ function isSettled(env: CommitEnv, { label, device, isSingle, needs }: CommitPoi
   return isSingle && messagesOf(env, device, label).some((commit) => isBinding(env, commit));
 }
 
+/**
+ * Checks whether the sender is past its last step, and any commit point that it wrote has arrived.
+ */
 function hasSenderEnded(env: CommitEnv, { role, device, isNested }: CommitPoint): boolean {
   const end = causalRecords(env).endOf(role, device).afterLastStep;
   return end !== undefined && (!isNested || hasEarlierEvents(env, end));
@@ -179,6 +187,7 @@ function hasEarlierEvents({ ledger, session, past }: CommitEnv, end: SignedEvent
   return true;
 }
 
+/** Returns an author's events of a step whose causal past has arrived. */
 function messagesOf(
   { ledger, session, past }: CommitEnv,
   author: string,

@@ -36,8 +36,8 @@ export interface ThreadPast {
   /** The merged clocks of the messages that the thread has received. */
   readonly heard: Clock;
   /**
-   * For each other role, the side effects of this role that it must have seen: those before the
-   * last message of this role that it had to wait for.
+   * For each other role, the side effects of this role that it must have seen. These are the
+   * effects before this role's last message that the other role cannot continue without.
    */
   readonly told: Readonly<Record<string, Clock>>;
 }
@@ -114,7 +114,8 @@ export class Thread {
 
   /**
    * Merges the clocks of the messages with which the role continues.
-   * @param isAwaited false for a `check`, which can find a message from before the role's own
+   * @param isAwaited false for a `check`, which does not wait. A message that it finds may be older
+   * than this role's own messages, so `told` does not apply to it
    */
   received(role: Finishing, result: InstructionResult, isAwaited: boolean): void {
     const one = result.kind === "Event" && result.event ? [result.event] : [];
@@ -137,6 +138,7 @@ export class Thread {
     // wait for, whatever the sender's clock says. A Byzantine sender could otherwise omit a payment
     // from its clock, and so have it refunded.
     this.#commits.include(message, this.past.told[outerName(role, sender)] ?? {});
+    // Acknowledge a client's commit point, so that the client learns that it has taken effect.
     if (isServer(env) && author !== env.device.id && !this.#isClosed)
       writeNote(role, clockStep("seen", step), iteration);
   }

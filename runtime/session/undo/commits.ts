@@ -19,7 +19,7 @@ import type { CommitPoint, CommitEnv } from "./commit-rule.ts";
 import type { Decision } from "./decision.ts";
 import type { Owner } from "./owner.ts";
 
-const TERMS = "commit terms";
+const CONFIG = "commit terms";
 const STATE = "commit state";
 const STAMP = "commit stamp ";
 
@@ -67,11 +67,11 @@ export function followCommits(
 ): Commits | undefined {
   const { device, commitPoints: points = [] } = owner;
   const { journal } = effects.options;
-  const earlier = journal.recovered(TERMS);
+  const earlier = journal.recovered(CONFIG);
   if (earlier === undefined && points.length === 0) return undefined;
   const entry =
     earlier ?? JSON.stringify({ secret: toHex(device.random(16)), points } satisfies CommitConfig);
-  journal.record(TERMS, entry);
+  journal.record(CONFIG, entry);
   return new Commits(owner, effects, readEntry(entry), onChange);
 }
 
@@ -79,7 +79,7 @@ export class Commits {
   readonly #owner: Owner;
   readonly #effects: EffectTable;
   readonly #journal: Journal;
-  readonly #terms: CommitConfig;
+  readonly #config: CommitConfig;
   readonly #onChange: () => void;
   /** The stamps of this run's unsettled actions, by journal key. */
   readonly #stamps = new Map<string, Clock>();
@@ -96,13 +96,13 @@ export class Commits {
    */
   #missing: readonly string[] | undefined;
 
-  constructor(owner: Owner, effects: EffectTable, terms: CommitConfig, onChange: () => void) {
+  constructor(owner: Owner, effects: EffectTable, config: CommitConfig, onChange: () => void) {
     const { ledger } = owner;
     const { journal, off } = effects.options;
     this.#owner = owner;
     this.#effects = effects;
     this.#journal = journal;
-    this.#terms = terms;
+    this.#config = config;
     this.#onChange = onChange;
     this.#state = { ...START, ...readEntry(journal.recovered(STATE) ?? "{}") };
     this.#scan();
@@ -137,7 +137,7 @@ export class Commits {
     const known = this.#stampAt(key);
     if (known !== undefined) return known;
     this.#save({ count: this.#state.count + 1 });
-    const stamp = { [thread]: stampOf(this.#terms.secret, thread, this.#state.count) };
+    const stamp = { [thread]: stampOf(this.#config.secret, thread, this.#state.count) };
     this.#stamps.set(key, stamp);
     this.#journal.record(STAMP + key, JSON.stringify(stamp));
     return stamp;
@@ -189,7 +189,7 @@ export class Commits {
   catchUp(): void {
     const { hasStopped, all, options } = this.#effects;
     if (!hasStopped || all.size === 0 || this.#missing?.length === 0) return;
-    this.#missing = awaitedCommitters(this.#commitEnv(), options.role, this.#terms.points);
+    this.#missing = awaitedCommitters(this.#commitEnv(), options.role, this.#config.points);
     if (this.#missing.length === 0) this.#scan();
     else this.#applyPending();
   }
@@ -213,7 +213,7 @@ export class Commits {
 
   #scan(): void {
     const { ledger } = this.#owner;
-    const nested = this.#terms.points.some(({ isNested }) => isNested)
+    const nested = this.#config.points.some(({ isNested }) => isNested)
       ? recentSessions(ledger)
       : [];
     for (const id of new Set([this.#effects.options.session, ...nested].map((each) => each.id)))
@@ -228,7 +228,7 @@ export class Commits {
   #noteCommitPoint({ session, author, iteration, step: given }: SignedEvent): void {
     const step = clockedStep("commit", given) ?? given;
     if (
-      !this.#terms.points.some(({ label, device }) => device === author && label === labelOf(step))
+      !this.#config.points.some(({ label, device }) => device === author && label === labelOf(step))
     )
       return;
     const [commit, record] = [step, clockStep("commit", step)].map(
@@ -239,7 +239,9 @@ export class Commits {
   }
 
   /**
-   * Applies the pending commit points that count. Returns true if more effects have become final.
+   * Applies the pending commit points that have taken effect. Once the server's final record is
+   * there, only its clock and the server's own commit points apply. Returns true if more effects
+   * have become final.
    */
   #applyPending(): boolean {
     const { finalRecord } = this;
@@ -261,8 +263,9 @@ export class Commits {
     return true;
   }
 
+  /** Returns the entries of a clock that this role's secret authenticates. */
   #ownStamps(clock: Clock = {}): Clock {
-    return ownPart(this.#terms.secret, clock);
+    return ownPart(this.#config.secret, clock);
   }
 
   #covers(clock: Clock, key: string): boolean {

@@ -40,7 +40,7 @@ export class Compensation {
   readonly #doubts: Doubts;
   #state: State = "working";
   /** The effects that are due to be settled, oldest first. */
-  #sorted: Effect[] = [];
+  #dueInOrder: Effect[] = [];
   /** Cancels the shutdown timer. Set while a server that is shutting down still undoes steps. */
   #cancelShutdown: (() => void) | undefined;
 
@@ -60,9 +60,9 @@ export class Compensation {
   }
 
   /**
-   * True while the host must not unload the session. During the pause between two attempts at an
-   * `undo`, that holds only in a served session, which would otherwise leave memory. A device that
-   * is closing does not wait for the pause.
+   * True while the host must keep the session loaded, because steps are due or briefly in doubt.
+   * The pause between two attempts at an `undo` counts only on a server or its clients, where the
+   * session would otherwise leave memory. A peer that is closing does not wait for that pause.
    */
   get isBusy(): boolean {
     const { due, table } = this.#review;
@@ -104,6 +104,7 @@ export class Compensation {
       table.acting.length === 0 || this.#cancelShutdown !== undefined;
     try {
       for (;;) {
+        // Let running actions answer first, because they are later steps and must be undone first.
         if (table.hasStopped && !mayStartUndoing())
           yield* this.#wait(mayStartUndoing, ACTION_WITHIN);
         while (this.undoing !== undefined)
@@ -159,15 +160,15 @@ export class Compensation {
   }
 
   /**
-   * Takes the latest due effect from `#sorted`. The list is sorted again only if its length differs
-   * from that of `due`, so that settling many effects takes linear time.
+   * Takes the latest due effect from `#dueInOrder`. The list is sorted again only if its length
+   * differs from that of `due`, so that settling many effects takes linear time.
    */
   #latestDue(): Effect | undefined {
     const { due } = this.#review;
     const rankOf = ({ call }: Effect): number => this.#undoer.sites.rankOf(call.key);
-    if (this.#sorted.length !== due.size)
-      this.#sorted = [...due.keys()].toSorted((one, other) => rankOf(one) - rankOf(other));
-    return this.#sorted.pop();
+    if (this.#dueInOrder.length !== due.size)
+      this.#dueInOrder = [...due.keys()].toSorted((one, other) => rankOf(one) - rankOf(other));
+    return this.#dueInOrder.pop();
   }
 
   /**

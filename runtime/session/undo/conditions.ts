@@ -1,8 +1,8 @@
 /**
  * Tracks the conditions that can require a side effect to be undone or reported although its role
  * succeeds: an optional call around it fails, no receiver continues with its optional message, or a
- * step fails after the role's end. If none of these happens, the effect *counts*.
- *
+ * step fails after the role's end. If none of these happens, the effect *counts*. A call or message
+ * is optional if the session can continue without it.
  * The conditions of a step with an `undo` are read from the scripts. Those of a step without one
  * are journalled as a `Dependency`, because they must be checked even after a restart without the
  * scripts.
@@ -36,8 +36,11 @@ const ENTRIES = { open: "open", keep: "", undo: "undo" } as const;
 
 /** The conditions of a step with an `undo`, as the scripts show them. */
 interface ScriptConditions {
+  /** This device's role in the session that has the step, which may be a nested one. */
   readonly scope: Scope;
+  /** The optional calls around the step, the innermost first. */
   readonly calls: readonly Scope[];
+  /** The message whose payload the step's action computes, if any. */
   readonly message: Message | undefined;
 }
 
@@ -78,14 +81,15 @@ export class Conditions {
     for (const key of table.all.keys()) {
       const entry = table.options.journal.recovered(UNSETTLED + key);
       if (entry === undefined || undoer?.sites.has(key) !== true) continue;
-      this.#watch(key, undoer.sites.at(key));
+      this.#trackConditions(key, undoer.sites.at(key));
       if (entry !== ENTRIES.open) this.#settled.set(key, entry === ENTRIES.undo ? "undo" : "keep");
     }
   }
 
   /** Starts tracking a step's conditions. Call it before an action with an `undo`. */
   add(key: string, site: Site): void {
-    if (!this.#scriptConditions.has(key) && this.#watch(key, site)) this.#record(key, ENTRIES.open);
+    if (!this.#scriptConditions.has(key) && this.#trackConditions(key, site))
+      this.#record(key, ENTRIES.open);
   }
 
   /**
@@ -98,9 +102,11 @@ export class Conditions {
     const scripted = this.#scriptConditions.get(key);
     if (scripted !== undefined) return this.#verdictByScripts(key, scripted);
     const table = this.#table;
-    // Without the scripts, only the role's own use of the answer shows that the step counts.
+    // An earlier run left this step undecided, and this run lacks its scripts. Only the role's own
+    // use of the answer then shows that the step counts.
     if (wasUnsettled(table.options.journal, key))
       return table.all.get(key)?.use === "used" ? undefined : verdictOf(undefined);
+    // Without a host, nothing outlives the role to follow its peers' records.
     const entry = table.device.isHosted ? table.dependencyOf(key) : undefined;
     if (entry === undefined) return undefined;
     const dependency = getOrMake(this.#dependencies, key, () => readDependency(entry));
@@ -172,7 +178,7 @@ export class Conditions {
       ),
       ...(message === undefined ? [] : [messageVerdict(scope.env, message)]),
     ];
-    const isLost = this.#isUnsent(scripted) || this.#isLeftBehind(key, scope);
+    const isLost = this.#isUnsent(scripted) || this.#isUnseenInAbortedCall(key, scope);
     if (isLost || verdicts.some(({ decision }) => decision === "undo")) return verdictOf("undo");
     const isKept = verdicts.every(({ decision }) => decision === "keep");
     const missing = verdicts.flatMap((verdict) => verdict.missing);
@@ -202,26 +208,28 @@ export class Conditions {
 
   /** Checks that the step's message was never written, and never will be. */
   #isUnsent({ scope: { env }, message }: ScriptConditions): boolean {
-    // A missing message proves nothing if a stream has dropped its segment.
+    // A missing message proves nothing if the ledger has dropped the stream segment that had it.
     if (message === undefined || env.ledger.hasExpired?.(env.session.id) === true) return false;
     const canNoLongerSend = this.#table.hasStopped || ownEnd(env).abort !== undefined;
     return canNoLongerSend && eventOf(env, message) === undefined;
   }
 
   /**
-   * Checks whether a step must be undone because its call continued without this role, and the role
-   * sent no message after it.
+   * Checks whether a step in a call must be undone whatever the call's outcome: this role has
+   * aborted the call, the call can complete without it, and it sent no message after the step, so
+   * no peer depends on the step.
    */
-  #isLeftBehind(key: string, scope: Scope): boolean {
+  #isUnseenInAbortedCall(key: string, scope: Scope): boolean {
     if (scope.caller === undefined || ownEnd(scope.env).abort === undefined || isRequired(scope))
       return false;
     return this.#undoer?.sites.isPublished(key, scope.env.session.id) === false;
   }
 
   /**
-   * Subscribes to the sessions that decide a step's conditions. Returns true if the step has any.
+   * Reads a step's conditions from the scripts, and subscribes to the sessions that decide them.
+   * Returns true if the step has any.
    */
-  #watch(key: string, site: Site): boolean {
+  #trackConditions(key: string, site: Site): boolean {
     const scope = this.#undoer?.scopes.get(site.session.id);
     if (scope === undefined) return false;
     const scripted = { scope, calls: optionalCalls(scope), message: messageOf(scope.env, site) };

@@ -34,9 +34,10 @@ export function isRequired(role: Role): boolean {
 
 /**
  * Returns the decision that the deciders' records give so far, with each decider's progress.
- * @param view shows which steps the ledger has ruled out. By default it is used only where a server
- * orders the events: it is exact only there, and peers on earlier releases must reach the same
- * decision
+ * @param view a snapshot of the ledger, with which each role is traced through its loops, choices
+ * and calls. Without it, a role's remaining work is estimated from its last message. The default is
+ * a view only where a server orders the events, because it is exact only there, and peers on
+ * earlier releases must reach the same decision
  */
 export function outlookOf(
   role: Role,
@@ -61,20 +62,23 @@ export function outlookOf(
 }
 
 /**
- * Decides whether the steps of an optional call are kept.
- * @param collectors in a call with `each`, the roles that collect the members' results. A member's
- * session is undone unless one of them has completed it
+ * Decides whether the steps of an optional call are kept. The call's own records decide, as for a
+ * session.
+ * @param collectors in a call with `each`, which runs one session for each member of a family, the
+ * roles that gather the members' results. A member's session is also undone if all of them end
+ * without completing it
  */
 export function callVerdict(role: Role, collectors: readonly string[]): Verdict {
   const { decision, deciders } = outlookOf(role);
-  const counting = collectors.flatMap((name) =>
+  const collectorProgress = collectors.flatMap((name) =>
     membersOf(role.env.session.participants, name).map((device) =>
       progressOf(role.env, name, device),
     ),
   );
-  const isCounted = counting.length === 0 || counting.some(({ completion }) => completion);
+  const isCounted =
+    collectorProgress.length === 0 || collectorProgress.some(({ completion }) => completion);
   if (isCounted || decision === "undo") return { decision, missing: missingOf(deciders) };
-  const missing = missingOf(counting);
+  const missing = missingOf(collectorProgress);
   return { decision: missing.length === 0 ? "undo" : undefined, missing };
 }
 
@@ -83,7 +87,11 @@ export function missingOf(progress: readonly RoleProgress[]): readonly string[] 
   return progress.flatMap((each) => (each.hasEnded ? [] : each.device));
 }
 
-/** Returns the decision for a failed role in a session where the server has a role. */
+/**
+ * Returns the decision for a failed role in a session where the server has a role: keep if the
+ * server has completed, and undo if it has aborted or stopped without a record. Returns `undefined`
+ * while its outcome is unknown.
+ */
 export function serverDecision(role: {
   readonly env: Pick<Role["env"], "ledger" | "session" | "hosting" | "device">;
 }): Decision | undefined {
@@ -118,13 +126,14 @@ function decisionOf(
   if (!deciders.every((each) => each.hasNoWorkLeft || each.hasEnded)) return undefined;
   // A completion counts only if it follows every decider's last message, because an early one says
   // nothing about later steps.
-  const isDecisiveCompletion = (peer: RoleProgress, { hash }: SignedEvent): boolean =>
+  const isDecisiveCompletion = (completer: RoleProgress, { hash }: SignedEvent): boolean =>
     deciders.every(({ lastMessage, abort, hasNoWorkLeft }) => {
       if (lastMessage !== undefined && !past.isBefore(lastMessage.hash, hash)) return false;
       if (abort === undefined || hasNoWorkLeft) return true;
       // This decider timed out with a step left. A completion overrules that only if its role sent
-      // a message that the decider had not seen when it aborted.
-      const missed = peer.hasCalls ? peer.completion : peer.lastMessage;
+      // a message that the decider had not seen when it aborted. A role with calls may have sent
+      // that message in a nested session, so its completion stands in for it.
+      const missed = completer.hasCalls ? completer.completion : completer.lastMessage;
       return missed !== undefined && !past.isBefore(missed.hash, abort.hash);
     });
   if (

@@ -16,8 +16,8 @@ import { laterStepsOf } from "./later-steps.ts";
 export const LATER_STEPS = "later steps";
 
 /**
- * The seconds to wait for silent peers' records after the session's last deadline. The side effect
- * is then kept, so that its role's secrets can be erased.
+ * The seconds to wait for silent peers' records after the session's last deadline, among peers and
+ * on a server. The side effect is then kept, so that its role's secrets can be erased.
  */
 const SILENCE_LIMIT = { peers: 30 * 86_400, server: 3600 };
 
@@ -44,6 +44,7 @@ export function followMessage(
   const message = messageOf(role.env, site);
   if (message?.receivers === undefined) return;
   if (undo === undefined) recordDependency(role, key, message);
+  // With `failover`, the family's vote shows which messages count, so no tally is needed.
   if (message.receivers !== "vote") requestTallies(role);
 }
 

@@ -1,9 +1,9 @@
 /**
  * Waits for the records that decide a stopped role's side effects that are *in doubt*. Such an
  * effect can be neither kept nor undone, because a silent peer may have completed the session or
- * used the effect. A served session waits only briefly. Among peers, the doubt is reported to the
- * application, which may decide it. Steps with and without an `undo` wait separately, so that a
- * failing `undo` delays no report.
+ * used the effect. A served session (one between a server and its clients) waits only briefly.
+ * Among peers, the doubt is reported to the application, which may decide it. Steps with and
+ * without an `undo` wait separately, so that a failing `undo` delays no report.
  */
 import type { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { Task } from "../../task.ts";
@@ -68,6 +68,7 @@ export class Doubts {
     const settling = this.#settling;
     const { table, records } = settling.review;
     const { rule } = table.device.hosting;
+    // A crash can leave a call without the end record that its decision needs, so write that first.
     for (const { call } of this.effects)
       for (const scope of records.conditions.callsAround(call.key)) endCall(scope);
     if (settling.undoer !== undefined && !this.isBusy) yield* table.options.journal.flush();
@@ -103,6 +104,8 @@ export class Doubts {
     const { review } = this.#settling;
     const { doubts, records, reporter } = review;
     if (this.#question() === "session" && records.decideWithoutServer()) return undefined;
+    // An effect that only waits to learn whether its optional call or message counts causes no
+    // error here.
     const last = this.effects.findLast((effect) => doubts.get(effect)?.about !== "count");
     review.endDoubts(this.effects);
     return last && !records.isLeftToServer

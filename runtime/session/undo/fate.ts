@@ -58,13 +58,17 @@ export interface EffectState {
 /** The facts that the journal and the ledger show about one effect. They are functions because most decisions need only a few. */
 export interface Records {
   /**
-   * The state of the effect's role. `paused` and `unrecorded` roles will resume. `unknown` means
-   * that a shutdown interrupted `save`.
+   * The state of the effect's role. It has a result if `succeeded`, and never will if `failed`.
+   * `paused` (interrupted) and `unrecorded` (aborted without a record) roles will resume. `unknown`
+   * means that a shutdown interrupted `save`, the server's function that stores the result.
    */
   readonly phase: RolePhase;
   /** True if the host has stopped waiting for missing records. */
   readonly isOverdue: boolean;
-  /** True if the role failed while it could not learn the state of its server. */
+  /**
+   * True if the role failed while only the server's record could decide: a client had no
+   * connection, or the server was repeating its `save`.
+   */
   readonly isLeftToServer: boolean;
   /** Returns true if a commit point has made the effect final. */
   isCommitted(): boolean;
@@ -102,10 +106,15 @@ export interface Records {
    */
   isShared(): boolean;
   /**
-   * Returns true if the effect's role is not required, and has sent no message since the effect.
+   * Returns true if no peer can depend on the effect: the session can do without its role, and that
+   * role has sent no message since the effect.
    */
   isUnpublished(): boolean;
-  /** Returns true if the server can complete with the effect, although its role has failed. */
+  /**
+   * Returns true if the server can complete with the effect, although its role has failed. That is
+   * so for the message of a family member that the server plays, and for a client that had only
+   * `local` steps without side effects left.
+   */
   followsServer(): boolean;
 }
 
@@ -130,8 +139,9 @@ export function fateOf(effect: EffectState, records: Records, rule: Rule): Fate 
 }
 
 /**
- * Returns the fate of an effect that must not stand: undo or report. An `undo` needs an answer,
- * which an interrupted action can still give.
+ * Returns the fate of an effect that must not stand. It is undone if its `undo` is available and
+ * its action did not throw, and otherwise reported. An `undo` needs the action's answer, which an
+ * interrupted action can still give.
  */
 export function reversalOf({ undo, status }: Pick<EffectState, "undo" | "status">): Fate {
   return undo === "available" && status !== "threw" ? UNDO : REPORT;
@@ -176,6 +186,7 @@ function fateAfterEnd(effect: EffectState, records: Records): Fate {
   const { phase } = records;
   // After an interrupted `save`, report instead of undoing, because the `save` may still succeed.
   const reversal = phase === "unknown" ? REPORT : reversalOf(effect);
+  // Keeps the effect, unless its optional call or message does not count or is undecided.
   const keepIfCounted = (as: "final" | "result" | "elsewhere"): Fate => {
     const count = records.count();
     if (count === undefined || count.decision === "keep") return { kind: "keep", as };
@@ -183,6 +194,7 @@ function fateAfterEnd(effect: EffectState, records: Records): Fate {
     if (reversal === UNDO) return doubt("count", count.missing);
     return effect.undo === "none" ? wait("records") : REPORT;
   };
+  // Postpones a fate while a silent device may have sent a commit point after the effect.
   const unlessCommitted = (fate: Fate): Fate => {
     const missing = records.committers();
     return missing.length > 0 ? doubt("commit", missing) : fate;
@@ -192,20 +204,25 @@ function fateAfterEnd(effect: EffectState, records: Records): Fate {
   if (records.isCommitted()) return keepIfCounted("final");
   if (phase === "unknown" || records.hasLost()) return reversal;
   const isAnswerUnused = use === "late" || (use === "pending" && phase === "succeeded");
+  // The role never used the answer. An undo must still wait if a peer may have continued with the
+  // step.
   if (isAnswerUnused && !(reversal === UNDO && records.isShared())) return reversal;
 
+  // The role has a result, which stands unless a later step of another role fails.
   if (phase === "succeeded") {
     const { decision } = records.laterSteps();
     const fate = keepIfCounted("result");
     if (fate === reversal || decision === "keep") return fate;
     return decision === "undo" ? unlessCommitted(reversal) : wait("records");
   }
-  // A report says only that this role has no result, so it usually needs no decision.
+  // The role has failed, so the session's decision applies. A report says only that this role has
+  // no result, so it usually needs no decision.
   const needsDecision = reversal === UNDO || (effect.undo === "none" && records.followsServer());
   const session = needsDecision ? records.session() : "unknowable";
   if (session === "unknowable") return unlessCommitted(REPORT);
   if (session.decision === undefined) return doubt("session", session.missing);
   if (session.decision === "undo") return unlessCommitted(reversal);
+  // The session has completed without this role. Its effect is undone only if no peer saw it.
   return reversal === UNDO && records.isUnpublished() ? UNDO : keepIfCounted("elsewhere");
 }
 

@@ -48,8 +48,12 @@ const CLIENTS_WITHIN = 3600;
 const CALLEE_GRACE = 2;
 
 /**
- * Returns the wait that the host's outcome rule imposes on a role whose script has returned, if
- * any.
+ * Returns the hold of an outermost role whose script has returned, or `undefined` if it may
+ * complete at once.
+ * - A server's role waits for its clients' remaining steps.
+ * - Where no server has a role, a role with an `undo` waits for the other roles.
+ * - Any other peer does not wait, and only journals the steps that are left.
+ * - Any other client waits for the server and the remaining messages, if it has a `once` step.
  */
 export function holdOf(role: Finishing): Hold | undefined {
   const { env } = role;
@@ -75,8 +79,8 @@ export function holdOf(role: Finishing): Hold | undefined {
 
 /**
  * Holds a role that has something to undo, in a session where no server has a role, until the other
- * roles have no steps left. A role that is not a decider then calls `onFollowing`, and also waits
- * for the deciders to complete.
+ * roles have no steps left. A role that is not a decider also waits for the deciders to complete.
+ * @param onFollowing called when only that last wait is left
  */
 function* holdForPeers(
   role: Finishing,
@@ -109,9 +113,10 @@ function holdForServer(role: Finishing): Hold | undefined {
   if (!hasEffects) return undefined;
   const isClient = (each: RoleProgress): boolean => each.device !== device.id;
   const isStillActing = (each: RoleProgress): boolean => isClient(each) && !each.hasNoWorkLeft;
-  // Unlike the wait below, count the clients' `local` steps without side effects here. The hold
-  // makes this role record that its script has returned, and that record shows that a failure in
-  // such a step came too late to end the session.
+  // Hold only if a client still has a message to send or, with an `undo`, a step to perform. Unlike
+  // the wait below, this test includes the clients' `local` steps without side effects. A hold
+  // makes this role record that its script has returned, which shows that a later failure in such a
+  // step came too late to end the session.
   const view = ledgerViewOf(env, script.role);
   if (
     !pendingSenders(role, view).some(isClient) &&
@@ -158,7 +163,11 @@ function* holdClient(role: Finishing, label: string): Task<ProtocolError | undef
   return end === "completed" ? yield* awaitMessages(role, label, deadline) : end;
 }
 
-/** Waits until no required message is left to send. */
+/**
+ * Waits until no required message is left to send. Returns an error if the session fails or the
+ * deadline passes first.
+ * @param awaited on a server, lets stalls and the server's own lateness extend the deadline
+ */
 function* awaitMessages(
   role: Finishing,
   label: string,
@@ -294,7 +303,7 @@ function* awaitReceivers(
 function* awaitDeciders(
   role: Finishing,
   label: string,
-  isAwaited: (standing: RoleProgress) => boolean,
+  isAwaited: (progress: RoleProgress) => boolean,
   deadline: number,
   awaited?: Awaited,
 ): Task<ProtocolError | "late" | undefined> {

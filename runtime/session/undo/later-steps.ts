@@ -34,7 +34,7 @@ export interface LaterSteps {
 
 /**
  * Describes the other roles' remaining steps, for a role whose script has returned. Returns
- * `undefined` if there are none.
+ * `undefined` if there are none, or if the protocol has a stream (a loop without a bound).
  */
 export function laterStepsOf(role: Role): LaterSteps | undefined {
   const { env } = role;
@@ -47,6 +47,7 @@ export function laterStepsOf(role: Role): LaterSteps | undefined {
   );
   const sending = pendingSenders(role, view).filter((each) => !required.includes(each.role));
   const { waits } = protocolFacts(env.scripts);
+  // The labels that no role still owes: those whose receiver has returned, and optional messages.
   const unneeded = new Set([
     ...view.over,
     ...waits.flatMap(({ label, onTimeout }) => (onTimeout === undefined ? [] : label)),
@@ -58,6 +59,7 @@ export function laterStepsOf(role: Role): LaterSteps | undefined {
       required.includes(name)
         ? !remainingAfter(script, [label], view.over).mayAct
         : !remainingAfter(script, [label], unneeded).maySend;
+    // A step with `toEach` has one event for each receiver, so its label alone shows nothing.
     const addressed = new Set(
       scriptFacts(script).nodes.flatMap((node) => ("toEach" in node ? node.label : [])),
     );
