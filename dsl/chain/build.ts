@@ -4,7 +4,7 @@
  */
 import { checkGlobal } from "../check/check.ts";
 import {
-  boundedStream,
+  atMostWithUntil,
   deadlineFault,
   eventWithSchema,
   lacking,
@@ -301,7 +301,7 @@ export function optionFault(
     return { ...eventWithSchema, option: "schema" };
   }
   if (verb === "rec" && given.includes("until") && given.includes("atMost"))
-    return { ...boundedStream, option: "until" };
+    return { ...atMostWithUntil, option: "until" };
   const names = Object.entries(optionNames).find(([name]) => name === verb)?.[1] ?? [];
   const option = given.find((name) => !names.includes(name));
   if (option === undefined) return deadlineFault(given);

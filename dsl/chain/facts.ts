@@ -1,9 +1,12 @@
 /**
  * Types that compute the values which a step adds to each role's context ("facts"), and whether
- * each value is `Agreed` (equal on all devices) or only a `View`. See `chain.ts` for `H`, `Facts`,
- * `Views`, `Declared` and `Given`.
- * `Absence` is `undefined` for an optional step, and otherwise `never`. `IsView` is the step's
- * label if its value is a view, and otherwise `never`.
+ * each value is `Agreed` (equal on all devices) or only a `View`. Their type parameters are:
+ *
+ * - `H`: the choreography's header. `Rest`: the remainder of its session type.
+ * - `Facts`: each role's values, by label. `Views`: the labels of the views among them.
+ * - `Declared`: each label's event or value type. `Given`: the names of the step's options.
+ * - `Absence`: `undefined` for an optional step, and otherwise `never`.
+ * - `IsView`: the step's label if its value is a view, and otherwise `never`.
  */
 import type { Agreed, Collected, View } from "../model/action.ts";
 import type { AnyEvent, EventType, NoPayload, PayloadOf, PayloadSchema } from "../model/event.ts";
@@ -218,7 +221,8 @@ export type IncompleteLabel<Rest extends SessionRest, Count> = Count extends "al
 
 /**
  * The labels that `check` accepts as `of`: earlier steps with an event, including those outside the
- * current branch or loop.
+ * current branch or loop. A step of a race, which has a `~raced` key, gives an error message
+ * instead.
  * @tier internal
  */
 export type EventLabel<Declared> =
@@ -237,8 +241,8 @@ export type EventLabel<Declared> =
   : never;
 
 /**
- * The value of a `check` of the step `Of`: the contributions so far for a collect, and otherwise
- * the payload or `undefined`.
+ * The value of a `check` of the step `Of`: the contributions so far if a whole family sends it (its
+ * event has the key `~gathered`), and otherwise the payload or `undefined`.
  * @tier internal
  */
 export type CheckedValue<Declared, Of extends string> = Of extends keyof Declared
@@ -254,7 +258,7 @@ export type CheckedValue<Declared, Of extends string> = Of extends keyof Declare
 /**
  * The label argument of a `local` at `everyone`: `Expected`, or an error message if the action's
  * result `T` is `void`. A `T` of `unknown` or `never` is accepted, because it is reported elsewhere
- * or is not an error.
+ * or is not an error. `L & null` matches no string, and only infers the written label as `L`.
  * @tier internal
  */
 export type LabelOfValue<Expected extends string, L, T> =

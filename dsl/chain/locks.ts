@@ -46,7 +46,11 @@ export type OpenAfterTurns<Open, Label extends string> = Exclude<
 /** `Open` without its lock entries, for a branch that ends in `again` or `abort`. @tier internal */
 export type OpenAfterEnd<Open> = Exclude<Open, HeldLock<string> | LockHolder<string, string>>;
 
-/** The label argument of `abort`: `Expected`, or an error message if a lock is still held. @tier internal */
+/**
+ * The label argument of `abort`: the label `Expected`, or an error message if a lock is still held.
+ * Here and below, `L & null` matches no string, and only infers the written label as `L`.
+ * @tier internal
+ */
 export type LabelOfAbort<Expected extends string, Open extends string, L> = [HeldIn<Open>] extends [
   never,
 ]
@@ -179,8 +183,8 @@ export type LockToRelease<Open extends string, Lock extends string> =
   HeldLock<Lock> extends Open ? Lock : `the lock '${Lock}' is not held here: acquire it first`;
 
 /**
- * The `roles` option of `release`: `M`, or an error message if `Releaser` is not the role that
- * holds the lock.
+ * The `roles` option of `release`: the role mapping `M`, or an error message if `Releaser` is not
+ * the role that holds the lock.
  * @tier internal
  */
 export type Releasers<Open, Lock extends string, Releaser extends string, M> = [

@@ -1,7 +1,13 @@
 /**
  * The option types of the chain's verbs. Comments on the properties are the hover text that users
- * see. See `chain.ts` for the type parameters. An option that is not allowed in a step has a string
- * literal type, which the compiler prints as the error message.
+ * see. An option that is not allowed in a step has a string literal type, which the compiler prints
+ * as the error message.
+ *
+ * `H` is the header, `Rest` the remainder of the session type, `Facts` each role's values, and
+ * `Views` the labels whose values may differ between devices. The other type parameters are
+ * inferred from the options: `E` from `event`, `S` from `schema`, `Count` from `atLeast`, `Most`
+ * from `atMost`, and `Given` from the options' names. `Carried`, `ClearEvent` and `Unsealed` reject
+ * a secret payload in a step that is not sealed.
  */
 import type { Accept, Awaitable, Collected, View } from "../model/action.ts";
 import type { DeadlineFaultOr, Lacking } from "../check/required-options.ts";
@@ -76,7 +82,7 @@ export interface EventOptions<
   readonly undo?: Undo<Rest["label"], InputOf<E>, H["own"] & Facts[By] & Beside>;
   /**
    * Makes this message a commit point. Once it is sent, its step and the steps that causally
-   * precede it are final: they are never undone or reported as orphans.
+   * precede it are final: they are never undone or reported to `onOrphan`.
    */
   readonly commits?: Commits<By, H["families"], Rest["late"]>;
   /**
@@ -141,7 +147,7 @@ export interface BroadcastOptions<
     : "a pin has no action to undo: leave undo out";
   /**
    * Makes this message a commit point. Once it is sent, its step and the steps that causally
-   * precede it are final: they are never undone or reported as orphans.
+   * precede it are final: they are never undone or reported to `onOrphan`.
    */
   readonly commits?: Commits<By, H["families"], Rest["late"]>;
   /**

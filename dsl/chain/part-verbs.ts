@@ -1,8 +1,12 @@
 /**
  * Signatures of `choice`, `rec` and `parallel`. Their "parts" (branches, loop bodies and blocks)
  * are callbacks that each build a chain of their own. `B` is inferred as the chains that the
- * callbacks return, by label, and `parts.ts` joins them. See `chain.ts` for the other type
- * parameters.
+ * callbacks return, by label, and `parts.ts` joins them.
+ *
+ * `Rest` is the remainder of the session type. `Rest["parts"]` lists the parts that it expects
+ * next, and `Rest["choice"]`, `Rest["rec"]` and `Rest["parallel"]` are the label that each verb
+ * must have, or an error message if the verb does not fit. `L` is the written label, and `Given`
+ * the written option names. The remaining type parameters are those of `Chain`.
  */
 import type { LastTurnContext, TurnContext } from "../model/action.ts";
 import type {
@@ -134,7 +138,7 @@ type FirstOf<P> = PartLabels<P>;
  * Includes `true` if the parts `B` should not be checked: the compiler has not inferred them yet
  * (it checks the label first), or one already has an error.
  */
-type SkipsCheck<B> = unknown extends B ? true : AnyHalted<B, Refused>;
+type SkipsCheck<B> = unknown extends B ? true : AnyHalted<B, FailedPart>;
 
 /**
  * The label argument of `choice`: `L` if it is the expected label and the branches are valid, and
@@ -213,13 +217,13 @@ type AfterParts<Expected extends string, L, B, Names, NextChain> = L extends Exp
     ? [Names] extends [never]
       ? NoPartsWritten
       : Halted
-    : true extends AnyHalted<B, Refused>
+    : true extends AnyHalted<B, FailedPart>
       ? Halted
       : NextChain
   : Halted;
 
 /** The chain types of a part whose error has already been reported. */
-type Refused = Halted | NoPartsWritten;
+type FailedPart = Halted | NoPartsWritten;
 
 /**
  * The return type after `branches: {}`, from which the compiler infers nothing. It has no verbs, so

@@ -86,7 +86,8 @@ export type ChoiceFacts<Parts, B> =
 /**
  * The facts after a choice with several continuing branches. `Maybe` has every branch's values as
  * optional, and `Ends` is the union of those branches' chains. A value that a role knows at the end
- * of every branch becomes required again.
+ * of every branch becomes required again. If the branches share only internal (`~`) keys, there is
+ * no such value.
  */
 type JoinedFacts<Maybe, Ends> = keyof DeclaredIn<Ends> extends `~${string}`
   ? Maybe
@@ -139,6 +140,7 @@ type EndsInJump<Steps> =
       : IsJump<Last>
     : false;
 
+/** `true` if every path through the single `Step` ends in `again` or `abort`. */
 type IsJump<Step> =
   Step extends ChoiceStep<string, string, infer Branches>
     ? AllEndInJump<Branches>
@@ -198,8 +200,9 @@ export type AnyHalted<B, Halted> = {
 
 /**
  * The first error message for the branches of a choice, or `never`. It checks completeness, locks,
- * shared labels and projection, in that order. Each check has its own alias, because the compiler
- * evaluates the outer conditions of nested conditional types repeatedly.
+ * shared labels, and whether every role can tell which branch was taken, in that order. Each check
+ * has its own alias, because the compiler evaluates the outer conditions of nested conditional
+ * types repeatedly.
  * @tier internal
  */
 export type BranchesFault<

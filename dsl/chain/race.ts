@@ -71,8 +71,8 @@ type InterruptFault<B, L extends string, First extends string> = false extends {
   : `every block of '${L}' interrupts, so nothing keeps the race open: give one of them a deadline in place of interrupts`;
 
 /**
- * The one-element list that holds a block's first step. If the block opens with a choice, the union
- * of these lists for its branches.
+ * A block's first step, as a one-element list, because the list and not the step records the option
+ * names. If the block opens with a choice, the union of these lists for its branches.
  */
 type Openings<Steps> =
   Steps extends Snoc<infer Init, infer Step>
@@ -110,6 +110,7 @@ type OpeningFault<Opening, First extends string> = Opening extends {
     : UnseenInterrupt<Step, First>
   : never;
 
+/** An error message if the arbiter `First` neither sends nor receives the interrupt `Step`. */
 type UnseenInterrupt<Step, First extends string> = string extends First
   ? never
   : Step extends { readonly label: infer L extends string }
@@ -118,6 +119,7 @@ type UnseenInterrupt<Step, First extends string> = string extends First
       : `'${First}' cannot see '${L}', which interrupts its race: send it to '${First}', or broadcast it`
     : never;
 
+/** The error message `Fault`, or `Else` if there is none. */
 type FaultOr<Fault, Else> = [Fault] extends [never] ? Else : Fault;
 
 /**
@@ -155,7 +157,10 @@ type LockFault<Name> =
     ? `a block that can lose its race uses the lock '${Lock}': take it before or after the race`
     : never;
 
-/** An error message if `Steps` have a commit point. Without one, the template is `never`. */
+/**
+ * An error message if `Steps` have a commit point. Otherwise `CommitLabels` is `never`, which makes
+ * the whole string type `never`.
+ */
 type CommitInRaceFault<Steps> =
   `'${CommitLabels<Steps>}' commits in a block that can lose its race: move commits to a message before or after the race`;
 

@@ -39,7 +39,9 @@ export class Lags {
   mayTimeOut(roles: readonly string[], author: string, spanOf: (role: string) => number): Lags {
     return this.#map((a, b, lag) => {
       if (!roles.includes(a)) return lag;
+      // Role `b` does not wait, so `a` can lose its whole timeout against it.
       if (!roles.includes(b) && b !== author) return lag + spanOf(a);
+      // The event releases both at once, or else both time out.
       return Math.max(lag, 0, lag + spanOf(a) - spanOf(b));
     });
   }
@@ -49,11 +51,15 @@ export class Lags {
    * its own time and the author's, which for a family is that of its slowest member.
    */
   receive(role: string, author: string): Lags {
-    const own = this.behind(role, author);
+    const lagBehindAuthor = this.behind(role, author);
     return this.#map((a, b, lag) => {
-      if (a === role && b === role) return role === author ? 0 : Math.max(Math.min(lag, own), 0);
+      // Members that wait for the same event can only get closer to each other.
+      if (a === role && b === role)
+        return role === author ? 0 : Math.max(Math.min(lag, lagBehindAuthor), 0);
+      // The receiver can now be as late as the author.
       if (a === role) return Math.max(lag, this.behind(author, b));
       if (b !== role) return lag;
+      // No role lags behind the receiver by more than it lags behind the author.
       return Math.min(lag, a === author ? 0 : this.behind(a, author));
     });
   }

@@ -86,10 +86,13 @@ type Found<Code> = Map<
  * member, and checks the deadlines of those sends. The `"all"` walk covers the other members too,
  * and skips those deadlines.
  */
-type Follows = "selected" | "all";
+type TrackedMembers = "selected" | "all";
 
-/** A step with `failover` fails after this many times its `within`. */
-const FAILOVER_SPANS = 3;
+/**
+ * A step with `failover` can take this many times its `within`: once for the event, and twice for
+ * the vote on whether it counts.
+ */
+const FAILOVER_WITHIN_FACTOR = 3;
 
 /**
  * Follows the steps in order, updates how far each role can lag behind each other, and collects in
@@ -97,9 +100,9 @@ const FAILOVER_SPANS = 3;
  */
 class TimeWalk<Code> {
   readonly found: Found<Code>;
-  readonly #follows: Follows;
+  readonly #follows: TrackedMembers;
 
-  constructor(follows: Follows, found: Found<Code> = new Map()) {
+  constructor(follows: TrackedMembers, found: Found<Code> = new Map()) {
     this.#follows = follows;
     this.found = found;
   }
@@ -137,6 +140,7 @@ class TimeWalk<Code> {
         );
         const end = ends.reduce<Lags | undefined>((all, each) => each.or(all), undefined);
         if (!isRace(step)) return end;
+        // The roles of a race wait for the arbiter to announce the winner.
         const arbiter = playerOf(step.first, context);
         return rolesIn(step, context.roles).reduce(
           (now, role) => now?.receive(playerOf(role, context), arbiter),
@@ -160,8 +164,8 @@ class TimeWalk<Code> {
   #afterLoop(step: Rec<Code>, lags: Lags, context: WalkContext): Lags | undefined {
     // A bound that is not a literal can be any number. In a callee, though, the caller sets it
     // through the params, so only the first iteration is certain.
-    const unknown = context.name === undefined ? Infinity : 1;
-    const maxIterations = typeof step.atMost === "number" ? step.atMost : unknown;
+    const assumedBound = context.name === undefined ? Infinity : 1;
+    const maxIterations = typeof step.atMost === "number" ? step.atMost : assumedBound;
     const iterationsToSettle = context.roles.length ** 2 + 1;
     let start = lags;
     for (let turn = 1; ; turn += 1) {
@@ -259,6 +263,7 @@ class TimeWalk<Code> {
       roles.reduce((now, role) => now.receive(role, author), before);
     const spanOf = (role: string): number =>
       (numberOf(step.within) ?? 0) + context.delayAt([step.label], role);
+    // Only the selected member waits. The `"selected"` walk checks its deadline.
     if ("toOnly" in step && this.#follows === "all") {
       const family = playerOf(step.to, context);
       if (step.onTimeout === undefined) return lags.receiveAtOne(family, author);
@@ -296,8 +301,10 @@ class TimeWalk<Code> {
     context: WalkContext,
     author = ownerOf(step) ?? "",
   ): void {
+    // The header's `within` already allows for the author's lag, and the other two have no length
+    // to compare.
     if ("isHeadWithin" in step || "until" in step || "interrupts" in step) return;
-    const spans = "failover" in step ? FAILOVER_SPANS : 1;
+    const spans = "failover" in step ? FAILOVER_WITHIN_FACTOR : 1;
     const literalWithin = numberOf(step.within);
     const within = literalWithin === undefined ? undefined : spans * literalWithin;
     const by = playerOf(author, context);
@@ -321,6 +328,7 @@ class TimeWalk<Code> {
   }
 }
 
+/** Returns the role of the outermost choreography that plays `role`. */
 function playerOf(role: string, { players }: WalkContext): string {
   return players[role] ?? role;
 }

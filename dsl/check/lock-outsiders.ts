@@ -62,6 +62,8 @@ class OutsiderWalk<Code> {
   #after(step: GlobalStep<Code>, before: Outsiders): Outsiders {
     if (isEventStep(step)) {
       const after = this.#recordIfEarly(step, step.by, before);
+      // A receiver that can time out, or that is not the selected member, continues without the
+      // message.
       if (step.onTimeout !== undefined || "toOnly" in step) return after;
       return after.filter(({ role }) => !receiversOf(step, this.#roles).includes(role));
     }
@@ -76,6 +78,7 @@ class OutsiderWalk<Code> {
         const end = this.sequence(step.steps, before);
         const added = this.#agains.get(step.label)?.filter((each) => !has(before, each)) ?? [];
         this.#agains.delete(step.label);
+        // If an iteration leaves new outsiders for the next one, walk the loop again with them.
         return added.length === 0 ? end : this.#after(step, distinct([...before, ...added]));
       }
       case "again":
@@ -83,7 +86,9 @@ class OutsiderWalk<Code> {
         return [];
       case "parallel": {
         const ends = step.blocks.map(({ steps }) => this.sequence(steps, before));
+        // Any one block can win a race, so the outsiders of every block remain.
         if (step.first !== undefined) return distinct(ends.flat());
+        // All blocks run, so an earlier outsider remains only if no block informs it.
         const remains = (each: Outsider): boolean => ends.every((end) => has(end, each));
         return distinct(ends.flat().filter((each) => !before.includes(each) || remains(each)));
       }

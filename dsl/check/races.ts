@@ -137,8 +137,8 @@ function misplacedInterrupts<Code>(steps: Steps<Code>): readonly Problem<Code>[]
 }
 
 /**
- * Checks the messages with `interrupts`, which have no deadline of their own: some block must have
- * none, and the arbiter must see each one.
+ * Checks the interrupts of a race, which are messages without a deadline of their own. At least one
+ * block must begin without one, and the arbiter must see each.
  */
 function unusableInterrupts<Code>(race: Race<Code>): readonly Problem<Code>[] {
   const { label, first: role, blocks } = race;
@@ -246,7 +246,8 @@ function readOutside<Code>(race: Race<Code>, all: Steps<Code>): readonly Problem
 }
 
 /**
- * Returns a structural key of a race, which identifies its copies in several branches of a choice.
+ * Returns a key that is equal for the copies of a race in several branches of a choice. It covers
+ * the verbs, labels and roles, and how often a step can run in the race (`strideOf`).
  */
 function structuralKey(race: Race<unknown>): string {
   return JSON.stringify(

@@ -80,7 +80,7 @@ export const eventWithSchema = Object.freeze({
 });
 
 /** The error for a loop that has both `atMost` and `until`. */
-export const boundedStream = Object.freeze({
+export const atMostWithUntil = Object.freeze({
   what: "a recursion that runs until it is cancelled has no bound",
   todo: "Remove atMost or until",
 });
@@ -125,9 +125,9 @@ export type DeadlineFaultOr<Option extends keyof Exclusive, Given, Else> = [
   Given & keyof Exclusive[Option],
 ] extends [never]
   ? Else
-  : Exclusion<Exclusive[Option], Given, Option>;
+  : ConflictMessage<Exclusive[Option], Given, Option>;
 
-type Exclusion<Reasons, Other, Option extends string> = Other extends keyof Reasons & string
+type ConflictMessage<Reasons, Other, Option extends string> = Other extends keyof Reasons & string
   ? `${Reasons[Other] & string}: leave out ${Other} or ${Option}`
   : never;
 

@@ -40,6 +40,7 @@ import { Span } from "./span.ts";
 
 type Time<Code> = Span<AmountCode<Code>>;
 type RoleDrift<Code> = Drift<AmountCode<Code>>;
+/** A `call`, `acquire` or `release` step. */
 type CallStep = Extract<GlobalStep<unknown>, { readonly callee: Callee }>;
 
 /**
@@ -110,7 +111,8 @@ interface Frame<Code> {
   readonly exits: Map<string, RoleDrift<Code>>;
   /**
    * The roles that take part in the enclosing optional call, if there is one. A call is optional if
-   * the caller continues when it fails (`onAbort`, `each`).
+   * the caller continues when it fails (`onAbort`, `each`). While this is set, every point at which
+   * the callee can fail is recorded under `FAILED`.
    */
   readonly failing?: readonly string[];
   /**
@@ -193,17 +195,18 @@ class DelayWalk<Code> {
     scope: Scope<Code>,
     lags?: StepLag[],
   ): Delays<Code> {
-    const timed = [steps, ...calleesIn(steps).map((callee) => callee.steps)]
+    const stepsAffectingDelays = [steps, ...calleesIn(steps).map((callee) => callee.steps)]
       .flatMap((each) => allSteps(each))
       .filter(
         (step) => "isHeadWithin" in step || isRace(step) || "onAbort" in step || "each" in step,
       );
     const players = new Map(Object.keys(roles).map((role) => [role, role]));
     const start = { scope, path: [], players, inherited: (): Time<Code> => Span.of(0) };
-    const hasOptionalSteps = timed.some(
+    const hasOptionalSteps = stepsAffectingDelays.some(
       (step) => "onTimeout" in step || "onAbort" in step || "each" in step,
     );
-    let needsRound = timed.some((step) => "isHeadWithin" in step || isRace(step));
+    // Only a step with the header's `within`, or a race, gets a delay.
+    let needsRound = stepsAffectingDelays.some((step) => "isHeadWithin" in step || isRace(step));
     for (let round = 0; needsRound; round += 1) {
       const found = new Map(this.#delaysSoFar);
       const frame = { ...start, exits: new Map(), found };
@@ -213,9 +216,9 @@ class DelayWalk<Code> {
       );
       // Optional steps in a loop can lengthen each other without bound. Mark the delays that still
       // grow as not computable.
-      if (round > timed.length)
+      if (round > stepsAffectingDelays.length)
         for (const [key, delay] of grown) found.set(key, { ...delay, span: opaqueSpan(key) });
-      needsRound = hasOptionalSteps && grown.length > 0 && round <= timed.length;
+      needsRound = hasOptionalSteps && grown.length > 0 && round <= stepsAffectingDelays.length;
       this.#delaysSoFar = found;
     }
     if (lags !== undefined)
@@ -340,10 +343,10 @@ class DelayWalk<Code> {
     const within = maxDurationOf(step, step.within, frame);
     const maxWait = (role: string): Time<Code> =>
       receivers.includes(role) ? withDelay(within, this.#delayAt(path, role)) : within;
-    const timed = { step, author, receivers, within, maxWait };
+    const stepsAffectingDelays = { step, author, receivers, within, maxWait };
     if (frame.failing !== undefined)
-      recordExit(frame, FAILED, afterFailure(drift, timed, frame.failing));
-    if (step.verb !== "abort") return afterEvent(drift, timed);
+      recordExit(frame, FAILED, afterFailure(drift, stepsAffectingDelays, frame.failing));
+    if (step.verb !== "abort") return afterEvent(drift, stepsAffectingDelays);
     recordExit(
       frame,
       ABORTED,
@@ -394,6 +397,8 @@ class DelayWalk<Code> {
       for (const role of receivers)
         this.#recordDelay({ path, role, span: drift.behind(author, role).plus(length) }, frame);
     }
+    // The arbiter's announcement is no step of the choreography, so it is modelled as a broadcast
+    // after each block.
     const step = {
       verb: "broadcast",
       label,
@@ -454,6 +459,8 @@ class DelayWalk<Code> {
     frame: Frame<Code>,
   ): RoleDrift<Code> | undefined {
     const inner = { ...frame, scope: inLoop(rec, frame.scope) };
+    // `elsewhere` replaces amounts that depend on `turn` by their largest value, because `turn`
+    // refers to another loop on each side of this boundary.
     const start = driftInLoop(drift.elsewhere(), {
       key: [...frame.path, rec.label].join(" "),
       atMost: Span.of(inner.scope.turns),

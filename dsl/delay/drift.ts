@@ -7,38 +7,45 @@
 import { Span } from "./span.ts";
 
 /** Maps each role to `"one"` for a single device, or `"many"` for a family. */
-type Kinds = Readonly<Record<string, "one" | "many">>;
+type RoleKinds = Readonly<Record<string, "one" | "many">>;
 /** Computes the new bound on how much later `a` can be than `b`, from the current bound `span`. */
 type Entry<Leaf> = (a: string, b: string, span: Span<Leaf>) => Span<Leaf>;
 
-/** The timing of one message step, which has a single event or one for each member of a family. */
+/**
+ * The timing of one message step, as `Drift.arrive` needs it. The step has a single event, or
+ * several if a family sends or receives. Times are compared with the moment at which its last event
+ * is written.
+ */
 export interface Arrival<Leaf> {
   readonly author: string;
   readonly receivers: readonly string[];
-  /** True if the receivers wait for every device of the author's role. */
+  /**
+   * True if no receiver can leave the step before every device of the author's role has reached it.
+   * False for an M-of-N wait, a sender that is one member of a family, and `toOnly`.
+   */
   readonly isComplete: boolean;
   /**
-   * The roles that the step holds up until its last event at the latest: normally its author and
-   * its receivers.
+   * The roles that may leave the step as late as its last event: normally its author and its
+   * receivers. Every other role skips the step.
    */
   readonly moved: readonly string[];
   /**
-   * Returns the head start that `role` can have: how long before the step's last event it may
-   * already have continued.
+   * Returns how long before the step's last event `role` may already have left the step. It is 0
+   * for a role that must wait for that event.
    */
   readonly lead: (role: string) => Span<Leaf>;
 }
 
 /**
- * An immutable matrix of those bounds. `Leaf` is the type of an amount (a timeout or a count) as a
- * script writes it.
+ * An immutable matrix that bounds, for each pair of roles, how much later one can be than the
+ * other. `Leaf` is the type of an amount (a timeout or a count) as a script writes it.
  */
 export class Drift<Leaf> {
-  readonly #kinds: Kinds;
+  readonly #kinds: RoleKinds;
   readonly #behind: ReadonlyMap<string, ReadonlyMap<string, Span<Leaf>>>;
 
   /** Builds the matrix from `entry`. Without `entry`, all roles start at the same time. */
-  constructor(kinds: Kinds, entry?: (a: string, b: string) => Span<Leaf>) {
+  constructor(kinds: RoleKinds, entry?: (a: string, b: string) => Span<Leaf>) {
     const roles = Object.keys(kinds);
     const at = (a: string, b: string): Span<Leaf> =>
       entry === undefined || (a === b && kinds[a] === "one") ? Span.of(0) : entry(a, b);
@@ -58,6 +65,7 @@ export class Drift<Leaf> {
     return this.#kinds[role] === "many";
   }
 
+  /** Returns every ordered pair of roles, including each role with itself. */
   pairs(): readonly (readonly [string, string])[] {
     const roles = Object.keys(this.#kinds);
     return roles.flatMap((a) => roles.map((b) => [a, b] as const));
@@ -94,17 +102,20 @@ export class Drift<Leaf> {
   /** Returns the drift after `roles` have slept for `length`. */
   sleep(roles: readonly string[], length: Span<Leaf>): Drift<Leaf> {
     return this.map((a, b, span) => {
+      // If only `b` sleeps, `a` catches up with it.
       if (!roles.includes(a)) return roles.includes(b) ? span.minus(length) : span;
       const later = span.plus(length);
       if (!roles.includes(b)) return later;
+      // Both sleep, so a fixed length leaves their distance unchanged. With dates, `minus` cancels
+      // a date that both wait for.
       return later.dates.length === 0 ? span : later.minus(length);
     });
   }
 
   /**
-   * Returns the drift after a required message. Each role in `moved` may have to wait for the
-   * step's last event, while another role has already continued. So its bound against that role
-   * rises to at least that role's head start (`lead`).
+   * Returns the drift after a required message. A role `a` that takes part leaves the step when it
+   * reaches it or when the last event is written, whichever is later. So its bound against `b` is
+   * the larger of `beforeArrival` and `lead(b)`. A role that takes no part has only the first.
    */
   arrive(arrival: Arrival<Leaf>): Drift<Leaf> {
     return this.map((a, b) => {

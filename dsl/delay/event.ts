@@ -46,8 +46,8 @@ export function afterFailure<Leaf>(
 }
 
 /**
- * Returns the timing of a step whose events arrive in time: which roles it holds up, and how long
- * before its last event each role can continue (`lead`).
+ * Returns the timing of a step whose events arrive in time: the roles that take part, and how long
+ * before its last event each role may have left the step (`lead`).
  */
 function arrivalTiming<Leaf>(drift: Drift<Leaf>, timed: TimedStep<Leaf>): Arrival<Leaf> {
   const { step, author, receivers, within } = timed;
@@ -55,22 +55,31 @@ function arrivalTiming<Leaf>(drift: Drift<Leaf>, timed: TimedStep<Leaf>): Arriva
   const isAwaitedByAll = !("toOnly" in step);
   const isComplete =
     isAwaitedByAll && (!drift.isFamily(author) || ("atLeast" in step && step.atLeast === "all"));
-  const hasSeparateEvents = hasOwnEvents(drift, timed);
+  const hasSeparateEvents = hasEventPerReceiver(drift, timed);
   /** Returns a bound on the time from when `b` reaches the step until its last event is written. */
   const untilLastEvent = (b: string): Span<Leaf> => {
-    const byAuthor = drift.behind(author, b).plus(within);
-    if (usesHeaderWithin || receivers.length === 0) return byAuthor;
+    const authorDeadline = drift.behind(author, b).plus(within);
+    if (usesHeaderWithin || receivers.length === 0) return authorDeadline;
     // The header's `within` counts from when the author reaches the step, but a step's own counts
-    // from when a receiver does.
-    const byReceivers = receivers
+    // from when a receiver does. An event that is in time for all receivers precedes the earliest
+    // of their deadlines.
+    const firstReceiverDeadline = receivers
       .map((role) => drift.behind(role, b).plus(timed.maxWait(role)))
       .reduce((x, y) => x.min(y));
-    return hasSeparateEvents && !isComplete ? byReceivers.max(byAuthor) : byReceivers;
+    // An event that no receiver waits for can be written after the receivers have left.
+    return hasSeparateEvents && !isComplete
+      ? firstReceiverDeadline.max(authorDeadline)
+      : firstReceiverDeadline;
   };
   const lead = (b: string): Span<Leaf> => {
+    // A single author leaves when it has written the last event. Any other role that receives
+    // nothing can leave as soon as it reaches the step.
     if (!receivers.includes(b))
       return b === author && !drift.isFamily(b) ? Span.of(0) : untilLastEvent(b);
+    // Receivers that wait for the same event leave together.
     if (!hasSeparateEvents) return Span.of(0);
+    // A receiver's own event may be the first. If it waits for all authors, they have all reached
+    // the step by then, and have the header's `within` to write the rest.
     return usesHeaderWithin && isComplete ? within : untilLastEvent(b);
   };
   return { author, receivers, isComplete, moved: [author, ...receivers], lead };
@@ -84,13 +93,19 @@ function arrivalTiming<Leaf>(drift: Drift<Leaf>, timed: TimedStep<Leaf>): Arriva
 function afterOptional<Leaf>(drift: Drift<Leaf>, timed: TimedStep<Leaf>): Drift<Leaf> {
   const { author, receivers, maxWait, within } = timed;
   const arrival = arrivalTiming(drift, timed);
-  const hasSeparateEvents = hasOwnEvents(drift, timed);
+  const hasSeparateEvents = hasEventPerReceiver(drift, timed);
   const isSoleAuthor = (role: string): boolean => role === author && !drift.isFamily(role);
+  /**
+   * Returns whether `role` is the single author, or waits for the same event as the other
+   * receivers.
+   */
   const sharesEvent = (role: string): boolean =>
     isSoleAuthor(role) || (receivers.includes(role) && !hasSeparateEvents);
   return drift.map((a, b, span) => {
+    // A role that skips the step loses no time.
     if (a !== author && !receivers.includes(a)) return span;
     const afterFullWait = span.plus(maxWait(a));
+    /** True if `b` waits for an event that `a` writes. */
     const isAwaitedAuthor = isSoleAuthor(a) && receivers.includes(b) && !("toOnly" in timed.step);
     if (!sharesEvent(b) && !isAwaitedAuthor) return afterFullWait;
     return drift
@@ -101,7 +116,10 @@ function afterOptional<Leaf>(drift: Drift<Leaf>, timed: TimedStep<Leaf>): Drift<
 }
 
 /** Returns whether each receiver gets a separate event, and so may continue at a different time. */
-function hasOwnEvents<Leaf>(drift: Drift<Leaf>, { step, receivers }: TimedStep<Leaf>): boolean {
+function hasEventPerReceiver<Leaf>(
+  drift: Drift<Leaf>,
+  { step, receivers }: TimedStep<Leaf>,
+): boolean {
   return (
     step.verb === "distribute" ||
     (step.verb === "send" && receivers.some((role) => drift.isFamily(role)))

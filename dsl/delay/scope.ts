@@ -98,7 +98,9 @@ function factorOf<Code>(amount: unknown, scope: Scope<Code>): number | Factor<Am
   // The caller's script cannot evaluate a callee's amounts, because they depend on params that are
   // computed during the session.
   if (calls.length > 0 || !scope.isOwn(amount)) return { key, weight: ASSUMED_EPOCHS, elsewhere };
+  // A parameter's name has the same value in every iteration.
   if (typeof amount === "string") return { key, written: amount, weight: ASSUMED_EPOCHS };
+  // The script computes the function's largest value over the iterations of the innermost loop.
   const written = {
     largest: amount,
     turns: typeof turns === "number" ? turns : (turns.written ?? 1),

@@ -14,7 +14,10 @@ import { present } from "../support/defined-fields.ts";
 export interface Factor<Leaf> {
   /** Identifies the amount. Factors with the same key have the same value. */
   readonly key: string;
-  /** The factor as a script writes it. Absent if a script cannot evaluate it. */
+  /**
+   * The expression with which a generated script computes the factor in a session. Absent if a
+   * script cannot evaluate it.
+   */
   readonly written?: Delay<Leaf>;
   /**
    * The length of a literal duration such as `"30s"`. Durations stay separate factors, because each
@@ -22,15 +25,17 @@ export interface Factor<Leaf> {
    */
   readonly seconds?: number;
   /**
-   * For a factor that depends on the current iteration or call, a bound that holds in any other.
+   * For a factor that depends on the current iteration or call, an upper bound to use in its place
+   * once the analysis has left that iteration or call.
    */
   readonly elsewhere?: Factor<Leaf>;
   /** An estimate of the factor's size, used to choose the tighter of two valid bounds. */
   readonly weight: number;
 }
 
-/** A product of symbolic factors with the coefficient `times`, which can be negative. */
+/** One term of a polynomial, such as `2 × rounds × within`. */
 interface Term<Leaf> {
+  /** The numeric coefficient, which can be negative. Without factors, it is a number of epochs. */
   readonly times: number;
   readonly factors: readonly Factor<Leaf>[];
 }
@@ -38,8 +43,9 @@ interface Term<Leaf> {
 /** A polynomial. Each term is stored under the sorted keys of its factors. */
 type Sum<Leaf> = ReadonlyMap<string, Term<Leaf>>;
 
-/** The date of a step with `until`. */
+/** Stands for the date of a step with `until`, whose value is known only in a session. */
 export interface DateMark {
+  /** Identifies the date, across callees too. */
   readonly key: string;
   /**
    * The date's name in the script's `dates`. Absent for a callee's date, which the caller's script
@@ -48,7 +54,10 @@ export interface DateMark {
   readonly name?: string;
   /** The keys of the loops around the step, outermost first. */
   readonly loops: readonly string[];
-  /** The key of a loop, set if the date belongs to an earlier iteration of that loop. */
+  /**
+   * The key of a loop, set if this is the date that an earlier iteration of that loop computed,
+   * which may differ from the current iteration's.
+   */
   readonly earlier?: string;
 }
 
@@ -89,6 +98,7 @@ export class Span<Leaf> {
     this.#sums = kept.length > MAX_SUMS ? [kept.reduce(termwiseMax)] : kept;
   }
 
+  /** Returns the span of a number of epochs, or of one symbolic factor. */
   static of<Leaf>(amount: number | Factor<Leaf>): Span<Leaf> {
     const term =
       typeof amount === "number" ? { times: amount, factors: [] } : { times: 1, factors: [amount] };
@@ -104,7 +114,11 @@ export class Span<Leaf> {
     return this.#dates.map(([date]) => date);
   }
 
-  /** Returns this span followed by `other`. The order matters if either has dates. */
+  /**
+   * Returns this span followed by `other`. The order matters if either has dates: `other` extends
+   * the time after this span's dates, but a date in `other` is not moved by the time spent before
+   * it.
+   */
   plus(other: Span<Leaf>): Span<Leaf> {
     return new Span(
       this.#sums.flatMap((a) => other.#sums.map((b) => addSums(a, b, 1))),
@@ -116,19 +130,24 @@ export class Span<Leaf> {
   }
 
   /**
-   * Returns an upper bound on this span minus `other`. A date that both spans wait for cancels out.
+   * Returns an upper bound on this span minus `other`. A date that both spans wait for cancels out,
+   * and leaves the difference of their times after it.
    */
   minus(other: Span<Leaf>): Span<Leaf> {
+    /**
+     * Subtracting any one sum of `other` gives an upper bound, so this picks the one that is
+     * probably tightest.
+     */
     const smallestDifference = (a: Sum<Leaf>): Sum<Leaf> =>
       other.#sums
         .map((b) => difference(a, b))
         .reduce((best, each) => (positiveWeight(each) < positiveWeight(best) ? each : best));
-    const behind = this.#dates.flatMap(([date, span]) => {
+    const afterSharedDates = this.#dates.flatMap(([date, span]) => {
       const theirs = spanAfterDate(other.#dates, date);
       return theirs === undefined ? [] : span.minus(theirs).#sums;
     });
     return new Span(
-      [...this.#sums.map(smallestDifference), ...behind],
+      [...this.#sums.map(smallestDifference), ...afterSharedDates],
       this.#dates.filter(([date]) => spanAfterDate(other.#dates, date) === undefined),
     );
   }
@@ -207,7 +226,11 @@ export class Span<Leaf> {
     return new Span([this.#sums.filter((sum) => !isAtMost(sum, none)).reduce(termwiseMax, none)]);
   }
 
-  /** Returns a bound that also holds in another loop iteration, or after the current call. */
+  /**
+   * Returns a bound that also holds in another loop iteration, or after the current call. Each
+   * factor that depends on the position is replaced by its upper bound. A negative term with such a
+   * factor is dropped, since that replacement would lower the sum.
+   */
   elsewhere(): Span<Leaf> {
     const dependsOnPosition = ({ factors }: Term<Leaf>): boolean =>
       factors.some(({ elsewhere }) => elsewhere !== undefined);
@@ -306,8 +329,9 @@ function termwiseMax<Leaf>(a: Sum<Leaf>, b: Sum<Leaf>): Sum<Leaf> {
 }
 
 /**
- * Returns whether `a ≤ b` term by term, except that a longer literal duration can cover a shorter
- * one. This is the hot path of the delay analysis.
+ * Returns whether `a ≤ b` for all values of the amounts. It compares the coefficients term by term,
+ * except that each extra literal duration in `b` can cover one shorter duration in `a`, as in
+ * `"30s" ≤ "5m"`. This is the hot path of the delay analysis.
  */
 function isAtMost<Leaf>(a: Sum<Leaf>, b: Sum<Leaf>): boolean {
   if (a === b) return true;
@@ -320,6 +344,8 @@ function isAtMost<Leaf>(a: Sum<Leaf>, b: Sum<Leaf>): boolean {
       if (seconds > 0) durations.push([seconds, times]);
       else if (times < 0) return false;
     }
+  // From the longest duration down, `spare` counts those of `b` that have not yet covered one of
+  // `a`.
   let spare = 0;
   return durations.toSorted(([x], [y]) => y - x).every(([, times]) => (spare += times) >= 0);
 }

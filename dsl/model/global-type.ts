@@ -94,7 +94,7 @@ export interface HeadType {
    * `within`.
    */
   readonly supplies: Supplied<string>;
-  /** The standard context of a role's action, without step values. */
+  /** The standard context of a role's action (`ActionContext`), without step values. */
   readonly own: unknown;
   /** The part of `own` that is the same on every device. */
   readonly common: unknown;
@@ -102,9 +102,9 @@ export interface HeadType {
 }
 
 /**
- * Maps each option of a message to the roles that `by` can name with it. A verb indexes it by all
- * the options that the author wrote, so `by` accepts a family only if one of them is `only` or
- * unknown.
+ * Maps each option of a message to the roles that `by` can name with it: the single-device roles
+ * `Ones`, or `Families`. A verb indexes it by all the options that the author wrote, so `by`
+ * accepts a family only if one of them is `only` or unknown.
  */
 interface Writers<Ones, Families> {
   readonly [unknownOption: string]: Ones | Families | NeedsOnly<Families>;

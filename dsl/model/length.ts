@@ -123,8 +123,9 @@ function sumText(sum: Polynomial): string {
 }
 
 /**
- * Returns whether devices confirm to each other which events they counted before the session ends.
- * With only two devices, a receiver has nobody to compare with.
+ * Returns whether the session ends with a confirmation, in which devices compare the events that
+ * they counted, to detect a sender that equivocated. With only two devices, a receiver has nobody
+ * to compare with.
  */
 function needsConfirmation(roles: GlobalType<unknown>["roles"]): boolean {
   return Object.keys(roles).length > 2 || Object.values(roles).includes("many");
@@ -132,11 +133,11 @@ function needsConfirmation(roles: GlobalType<unknown>["roles"]): boolean {
 
 /**
  * Returns the worst-case durations of the paths through `steps`, which start at the time `since`.
- * `confirms` is true if devices confirm events to each other before the session ends.
+ * `hasConfirmation` is the result of `needsConfirmation`.
  */
 function lengthsThrough(
   steps: Steps<unknown>,
-  confirms: boolean,
+  hasConfirmation: boolean,
   since: Polynomial = zero,
 ): PathLengths {
   let on: Polynomial | undefined = since;
@@ -144,7 +145,7 @@ function lengthsThrough(
   for (const step of steps) {
     if (on === undefined) break;
     const start: Polynomial = on;
-    const lengths = lengthsOfStep(step, confirms);
+    const lengths = lengthsOfStep(step, hasConfirmation);
     const back = new Map([...lengths.back].map(([label, path]) => [label, plus(start, path)]));
     ends = joinAlternatives(ends, { on: undefined, back, over: plus(start, lengths.over) });
     on = lengths.on && plus(start, lengths.on);
@@ -152,8 +153,8 @@ function lengthsThrough(
   return { ...ends, on };
 }
 
-function lengthsOfStep(step: GlobalStep<unknown>, confirms: boolean): PathLengths {
-  if (isEventStep(step)) return lengthsOfMessage(step, confirms);
+function lengthsOfStep(step: GlobalStep<unknown>, hasConfirmation: boolean): PathLengths {
+  if (isEventStep(step)) return lengthsOfMessage(step, hasConfirmation);
   switch (step.verb) {
     case "wait":
       return {
@@ -166,13 +167,13 @@ function lengthsOfStep(step: GlobalStep<unknown>, confirms: boolean): PathLength
       return { ...noPaths, back: new Map([[step.label, zero]]) };
     case "choice":
     case "parallel":
-      return lengthsOfParts(partsOf(step), confirms);
+      return lengthsOfParts(partsOf(step), hasConfirmation);
     case "rec":
-      return lengthsOfLoop(step, confirms);
+      return lengthsOfLoop(step, hasConfirmation);
     case "call":
     case "acquire":
     case "release":
-      return lengthsOfCall(step, confirms);
+      return lengthsOfCall(step, hasConfirmation);
     default:
       return { ...noPaths, on: zero };
   }
@@ -182,11 +183,11 @@ function lengthsOfStep(step: GlobalStep<unknown>, confirms: boolean): PathLength
  * Returns the worst case over branches or blocks. An interrupting block can start as late as the
  * end of the other blocks.
  */
-function lengthsOfParts(parts: readonly Branch<unknown>[], confirms: boolean): PathLengths {
+function lengthsOfParts(parts: readonly Branch<unknown>[], hasConfirmation: boolean): PathLengths {
   const through = (interrupts: boolean, since: Polynomial): PathLengths =>
     parts
       .filter((part) => isInterrupting(part) === interrupts)
-      .map(({ steps }) => lengthsThrough(steps, confirms, since))
+      .map(({ steps }) => lengthsThrough(steps, hasConfirmation, since))
       .reduce(joinAlternatives, noPaths);
   const others = through(false, zero);
   return joinAlternatives(others, through(true, upperBound(others.on ?? zero, others.over)));
@@ -204,7 +205,7 @@ function timeUntilDate(step: GlobalStep<unknown>): Polynomial | undefined {
  * Returns the durations of a message step. If devices confirm the event to each other, the
  * confirmations can take another `within`.
  */
-function lengthsOfMessage(step: EventStep<unknown>, confirms: boolean): PathLengths {
+function lengthsOfMessage(step: EventStep<unknown>, hasConfirmation: boolean): PathLengths {
   const within = timeUntilDate(step) ?? amountTerm(step.within, `within of '${step.label}'`);
   if ("failover" in step) {
     // The failover vote can add twice `within`, and its outcome is confirmed like any agreed event.
@@ -213,7 +214,7 @@ function lengthsOfMessage(step: EventStep<unknown>, confirms: boolean): PathLeng
   }
   const isSeenByAll =
     step.verb === "broadcast" || (step.verb === "collect" && step.atLeast === "all");
-  const awaitsConfirmation = confirms && isSeenByAll && step.onTimeout === undefined;
+  const awaitsConfirmation = hasConfirmation && isSeenByAll && step.onTimeout === undefined;
   return { ...noPaths, on: within, over: awaitsConfirmation ? plus(within, within) : within };
 }
 
@@ -221,12 +222,13 @@ function lengthsOfMessage(step: EventStep<unknown>, confirms: boolean): PathLeng
  * Returns the durations of a loop, in which every iteration but the last takes the longest path to
  * `again`.
  */
-function lengthsOfLoop(step: Rec<unknown>, confirms: boolean): PathLengths {
-  const { on, back, over } = lengthsThrough(step.steps, confirms);
+function lengthsOfLoop(step: Rec<unknown>, hasConfirmation: boolean): PathLengths {
+  const { on, back, over } = lengthsThrough(step.steps, hasConfirmation);
   const again = back.get(step.label);
   const outer = new Map([...back].filter(([label]) => label !== step.label));
   if (again === undefined) return { on, back, over };
   const most = numberOf(step.atMost);
+  // A symbolic bound counts in full, because the polynomials have no negative terms.
   const before =
     most === undefined
       ? times(again, amountTerm(step.atMost, `atMost of '${step.label}'`))
@@ -244,12 +246,13 @@ function lengthsOfLoop(step: Rec<unknown>, confirms: boolean): PathLengths {
  */
 function lengthsOfCall(
   step: Extract<GlobalStep<unknown>, { verb: "call" | "acquire" | "release" }>,
-  confirms: boolean,
+  hasConfirmation: boolean,
 ): PathLengths {
   const { name, steps } = step.callee;
-  const { on, over } = lengthsThrough(steps, confirms);
+  const { on, over } = lengthsThrough(steps, hasConfirmation);
   const ofCallee = (sum: Polynomial): Polynomial =>
     new Map([...sum].map(([key, count]) => [key === "" ? key : `${key} of ${name}`, count]));
+  // Only a call with `each` has a `within`.
   if (step.verb === "call" && step.within !== undefined) {
     const longest = upperBound(
       amountTerm(step.within, `within of '${step.label}'`),
