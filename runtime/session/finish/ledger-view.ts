@@ -52,7 +52,10 @@ export class LedgerView {
   readonly over: ReadonlySet<string>;
   /** The number of the session's events. */
   readonly size: number;
-  /** The branches that this host's roles have taken at choices by everyone, if they may be used. */
+  /**
+   * The branches that this host's roles have taken at choices by everyone, which each role computes
+   * for itself without a message. Absent if only the ledger may be read.
+   */
   readonly #choices: SharedChoices | undefined;
   /** The events with a complete causal past, by label and iteration. */
   readonly #events = new Map<string, Map<number, SignedEvent[]>>();
@@ -123,7 +126,10 @@ export class LedgerView {
       .slice(0, 1);
   }
 
-  /** Returns the sessions of a call by iteration, or `undefined` if the ledger cannot list them. */
+  /**
+   * Returns the nested sessions of a call by iteration, or `undefined` if the ledger has no `state`
+   * that lists its sessions.
+   */
   callees(label: string): ReadonlyMap<number, readonly LedgerView[]> | undefined {
     const {
       ledger,

@@ -120,12 +120,20 @@ class BackwardWalk {
     });
   }
 
+  /**
+   * Summarises a message followed by `next`. With `only`, the message is not certain, because
+   * another member of the family may be selected to send it.
+   */
   #write({ label, only }: EventWrite, next: Remaining): Remaining {
     if (label === this.#sent.at(-1)) this.afterLast.push(next);
     if (this.#over.has(label)) return next;
     return only === undefined ? SENDING : { ...next, mayAct: true, maySend: true };
   }
 
+  /**
+   * Summarises a race followed by `next`. The arbiter, the role that decides the race, must record
+   * the winner. Another role may have work left only in its `trailingBlocks`.
+   */
   #race(node: RaceNode, next: Remaining, loops: Loops): Remaining {
     const isArbiter = node.first === this.#role;
     const marks = isArbiter ? [wonStep(node.label)] : raceMarks(node, this.#role);
@@ -143,7 +151,7 @@ class BackwardWalk {
     blocks: readonly ScriptBody[],
     next: Remaining,
     loops: Loops,
-    weaken = (left: Remaining): Remaining => left,
+    weaken = (work: Remaining): Remaining => work,
   ): Remaining {
     const parts = blocks.map((block) => {
       const labels = new Set<string | undefined>(progressMarks(block, this.#role));
@@ -173,8 +181,10 @@ export function isAction(node: LocalStep): boolean {
 }
 
 /**
- * Summarises a path that ends in an abort step. Unless the label is in `over`, the path counts as
- * unfinished work, although only the aborting role has a record to send.
+ * Summarises a path that ends in an abort step. It counts as a message that must still come, since
+ * the session cannot complete on this path. Only the aborting role sends the record, so `maySend`
+ * is false for the others.
+ * @param over the labels of the steps that nobody waits for any more, which are not work
  */
 export function remainingAtAbort(
   { instruction, label }: NodeOf<"Abort" | "AwaitAbort">,
@@ -243,8 +253,8 @@ function trailingBlocks({ blocks, trailing = [] }: RaceNode): readonly ScriptBod
 }
 
 /** Summarises work that may or may not happen. */
-export function perhaps(left: Remaining): Remaining {
-  return either([left, NOTHING]);
+export function perhaps(work: Remaining): Remaining {
+  return either([work, NOTHING]);
 }
 
 /** Summarises alternative paths, of which one is taken. */

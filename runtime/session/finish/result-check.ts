@@ -3,10 +3,15 @@
  * static analysis sees every source of difference, such as a library's version, a locale or a time
  * zone.
  *
- * Each role's confirmation record holds a *commitment*: a hash of those values that every release
- * computes alike. That hash is coarse. It omits the order of Sets and the state of instances, and a
- * role that mutates its own copy changes it. For such values, a role first writes an *exact hash*,
- * which takes precedence if both devices have one.
+ * A role calls `note` for each value that every role computes, `commit` and `writeExact` once its
+ * script has returned, `read` while devices are `missing`, and finally `verdict`. Two hashes are
+ * compared:
+ *
+ * - The *coarse hash*, or commitment, is in the role's confirmation record, and every release
+ *   computes it alike. It omits the order of Sets and the state of class instances, and it changes
+ *   if a role mutates its own copy of a value.
+ * - The *exact hash* covers such values. It has its own record, before the confirmation, and takes
+ *   precedence if the peer has written one.
  *
  * A false commitment cannot be proved false, so it gets no more power than an abort. Only a
  * *required* device, one that the session cannot do without, fails the others by differing. Any
@@ -72,8 +77,9 @@ export class ResultCheck {
   /** The step label of each line in `#computed`. */
   readonly #labels: string[] = [];
   /**
-   * The hashes of the exact description of each computed value, and finally of the result. A
-   * difference in `text` is a disagreement, whereas one only in `detail` is inconclusive.
+   * The parts of the exact hash: one entry for each line of `#computed`, and finally one for the
+   * result. `text` hashes the value's description, and must match. `detail` hashes the state behind
+   * `toJSON` methods, which may be a device's own cache, so a difference there is inconclusive.
    */
   readonly #exact: Pick<Description, "text" | "detail">[] = [];
   /**
@@ -81,7 +87,10 @@ export class ResultCheck {
    * completely.
    */
   readonly #needsExactHash = new Map<string, boolean>();
-  /** True if a peer's exact hash was missing, or differed only in its detail. */
+  /**
+   * True if the exact comparison with some peer was inconclusive: its hash was missing, differed
+   * only in `detail`, or may have differed because a role mutated an instance.
+   */
   #isInexact = false;
   /** The coarse hash that this role has committed to. */
   #hash: Uint8Array = new Uint8Array();
@@ -107,7 +116,10 @@ export class ResultCheck {
     this.#noteExact(call, label, this.#env.computed.describer.describe(detached(value), "after"));
   }
 
-  /** Removes the values of these steps, which another session is to compare, and returns their lines. */
+  /**
+   * Removes the values of these steps from the comparison, and returns their lines. A stream uses
+   * this to carry them into its next segment, a nested session that compares them instead.
+   */
   take(steps: readonly string[]): readonly string[] {
     const places = this.#labels.flatMap((label, at) => (steps.includes(label) ? at : []));
     return places.toReversed().flatMap((at) => this.#remove(at));
@@ -119,6 +131,10 @@ export class ResultCheck {
     return this.#computed.splice(at, 1);
   }
 
+  /**
+   * Adds a value to the exact hash. A value that the coarse hash does not cover, or that can be
+   * mutated, makes writing that hash necessary.
+   */
   #noteExact(call: string, label: string, description: Description): void {
     const { computed } = this.#env;
     const hashOf = (text: string): string =>
@@ -131,7 +147,11 @@ export class ResultCheck {
       );
   }
 
-  /** Writes the exact hash, if any value needs it. Call before the confirmation. */
+  /**
+   * Writes the exact hash, if any value needs it. Call before the confirmation. The hash is
+   * encrypted to the other devices if the commitment is (`sealed`). The entry `touched` warns them
+   * that this role has mutated an instance that a shared computation then returned.
+   */
   *writeExact({ sealed }: Commitment, writer: EventWriter): Task<void> {
     const env = this.#env;
     if (this.#needsExactHash.size === 0) return;
@@ -153,6 +173,7 @@ export class ResultCheck {
     return [...partlyCompared, ...this.#env.computed.uncompared];
   }
 
+  /** Joins the entries of `#exact`, sorted because parallel blocks finish in any order. */
   #description(): Pick<Description, "text" | "detail"> {
     const join = (part: "text" | "detail"): string =>
       this.#exact
@@ -166,6 +187,7 @@ export class ResultCheck {
    * Starts the comparison, and returns this role's commitment. Returns `undefined` if the protocol
    * does not compare results, or if nothing was computed and the signed events determine the
    * result.
+   * @param label the step whose value is the result, if there is one
    * @throws ProtocolError `InvalidInput` for a result that holds a secret
    */
   *commit(result: unknown, label: string | undefined): Task<Commitment | undefined> {
@@ -183,9 +205,11 @@ export class ResultCheck {
     // Sort the lines, because parallel blocks finish in any order.
     const computed = this.#computed.toSorted().join("\n");
     this.#hash = labelled("aura/session/result/v1", session.id, computed, canonicalText(result));
+    // The result's step is compared here, even if its author did not commit to the payload.
     this.#env.computed.uncompared.delete(label ?? "");
     this.#noteExact("result", label ?? "", this.#env.computed.describer.describe(result));
     const commitment = yield* commitmentTo(this.#hash, this.#env);
+    // The hash must stay secret but could be encrypted to nobody, so no peer is compared.
     if (commitment.sealed !== undefined && Object.keys(commitment.sealed).length === 0)
       return commitment;
     this.#peers = Object.keys(session.participants).flatMap((role) => {
@@ -263,11 +287,15 @@ export class ResultCheck {
       return exact === "differs" ? exact : "same";
     const hash = confirmed === undefined ? "none" : yield* committedHash(confirmed, this.#env);
     if (typeof hash !== "string") return equalBytes(hash, this.#hash) ? "same" : "differs";
-    // The peer made no commitment because its schema left the payload unchanged, whereas this
-    // device's schema changed it.
+    // A peer makes no commitment if its result is the signed payload itself. If this role has
+    // committed only because its result is not that payload, as when its schema changed it, the two
+    // differ.
     return hash === "none" && this.#computed.length === 0 ? "differs" : "unknown";
   }
 
+  /**
+   * Returns the peers with this status. Devices that this role has blamed for a fault are ignored.
+   */
   #peersWithStatus(status: Peer["status"]): readonly Peer[] {
     const blamed = new Set(this.#hooks.notices.blamed().map(({ device }) => device));
     return this.#peers.filter((peer) => peer.status === status && !blamed.has(peer.device));

@@ -48,7 +48,10 @@ export interface RoleProgress {
    * the role or aborts the session.
    */
   readonly mustSend: boolean;
-  /** True if the role's abort shows that the session cannot complete. */
+  /**
+   * True if the role has aborted with work left, which shows that the session cannot complete.
+   * After a timeout, only a message that it had to send counts as such work.
+   */
   readonly hasFailed: boolean;
   readonly lastMessage: SignedEvent | undefined;
   /** True if the role has calls, and so may have sent messages in nested sessions too. */
@@ -65,7 +68,7 @@ export interface Role {
  * @param script absent if the session can do without the role's steps, so that only its end counts
  * @param view if given, the role is traced through its loops, choices and calls; otherwise its
  * remaining work is estimated from its last message
- * @param counted selects whether optional messages and calls count as work
+ * @param workFilter selects whether optional messages and calls count as work
  */
 export function progressOf(
   env: ProgressReader,
@@ -73,7 +76,7 @@ export function progressOf(
   device: string,
   script?: Script,
   view?: LedgerView,
-  counted: WorkFilter = "needed",
+  workFilter: WorkFilter = "needed",
 ): RoleProgress {
   const { ledger, session, past } = env;
   const own = { session: session.id, authors: [device] };
@@ -98,7 +101,7 @@ export function progressOf(
     .events(own)
     .filter((event) => marks.has(messageLabel(event.step)) && past.isComplete(event));
   const sent = progress.filter(({ step }) => labels.has(messageLabel(step)));
-  const traced = view && trace(view, script, device, counted);
+  const traced = view && trace(view, script, device, workFilter);
   const { mayAct, maySend, mustAct, mustSend } =
     traced?.left ??
     remainingAfter(
@@ -175,8 +178,8 @@ export function pendingSenders(
 }
 
 /**
- * Returns the families that wait for these senders. If all members of one have aborted, the
- * senders' messages will not come.
+ * Returns the families that wait for a message from one of these senders, and cannot continue
+ * without it. Callers treat the abort of all members of such a family as a failure of the session.
  */
 export function receivingFamilies(
   { session, scripts }: ProgressReader,

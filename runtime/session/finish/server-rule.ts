@@ -1,7 +1,8 @@
 /**
- * Decides when a session on a server is over: as soon as its steps are. Peers exchange
- * confirmations to detect equivocation. A server orders all events, so no client can equivocate
- * through it, and confirmations would add nothing.
+ * Decides when a session on a server is over: as soon as its roles have no step left. In a session
+ * among peers, each device also waits for the others' confirmation records, to detect equivocation.
+ * A server orders all events, so no client can equivocate through it, and that wait would add
+ * nothing.
  */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { SignedEvent } from "../../event/envelope.ts";
@@ -21,7 +22,7 @@ import type { ProgressReader } from "./ledger-view.ts";
 import { withoutIdleSteps } from "./idle-steps.ts";
 import { progressOf } from "./role-progress.ts";
 
-type Served = Pick<RoleEnv, "ledger" | "session" | "hosting">;
+type ServedEnv = Pick<RoleEnv, "ledger" | "session" | "hosting">;
 
 /**
  * Checks whether the session ends with its last step, and not with the confirmations of its
@@ -32,7 +33,7 @@ export function endsWithSteps({ hosting }: Pick<RoleEnv, "hosting">): boolean {
 }
 
 /** Returns the roles that the server plays. If there are any, their outcome is the session's. */
-export function serverRoles({ session: { participants }, hosting }: Served): readonly string[] {
+export function serverRoles({ session: { participants }, hosting }: ServedEnv): readonly string[] {
   return Object.keys(participants).filter((role) => participants[role] === hosting.rule.server);
 }
 
@@ -41,7 +42,7 @@ export function isServer({ device, hosting }: Pick<RoleEnv, "device" | "hosting"
 }
 
 /** Checks whether the server plays every role, so that no other party waits for a record. */
-export function isServerAlone({ session, hosting }: Served): boolean {
+export function isServerAlone({ session, hosting }: ServedEnv): boolean {
   return Object.values(session.participants).every((player) => player === hosting.rule.server);
 }
 
@@ -49,7 +50,7 @@ export function isServerAlone({ session, hosting }: Served): boolean {
  * Returns the host's knowledge of the server's roles beyond the ledger, such as that they have
  * stopped without a record.
  */
-export function serverState({ hosting: { rule } }: Served): ServerState | undefined {
+export function serverState({ hosting: { rule } }: ServedEnv): ServerState | undefined {
   return rule.decider === "server" ? rule.serverState?.() : undefined;
 }
 
@@ -57,7 +58,7 @@ export function serverState({ hosting: { rule } }: Served): ServerState | undefi
  * Returns the recorded outcome of the server's roles: `"completed"`, the error for its clients, or
  * `undefined` while none is recorded. A server without a role counts as completed.
  */
-export function serverEnd(env: Served): "completed" | ProtocolError | undefined {
+export function serverEnd(env: ServedEnv): "completed" | ProtocolError | undefined {
   const roles = rolesPlayedBy(env.session.participants, env.hosting.rule.server ?? "");
   const uncompleted = roles.map((role) => endOnServer(env, role)).filter((end) => !end.isCompleted);
   if (uncompleted.length === 0) return "completed";
@@ -109,16 +110,24 @@ export function areStepsOver(env: ProgressReader): boolean {
 }
 
 /**
- * Checks whether a client aborted after the session's last step, by a cancellation or in a `local`
- * step without side effects. Such an abort ends only the client's own run.
+ * Checks whether another client's abort came too late to fail the session, so that it ends only
+ * that client's own run. All three conditions must hold:
+ *
+ * - The client cancelled or disconnected, or an action failed or declined while *idle* steps are
+ *   ignored. An idle step is a client's `local` step without side effects.
+ * - The scripts of the server's roles have completed, or returned before they saw the abort.
+ * - No role has work left, apart from idle steps.
  */
 export function isLateCancellation(env: RoleEnv, abort: SignedEvent): boolean {
   const { device, hosting, past } = env;
   if ([device.id, hosting.rule.server].includes(abort.author)) return false;
   const reader = withoutIdleSteps(env);
   const { reason = "" } = abortCauseOf(abort) ?? {};
-  const mayBeIdle = reader.isIdle !== undefined && ["ActionFailed", "Declined"].includes(reason);
-  if (!mayBeIdle && !["Cancelled", "Disconnected"].includes(reason)) return false;
+  const mayComeFromIdleStep =
+    reader.isIdle !== undefined && ["ActionFailed", "Declined"].includes(reason);
+  if (!mayComeFromIdleStep && !["Cancelled", "Disconnected"].includes(reason)) return false;
+  // In a nested session, an abort can be late only where idle steps are ignored. Elsewhere the
+  // parties follow the rule for peers, so that all reach the same decision.
   if (env.session.origin.kind !== "opened" && reader.isIdle === undefined) return false;
   const hasReturnedBefore = (role: string): boolean => {
     const { isCompleted, confirmation } = endOnServer(env, role);
@@ -172,11 +181,11 @@ function isRejection(event: SignedEvent): boolean {
 }
 
 /**
- * Checks whether to wait for this party's hash of the result, which is compared with this device's.
- * There is no wait for an offline client, which compares when it reconnects, nor once the server
- * has compared and completed.
+ * Checks whether to wait for this party's commitment, the hash of its result that is compared with
+ * this device's. There is no wait for an offline client, which compares when it reconnects, nor
+ * once the server has compared and completed.
  */
-export function awaitsCommitment(env: Served, party: string): boolean {
+export function awaitsCommitment(env: ServedEnv, party: string): boolean {
   const { rule } = env.hosting;
   if (rule.decider === "server" && rule.isOffline?.(party) === true) return false;
   const hasCompared = serverRoles(env).some(
@@ -185,6 +194,6 @@ export function awaitsCommitment(env: Served, party: string): boolean {
   return !hasCompared || serverEnd(env) !== "completed";
 }
 
-function endOnServer({ ledger, session, hosting }: Served, role: string): RoleEnd {
+function endOnServer({ ledger, session, hosting }: ServedEnv, role: string): RoleEnd {
   return recordsIn(ledger, session.id).endOf(role, hosting.rule.server ?? "");
 }

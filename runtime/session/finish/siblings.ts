@@ -42,6 +42,7 @@ export class Siblings {
     return this.#stages.get(role) ?? "running";
   }
 
+  /** Sets a role's stage, and wakes the roles that wait for it. */
   reach(role: string, stage: Stage): void {
     this.#stages.set(role, stage);
     if (stage === "returned") this.#returned.add(role);

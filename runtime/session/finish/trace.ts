@@ -59,8 +59,8 @@ interface TraceResult {
 }
 
 /**
- * One possible route through the script. `turns` and `latest` are the interpreter's loop counters
- * and latest step at its current position.
+ * One possible route through the script. `turns` has the current iteration of each enclosing loop,
+ * and `latest` is the last step passed, from which the next iterations are computed.
  */
 interface Path extends TraceResult, Pick<Arrival, "turns" | "latest"> {
   /**
@@ -187,6 +187,10 @@ class Tracer {
     return { ...path, turns, latest };
   }
 
+  /**
+   * Follows one branch of a choice. If this role evaluates the choice (`decide`) or selects its
+   * decider (`only`), taking the branch is a step, which can begin a loop's next iteration.
+   */
   #followBranch(
     { decide, only, branches }: NodeOf<"Branch">,
     name: string,
@@ -197,6 +201,10 @@ class Tracer {
     ]);
   }
 
+  /**
+   * Extends a path by one node. A family that collects its own messages has both a write and a wait
+   * for that step, and arrives only at the write.
+   */
   #node(node: ScriptNode, from: Path): Path | readonly Path[] {
     const isOwnCollect = node.instruction === "AwaitThreshold" && node.from === this.#script.role;
     const path = isStep(node) && !isOwnCollect ? this.#arrive(from, node.label ?? "") : from;
@@ -225,9 +233,13 @@ class Tracer {
 
   /**
    * Follows one of the role's messages. If the ledger lacks it, it is normally remaining work, and
-   * the path ends there unless its receivers can continue without it. It is not work if nobody
-   * waits for it any more, if another member sent it under `only`, or if it is optional and only
-   * `needed` steps count.
+   * the path ends there unless its receivers can continue without it. It is not work in three
+   * cases:
+   *
+   * - Nobody waits for it any more.
+   * - The step selects one member to send it (`only`), and another member has sent it.
+   * - Only `needed` steps count, and its receivers continue after a timeout or already have a
+   *   quorum.
    */
   #write(node: EventWrite, path: Path): Path {
     const { label, only } = node;
@@ -250,6 +262,10 @@ class Tracer {
     return followedBy(next, only === undefined ? SENDING : perhaps(SENDING));
   }
 
+  /**
+   * Returns the number of members whose messages or calls a node needs in the path's iteration,
+   * which is at least 1.
+   */
   #quorumAt(node: ScriptNode, path: Path): number {
     const amounts = amountsOf(node, this.#view.env.session, turnIn(path));
     return Math.max("atLeast" in amounts ? amounts.atLeast : 0, 1);
@@ -295,17 +311,21 @@ class Tracer {
     return this.#view.env.past.isBefore(one.hash, other.hash);
   }
 
-  /** Follows a loop's iterations until every path has left it or repeats an earlier state. */
+  /**
+   * Follows a loop's iterations until every path has left it or repeats an earlier state. A path
+   * that repeats adds nothing, and is dropped. A stream (`UNTIL_CANCELLED`) may have no other path,
+   * so there it is kept, as work that never ends.
+   */
   #loop({ label, steps, atMost }: NodeOf<"Loop">, first: Path): readonly Path[] {
     const seen = new Set<string>();
     const ends: Path[] = [];
-    for (let open = [first]; open.length > 0 && !this.isCut;) {
-      const paths = this.body(steps, open);
-      open = [];
+    for (let stillOpen = [first]; stillOpen.length > 0 && !this.isCut;) {
+      const paths = this.body(steps, stillOpen);
+      stillOpen = [];
       for (const path of paths) {
         const key = keyOf(path);
         if (path.exit !== label) ends.push(path);
-        else if (!seen.has(key)) open.push({ ...path, exit: undefined });
+        else if (!seen.has(key)) stillOpen.push({ ...path, exit: undefined });
         else if (atMost === UNTIL_CANCELLED) ends.push({ ...followedBy(path, NO_PATH), exit: END });
         seen.add(key);
       }
@@ -322,6 +342,7 @@ class Tracer {
     const { first, blocks, trailing = [] } = node;
     const iteration = iterationAt(node, path);
     const [record] = this.#view.messages(first, wonStep(node.label), iteration);
+    // Move to the race's next iteration only if this one has a winner.
     const next = advancePast(node, path, record === undefined ? 0 : Infinity);
     if (first === this.#script.role)
       return record ? followedBy(next, NOTHING, true) : { ...followedBy(path, SENDING), exit: END };
@@ -329,7 +350,8 @@ class Tracer {
       .filter((name) => name === (blockIn(record?.payload) ?? name))
       .map((name) => {
         const steps = blocks[name] ?? [];
-        // With a `stride` of 1 the race holds no loop, so a step has its race's iteration number.
+        // `stride` is the amount by which each run of the race advances its steps' iteration
+        // numbers. If it is 1, the race holds no loop, so a step has its race's iteration number.
         const sent = messagesIn(steps, this.#script.role).filter(
           (label) => node.stride === 1 && this.#view.iterations(label, this.#device) > iteration,
         );
@@ -369,11 +391,13 @@ class Tracer {
 
   /**
    * Follows a call, by tracing the role through each nested session that the ledger has for this
-   * iteration.
+   * iteration. A call with `onAbort` is optional. If the call has no session yet, all of the role's
+   * work in it may remain, unless nobody waits for the call any more.
    */
   #call(node: CallingNode, path: Path): Path {
     const { label, script, onAbort } = node;
     const callees = this.#view.callees(label);
+    // The nested sessions cannot be listed, so assume that a required call may have messages left.
     if (callees === undefined)
       return onAbort === undefined ? followedBy(path, perhaps(SENDING)) : path;
     const iteration = iterationAt(node, path);
@@ -390,12 +414,12 @@ class Tracer {
     if (onAbort !== undefined && this.#workFilter === "needed") return next;
     const isOver = this.#view.over.has(label);
     const mayFail = (onAbort ?? node.each) !== undefined;
-    const open = parts.filter(({ hasAborted }) => !(mayFail && hasAborted));
-    const left = both(open.map((part) => part.left));
+    const stillOpen = parts.filter(({ hasAborted }) => !(mayFail && hasAborted));
+    const left = both(stillOpen.map((part) => part.left));
     // A call with `each` opens one session per member. Until a quorum of those has no message left,
     // any member may still have to send.
     if (node.atLeast !== undefined && node.onTimeout === undefined && !isOver) {
-      const complete = open.filter(({ callee }) => !this.#hasMessageLeft(callee));
+      const complete = stillOpen.filter(({ callee }) => !this.#hasMessageLeft(callee));
       if (complete.length < this.#quorumAt(node, path)) return followedBy(next, perhaps(SENDING));
     }
     if (parts.length > 0) return followedBy(next, mayFail ? perhaps(left) : left);
@@ -406,7 +430,8 @@ class Tracer {
 
   /**
    * Traces a role in a nested session. If the trace fails, it assumes that the role may still send.
-   * A family member's work is never certain.
+   * A family member's work is never certain. An abort record counts as a written event, since it
+   * too shows that the role has reached the call.
    */
   #traceInCallee(
     callee: LedgerView,

@@ -76,9 +76,12 @@ interface Cooldown {
 }
 
 /**
- * Waits until this role cannot veto any other role's cooldown any more.
+ * Waits until this role cannot veto any other role's cooldown any more. It first waits for every
+ * sleeper, for as long as the session should take, and then for one sleeper of each cooldown.
  * @param levels the root session and its finished calls
+ * @param wait the clock, the signals and the error location for this wait
  * @param failure returns the session's error, if it has ended
+ * @param maxVetoStay the limit of the second wait in epochs, for a session without `expires`
  * @returns the error if the session was cancelled or vetoed meanwhile
  */
 export function* stayForVetoes(
@@ -114,8 +117,8 @@ export function* stayForVetoes(
       missing,
     });
   };
-  const onTime = yield* stay(() => cooldowns, deadlineAfter("cooldowns", duration));
-  if (onTime !== "over") return onTime;
+  const firstOutcome = yield* stay(() => cooldowns, deadlineAfter("cooldowns", duration));
+  if (firstOutcome !== "over") return firstOutcome;
   // The cooldown should be over by this time, but a sleeper may have been offline or busy, and
   // begun it late. Keep waiting until one sleeper has passed it, after which a veto is too late
   // anyway.

@@ -25,6 +25,7 @@ export interface Place {
   readonly races: readonly RaceSite[];
 }
 
+/** A state of the author's script that could have written the event, with the races around it. */
 interface Candidate extends Pick<Place, "races"> {
   readonly state: InterpreterState;
 }
@@ -78,7 +79,7 @@ export function withDeciders(world: SeenWorld, ledger: Ledger, session: string):
   return { ...world, selected };
 }
 
-/** Returns the slots of the messages with which the branches of a choice begin. */
+/** Returns the step and iteration of each message with which a branch of this choice begins. */
 function firstSlots({
   instruction,
   state,

@@ -29,8 +29,12 @@ export interface Viewer {
 }
 
 /**
- * The outcome of a receiver's wait for a message. `passed` means that the ledger shows the wait is
- * over, but not whether it used the message.
+ * The outcome of a receiver's wait for a message.
+ *
+ * - `counted`: the receiver continued with the message.
+ * - `uncounted`: it continued without the message, or the message is faulty.
+ * - `passed`: the ledger shows that the wait is over, but not whether it used the message.
+ * - `open`: the wait is not known to have ended.
  */
 type WaitOutcome = "counted" | "uncounted" | "passed" | "open";
 
@@ -60,6 +64,8 @@ export function isKnownTo(message: Message, viewer: Viewer, host: HostKnowledge)
   // A member must not see the others' contributions while it can still choose its own.
   if (isFaulty(message) || (receiver.isCollecting && receiver.role === message.role)) return false;
   if (!host.devices.includes(viewer.device)) return true;
+  // A replay skips lost blocks and failed calls, so assume that the role had counted their
+  // messages.
   return host.origin === "rebuilt" && finalityOf(message) === "discarded";
 }
 
@@ -87,9 +93,9 @@ function receiversStatus(message: Message, host: HostKnowledge): MessageStatus {
   const having = (outcome: WaitOutcome): readonly Receiver[] =>
     deciders.filter((_, at) => outcomes[at] === outcome);
   const isCounted = outcomes.includes("counted");
-  const refusing = having("uncounted");
-  if (refusing.length > 0)
-    return isCounted && refusing.every(({ isPartial }) => isPartial) ? "disputed" : "uncounted";
+  const notCounting = having("uncounted");
+  if (notCounting.length > 0)
+    return isCounted && notCounting.every(({ isPartial }) => isPartial) ? "disputed" : "uncounted";
   const isOwn = ({ devices }: Receiver): boolean =>
     devices.some((device) => host.devices.includes(device));
   const open = having("open").filter(isOwn);
@@ -165,6 +171,7 @@ function wasNeeded(message: Message, { role, need }: Receiver, device: string): 
   return seen.has(event.hash) && sent.filter(({ hash }) => seen.has(hash)).length === need;
 }
 
+/** Checks whether the message violates the protocol, or is part of an equivocation. */
 function isFaulty({ event, scope: { ledger, monitor } }: Message): boolean {
   return monitor.judge(event).status === "violates" || ledger.equivocation(event).length > 0;
 }

@@ -22,7 +22,11 @@ import type { Orphan } from "../journal/orphan.ts";
 import type { Versions } from "../../../dsl/application/protocol.ts";
 import { retryFault } from "../../../dsl/model/retry.ts";
 
-/** A function that the application can pass for one step, as in `actions.Role.Label.undo`. */
+/**
+ * A function that the application can pass for one step, as in `actions.Role.Label.undo`. `run` is
+ * the step's action, `accept` checks a received message, `undo` reverses the action, and `inputs`
+ * gives the private inputs of a call.
+ */
 type Part = "run" | "accept" | "undo" | "inputs";
 
 /** The fields in which a script node can hold the role's function. */
@@ -55,6 +59,7 @@ export function bindRoles(
     .filter(([role]) => roles.includes(role))
     .map(([, script]) => {
       const entries = fieldOf(actions, script.role);
+      // Bind even without entries, because that rejects a missing action.
       const bound = bind(script, entries, [script.role]);
       return entries === undefined ? script : bound;
     });
@@ -119,15 +124,15 @@ function bind(script: Script, entries: unknown, keys: readonly string[]): Script
   if (typeof entries === "function" || isNativePromise(entries))
     refuse(script, `${path} is not an object of actions`, "Call it, or await it, first");
   const used = new Set<string>();
-  const take = (label: string, part: Part) => {
+  const takeFunction = (label: string, part: Part) => {
     const entry = fieldOf(entries, label);
-    const isShort = part === "run" && typeof entry === "function";
-    const code = isShort ? entry : fieldOf(entry, part);
+    const isBareFunction = part === "run" && typeof entry === "function";
+    const code = isBareFunction ? entry : fieldOf(entry, part);
     if (!isFunction(code)) return undefined;
     used.add(`${label}.${part}`);
     if (isAsk(code) && part !== "run")
       refuse(script, `ask cannot be the ${part} of '${label}'`, "Pass a function", label);
-    const bound = code.bind(isShort ? entries : entry);
+    const bound = code.bind(isBareFunction ? entries : entry);
     return isAsk(code) ? Object.assign(bound, code, { path: keys }) : bound;
   };
   const bindNode = (node: ScriptNode): ScriptNode => {
@@ -135,7 +140,7 @@ function bind(script: Script, entries: unknown, keys: readonly string[]): Script
     const name = label.includes(" ") ? `${path}["${label}"]` : `${path}.${label}`;
     if (node.instruction === "RunSubProtocol") {
       used.add(label);
-      const inputs = take(label, "inputs");
+      const inputs = takeFunction(label, "inputs");
       if (isPassed(node.inputs) !== (inputs !== undefined)) {
         const [what, todo] = inputs ? ["no use for", "Remove"] : ["no", "Pass a function as"];
         refuse(script, `${role} has ${what} inputs at '${label}'`, `${todo} ${name}.inputs`, label);
@@ -146,17 +151,18 @@ function bind(script: Script, entries: unknown, keys: readonly string[]): Script
         script: bind(node.script, fieldOf(entries, label), [...keys, label]),
       };
     }
-    const check = isWait(node) ? take(label, "accept") : undefined;
+    const check = isWait(node) ? takeFunction(label, "accept") : undefined;
     if (check !== undefined && "event" in node && node.event.authorization !== "device") {
       const what = `the account signs '${label}', and its signers would not see a private check`;
       refuse(script, what, "Move this accept into the contract", label);
     }
     const checked = withCheck(node, check);
-    const isEmpty = takesOptionalAction(node, [script]) && take(label, "run") !== undefined;
-    const field = isEmpty ? "payload" : passedField(node);
+    const hasOptionalAction =
+      takesOptionalAction(node, [script]) && takeFunction(label, "run") !== undefined;
+    const field = hasOptionalAction ? "payload" : passedField(node);
     if (field === undefined) return checked;
     const run =
-      take(label, "run") ??
+      takeFunction(label, "run") ??
       refuse(script, `${role} has no action for '${label}'`, `Pass a function as ${name}`, label);
     const retry = retryOf(fieldOf(entries, label));
     used.add(`${label}.retry`);
@@ -167,8 +173,8 @@ function bind(script: Script, entries: unknown, keys: readonly string[]): Script
         `Remove ${name}.retry`,
         label,
       );
-    const own = { [field]: isEmpty ? forEmptyMessage(run) : run, ...present({ retry }) };
-    return withUndo(withFields(checked, own), take(label, "undo"));
+    const own = { [field]: hasOptionalAction ? forEmptyMessage(run) : run, ...present({ retry }) };
+    return withUndo(withFields(checked, own), takeFunction(label, "undo"));
   };
   const steps = changedBody(script.steps, (body) =>
     body.map((node) => requireRetry(script, bindNode(node))),

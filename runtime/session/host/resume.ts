@@ -24,7 +24,7 @@ const SURVIVAL_SECONDS = 30;
 const MAX_CRASH_PAUSE_SECONDS = 3600;
 
 /** The fields of an invitation that decide whether it is retried. */
-interface Offer {
+interface InvitationFields {
   readonly session: Session;
   /** Set if this device took part before a restart. */
   readonly resumed?: true;
@@ -36,8 +36,8 @@ interface Offer {
 
 /**
  * A wrapper through which the application's handler must start the roles. It counts a crash in
- * advance, and clears the count if the process survives. An error after it belongs to the session,
- * and is not retried as a failure of the handler.
+ * advance, and clears the count if the process survives. Once `start` has returned, an error of the
+ * handler is treated as the session's, and is not retried.
  */
 export type Join = <Run extends FollowedRun<unknown, unknown>>(start: () => Run) => Run;
 
@@ -54,7 +54,7 @@ interface HandlerOptions {
  */
 export async function runHandlerWithRetries(
   host: SessionHost,
-  { session, resumed, undoes, outdated }: Offer,
+  { session, resumed, undoes, outdated }: InvitationFields,
   { attempt, onError, signal }: HandlerOptions,
 ): Promise<void> {
   if (resumed !== true || outdated === true) return attempt((start) => start());

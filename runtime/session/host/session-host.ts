@@ -99,7 +99,11 @@ export class SessionHost {
   readonly settlement: Settlement;
   readonly #effects: Effects;
   readonly #account: AccountHooks;
+  /**
+   * The stages of this device's roles in each session, through which they reach a common outcome.
+   */
   readonly #siblings = new WeakMap<Session, Siblings>();
+  /** The state that the roles of a session share, for those started through `task`. */
   readonly #shared = new WeakMap<Session, SharedRun>();
 
   constructor(options: HostOptions, hosting: Hosting, account: AccountHooks = {}) {
@@ -136,11 +140,11 @@ export class SessionHost {
     session: Session,
     scripts: Scripts,
     inputs: unknown,
-    more: RoleSettings,
+    settings: RoleSettings,
     own = this.#boundScripts(scripts, session, undefined),
   ): Promise<OutcomesByRole<Scripts>> {
     requireRunnable(Object.values(scripts), session);
-    return this.#runChecked(session, scripts, inputs, more, own);
+    return this.#runChecked(session, scripts, inputs, settings, own);
   }
 
   /**
@@ -152,11 +156,12 @@ export class SessionHost {
     session: Session,
     scripts: Scripts,
     inputs: unknown,
-    more: RoleSettings,
+    settings: RoleSettings,
     own: readonly Script[],
   ): Promise<OutcomesByRole<Scripts>> {
     const { off } = this.options;
     if (own.length > 0) announce({ ...this.options, session });
+    // If the session's group key is not the account's, run the roles only to decline the session.
     const refusal = await groupKeyFault(session, this.options);
     const refused =
       refusal === undefined
@@ -165,12 +170,12 @@ export class SessionHost {
     const siblings = new Siblings();
     this.#siblings.set(session, siblings);
     const { shared = sharedRun(this.options.time) } = this.hosting;
-    shared.timeline.whenResumed(() => more.progress?.endReplay());
+    shared.timeline.whenResumed(() => settings.progress?.endReplay());
     const common = {
       ...this.options,
-      ...more,
+      ...settings,
       ...refused,
-      onOrphan: more.onOrphan,
+      onOrphan: settings.onOrphan,
       effects: this.#effects,
       siblings,
       shared,
@@ -185,14 +190,15 @@ export class SessionHost {
     );
     const endings = await Promise.allSettled(
       roleOptions.map((role) => {
-        const tell = (pause?: Pause): void => more.progress?.pause(role.script.role, pause);
+        const reportPause = (pause?: Pause): void =>
+          settings.progress?.pause(role.script.role, pause);
         const task = shared.timeline.follow(
           role.device.id,
           siblings.follow(role.script.role, roleTask(role)),
         );
-        const wake = (): void => more.progress?.wake(role.script.role);
+        const wake = (): void => settings.progress?.wake(role.script.role);
         wake();
-        return (this.hosting.drive ?? drive)(task, off, tell, wake).finally(tell);
+        return (this.hosting.drive ?? drive)(task, off, reportPause, wake).finally(reportPause);
       }),
     );
     const failures = endings.filter((ending) => ending.status === "rejected");
@@ -234,6 +240,7 @@ export class SessionHost {
     const observe = (notice: Notice): void => {
       progress.tell(notice);
       if (this.options.observe === undefined) return;
+      // Let the observer learn when the notice's run has ended or been paused.
       runEnds.set(notice, stopped);
       this.options.observe(notice);
     };

@@ -20,6 +20,9 @@ import { eraseLeftOver, eraseRole, hasStoredUndo, isOverFor } from "../undo/eras
 import type { Participant } from "../send/write.ts";
 import { acknowledgeAbort } from "./acknowledge.ts";
 
+/**
+ * The device whose effects are settled, with its ledger, its clock and its shutdown signal `off`.
+ */
 type Owner = Omit<Participant, "session"> & Pick<Eraser, "off">;
 
 export class Settlement {
@@ -75,8 +78,8 @@ export class Settlement {
   }
 
   /**
-   * True while a role needs a peer's records to learn whether an optional message was counted, or a
-   * commit point sent.
+   * True while a role needs a peer's records to learn whether an optional message was counted, or
+   * whether a commit point was sent: a message after which earlier effects are never undone.
    */
   get awaitsRecords(): boolean {
     return this.#someRole(({ awaitsRecords }) => awaitsRecords);

@@ -1,6 +1,7 @@
 /**
- * Journals an action's original answer or error for `undo` and `onOrphan`. The replay entry does
- * not suffice, because it has a payload only in wire form.
+ * Journals an action's original answer or error for `undo` and `onOrphan`. The *replay entry*,
+ * which is stored under the action's own key for a restarted role to continue with, does not
+ * suffice: if the answer is a message's payload, it has only the wire form.
  */
 import { isPlainObject } from "../../value/plain.ts";
 import { restore, snapshotOf } from "../../value/snapshot.ts";

@@ -1,8 +1,12 @@
 /**
  * Tracks the side effects of a role and of its calls. The table has a row for each call of a `once`
  * action, from before it starts until it is settled: kept, undone, or reported to the application
- * as an orphan. A row records how the action ended and whether the role used its answer.
- * `../undo/fate.ts` decides how each row is settled.
+ * as an orphan. `../undo/fate.ts` decides how each row is settled.
+ *
+ * A row's `end` says how the action ended, its `use` whether the role continued with the answer
+ * (the action's return value), and `earlier` how a previous attempt ended. Normally a row passes
+ * through `intend`, `began`, `ended` and `used`. `failed` precedes a retry, and `late` replaces
+ * `ended` if the role has stopped waiting.
  */
 import type { Awaitable } from "../../../dsl/model/action.ts";
 import type { Session } from "../../event/session.ts";
@@ -178,10 +182,12 @@ export class EffectTable {
   setAside(attempt: Effect, answer: unknown): void {
     const { key } = attempt.call;
     const effect = this.#rows.get(key);
+    // The row is settled, or a later attempt has an answer, which takes precedence.
     if (effect === undefined || (effect !== attempt && effect.end?.status === "answered")) return;
     effect.earlier = { status: "answered", answer };
     this.answered(key, answer);
     this.flushSoon();
+    // While a later attempt is still running, the answer stays only in `earlier`.
     if (effect === attempt || effect.end !== undefined)
       this.#update(key, { end: effect.earlier, isJournalled: true });
   }
@@ -206,6 +212,7 @@ export class EffectTable {
    */
   ended(call: ActionCall, end: ActionEnd): void {
     const { earlier } = this.#rows.get(call.key) ?? {};
+    // Overwrite the earlier attempt's answer in the journal.
     if (end.status === "answered" && earlier?.status === "answered")
       this.answered(call.key, end.answer);
     if (end.status !== "threw") return this.#update(call.key, { end });
@@ -231,6 +238,7 @@ export class EffectTable {
       this.remove(effect);
       return this.#notifyListeners([effect]);
     }
+    // The role never runs again, so journal the answer for an `undo` or a report after a restart.
     if (once && this.isEndRecorded && end.status === "answered") {
       this.answered(call.key, end.answer);
       this.flushSoon();
@@ -248,6 +256,8 @@ export class EffectTable {
    * and its callers.
    */
   used(key: string, sessions: readonly string[]): void {
+    // A new answer, unlike a replayed one, must reach the host's storage before the next action
+    // starts.
     this.device.hasNewAnswer ||= !this.wasAwaited(key);
     if (this.#rows.get(key)?.use === "pending")
       this.#update(key, { use: "used", sessions, isJournalled: true });
@@ -357,7 +367,8 @@ export class EffectTable {
   }
 
   /**
-   * Records that the role has stopped.
+   * Records that the role has stopped. If it never resumes, the actions that have not started are
+   * dropped, and a journalled outcome that the role was not waiting for becomes `late`.
    * @param isRecorded true if the role's end is on the ledger
    */
   end(end: RoleEnd, isRecorded: boolean): void {
@@ -437,7 +448,10 @@ export class EffectTable {
     return effect;
   }
 
-  /** Updates the row of an action that has ended, and notifies the listeners. */
+  /**
+   * Updates the row of an action that has ended, and notifies the listeners. An earlier attempt's
+   * answer takes precedence over a later error, because its side effect has happened.
+   */
   #update(key: string, change: Partial<Effect>): void {
     const effect = this.#rows.get(key);
     if (effect === undefined) return;
