@@ -1,6 +1,7 @@
 /**
  * Implements the waits that a script asks for, with their deadlines: for events, for a branch, for
- * an abort and for time.
+ * an abort and for time. Each wait has a *slot*, a name made of its step and iteration, under which
+ * its deadline is journalled.
  */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { UNTIL_CANCELLED } from "../../../dsl/model/stream.ts";
@@ -33,7 +34,9 @@ import type { ReplyLimit } from "./reply.ts";
 import { silentBehind } from "./silent.ts";
 
 interface StepWaitsHooks {
+  /** Gather and validate the incoming events, with one collector for each step and iteration. */
   readonly collectors: Collectors;
+  /** Reports progress and blame to the role's observer. */
   readonly notices: Notices;
   /** Returns the options of a wait at this step, for events of the role `from`. */
   readonly waitAt: (label: string, from?: string) => SessionWait;
@@ -60,15 +63,15 @@ export class StepWaits {
   readonly #env: RoleEnv;
   readonly #hooks: StepWaitsHooks;
   /**
-   * The deadlines of the steps that this role contributes to, by step and iteration. Each is fixed
-   * when the role's action starts, so that the wait after the action does not begin anew.
+   * The deadlines of the steps that this role contributes to, by slot. Each is fixed when the
+   * role's action starts, so that the wait after the action does not begin anew.
    */
   readonly #deadlines = new Map<string, number>();
   /** The number of sleeps that this role has begun, by label. */
   readonly #sleeps = new Map<string, number>();
   /**
    * The total epochs of this role's sleeps, and of its optional waits that ended without all their
-   * events. Peers' monitors check that this time has passed.
+   * events. Peers check that this much time has passed before they accept the role's later events.
    */
   #epochsWaited = 0;
   /** The latest date that one of this role's sleeps or optional waits has waited out. */
@@ -86,6 +89,8 @@ export class StepWaits {
     const wait = this.quorumWait(instruction);
     const events = yield* this.#awaitQuorum(wanted.label, wait);
     notices.tell(wanted.label, { kind: "received", from: events.map(({ author }) => author) });
+    // Every honest receiver must end this wait with the same events, so an equivocation among them
+    // fails the session.
     if (!dependsOnTiming(wait) && wanted.addressed === undefined) {
       collectors.agree(wanted);
       const { time, session } = this.#env;
@@ -195,6 +200,8 @@ export class StepWaits {
     const isOver = secret.journal.recovered(`slept ${name}`) !== undefined;
     const block = blockAt(this.#env, label);
     const awaited = date === undefined ? pausedByStalls(this.#env, deadline - epochs) : undefined;
+    // Register a sleep until a date in a race. A stall (a pause for an operator's retry) delays its
+    // timer, and a rival block must not use that delay to win.
     const removeSleep =
       date &&
       block &&
@@ -262,6 +269,8 @@ export class StepWaits {
     if (isWritten) return { ...aborted, check: () => "written" };
     if (open === undefined) return aborted;
     const { wait, iteration } = open;
+    // The step is not a collect: its receivers wait for this device alone, so only the deadline
+    // makes the answer unnecessary.
     if (wait === undefined) {
       // One deadline covers the step's events to all members of a family.
       const slot = `${label} ${iteration} out`;
@@ -269,8 +278,8 @@ export class StepWaits {
       const roles = typeof receivers === "object" ? receivers.map(({ role }) => role) : [];
       const { deadline, awaited } = deadlineFor(this.#env, open, {
         slot,
-        // Pass no labels, because the extra time that a caller grants applies only to the
-        // receivers' waits.
+        // Pass no labels, so that the deadline omits the allowance for a sender that enters a
+        // nested session late. Only the receivers' waits get that allowance.
         labels: [],
         lastsUntilMinDeadline: false,
         known: this.#deadlines.get(slot),
@@ -377,8 +386,8 @@ export class StepWaits {
   }
 
   /**
-   * Computes the deadline of a wait for one of these steps, and the devices that its timeout
-   * reports.
+   * Computes the deadline of a wait for one of the steps in `labels`. The returned `silent` maps
+   * the missing authors to the devices that a timeout reports.
    */
   #waitLimit(
     slot: string,
@@ -402,12 +411,15 @@ export class StepWaits {
     });
     return {
       slot,
-      // Do not postpone a wait for the other contributions to this role's own step, which are not
-      // replies.
+      // After a late delivery, `awaitReply` moves the deadline to `within` epochs later, so that
+      // peers have time to reply. Use 0 for a step that this role contributes to, because the other
+      // contributions are not replies.
       within: known === undefined ? within : 0,
       deadline,
       isRequired,
       awaited,
+      // If the deadline includes time for earlier steps, the author may itself be waiting. Report
+      // the devices that it waits for.
       silent: (missing) => (isDelayed === true ? silentBehind(missing, this.#env) : missing),
     };
   }

@@ -1,8 +1,9 @@
 /**
  * Tracks which of a role's values its device computed instead of reading them from the ledger:
- * steps at everyone, results of calls, and payloads and params that a schema transformed. Another
- * device may compute different values, for example in another time zone. To detect that, a role
- * records hashes of them, its *commitments*, before an event that depends on them.
+ * results of steps that every role evaluates for itself (`by: "everyone"`), results of calls, and
+ * payloads and params that a schema transformed. Another device may compute different values, for
+ * example in another time zone. To detect that, a role records hashes of them, its *commitments*,
+ * before an event that depends on them.
  */
 import type { Script, ScriptNode } from "../../../dsl/projection/script.ts";
 import { labelled, toHex } from "../../crypto/hash.ts";
@@ -29,13 +30,17 @@ export type Comparison = "same" | "differs" | "unknown";
 
 export class ComputedValues {
   /**
-   * Turns values into text for hashing. It is shared with the role's callers, whose values pass
-   * through this session.
+   * Turns values into text for hashing, and remembers the first description of each class instance.
+   * It is shared with the role's callers, whose values pass through this session.
    */
   readonly describer: Describer;
   /** The labels of the computed values, and `params` if a schema transformed those. */
   readonly labels = new Set<string>();
-  /** The role's own steps whose actions read a computed value. */
+  /**
+   * The labels of the role's own steps whose actions read a computed value, or may have. If
+   * `accept` rejects a message after reading such a step's value, all computed values are compared
+   * with the sender's.
+   */
   readonly derived = new Set<string>();
   /**
    * The role's own steps whose schemas changed a payload before it was sent. A receiver's schema
@@ -44,7 +49,10 @@ export class ComputedValues {
   readonly normalized = new Set<string>();
   /** The steps whose payloads this device's schema transformed, without a commitment from their author. */
   readonly uncompared = new Set<string>();
-  /** The values that the role had when it last computed each of its payloads, by label. */
+  /**
+   * The values in the context of the action that last computed each of this role's payloads, by
+   * label. The commitments before that message are made from them.
+   */
   readonly writing = new Map<string, Knowledge>();
   /** True if the role has committed to its params since it started. */
   hasSentParams = false;
@@ -61,18 +69,23 @@ export class ComputedValues {
     }
     if (isCopyOf(session.params, sentParams(session))) return;
     this.labels.add("params");
+    // Fix the description of any class instance now, before a user's function can mutate it.
     describer.describe(session.params);
   }
 
   /**
-   * Records a parsed payload, before a user's function gets it. Returns true if its schema
-   * transformed it.
+   * Marks a payload as computed if its schema transformed it, and returns true in that case. Call
+   * it before a user's function can mutate the payload.
+   * @param value the payload after parsing
+   * @param wire the payload as the event holds it
    */
   noteParsed(label: string, value: unknown, wire: unknown): boolean {
     if (isCopyOf(value, fromWire(wire))) return false;
     this.describer.describe(value);
     this.labels.add(label);
     for (const node of this.#nodes) {
+      // A `check` of the step, or a pin (a rebroadcast of its contributions), holds the same
+      // payload under its own label.
       const source = "of" in node ? node.of : "pins" in node ? node.pins : undefined;
       if (source === label) this.labels.add(node.label ?? "");
     }
@@ -80,8 +93,8 @@ export class ComputedValues {
   }
 
   /**
-   * Notes the state of class instances before a step at everyone, so that the role's own changes
-   * are not attributed to that step.
+   * Notes the state of class instances before a step that every role evaluates, so that the role's
+   * private changes to them are not attributed to that step.
    */
   beforeSharedStep(known: Knowledge): void {
     if (!this.describer.hasInstances) return;
@@ -97,8 +110,8 @@ export class ComputedValues {
   }
 
   /**
-   * Hashes a value's description. The hash of its `detail` is appended separately, so that
-   * `compare` can tell which part differs.
+   * Hashes a value's description. The hash of its `detail`, the state behind `toJSON` methods, is
+   * appended separately, because a device's own settings or caches can make that part differ.
    */
   hashOf({ text, detail }: Pick<Description, "text" | "detail">): string {
     const hex = (part: string): string =>

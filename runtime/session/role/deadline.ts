@@ -1,4 +1,7 @@
-/** Computes the deadline of a wait for a message, from a duration or a date. */
+/**
+ * Computes the deadline of a wait for a message, from a duration or a date. If a server plays roles
+ * in the session, its outages can extend the deadline later.
+ */
 import type { WaitTimes } from "../../interpreter/instruction.ts";
 import { epochsIn } from "../../time/durations.ts";
 import { nowOf } from "../../time/time-source.ts";
@@ -13,8 +16,9 @@ export interface Deadline {
    */
   readonly within: number;
   /**
-   * Set if the deadline is extended by the server's outages, or by stalls: periods in which the
-   * session waits for an operator's retry.
+   * Identifies the wait, so that its deadline can be extended by the server's outages, or by
+   * stalls: periods in which the session waits for an operator's retry. If it is `undefined`,
+   * neither extends the deadline.
    */
   readonly awaited: Awaited | undefined;
 }
@@ -52,21 +56,21 @@ export function deadlineFor(env: RoleEnv, times: WaitTimes, wait: DeadlineOption
   if (times.date !== undefined) return deadlineAtDate(env, times.date(), wait);
   const delay = call ? Math.max(0, ...labels.map((label) => call.delayAt?.(label) ?? 0)) : 0;
   const within = times.within + delay;
-  const fresh = (): number =>
+  const proposedDeadline = (): number =>
     Math.max(
       nowOf(time) + within,
       (times.notBefore?.() ?? 0) + delay,
       ...labels.map((label) => (call?.afterDatesAt?.(label) ?? 0) + times.within),
       lastsUntilMinDeadline ? minDeadline : 0,
     );
-  const deadline = known ?? keepDeadline(slot, fresh());
+  const deadline = known ?? keepDeadline(slot, proposedDeadline());
   return { deadline, within, awaited: awaitedSince(deadline - within) };
 }
 
 /**
  * Returns the end of a sleep or wait until `date`. A date in the past normally ends now. A host
- * that is catching up after an outage uses its logical time instead of now, so that overdue dates
- * fire in their order.
+ * that is catching up after an outage uses the epoch that it has caught up to instead, so that
+ * overdue dates fire in their order.
  */
 export function dueAt({ time, timeline }: RoleEnv, date: number): number {
   return Math.max(date, Math.min(nowOf(time), timeline.position));
@@ -91,7 +95,9 @@ function deadlineAtDate(
   return {
     deadline: known ?? Math.max(date, since),
     within: 0,
-    // Only the server's own actions get more time. A client, like a prompt, has until the date.
+    // Extend a date only for the server's own actions. `ignoresLateness` marks a wait that involves
+    // a client, which has only until the date. `isDated` sets the same limit for the answer to a
+    // prompt.
     awaited:
       awaited?.ignoresLateness === true ? undefined : awaited && { ...awaited, isDated: true },
   };

@@ -84,48 +84,62 @@ export function longestRun({
 }
 
 /**
- * Sums the deadlines and sleeps in a list of steps. A callee's params are unknown here, so a wait
- * whose length depends on them counts as `unknown` epochs, and such a loop as one iteration. A step
- * with `failover` counts three times.
+ * Sums the deadlines and sleeps in a list of steps. A callee's params are unknown here, so a loop
+ * whose limit depends on them counts as one iteration. A step with `failover` counts three times:
+ * once for the leader's event, and twice for the vote on whether it arrived.
+ * @param iteration the loop iteration for which the durations are evaluated
+ * @param unknownWait the epochs assumed for a wait whose length depends on a callee's params
  */
-function durationOf(body: ScriptBody, session: ScriptSession, iteration = 0, unknown = 0): number {
+function durationOf(
+  body: ScriptBody,
+  session: ScriptSession,
+  iteration = 0,
+  unknownWait = 0,
+): number {
   const amountsAt = (node: ScriptNode): Omit<Amounts, "atLeast"> => ({
-    within: unknown,
+    within: unknownWait,
     epochs: 0,
     atMost: 1,
     ...amountsOf("atLeast" in node ? withoutQuorum(node) : node, session, iteration),
   });
-  const timed = (node: ScriptNode, total: number): number => {
+  const addWait = (node: ScriptNode, total: number): number => {
     const { within, epochs } = amountsAt(node);
     return total + (within * ("failover" in node ? 3 : 1) + epochs);
   };
-  const slowest = (node: ScriptNode, total: number): number =>
+  const addSlowestBody = (node: ScriptNode, total: number): number =>
     total +
     Math.max(
-      ...bodiesIn<ScriptNode>(node).map((each) => durationOf(each, session, iteration, unknown)),
+      ...bodiesIn<ScriptNode>(node).map((each) =>
+        durationOf(each, session, iteration, unknownWait),
+      ),
     );
   return fold<number>(body, 0, {
-    WriteToLedger: timed,
-    AwaitEvent: timed,
-    AwaitThreshold: timed,
-    AwaitAbort: timed,
-    WaitEpochs: timed,
+    WriteToLedger: addWait,
+    AwaitEvent: addWait,
+    AwaitThreshold: addWait,
+    AwaitAbort: addWait,
+    WaitEpochs: addWait,
     RunSubProtocol: (node, total) =>
-      timed(node, total) +
+      addWait(node, total) +
       (node.script.dates === undefined ? 0 : UNKNOWN_DATE) +
-      durationOf(node.script.steps, { ...session, params: undefined }, 0, unknown),
+      durationOf(node.script.steps, { ...session, params: undefined }, 0, unknownWait),
     Loop: (node, total) => {
       const { within, atMost } = amountsAt(node);
-      const ends = [0, atMost - 1].map((each) => durationOf(node.steps, session, each, unknown));
+      // Durations can vary by iteration. Take the longer of the first and the last as the estimate
+      // for each.
+      const ends = [0, atMost - 1].map((each) =>
+        durationOf(node.steps, session, each, unknownWait),
+      );
       return total + within + atMost * Math.max(...ends);
     },
-    Branch: slowest,
-    Fork: slowest,
-    // Count the race twice, because an interrupt can come at the last moment of the other blocks.
+    Branch: addSlowestBody,
+    Fork: addSlowestBody,
+    // Count the race twice, because an interrupt (a block that begins with a message without a
+    // deadline) can start at the last moment of the other blocks.
     Race: (node, total) =>
       Object.values(node.blocks).some(isInterrupt)
-        ? slowest(node, slowest(node, total))
-        : slowest(node, total),
+        ? addSlowestBody(node, addSlowestBody(node, total))
+        : addSlowestBody(node, total),
     Compute: skip,
     GetLedgerState: skip,
     GetCurrentEpoch: skip,

@@ -40,9 +40,10 @@ export function stepPathOf({ script, call }: RoleEnv, label: string): Work["path
 }
 
 /**
- * Describes a wait that fails unless the role `from` performs one of these steps. Like
- * `awaitedOnServer`, it lets stalls and outages extend the deadline. If the server plays both roles
- * and may stall, it also adds the hook that stalls the slow action of `from` at the deadline.
+ * Returns the `Awaited` record of a wait that fails unless the role `from` performs one of the
+ * steps in `labels`. The record lets stalls and outages extend the deadline. If the server plays
+ * both roles (`ignoresLateness` is unset) and may stall, it also gets a `stallAuthor` hook, which
+ * stalls the slow action of `from` at the deadline.
  * @param since the epoch at which the wait began
  */
 export function requiredOnServer(
@@ -58,9 +59,10 @@ export function requiredOnServer(
     const overdueActions = stalls.all.filter((work) =>
       labels.some((label) => blocksStep(work, env, from, label)),
     );
-    // Extend the deadline, by recording the time waited so far as a server outage. The action may
-    // answer before it notices that it is overdue. No stall would then extend this wait, and it
-    // would time out just before the message is sent.
+    // Extend the deadline by the time waited so far, recorded as a server outage that begins at
+    // `since` and ends at once. Otherwise, if the action answered before it noticed that it is
+    // overdue, no stall would extend this wait, and it would time out just before the message is
+    // sent.
     if (overdueActions.length > 0) env.backlog?.lateness?.begin(since)();
     for (const work of overdueActions) stalls.set(work, { status: "overdue" });
     return overdueActions.length > 0;
@@ -69,9 +71,9 @@ export function requiredOnServer(
 }
 
 /**
- * Adds the hook to the deadline of a family member's contribution to a quorum. A quorum can do
- * without a slow member, so the member's action stalls only if a role of the server still waits for
- * the step, and would fail without it.
+ * Adds a `stallAuthor` hook to the deadline of a family member's contribution to a quorum. A quorum
+ * can do without a slow member, so the member's action stalls only if a role of the server still
+ * waits for the step, and would fail without it.
  */
 export function contributedOnServer(
   env: RoleEnv,

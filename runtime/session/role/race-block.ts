@@ -21,12 +21,15 @@ interface RaceBlockOptions {
   readonly lastStep: string | undefined;
   /** Called when the role reaches a step of the block, or its end. */
   readonly onStep: (state: InterpreterState) => void;
-  /** Waits until the block may proceed. */
+  /**
+   * Waits until the block can start an action or abort the session without overtaking a block that
+   * should end first.
+   */
   readonly awaitPermission: (occasion: Occasion) => Task<void>;
   /**
-   * Suspends the block after a timeout, or a message that was ignored without blame, until the race
-   * is decided. Returns true if the block wins nevertheless, or the arbiter sends one of the
-   * `awaited` events after all.
+   * Suspends the block until the race is decided, after a step has timed out or too few of its
+   * messages were accepted. Returns true if the step's wait is to be repeated: the block wins
+   * nevertheless, or the arbiter sends one of the `awaited` events after all.
    */
   readonly suspend: (failure: ProtocolError, awaited?: readonly Wanted[]) => Task<boolean>;
 }
@@ -89,7 +92,10 @@ export class RaceBlock {
     this.options.outer?.reach(epoch);
   }
 
-  /** Waits until this block, and each block around it, may proceed. */
+  /**
+   * Waits until neither this block nor a block around it would overtake a rival that should end
+   * first.
+   */
   *awaitPermission(occasion: Occasion): Task<void> {
     const { awaitPermission, outer } = this.options;
     yield* awaitPermission(occasion);

@@ -15,8 +15,8 @@ export interface Receiver {
 }
 
 /**
- * The deciding roles with their devices, or `"vote"` for a vote of the author's family. `undefined`
- * if the message always counts.
+ * The deciding roles with their devices, or `"vote"` for a step with `failover`, on which the
+ * author's family votes. `undefined` if the message always counts.
  */
 export type Receivers = readonly Receiver[] | "vote" | undefined;
 
@@ -37,12 +37,13 @@ function findReceivers(
   { session: { participants }, scripts, script: own }: RoleEnv,
   label: string,
 ): Receivers {
+  // Without every role's script the receivers are unknown, so the message always counts.
   if (!Object.keys(participants).every((role) => role in scripts)) return undefined;
   const nodes = Object.values(scripts).flatMap(({ role, steps }) =>
     scriptFacts({ steps }).nodes.map((node) => ({ role, node })),
   );
-  // A message that a `check` looks for always counts, because the check can find it at any later
-  // time.
+  // A message always counts if a `check` step polls for it, because that step can find it at any
+  // later time.
   if (nodes.some(({ node }) => "of" in node && node.of === label)) return undefined;
   const waits = nodes.filter(({ node }) => node.label === label && isWait(node));
   if (waits.length === 0 || !waits.every(({ node }) => mayEndWithoutMessage(node)))
@@ -60,8 +61,8 @@ function findReceivers(
 }
 
 /**
- * Checks whether a node waits for a message. With `only`, the other members of the author's family
- * wait at the write node.
+ * Checks whether a node waits for a message. If the option `only` selects one member of a family to
+ * send, the other members wait at the write node.
  */
 function isWait(node: ScriptNode): boolean {
   if (node.instruction === "WriteToLedger") return "only" in node && "within" in node;

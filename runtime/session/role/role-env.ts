@@ -50,11 +50,16 @@ export interface RoleEnv {
   readonly backlog: Backlog | undefined;
   /** Orders overdue deadlines and steps while the host's roles catch up after a restart. */
   readonly timeline: Timeline;
+  /** Answers which events precede which others. */
   readonly past: CausalPast;
   /** Checks each event against the script of its author. */
   readonly monitor: SessionMonitor;
   /** The values that this device computed itself, which it compares with those of its peers. */
   readonly computed: ComputedValues;
+  /**
+   * The branches that this role took at choices that every role decides for itself, which no event
+   * records. Set only if a server plays a role and the script has no stream.
+   */
   readonly choices?: SharedChoices | undefined;
   /**
    * For each step that is inside a running race, by label, the innermost race block that contains
@@ -65,12 +70,17 @@ export interface RoleEnv {
   readonly dates: Map<string, number>;
   readonly time: TimeSource;
   /**
-   * The epoch before which no required wait times out, set by `Joining.untilExpiry`. If it is set,
-   * a completing role also does not wait for devices that never wrote.
+   * The epoch before which no required wait times out: the session's expiry, if the device joined
+   * with `untilExpiry`. If it is set, a completing role also does not wait for devices that never
+   * wrote.
    */
   readonly minDeadline: number | undefined;
-  /** Returns the epoch from which a `wait` step counts, as in `Joining.sleepsSince`. */
+  /**
+   * Returns the epoch from which a `wait` step counts, if that is before this role reaches the
+   * step.
+   */
   readonly sleepsSince?: (() => number | undefined) | undefined;
+  /** Journals a wait's deadline, and returns the same one after a restart. */
   readonly keepDeadline: KeepDeadline;
   /** Set if another session called this one. */
   readonly call: CallSite | undefined;

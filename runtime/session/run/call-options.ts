@@ -15,7 +15,7 @@ import { mergePreferringStored, storedInputs } from "../journal/inputs.ts";
 import { replayOf } from "../journal/replay.ts";
 import { collectCalls } from "./call-quorum.ts";
 import { MemberCall } from "./member-call.ts";
-import type { Limit, Prepare } from "./member-call.ts";
+import type { InputsInterrupter, Prepare } from "./member-call.ts";
 import { perform } from "./perform.ts";
 import type { Stages } from "./stages.ts";
 
@@ -47,6 +47,7 @@ export function* runWithOptions(
   const prepare: Prepare = (plan, limit) => withInputs(calling, plan, limit);
   const calls: MemberCall[] = [];
   for (const id of isMember ? [device.id] : membersOf(session.participants, each)) {
+    // One member's failure must not fail the caller, so each session is an optional call.
     const own = { ...call, member: { family: each, id }, onAbort: "absent" } as const;
     const plan = yield* withParams(calling, own);
     if (plan.kind === "Failed") return plan;
@@ -89,7 +90,7 @@ function* withParams({ stages, node, state }: Calling, plan: CallPlan): Task<Cal
 function* withInputs(
   { stages, node, state }: Calling,
   plan: CallPlan,
-  limit?: Limit,
+  limit?: InputsInterrupter,
 ): Task<CallPlan | Failed> {
   if (node.inputs === undefined) return plan;
   const action = limit?.wrap(node.inputs) ?? node.inputs;
@@ -98,6 +99,8 @@ function* withInputs(
   const known = { facts: { ...state.facts, ...facts }, turns: state.turns };
   const step = { kind: "Compute", purpose: "inputs", label, action, ...known } as const;
   const key = `inputs ${session.id} ${label} ${plan.iteration}`;
+  // If the journal holds the whole answer, the new answer is not needed, so repeat the call under
+  // the replay's time limit.
   const replay =
     secret.journal.recovered(`whole ${key}`) === undefined ? undefined : replayOf(secret);
   const given = yield* replay === undefined
@@ -105,6 +108,7 @@ function* withInputs(
     : stages.actions.repeat(step, replay);
   stages.step = node.label;
   if (given.kind === "Failed") return given;
+  // The member's session was stopped while the function ran, so there is no answer to store.
   if (limit?.isOver() === true) return plan;
   const value = given.kind === "Computed" ? given.value : undefined;
   const earlier = secret.journal.recovered(key);

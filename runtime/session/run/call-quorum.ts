@@ -19,6 +19,10 @@ import { blockAt, placeOf } from "../role/role-env.ts";
 import type { MemberCall } from "./member-call.ts";
 import type { Stages } from "./stages.ts";
 
+/**
+ * The collecting role at a call with `each`. `family` is the family whose members each get a
+ * session.
+ */
 interface Collecting {
   readonly stages: Stages;
   readonly node: CallingNode;
@@ -40,12 +44,14 @@ export function* collectCalls(
   const slot = `${node.label} ${iteration}`;
   const key = `calls ${env.session.id} ${slot}`;
   const listeners = new Set<() => void>();
+  // The members that had completed, as JSON, if the call ended before a restart.
   const earlier = env.secret.journal.recovered(key);
   const tasks = calls.map(function* (call): Task<void> {
     yield* call.run(earlier?.includes(JSON.stringify(call.member)));
     for (const wake of listeners) wake();
   });
   let shortfall: ProtocolError | undefined;
+  /** Waits for the quorum or the deadline, and then stops the sessions that still run. */
   const supervise = function* (): Task<void> {
     const isRequired = node.onTimeout === undefined;
     const earliest = isRequired ? (env.minDeadline ?? 0) : 0;
@@ -154,9 +160,9 @@ function missedQuorumError(
   const todo = `Check the devices of '${family}', or lower atLeast`;
   if (within === undefined) {
     const what = `${needed}, and too many have failed`;
-    // A session is uncounted if it failed because a receiver ignored its message. If only such
-    // sessions prevent the quorum, the reason `NoQuorum` makes an enclosing race block lose,
-    // instead of failing the whole session.
+    // A session is *uncounted* if it failed because a receiver continued without one of its
+    // messages. If only such sessions prevent the quorum, the reason `NoQuorum` makes an enclosing
+    // race block lose, instead of failing the whole session.
     const able = calls.filter(
       (call) => call.end === undefined || call.isCompleted || call.isUncounted,
     );

@@ -35,11 +35,16 @@ export interface Checkpoint {
    */
   readonly agreed: readonly string[];
   /**
-   * Three sets of labels of steps whose values can differ between honest devices: `Views.labels`,
-   * `ComputedValues.labels` and `ComputedValues.derived`, in that order.
+   * Three sets of labels of steps whose values can differ between honest devices, in this order:
+   * values that depend on which messages arrived in time (`Views.labels`), values that each device
+   * computes for itself (`ComputedValues.labels`), and results of actions that read the latter
+   * (`ComputedValues.derived`).
    */
   readonly labels: readonly (readonly string[])[];
-  /** The side effects before the segment, if the protocol has commit points. */
+  /**
+   * The side effects that precede the segment. Set if the protocol has commit points: messages
+   * after which earlier side effects are never undone.
+   */
   readonly past?: ThreadPast | undefined;
 }
 
@@ -92,9 +97,10 @@ export function* writeCheckpoint(env: RoleEnv, stream: Stream, checkpoint: Check
 }
 
 /**
- * Compacts the journal on entering a segment. By then the peers have left all segments before the
- * previous one, so the entries of those segments are dropped. A step with an `undo` keeps its
- * entries until a commit point makes it final.
+ * Compacts the journal and the table of side effects on entering segment `index`. By then the peers
+ * have left all segments before the previous one, so the entries of those segments are dropped. A
+ * step with an `undo` keeps its entries until a commit point makes it final, and a side effect
+ * keeps them until it no longer has to be reported.
  */
 export function* forgetBefore(
   { env, abort, settlement }: Stages,
@@ -107,32 +113,46 @@ export function* forgetBefore(
     { length: Math.min(index, RECENT_SEGMENTS) },
     (_, back) => index - back,
   );
-  const known = new Map<string, number | undefined>(
+  const segmentBySession = new Map<string, number | undefined>(
     latest.map((at) => [segmentOf(session, stream, at).id, at]),
   );
+  /**
+   * Returns the index of the segment that a journal key belongs to, or `undefined` for a key
+   * outside the stream's segments.
+   */
   const segmentAt = (key: string): number | undefined => {
     const [name = session.id] = SESSION_OR_EVENT_ID.exec(key) ?? [];
     const id = ledger.get(name)?.session ?? name;
-    if (id !== session.id && !known.has(id)) known.set(id, segmentAround(env, stream, id));
-    return known.get(id);
+    if (id !== session.id && !segmentBySession.has(id))
+      segmentBySession.set(id, segmentAround(env, stream, id));
+    return segmentBySession.get(id);
   };
   for (const effect of effects.all.values()) {
     const { key, step, undo } = effect.call;
     if (effect.end?.status !== "answered" || !["pending", "used"].includes(effect.use)) continue;
+    // The stream's steps that ran in the enclosing session itself form segment 0.
     const at = key.includes(session.id) && stream.steps.includes(step) ? 0 : segmentAt(key);
     if (at === undefined || at >= index) continue;
-    // Mark the answer as used, because a restart does not replay its segment.
+    // Mark the answer as used by its step here, because a restart does not replay that segment and
+    // would leave it pending.
     if (effect.use === "pending") effects.used(key, abort.sessions);
     if (at < index - 1 && undo === undefined) effects.drop(key);
   }
   const isOld = (key: string): boolean => (segmentAt(key) ?? index) < index - 1;
+  // With commit points, `prune` says which entries an `undo` still needs. Without them, keep all
+  // entries of steps that have an `undo`.
   const isNeeded = settlement.prune(isOld) ?? isForUndo;
   yield* secret.journal.compact(
     (key, has) => isNeeded(key, has) || settlement.isUnreported(actionOf(key)) || !isOld(key),
   );
 }
 
-/** Checks whether a journal entry may still be needed to undo a step. */
+/**
+ * Checks whether a journal entry may still be needed to undo a step: it is an undo entry, or
+ * belongs to an action that has an `undo at` entry. The prefix `ANSWER` also starts with `undo`,
+ * but only for compatibility.
+ * @param has checks whether the journal has a key
+ */
 function isForUndo(key: string, has: (key: string) => boolean): boolean {
   return (key.startsWith("undo ") && !key.startsWith(ANSWER)) || has(`undo at ${actionOf(key)}`);
 }

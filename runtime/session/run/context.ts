@@ -37,8 +37,15 @@ export interface ContextOptions extends RoleOptions {
   readonly around?: ProtocolContext;
 }
 
+/**
+ * The checks that a custom driver applies before each instruction. `locks` tracks the locks that
+ * the role holds, and `callee` returns the session that a call runs in.
+ */
 interface Guards extends Pick<Calls, "locks" | "callee"> {
-  /** Performs the instruction with `performer`, unless a run-time check answers it. */
+  /**
+   * Performs the instruction with `performer`, unless a check supplies its result instead, for
+   * example a failure to acquire a lock.
+   */
   run(
     state: InterpreterState,
     instruction: Request,
@@ -46,6 +53,9 @@ interface Guards extends Pick<Calls, "locks" | "callee"> {
   ): Task<InstructionResult>;
 }
 
+/**
+ * The internal stages of each `ProtocolContext`, through which a nested session reaches its caller.
+ */
 const stagesOf = new WeakMap<object, Stages>();
 
 function callerOf({ around }: ContextOptions): Stages | undefined {

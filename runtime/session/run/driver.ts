@@ -125,6 +125,8 @@ export function* roleTask<const S extends Script>(
 ): Task<Outcome<S>> {
   const { options, secret } = yield* beginRole(given, caller);
   const { shared, effects } = options;
+  // A resumed role replays to where it stopped before its host acts on any abort, timer or answer.
+  // It also shares its journalled schema outputs with the host's other roles.
   if (shared !== undefined && replaysFirst(secret)) {
     shared.timeline.beginReplay(lastActive(options));
     shareAdopted(secret, shared.accepted);
@@ -184,7 +186,9 @@ export function openRole<Result>(
     ? undefined
     : options.shared?.positionOf?.(options.device.id, script.role);
   const task = (breakpoint?: Breakpoint): Task<unknown> =>
-    withUndo(stages, stages.settlement, (error) => play(stages, error, { breakpoint, position }));
+    withUndo(stages, stages.settlement, (error) =>
+      runRole(stages, error, { breakpoint, position }),
+    );
   // The cast is needed because the interpreter is untyped. The script's type determines the
   // outcome's.
   return { stages, play: (breakpoint) => task(breakpoint) as Task<Result> };
@@ -206,7 +210,7 @@ function rootThread({ settlement: { commits }, env }: Stages): Thread | undefine
  * Runs a role from its preparation to its end, and then closes its stages.
  * @param error if given, aborts the role before its first step
  */
-function* play(
+function* runRole(
   stages: Stages,
   error: ProtocolError | undefined,
   { thread = rootThread(stages), ...playing }: Playing,
@@ -216,6 +220,8 @@ function* play(
     yield* prepare(stages);
     return yield* runToEnd(stages, { ...playing, thread });
   } finally {
+    // The race block around this call has lost, so the other roles have left the call. Record an
+    // abort to end the nested session.
     if (stages.env.call?.block?.isLost === true)
       stages.abort.abort(callOverError(placeOf(stages.env, stages.step)));
     closeStages(stages);
@@ -231,6 +237,7 @@ function* prepare({ options, env, abort, caller, stops, writer }: Stages): Task<
   if (mismatch !== undefined) throw abort.abort(mismatch);
   stops.push(abortAtExpiry(abort));
   if (caller !== undefined) return;
+  // Tell the peers which quorums this role filters with a private `accept`.
   if (abort.failure === undefined) announceChecks(env, writer);
   // A role without sealed steps takes part even if the opener has not seen its latest key.
   const refusal = isSealed([script]) ? yield* missingSealingKey(session, device) : undefined;
@@ -262,9 +269,13 @@ function* runSteps(
 ): Task<Step & { readonly instruction: Ending }> {
   const { thread, block } = track;
   const stream = hasStream(base.env.script) ? new StreamRun(base, thread) : undefined;
+  // Only the outermost session's values are shown in the run's progress. A segment of its stream
+  // counts as part of it.
   const isOutermost = (base.env.session.segment ? base.caller : base)?.caller === undefined;
   const { journal } = base.env.secret;
   for (let next = first; ;) {
+    // Flush the journal before most steps. For a step that may start without that, `syncAtPause`
+    // flushes as soon as it has to wait.
     if (journal.isUnsynced && (stream || !mayRunUnsynced(next)))
       next = yield* syncBefore(base, next);
     const step = stream === undefined ? next : yield* stream.prepare(next);
@@ -275,6 +286,8 @@ function* runSteps(
     const stages = stream?.stages ?? base;
     if (instruction.kind === "Abort" && block !== undefined) yield* block.awaitPermission("abort");
     if (isEnding(instruction)) return { state, instruction };
+    // The run-time checks, such as waiting for a lock, return either the instruction to perform or
+    // a result in its place.
     const guarded = yield* syncAtPause(journal, guard(stages, state, instruction));
     const result =
       "result" in guarded
@@ -286,6 +299,8 @@ function* runSteps(
     stages.views.record(step);
     const { progress } = stages.options;
     const fact = isOutermost ? learnt(step, result) : undefined;
+    // Show the step's value to the application only once it is durable, and never for a block that
+    // has lost.
     if (fact && progress)
       journal.whenSynced(
         () =>
@@ -382,7 +397,8 @@ function* runCallee(
   const { script, onAbort, member, inputs } = call;
   const { journal } = env.secret;
   // A failed optional call is journalled, because on replay it might succeed with events that came
-  // too late the first time.
+  // too late the first time. "uncounted" means that it failed because too few messages were
+  // accepted.
   const key = `call ${env.session.id} ${call.label} ${call.iteration}${member ? ` ${member.id}` : ""}`;
   const earlier = journal.recovered(key);
   if (earlier !== undefined) return earlier === "uncounted" ? UNCOUNTED : ABSENT;
@@ -416,14 +432,14 @@ function* runCallee(
     id = session.id;
     stages.settlement.undoer?.scopes.enter(own, call);
     call.onOpen?.(own.abort);
-    const { result } = yield* play(own, own.abort.failure, playing);
+    const { result } = yield* runRole(own, own.abort.failure, playing);
     env.blocks.get(call.label)?.onLoss(() => forgetCallee(stages, own));
     calls.locks.record(session, result);
     return { kind: "SubProtocol", result };
   } catch (thrown) {
     if (!(thrown instanceof ProtocolError)) throw thrown;
-    // Skip the check for mismatched params with `each`, or one member could fail the others by
-    // opening its session with other params.
+    // Report a timeout as mismatched params where that is its cause. Skip this with `each`, or one
+    // member could fail the others by opening its session with other params.
     const error = member ? thrown : explainTimeout(thrown, call, env);
     // Only the callee's own failure becomes an absent value. An invalid call, a storage error on
     // this device and the caller's abort fail the caller.
@@ -432,7 +448,7 @@ function* runCallee(
       return { kind: "Failed", error };
     journal.record(key, isUncounted(error) ? "uncounted" : "absent");
     reportOwnFailure(stages, error);
-    return yield* continueWithout(stages, id, isUncounted(error) ? UNCOUNTED : ABSENT);
+    return yield* discardFailedCall(stages, id, isUncounted(error) ? UNCOUNTED : ABSENT);
   }
 }
 
@@ -447,8 +463,12 @@ function reportOwnFailure({ env }: Stages, error: ProtocolError): void {
     tellError(error, env.effects.device.options);
 }
 
-/** Discards the side effects of an optional call that has failed. */
-function* continueWithout(
+/**
+ * Discards the side effects of an optional call that has failed, and limits the wait for its
+ * running actions. Returns `absent`, or `Failed` if discarding fails.
+ * @param callee the id of the call's session
+ */
+function* discardFailedCall(
   stages: Stages,
   callee: string,
   absent: InstructionResult,

@@ -22,14 +22,15 @@ type Failed = Extract<InstructionResult, { readonly kind: "Failed" }>;
  * Lets a stopped session end its wait for the user's `inputs` function. `wrap` makes the function
  * resolve early, and `isOver` returns true once the session has been stopped.
  */
-export interface Limit {
+export interface InputsInterrupter {
   wrap(action: Action): Action;
   isOver(): boolean;
 }
 
 /** Adds the callee's inputs to the plan. */
-export type Prepare = (plan: CallPlan, limit: Limit) => Task<CallPlan | Failed>;
+export type Prepare = (plan: CallPlan, limit: InputsInterrupter) => Task<CallPlan | Failed>;
 
+/** One member's nested session, which can be stopped before it has begun or while it runs. */
 export class MemberCall {
   readonly member: string;
   /** The result of the member's session. Absent while it runs. */
@@ -97,8 +98,8 @@ export class MemberCall {
     this.#isStopped = true;
     this.#dropInputs?.();
     const callee = this.#callee;
-    // Leave a session that completed before a restart, because the member may have seen that
-    // completion.
+    // Do not abort a session that this role completed before a restart, because the member may have
+    // seen that completion.
     const isOver = this.#recordedEnd?.unopposedCompletion !== undefined;
     if (callee === undefined || this.end !== undefined || isOver) return;
     const { protocol, role } = callee.env.script;

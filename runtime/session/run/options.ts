@@ -47,30 +47,47 @@ export interface RoleOptions {
    * handler.
    */
   readonly onOrphan?: OrphanHandlers["onOrphan"];
-  /** @internal */
+  /**
+   * The host's tracker of side effects that have not yet been kept, undone or reported.
+   * @internal
+   */
   readonly effects?: Effects;
-  /** @internal */
+  /**
+   * Receives the role's values, prompts and history, for the application to observe.
+   * @internal
+   */
   readonly progress?: Progress;
-  /** @internal */
+  /**
+   * Reports whether the device has yet to receive events from its relay or server.
+   * @internal
+   */
   readonly backlog?: Backlog | undefined;
-  /** No required wait times out before this epoch: see `Joining.untilExpiry`. */
+  /**
+   * The epoch before which no required wait times out, whatever its step's `within`. A host sets it
+   * to the session's expiry for `Joining.untilExpiry`.
+   */
   readonly waitUntil?: number | undefined;
   /**
-   * Returns the epoch from which a `wait` step counts, as in `Joining.sleepsSince`.
+   * Returns the epoch from which a `wait` step counts, if that is before this role reaches the
+   * step.
    * @internal
    */
   readonly sleepsSince?: (() => number | undefined) | undefined;
   /**
-   * The most epochs that a finished role keeps running in order to veto another role's overdue
-   * sleep. The simulator shortens this, because it must simulate heartbeats for each idle epoch.
+   * The most epochs that a finished role stays in a session without `expires`, so that it can still
+   * veto another role's overdue `wait` step with `vetoedBy`. Defaults to a week of one-second
+   * epochs. The simulator shortens this, because it must simulate heartbeats for each idle epoch.
    */
   readonly maxVetoStay?: number;
   /**
-   * The epochs that the role waits at its end for its peers to confirm, as in
-   * `Joining.confirmWithin`.
+   * The most epochs that the role waits after its last step for its peers to confirm that they hold
+   * the same events and values.
    */
   readonly confirmWithin?: number | undefined;
-  /** @internal */
+  /**
+   * Tracks how far each of the roles that this host plays in the session has got towards its end.
+   * @internal
+   */
   readonly siblings?: Siblings;
   /** The call site, if the session is nested. */
   readonly call?: CallSite;

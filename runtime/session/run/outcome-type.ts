@@ -1,6 +1,7 @@
 /**
  * Infers the type of a role's outcome from its script: the result, and the role's values at the
- * end.
+ * end. `S` is the script's type and `Node` a union of its nodes. If `S` does not list its steps
+ * (`ScriptBody extends S["steps"]`), the types fall back to `Facts` and `unknown`.
  */
 import type { Collected } from "../../../dsl/model/action.ts";
 import type { Blame } from "../../../dsl/errors/errors.ts";
@@ -50,7 +51,10 @@ type Returned<Node, Values> = Node extends { readonly instruction: "Return" }
       : undefined
   : never;
 
-/** The nodes that are always performed, including those inside loops and parallel blocks. */
+/**
+ * The nodes that are always performed, including those inside loops and parallel blocks. A `Fork`
+ * with `first` is a race, whose blocks may not finish.
+ */
 type Always<Node> = Node extends { readonly instruction: "Loop"; readonly steps: infer Steps }
   ? Always<NodesOf<Steps>>
   : Node extends { readonly instruction: "Fork"; readonly blocks: infer Blocks }
@@ -84,6 +88,11 @@ type ValueNodes<S extends Script> = WithValue<
   Always<S["steps"][number]> | Perhaps<S["steps"][number]>
 >;
 
+/**
+ * Excludes the nodes that give no value of their own: control flow, writes with a separate event
+ * for each member of a family (`toEach`), and a member's write to a collect. A `toEach` write does
+ * give a value if a single device sends it to one selected member (`toOnly` without `only`).
+ */
 type WithValue<Node> = Exclude<
   Node,
   | { readonly instruction: "Return" | "WaitEpochs" | "Again" | "Abort" | "AwaitAbort" }

@@ -81,18 +81,20 @@ export function* performReturn(
   label: string | undefined,
 ): Task<void> {
   const { options, env, step } = stages;
+  // A host that is catching up after a restart first handles the work that was due earlier.
   if (stages.caller === undefined)
     yield* env.timeline.awaitEarlierWork("step", 0, () => stages.abort.waitAt(label ?? step));
   const completing = complete(stages, { result, label, lastStep: step }, options);
   // Give `save` a grace period even after an abort, because one that succeeds in time still
   // completes the role.
   yield* untilSessionEnd(stages, label ?? step, completing, true);
+  // Other devices may still need this device's share of a group signature.
   options.drafts?.retain(env);
 }
 
 /**
  * Waits for a step's messages. If another role needs to know which of them this role continued
- * with, it writes a tally that lists them.
+ * with, it writes a *tally*: a ledger record that lists them.
  */
 function* receive(stages: Stages, wait: EventsWait): Task<Contributions> {
   const { env, receiver } = stages;
@@ -107,8 +109,9 @@ function* receive(stages: Stages, wait: EventsWait): Task<Contributions> {
 }
 
 /**
- * Waits for a quorum of contributions, and then until the role that sends this role's next message
- * has finished the same `collect`.
+ * Waits for a quorum of contributions, and then until the sender of the next message that this role
+ * awaits has finished the same `collect`. Otherwise that message's deadline would run while its
+ * sender still collects.
  */
 function* collect(stages: Stages, wait: EventsWait, state?: InterpreterState): Task<Contributions> {
   const { env, abort } = stages;
@@ -130,6 +133,8 @@ function* dispatch(
   switch (instruction.kind) {
     case "Compute": {
       const result = yield* actions.run(instruction, state, thread?.acted);
+      // Remember the branch of a choice that every role decides for itself, because no event
+      // records it.
       const node = env.choices && state && nodeOf(state.frames);
       if (
         node?.instruction === "Branch" &&

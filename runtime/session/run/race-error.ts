@@ -34,19 +34,20 @@ export function allBlocksLost(
   where: ErrorPlace,
   arbiter: string | undefined,
 ): ProtocolError {
+  // Ignore blocks that never began, because their interrupt was not sent.
   const losses = all.filter(
     ({ failure, uncounted, openedAt }) => (failure ?? uncounted ?? openedAt) !== undefined,
   );
   const errors = losses.flatMap(({ failure }) => failure ?? []);
-  const steps = losses.flatMap(({ uncounted }) => uncounted ?? []);
+  const uncountedSteps = losses.flatMap(({ uncounted }) => uncounted ?? []);
   const timeouts = losses.flatMap(({ failure, uncounted }) =>
     uncounted !== undefined ? [] : (failure ?? []),
   );
   const missing = [...new Set(timeouts.flatMap((error) => error.missing))];
-  const isUnexplained = arbiter !== undefined && steps.length + timeouts.length === 0;
+  const isUnexplained = arbiter !== undefined && uncountedSteps.length + timeouts.length === 0;
   const what = [
     `every block of the race has ${timeouts.length === losses.length ? "timed out" : "lost"}`,
-    ...steps.map((step) => `too few messages counted at '${step}'`),
+    ...uncountedSteps.map((step) => `too few messages counted at '${step}'`),
     ...timeouts.flatMap(({ where: { step } }) =>
       step === undefined ? [] : `the deadline passed at '${step}'`,
     ),
@@ -54,7 +55,7 @@ export function allBlocksLost(
     ...(missing.length === 0 ? [] : [`not heard from: ${missing.join(", ")}`]),
   ].join("; ");
   const kind =
-    steps.length === losses.length
+    uncountedSteps.length === losses.length
       ? ({ code: "Aborted", reason: "NoQuorum" } as const)
       : ({ code: "Timeout" } as const);
   const todo = checkBeforeRepeat;
@@ -62,6 +63,7 @@ export function allBlocksLost(
   return new ProtocolError({ ...kind, what, todo, where, missing, cause });
 }
 
+/** Builds the error for a race whose arbiter has not recorded a winner by the deadline. */
 export function arbiterSilent(
   arbiter: string,
   losses: readonly Loss[],
