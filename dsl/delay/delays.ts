@@ -195,18 +195,21 @@ class DelayWalk<Code> {
     scope: Scope<Code>,
     lags?: StepLag[],
   ): Delays<Code> {
-    const stepsAffectingDelays = [steps, ...calleesIn(steps).map((callee) => callee.steps)]
+    const timed = [steps, ...calleesIn(steps).map((callee) => callee.steps)]
       .flatMap((each) => allSteps(each))
       .filter(
         (step) => "isHeadWithin" in step || isRace(step) || "onAbort" in step || "each" in step,
       );
+    // At the top level, each role plays itself.
     const players = new Map(Object.keys(roles).map((role) => [role, role]));
     const start = { scope, path: [], players, inherited: (): Time<Code> => Span.of(0) };
-    const hasOptionalSteps = stepsAffectingDelays.some(
+    // `timed` lists the steps that get a delay, and the optional calls. Its length limits the
+    // rounds.
+    const hasOptionalSteps = timed.some(
       (step) => "onTimeout" in step || "onAbort" in step || "each" in step,
     );
     // Only a step with the header's `within`, or a race, gets a delay.
-    let needsRound = stepsAffectingDelays.some((step) => "isHeadWithin" in step || isRace(step));
+    let needsRound = timed.some((step) => "isHeadWithin" in step || isRace(step));
     for (let round = 0; needsRound; round += 1) {
       const found = new Map(this.#delaysSoFar);
       const frame = { ...start, exits: new Map(), found };
@@ -216,9 +219,9 @@ class DelayWalk<Code> {
       );
       // Optional steps in a loop can lengthen each other without bound. Mark the delays that still
       // grow as not computable.
-      if (round > stepsAffectingDelays.length)
+      if (round > timed.length)
         for (const [key, delay] of grown) found.set(key, { ...delay, span: opaqueSpan(key) });
-      needsRound = hasOptionalSteps && grown.length > 0 && round <= stepsAffectingDelays.length;
+      needsRound = hasOptionalSteps && grown.length > 0 && round <= timed.length;
       this.#delaysSoFar = found;
     }
     if (lags !== undefined)
@@ -343,10 +346,10 @@ class DelayWalk<Code> {
     const within = maxDurationOf(step, step.within, frame);
     const maxWait = (role: string): Time<Code> =>
       receivers.includes(role) ? withDelay(within, this.#delayAt(path, role)) : within;
-    const stepsAffectingDelays = { step, author, receivers, within, maxWait };
+    const timed = { step, author, receivers, within, maxWait };
     if (frame.failing !== undefined)
-      recordExit(frame, FAILED, afterFailure(drift, stepsAffectingDelays, frame.failing));
-    if (step.verb !== "abort") return afterEvent(drift, stepsAffectingDelays);
+      recordExit(frame, FAILED, afterFailure(drift, timed, frame.failing));
+    if (step.verb !== "abort") return afterEvent(drift, timed);
     recordExit(
       frame,
       ABORTED,
