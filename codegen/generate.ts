@@ -52,7 +52,9 @@ export interface GenerateOptions {
   readonly onFile?: OnFile | undefined;
 }
 
-/** A progress callback, called before each source is compiled. */
+/**
+ * A progress callback, called before each source is compiled. `done` of `all` sources are finished.
+ */
 export type OnFile = (done: number, all: number) => void;
 
 /**
@@ -148,6 +150,10 @@ function isEmpty({ choreographies, problems }: Compilation): boolean {
   return choreographies.length === 0 && problems.length === 0;
 }
 
+/**
+ * Compiles `source`. `taken` holds the protocol names in use, each as a `scriptsKey`, so that a
+ * duplicate is reported.
+ */
 function compiledOf(source: SourceFile, taken: Set<string>): Compiled {
   return { path: source.getFilePath(), source, ...compile(source, taken) };
 }
@@ -187,6 +193,7 @@ function compileAll(request: GenerationRequest): readonly Compiled[] {
       const found = seen.get(callee.file) ?? compileExtra(open(callee.file));
       seen.set(callee.file, found);
       if (compiled.includes(found)) continue;
+      // Refresh a callee's scripts only if they exist as `.ts`, and not just as compiled `.js`.
       const isStale = !check && hasScripts(callee, [".ts"]) && needsWriting(found);
       if (isStale || !hasScripts(callee)) compiled.push(found);
     }

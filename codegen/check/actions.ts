@@ -14,7 +14,7 @@ import type { SourceProblem } from "../problem.ts";
 import type { SourceChoreography } from "../read/choreography.ts";
 import { localTimeAt } from "../reach/ambient.ts";
 import { findNondeterminism } from "../reach/determinism.ts";
-import type { Difference } from "../reach/determinism.ts";
+import type { Nondeterminism } from "../reach/determinism.ts";
 import { graphOf } from "../reach/graph.ts";
 import { readsOf } from "../read/reads.ts";
 import { expressionOf, placeOfNode } from "../read/source.ts";
@@ -182,7 +182,10 @@ function findDivergence(
   file: SourceFile,
   exportName: string,
 ):
-  | (Pick<Difference, "node" | "what"> & { readonly isExemptible?: true; readonly read?: string })
+  | (Pick<Nondeterminism, "node" | "what"> & {
+      readonly isExemptible?: true;
+      readonly read?: string;
+    })
   | undefined {
   const expression = expressionOf(code);
   if (expression === undefined) return undefined;

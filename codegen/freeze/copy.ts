@@ -25,6 +25,8 @@ export class Copies {
   readonly #converted: ReadonlyMap<string, string>;
 
   /**
+   * Plans a copy of each of `sources`, keeping their layout below their common folder.
+   * @param folder the folder that receives the copies
    * @param extension the extension in the project's imports of TypeScript modules: `.ts` or `.js`
    * @param toConvert the JavaScript files to copy as TypeScript
    */
@@ -81,28 +83,44 @@ export class Copies {
     return this.#copyPaths.get(path) ?? path;
   }
 
+  /**
+   * Returns the path and text of the copy of `source`, converted to TypeScript if it is in
+   * `#converted`.
+   */
   #file(source: Source): readonly [string, string] {
-    const place = this.#converted.get(source.path);
-    if (place === undefined) return [this.#copyPathOf(source.path), this.#relinkedText(source)];
-    if (isEsModule(source)) return [place, asTypeScript(this.#relinkedText(source))];
+    const outputPath = this.#converted.get(source.path);
+    if (outputPath === undefined)
+      return [this.#copyPathOf(source.path), this.#relinkedText(source)];
+    if (isEsModule(source)) return [outputPath, asTypeScript(this.#relinkedText(source))];
     const required = source.imports
       .filter(({ target }) => target.kind === "own")
       .map((each) => this.#relink(each, source.path));
-    return [place, asCommonJs(this.#relinkedText(source), required)];
+    return [outputPath, asCommonJs(this.#relinkedText(source), required)];
   }
 
+  /**
+   * Returns the path and text of a facade for each converted module that TypeScript code imports.
+   */
   #facades(): readonly (readonly [string, string])[] {
     const facades = new Map<string, string>();
     for (const { path: from, imports } of this.#sources)
       for (const { target } of imports) {
         if (target.kind !== "own" || target.types === undefined) continue;
-        const place = this.#moduleFor(from, target.path, target.types);
+        const outputPath = this.#moduleFor(from, target.path, target.types);
         const code = this.#converted.get(target.path);
         const source = this.#sources.find(({ path }) => path === target.path);
-        if (!source || code === undefined || !place.endsWith(FACADE) || facades.has(place))
+        if (
+          !source ||
+          code === undefined ||
+          !outputPath.endsWith(FACADE) ||
+          facades.has(outputPath)
+        )
           continue;
-        const types = this.specifier(place, target.types);
-        facades.set(place, facade(source, target.types, this.specifier(place, code), types));
+        const types = this.specifier(outputPath, target.types);
+        facades.set(
+          outputPath,
+          facade(source, target.types, this.specifier(outputPath, code), types),
+        );
       }
     return [...facades];
   }
@@ -118,6 +136,10 @@ export class Copies {
     return /\.d\.[cm]?ts$/.test(from) ? types : this.#copyPathOf(path) + FACADE;
   }
 
+  /**
+   * Returns a source's text with its imports pointed at the copies, and a generated file's first
+   * line marked as frozen. It rewrites the last import first, so that earlier offsets stay valid.
+   */
   #relinkedText({ path, text, imports }: Source): string {
     const relinked = imports.reduceRight((result, each) => {
       const { specifier } = each;
@@ -130,7 +152,11 @@ export class Copies {
     );
   }
 
-  /** Returns the specifier that the copy of `from` must use for one of its imports. */
+  /**
+   * Returns the specifier that the copy of `from` must use for one of its imports. The user's own
+   * code is imported from its copy, or from its original place if it is shared. A package keeps its
+   * name.
+   */
   #relink({ specifier: { text }, target }: Import, from: string): string {
     const isRelative = text.startsWith(".");
     if (target.kind === "own" && (isRelative || this.#copyPaths.has(target.path))) {

@@ -43,7 +43,10 @@ interface Frozen {
   readonly entry: string;
   readonly copied: readonly string[];
   readonly warnings: readonly string[];
-  /** True if roles pass actions at run time, which the frozen copy does not include. */
+  /**
+   * True if roles pass some of their actions at run time. Those actions are in the application, so
+   * they are not frozen.
+   */
   readonly isContract: boolean;
 }
 
@@ -92,13 +95,16 @@ export function freeze({ file, version, share, cwd: workingFolder }: FreezeOptio
   const resolver = new Resolver();
   const roleProtocols = choreographies.flatMap(existingRoleProtocolFiles);
   const sources = sourcesFrom([...entries, ...roleProtocols], resolver, isShared);
+  // Throw if a called choreography has stale scripts.
   for (const callee of choreographyFilesOf(sources))
     if (callee !== path) currentChoreographies(callee, cwd);
   const entry = posix.join(folder, "index.ts");
   for (const source of sources) requireResolvableImports(source, entry, resolver, displayPath);
+  // `tsc` would leave copied JavaScript out of an `outDir`, so such a project gets it as
+  // TypeScript.
   const hasOutDir = optionsOfBuilds(path).some(({ outDir }) => outDir !== undefined);
-  const built = hasOutDir ? javaScriptToConvert(sources) : [];
-  const copies = new Copies(sources, posix.join(folder, "src"), moduleExtension(path), built);
+  const toConvert = hasOutDir ? javaScriptToConvert(sources) : [];
+  const copies = new Copies(sources, posix.join(folder, "src"), moduleExtension(path), toConvert);
   const exportOf = (each: string) =>
     `export * from ${JSON.stringify(copies.specifier(entry, each))};\n`;
   const manifest = `${JSON.stringify({ source: posix.relative(folder, path), version }, null, 2)}\n`;
@@ -116,11 +122,15 @@ export function freeze({ file, version, share, cwd: workingFolder }: FreezeOptio
     copied: sources.map((each) => displayPath(each.path)).sort(),
     isContract: choreographies.some(({ global }) => hasPassedAction(global.steps)),
     warnings: sources.flatMap((each) =>
-      warningsOf(each, built.includes(each)).map((text) => `${displayPath(each.path)} ${text}`),
+      warningsOf(each, toConvert.includes(each)).map((text) => `${displayPath(each.path)} ${text}`),
     ),
   };
 }
 
+/**
+ * Returns the paths of the generated modules that export a choreography's protocol with only one
+ * role's code.
+ */
 function existingRoleProtocolFiles({
   file,
   global: { name, roles },
@@ -143,8 +153,8 @@ function hasPassedAction(steps: Steps<unknown>): boolean {
 
 /**
  * Returns the choreographies of `path`, and throws if their scripts are stale. Stale scripts would
- * freeze new code under an old digest (version hash). Scripts with the digest that version 0.1
- * computes for this source count as current.
+ * freeze new code under an old digest (version hash). Scripts with the digest that
+ * aura-choreography 0.1 computes for this source count as current.
  */
 function currentChoreographies(path: string, cwd: string): readonly SourceChoreography[] {
   const file = relative(cwd, path);

@@ -67,6 +67,11 @@ export function servedCode(
   return [...inline, ...calls.flatMap(({ passed }) => passed)];
 }
 
+/**
+ * Analyses the calls of `serve` in `file`. A call serves the roles in its option `role` or, if that
+ * cannot be read, those for which it passes `actions`. If its protocol cannot be traced to a
+ * generated file, matching roles of every protocol count.
+ */
 function serveCallsIn(file: SourceFile, allRoles: readonly Role[]): readonly ServeCall[] {
   const values = new Values(graphOf(file));
   const calls = nodesIn(file.compilerNode).filter(ts.isCallExpression);
@@ -87,8 +92,8 @@ function serveCallsIn(file: SourceFile, allRoles: readonly Role[]): readonly Ser
         (names.length > 0 ? names.includes(role) : actionsOf(role).length > 0) &&
         (modules.length === 0 || modules.some((path) => isModuleOf(choreography, path))),
     );
-    // Use the role names too: the protocol may come from another package while its actions are in
-    // this one.
+    // Also include roles that are only named in `role`. Their protocol may come from another
+    // package, and so be missing from `allRoles`, while their actions are in this one.
     const passed = [...new Set([...names, ...roles.map(({ role }) => role)])].map((role) => ({
       role,
       protocol: roles[0]?.choreography.global.name ?? protocol.getText(),
@@ -103,6 +108,10 @@ function isServe(value: Value): boolean {
   return value.kind === "library" && value.module === "aura-choreography" && value.name === "serve";
 }
 
+/**
+ * Returns the path of the generated file from which `value` is imported, or `[]` for any other
+ * value.
+ */
 function generatedModule(value: Value): string | readonly string[] {
   return value.kind === "library" ? (value.generated ?? []) : [];
 }

@@ -15,7 +15,7 @@ import type { Target } from "./targets.ts";
  * A piece of code that can behave differently on two devices. `what` describes it for the error
  * message.
  */
-export interface Difference {
+export interface Nondeterminism {
   readonly node: ts.Node;
   /** The name of the top-level declaration that contains `node`. */
   readonly user: string | undefined;
@@ -30,7 +30,7 @@ export function findNondeterminism(
   code: ts.Node,
   graph: ModuleGraph,
   isExempt: (node: ts.Node) => boolean = () => false,
-): Difference | undefined {
+): Nondeterminism | undefined {
   return new NondeterminismSearch(graph, isExempt).from(code);
 }
 
@@ -42,7 +42,7 @@ export function findMatchingCause(
   code: ts.Node,
   graph: ModuleGraph,
   describeMatch: (node: ts.Node) => string | undefined,
-): Difference | undefined {
+): Nondeterminism | undefined {
   return new NondeterminismSearch(graph, () => false, describeMatch).from(code);
 }
 
@@ -53,7 +53,8 @@ class NondeterminismSearch {
   readonly #seen = new Set<ts.Node>();
   /**
    * The names that the reached code mentions, plus the methods that JavaScript calls implicitly. A
-   * class method is searched only once its name is here.
+   * class method is searched only once its name is here. `undefined` stands for a computed name, so
+   * those methods are always searched.
    */
   readonly #mentioned = new Set([undefined, "toString", "toJSON", "valueOf", "then", "next"]);
   /** The class methods whose search is postponed until the reached code mentions their name. */
@@ -69,7 +70,7 @@ class NondeterminismSearch {
     this.#graph = graph;
   }
 
-  from(code: ts.Node): Difference | undefined {
+  from(code: ts.Node): Nondeterminism | undefined {
     for (let next: ts.Node | undefined = code; next !== undefined;) {
       const found = this.#visit(next);
       if (found !== undefined) return found;
@@ -82,7 +83,7 @@ class NondeterminismSearch {
     return this.#mentioned.has(keyOf(name));
   }
 
-  #visit(node: ts.Node): Difference | undefined {
+  #visit(node: ts.Node): Nondeterminism | undefined {
     if (this.#seen.has(node)) return undefined;
     if (ts.isMethodDeclaration(node) && ts.isClassLike(node.parent) && !this.#isCalled(node)) {
       this.#methods.push(node);

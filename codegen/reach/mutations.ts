@@ -17,6 +17,10 @@ export function mutationsIn(graph: ModuleGraph): Mutations {
   return mutations;
 }
 
+/**
+ * An index of the uses of every top-level declaration in a module graph, which finds the writes
+ * among them.
+ */
 class Mutations {
   /**
    * The uses of each top-level declaration, in an order that does not depend on the order of
@@ -36,7 +40,10 @@ class Mutations {
     }
   }
 
-  /** Returns whether `target` can change after the modules have loaded. */
+  /**
+   * Returns whether `target` can change after the modules have loaded. A memoization cache does not
+   * count.
+   */
   isState(target: CodeTarget): boolean {
     const uses = this.#usesOf(target);
     return (
@@ -97,6 +104,7 @@ class Mutations {
     const top = topLevelOf(node);
     const around = ts.findAncestor(node, isDeferred);
     if (around === undefined) return [top];
+    // The calls of a nested function or a method are not tracked, so assume that it can run later.
     if (around !== top && around !== valueOf(top)) return undefined;
     if (callers.has(top)) return [];
     callers.add(top);
@@ -118,6 +126,10 @@ function isDeferred(node: ts.Node): boolean {
   return !(ts.isCallExpression(parent) && /\.(?:forEach|map|reduce)$/.test(calleeName(parent)));
 }
 
+/**
+ * Returns whether a declaration's value could be mutated: it is neither a function nor a primitive
+ * or regular expression literal.
+ */
 function isMutable(declaration: ts.Node): boolean {
   const value = valueOf(declaration) ?? declaration;
   return !ts.isFunctionLike(value) && !ts.isLiteralExpression(value);

@@ -9,6 +9,10 @@ import { fileURLToPath } from "node:url";
 import { ts } from "ts-morph";
 
 const packageName = "aura-choreography";
+/**
+ * This package's root folder. The compiled module is one level deeper than its source, inside
+ * `dist/`.
+ */
 const packageRoot = fileURLToPath(
   new URL(import.meta.url.endsWith(".ts") ? "../../" : "../../../", import.meta.url),
 ).replaceAll("\\", "/");
@@ -77,10 +81,13 @@ export class Resolver {
     for (const options of this.#optionsFor(from)) {
       const path = resolveModuleFile(specifier, from, options);
       if (path === undefined) continue;
+      // This package's files are a library, even through a relative import. Only among the built-in
+      // protocols do they count as the author's own code.
       if (packageFolderOf(path) !== undefined && !(isBuiltIn(path) && isBuiltIn(from))) {
         return { kind: "library", name: packageName };
       }
-      // Symlinks are resolved, so a workspace package is outside node_modules.
+      // A file in another installed package is a library. A workspace package is the user's own,
+      // since its resolved symlink leads outside node_modules.
       if (installRootOf(path) !== "" && installRootOf(path) !== installRootOf(from)) {
         return { kind: "library", name: specifier };
       }

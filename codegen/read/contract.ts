@@ -14,7 +14,7 @@ import type { Options } from "./calls.ts";
 import { moduleExtension } from "./extension.ts";
 import { requireSchema } from "./mistaken-values.ts";
 import type { Language } from "./modules.ts";
-import { generatedFolder, placeOfNode, refuse, standingFor } from "./source.ts";
+import { generatedFolder, placeOfNode, refuse, withExpression } from "./source.ts";
 import type { ImportedName, SourceCode } from "./source.ts";
 
 /** The header's settings that are needed to read a choreography's steps. */
@@ -63,7 +63,7 @@ export function stepEvent(call: CallExpression, options: Options, defaults: Defa
     );
   requireSchema(options.value("schema"));
   const code = impliedEventCode(label, label, options.code("schema"), at, defaults);
-  return standingFor(options.value("schema"), code);
+  return withExpression(options.value("schema"), code);
 }
 
 /**
@@ -74,7 +74,7 @@ export function stepEvent(call: CallExpression, options: Options, defaults: Defa
 export function abortEvent(opening: CallExpression, defaults: Defaults): SourceCode {
   const name = argument(opening, 0);
   const schema = builtInSchema("abortPayload", "standardAbortPayload", defaults);
-  return standingFor(name, impliedEventCode("abort", standardAbort, schema, name, defaults));
+  return withExpression(name, impliedEventCode("abort", standardAbort, schema, name, defaults));
 }
 
 /** The declarations of the events that `global` implies, each once. */

@@ -71,10 +71,10 @@ export function exportedInstance(declaration: Node | undefined): Instance | unde
  * @throws ProtocolError as {@link exportedInstance}
  */
 export function calledInstance(option: Expression): Instance | undefined {
-  const around = instanceAround(option);
+  const enclosingInstance = instanceAround(option);
   const owner = ownerFileOf(option);
-  const frame = around
-    ? around.callees.get(option.getText())
+  const frame = enclosingInstance
+    ? enclosingInstance.callees.get(option.getText())
     : unexportedInstance(termOf(option.compilerNode, undefined), siteOf(owner));
   if (frame === undefined) return undefined;
   const step = option.getFirstAncestor(Node.isCallExpression);
@@ -83,7 +83,7 @@ export function calledInstance(option: Expression): Instance | undefined {
     call?.getArguments()[0]?.getText().slice(1, -1),
   );
   const naming = { constant: `called${label}`, suffix: `${caller}-${label}`, isExported: false };
-  return getOrCreateInstance(around ?? owner, frame, naming, owner);
+  return getOrCreateInstance(enclosingInstance ?? owner, frame, naming, owner);
 }
 
 function firstCallOf(chain: CallExpression): CallExpression {
@@ -104,19 +104,20 @@ function siteOf(owner: SourceFile): Site {
 }
 
 /**
- * Returns the cached instance for a fragment call, and expands it on first use. `place` is the
- * syntax node, file or enclosing instance under which it is cached.
+ * Returns the cached instance for the fragment call `frame`, and expands it on first use.
+ * `cacheOwner` is the syntax node, file or enclosing instance under which it is cached. `naming`
+ * gives its constant's name and the suffix of its protocol's name.
  */
 function getOrCreateInstance(
-  place: object,
+  cacheOwner: object,
   frame: Frame,
   naming: InstanceNaming,
   owner: SourceFile,
 ): Instance {
-  const ofPlace = instanceCache.get(place) ?? new Map<string, Instance>();
+  const ofPlace = instanceCache.get(cacheOwner) ?? new Map<string, Instance>();
   const key = `${naming.suffix} ${frame.call.pos}`;
   const instance = ofPlace.get(key) ?? createInstance(frame, naming, owner);
-  instanceCache.set(place, ofPlace.set(key, instance));
+  instanceCache.set(cacheOwner, ofPlace.set(key, instance));
   return instance;
 }
 
@@ -159,8 +160,9 @@ function importOf(local: string, { imported, module, attributes }: Imported): st
 }
 
 /**
- * Assigns each of an instance's declarations to a generated file. One that only a single role's
- * code uses gets its own file, so that other roles' bundles exclude it.
+ * Assigns each of an instance's declarations to a generated file. A constant that only a single
+ * role's code uses gets its own file, so that other roles' bundles exclude it. All others share
+ * file number 0.
  */
 function assignValueFiles({ name, names, shared }: Expansion): ReadonlyMap<string, string> {
   const declared = names.filter(({ from }) => from === undefined);

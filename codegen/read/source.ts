@@ -153,9 +153,10 @@ export function readCode(expression: Expression): SourceCode {
 const expressions = new WeakMap<SourceCode, Expression>();
 
 /**
- * Links the synthesized `code` to `expression`, so that `expressionOf` returns that node for it.
+ * Records `expression` as the origin of `code`, which the generator made up instead of reading it,
+ * and returns `code`. `expressionOf(code)` then returns that node.
  */
-export function standingFor(expression: Expression, code: SourceCode): SourceCode {
+export function withExpression(expression: Expression, code: SourceCode): SourceCode {
   expressions.set(code, expression);
   return code;
 }

@@ -1,6 +1,6 @@
 /**
- * Reads the steps of a chain from source into a global type. Its cases are in the order of
- * `dsl/model/global.ts`.
+ * Reads the steps of a builder chain from source into a global type, the description of a protocol
+ * for all roles together. Its cases are in the order of `dsl/model/global.ts`.
  */
 import { Node } from "ts-morph";
 import type { CallExpression, Expression } from "ts-morph";
@@ -34,6 +34,7 @@ import type { SourceCode } from "./source.ts";
 
 /** The state shared by all steps of the choreography that is being read. */
 interface ReadContext {
+  /** The file's imports of the choreography language, under their local names. */
   readonly language: Language;
   readonly defaults: Defaults;
   /** Collects the read errors, so that one run reports all of them. */
@@ -59,8 +60,8 @@ export function attempt<T>(refused: ProtocolError[], read: () => T): T | undefin
 }
 
 /**
- * Returns the header's settings for reading steps. If the header is invalid it returns
- * placeholders, so that the error is not repeated at each step.
+ * Returns the header's settings for reading steps. If the header is invalid it returns placeholders
+ * (such as `within: 1`), so that the error is not repeated at each step.
  */
 export function defaultsOf(opening: CallExpression, language: Language): Defaults {
   const header = opening.getArguments()[1];
@@ -72,18 +73,18 @@ export function defaultsOf(opening: CallExpression, language: Language): Default
 
 /**
  * Reads `calls` as steps. Those that cannot be read are skipped, and their errors are added to
- * `reading.refused`.
+ * `context.refused`.
  */
 export function readSteps(
   calls: readonly CallExpression[],
-  reading: ReadContext,
+  context: ReadContext,
 ): readonly GlobalStep<SourceCode>[] {
   return calls.flatMap((call) => {
-    const step = attempt(reading.refused, () => readStep(call, reading));
+    const step = attempt(context.refused, () => readStep(call, context));
     if (step === undefined) return [];
     const [label] = call.getArguments();
     const isLabelled = step.verb !== "abort" || call.getArguments().length > 1;
-    reading.places.set(
+    context.places.set(
       step,
       placeOfNode(isLabelled && label !== undefined ? label : verbNode(call)),
     );
@@ -99,19 +100,19 @@ function adviceFor(nonVerb: string): string {
   return known === undefined ? `Use ${verbs}` : `Instead, ${known}`;
 }
 
-function readStep(call: CallExpression, reading: ReadContext): GlobalStep<SourceCode> {
+function readStep(call: CallExpression, context: ReadContext): GlobalStep<SourceCode> {
   const verb = verbOf(call);
   switch (verb) {
     case "broadcast":
     case "send":
     case "collect":
     case "distribute":
-      return readEventStep(verb, call, reading);
+      return readEventStep(verb, call, context);
     case "local":
-      return readLocal(call, reading);
+      return readLocal(call, context);
     case "wait": {
       const options = stepOptions(call);
-      const at = readRoleOrEveryone(options, "at", reading);
+      const at = readRoleOrEveryone(options, "at", context);
       const vetoedBy = options.has("vetoedBy") ? { vetoedBy: options.text("vetoedBy") } : {};
       const atLeast = options.has("atLeast") ? { atLeast: options.amount("atLeast") } : {};
       const length = options.has("until")
@@ -122,37 +123,37 @@ function readStep(call: CallExpression, reading: ReadContext): GlobalStep<Source
     case "check": {
       const options = stepOptions(call);
       const of = options.text("of");
-      return { verb, label: labelOf(call), at: readRoleOrEveryone(options, "at", reading), of };
+      return { verb, label: labelOf(call), at: readRoleOrEveryone(options, "at", context), of };
     }
     case "choice":
-      return readChoice(call, reading);
+      return readChoice(call, context);
     case "rec": {
       const options = stepOptions(call);
       const atMost = readBound(options);
       const last = readLast(options);
-      const steps = readSteps(callsOfBody(argument(call, 2)), reading);
+      const steps = readSteps(callsOfBody(argument(call, 2)), context);
       return { verb, label: labelOf(call), atMost, ...last, steps };
     }
     case "again":
       return { verb, label: labelOf(call) };
     case "parallel": {
-      const blocks = readBranches(argument(call, 1), reading);
-      return { verb, label: labelOf(call), ...readArbiter(call, reading), blocks };
+      const blocks = readBranches(argument(call, 1), context);
+      return { verb, label: labelOf(call), ...readArbiter(call, context), blocks };
     }
     case "call": {
       const options = stepOptions(call);
       const absent = present({ onAbort: options.absent("onAbort") });
-      const more = { ...absent, ...readEach(options), ...readInputs(options, reading) };
-      return { verb, label: labelOf(call), ...readCallOptions(options, reading), ...more };
+      const more = { ...absent, ...readEach(options), ...readInputs(options, context) };
+      return { verb, label: labelOf(call), ...readCallOptions(options, context), ...more };
     }
     case "acquire":
     case "release": {
       const options = stepOptions(call);
       const lock = options.text("lock");
-      return { verb, label: labelOf(call), lock, ...readCallOptions(options, reading) };
+      return { verb, label: labelOf(call), lock, ...readCallOptions(options, context) };
     }
     case "abort":
-      return readAbort(call, reading);
+      return readAbort(call, context);
     case "returns": {
       const todo = "Remove it: returns goes once, at the end of the outermost chain";
       throw refuse(verbNode(call), "returns is used inside a branch, loop or block", todo);
@@ -164,7 +165,7 @@ function readStep(call: CallExpression, reading: ReadContext): GlobalStep<Source
 
 /**
  * Reads the options that make a `parallel` step a race. `first` names the arbiter, the role that
- * records which block ended first.
+ * records which block ended first. `margin`, its time for that, is the header's `within`.
  */
 function readArbiter(
   call: CallExpression,
@@ -175,12 +176,12 @@ function readArbiter(
   return { first, ...present({ margin: defaults.within }) };
 }
 
-function readLocal(call: CallExpression, reading: ReadContext): GlobalStep<SourceCode> {
+function readLocal(call: CallExpression, context: ReadContext): GlobalStep<SourceCode> {
   const options = stepOptions(call);
   if (options.has("result")) requireResultType(options.value("result"));
   const combines = options.has("combines") ? options.text("combines") : undefined;
-  const at = readRoleOrEveryone(options, "at", reading);
-  const action = readFunction(call, options, "action", at, reading);
+  const at = readRoleOrEveryone(options, "at", context);
+  const action = readFunction(call, options, "action", at, context);
   const unblinds = readFlag(options, "unblinds");
   const once = readFlag(options, "once");
   if (options.has("undo") && at === everyone)
@@ -193,17 +194,17 @@ function readLocal(call: CallExpression, reading: ReadContext): GlobalStep<Sourc
   return { verb: "local", label: labelOf(call), at, action, ...more };
 }
 
-function readChoice(call: CallExpression, reading: ReadContext): GlobalStep<SourceCode> {
+function readChoice(call: CallExpression, context: ReadContext): GlobalStep<SourceCode> {
   const options = stepOptions(call);
   const label = labelOf(call);
-  const by = readRoleOrEveryone(options, "by", reading);
-  const decide = readFunction(call, options, "decide", by, reading);
-  const branches = readBranches(options.value("branches"), reading);
+  const by = readRoleOrEveryone(options, "by", context);
+  const decide = readFunction(call, options, "decide", by, context);
+  const branches = readBranches(options.value("branches"), context);
   return {
     verb: "choice",
     label,
     by,
-    ...readOnly(options),
+    ...readOnlyOption(options),
     decide,
     ...readRetry(options),
     branches,
@@ -214,27 +215,27 @@ function readChoice(call: CallExpression, reading: ReadContext): GlobalStep<Sour
 function readEventStep(
   verb: "broadcast" | "send" | "collect" | "distribute",
   call: CallExpression,
-  reading: ReadContext,
+  context: ReadContext,
 ): GlobalStep<SourceCode> {
-  const options = stepOptions(call, reading.defaults.within !== undefined);
+  const options = stepOptions(call, context.defaults.within !== undefined);
   switch (verb) {
     case "broadcast": {
       const message = options.has("pins")
-        ? readPin(options, reading)
-        : readEvent(call, options, reading);
+        ? readPin(options, context)
+        : readEvent(call, options, context);
       const failover = present({ failover: readFlag(options, "failover") });
-      return { verb, label: labelOf(call), ...message, ...readOnly(options), ...failover };
+      return { verb, label: labelOf(call), ...message, ...readOnlyOption(options), ...failover };
     }
     case "send": {
       const to = options.text("to");
       const sealed = readFlag(options, "sealed");
       const toOnly = options.has("toOnly") ? options.code("toOnly") : undefined;
-      const more = { ...present({ sealed, toOnly }), ...readOnly(options) };
-      return { verb, label: labelOf(call), ...readEvent(call, options, reading), to, ...more };
+      const more = { ...present({ sealed, toOnly }), ...readOnlyOption(options) };
+      return { verb, label: labelOf(call), ...readEvent(call, options, context), to, ...more };
     }
     case "collect": {
       const atLeast = options.amount("atLeast");
-      return { verb, label: labelOf(call), ...readEvent(call, options, reading), atLeast };
+      return { verb, label: labelOf(call), ...readEvent(call, options, context), atLeast };
     }
     case "distribute": {
       const to = options.text("to");
@@ -243,7 +244,7 @@ function readEventStep(
       return {
         verb,
         label: labelOf(call),
-        ...readEvent(call, options, reading),
+        ...readEvent(call, options, context),
         to,
         atLeast,
         ...sealed,
@@ -252,8 +253,12 @@ function readEventStep(
   }
 }
 
-function readEvent(call: CallExpression, options: Options, reading: ReadContext) {
-  const { language, defaults } = reading;
+/**
+ * Reads a message step with its event and payload. Without a `payload` function, the role passes
+ * one at run time, unless the message has no event or schema and so is empty.
+ */
+function readEvent(call: CallExpression, options: Options, context: ReadContext) {
+  const { language, defaults } = context;
   const event = options.has("event") ? options.code("event") : stepEvent(call, options, defaults);
   const place = placeOfNode(argument(call, 0));
   const isEmpty = !options.has("event") && !options.has("schema");
@@ -263,7 +268,7 @@ function readEvent(call: CallExpression, options: Options, reading: ReadContext)
   const payload = options.has("payload") ? options.code("payload") : implied;
   const once = readFlag(options, "once");
   return {
-    ...readMessageOptions(options, reading),
+    ...readMessageOptions(options, context),
     event,
     payload,
     ...present({ once }),
@@ -293,7 +298,7 @@ function readFunction(
  * Reads a pin: a broadcast with `pins`, which fixes the messages of an earlier `collect` that count
  * for everyone. It synthesizes the built-in event, and the payload that lists their hashes.
  */
-function readPin(options: Options, reading: ReadContext) {
+function readPin(options: Options, context: ReadContext) {
   const invalidOption = ["undo", "retry"].find((option) => options.has(option));
   if (invalidOption !== undefined)
     throw refuse(
@@ -302,13 +307,13 @@ function readPin(options: Options, reading: ReadContext) {
       `Leave ${invalidOption} out`,
       "AURA1020",
     );
-  const { module } = reading.language;
+  const { module } = context.language;
   const pins = options.text("pins");
   const place = placeOfNode(options.value("pins"));
   const name = { local: "Pinned", imported: "Pinned", module, attributes: "", typeOnly: false };
   const payload = `({ ${pins} }) => ${pins}.map(({ hash }) => hash)`;
   return {
-    ...readMessageOptions(options, reading),
+    ...readMessageOptions(options, context),
     event: { text: "Pinned", names: [name], place },
     payload: { text: payload, names: [], place },
     pins,
@@ -319,17 +324,18 @@ function readPin(options: Options, reading: ReadContext) {
  * Reads the options that all message steps share: the sender, the deadline, `onTimeout`, `accept`
  * and `commits`.
  */
-function readMessageOptions(options: Options, reading: ReadContext) {
+function readMessageOptions(options: Options, context: ReadContext) {
   const accept = options.has("accept") ? options.code("accept") : undefined;
   const by = options.text("by");
-  const within = readWithin(options, reading);
+  const within = readWithin(options, context);
   const onTimeout = options.absent("onTimeout");
   const commits = readFlag(options, "commits");
   return { by, ...within, ...present({ onTimeout, accept, commits }) };
 }
 
 /**
- * Reads a step's deadline: a date, `interrupts`, its own `within`, or else the header's default.
+ * Reads a step's deadline. With a date (`until`) or `interrupts`, `within` is 0 and unused.
+ * Otherwise it is the step's own, or else the header's default, which `isHeadWithin` marks.
  */
 function readWithin(options: Options, { defaults: { within } }: ReadContext) {
   if (options.has("until")) return { within: 0, until: readUntil(options) };
@@ -370,7 +376,8 @@ function readLast(options: Options): { readonly last?: readonly string[] } {
   throw refuse(value, what, "Write them out, as in type<{ readonly Total: number }>()");
 }
 
-function readOnly(options: Options): { readonly only?: SourceCode } {
+/** Reads `only`, the function that selects the one member of a family that takes the step. */
+function readOnlyOption(options: Options): { readonly only?: SourceCode } {
   return options.has("only") ? { only: options.code("only") } : {};
 }
 
@@ -400,12 +407,12 @@ function readRoleOrEveryone(
 }
 
 /** Reads the branches or blocks in `{ Label: (b) => … }`. */
-function readBranches(expression: Expression, reading: ReadContext): readonly Branch<SourceCode>[] {
+function readBranches(expression: Expression, context: ReadContext): readonly Branch<SourceCode>[] {
   const parts = new Options(expression);
   return parts.names.map((label) => {
-    const calls = attempt(reading.refused, () => callsOfBody(parts.value(label))) ?? [];
-    const part = { label, steps: readSteps(calls, reading) };
-    reading.places.set(part, placeOfNode(parts.key(label)));
+    const calls = attempt(context.refused, () => callsOfBody(parts.value(label))) ?? [];
+    const part = { label, steps: readSteps(calls, context) };
+    context.places.set(part, placeOfNode(parts.key(label)));
     return part;
   });
 }
@@ -459,7 +466,7 @@ function readCallOptions(options: Options, { openings }: ReadContext) {
 }
 
 /** Reads `abort("abort", options)`, whose label may be omitted. */
-function readAbort(call: CallExpression, reading: ReadContext): Abort<SourceCode> {
+function readAbort(call: CallExpression, context: ReadContext): Abort<SourceCode> {
   const [first, second] = call.getArguments();
   if (second === undefined && (first === undefined || Node.isStringLiteral(first))) {
     const todo = "Write .abort('abort', { by: ROLE, reason: '…' })";
@@ -468,9 +475,9 @@ function readAbort(call: CallExpression, reading: ReadContext): Abort<SourceCode
   const options = optionsOf(
     "abort",
     argument(call, call.getArguments().length > 1 ? 1 : 0),
-    reading.defaults.within !== undefined,
+    context.defaults.within !== undefined,
   );
   const by = options.text("by");
   const reason = options.text("reason");
-  return { verb: "abort", label: "abort", by, reason, ...readWithin(options, reading) };
+  return { verb: "abort", label: "abort", by, reason, ...readWithin(options, context) };
 }

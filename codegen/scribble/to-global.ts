@@ -39,16 +39,17 @@ interface Scope {
 /** The default bound of an imported loop, which the author is expected to adjust. */
 const defaultLoopBound = 100;
 
+/** Converts `nodes` to steps, and collects the events and decision functions that those need. */
 export function stepsOf(nodes: readonly FlowNode[]): ScribbleSteps {
   const labels = labelGiver(messageNamesIn(nodes).map(labelFrom));
-  const reading = {
+  const state = {
     labels,
     names: createDeclarations(),
     places: new Map<object, SourceLocation>(),
   };
-  const steps = readNodes(nodes, { path: new Set(), loops: new Map() }, reading);
-  const { events, choices } = reading.names;
-  return { steps, places: reading.places, events, choices };
+  const steps = readNodes(nodes, { path: new Set(), loops: new Map() }, state);
+  const { events, choices } = state.names;
+  return { steps, places: state.places, events, choices };
 }
 
 function messageNamesIn(nodes: readonly FlowNode[]): readonly string[] {
@@ -71,11 +72,11 @@ function messageNamesIn(nodes: readonly FlowNode[]): readonly string[] {
 function readNodes(
   nodes: readonly FlowNode[],
   scope: Scope,
-  reading: ConversionState,
+  state: ConversionState,
 ): readonly GlobalStep<SourceCode>[] {
   return nodes.flatMap((node) => {
-    const steps = readNode(node, scope, reading);
-    for (const step of steps) reading.places.set(step, node.place);
+    const steps = readNode(node, scope, state);
+    for (const step of steps) state.places.set(step, node.place);
     return steps;
   });
 }
@@ -83,32 +84,33 @@ function readNodes(
 function readNode(
   node: FlowNode,
   scope: Scope,
-  reading: ConversionState,
+  state: ConversionState,
 ): readonly GlobalStep<SourceCode>[] {
   switch (node.kind) {
     case "message":
-      return readMessage(node, scope, reading);
+      return readMessage(node, scope, state);
     case "choice": {
-      const read = readBranches(node.branches, scope, reading);
-      const { decide, labels } = reading.names.decide(node.at, read, node.place);
+      const read = readBranches(node.branches, scope, state);
+      const { decide, labels } = state.names.decide(node.at, read, node.place);
+      // Choices that share a decision function list their branches in the same order.
       const branches = read.toSorted((a, b) => labels.indexOf(a.label) - labels.indexOf(b.label));
       const label = branches.map((branch) => branch.label).join(" | ");
       return [{ verb: "choice", label, by: node.at, decide, branches }];
     }
     case "rec": {
-      const label = reading.labels.loop(node.target.name, scope.path);
+      const label = state.labels.loop(node.target.name, scope.path);
       const loops = new Map([...scope.loops, [node.target, label]]);
-      const steps = readNodes(node.nodes, { ...scope, loops }, reading);
+      const steps = readNodes(node.nodes, { ...scope, loops }, state);
       const rec = { verb: "rec", label, atMost: defaultLoopBound, steps } as const;
       return [isEndless(rec) ? { ...rec, atMost: UNTIL_CANCELLED } : rec];
     }
     case "again": {
       const bound = node.target === undefined ? undefined : scope.loops.get(node.target);
-      const label = bound ?? reading.labels.unbound(node.name);
+      const label = bound ?? state.labels.unbound(node.name);
       return [{ verb: "again", label }];
     }
     case "parallel": {
-      const blocks = node.blocks.map((block) => readBlock(block, scope, reading));
+      const blocks = node.blocks.map((block) => readBlock(block, scope, state));
       const label = blocks.map((block) => block.label).join(" || ");
       return [{ verb: "parallel", label, blocks }];
     }
@@ -117,17 +119,17 @@ function readNode(
 
 /**
  * Converts a Scribble message to one `send` per receiver, in order. They share one payload
- * function.
+ * function. Scribble has no deadlines, so each gets a fixed `within`.
  */
 function readMessage(
   { name, payload, from: by, to: all, place }: MessageNode,
   scope: Scope,
-  reading: ConversionState,
+  state: ConversionState,
 ): readonly Send<SourceCode>[] {
   let first: EventCode | undefined;
   return all.map((to) => {
-    const label = reading.labels.message({ name, by, to, all }, scope.path);
-    const codes = reading.names.event(label, { payload, by, place, first });
+    const label = state.labels.message({ name, by, to, all }, scope.path);
+    const codes = state.names.event(label, { payload, by, place, first });
     first ??= codes;
     return { verb: "send", label, by, to, event: codes.event, payload: codes.payload, within: 100 };
   });
@@ -140,21 +142,21 @@ function readMessage(
 function readBranches(
   blocks: readonly NodeBlock[],
   scope: Scope,
-  reading: ConversionState,
+  state: ConversionState,
 ): readonly Branch<SourceCode>[] {
   const before = [...scope.path];
   return blocks.map((block) => {
     const path = new Set(before);
-    const branch = readBlock(block, { ...scope, path }, reading);
+    const branch = readBlock(block, { ...scope, path }, state);
     for (const label of path) scope.path.add(label);
     return branch;
   });
 }
 
-function readBlock(block: NodeBlock, scope: Scope, reading: ConversionState): Branch<SourceCode> {
-  const steps = readNodes(block.nodes, scope, reading);
+function readBlock(block: NodeBlock, scope: Scope, state: ConversionState): Branch<SourceCode> {
+  const steps = readNodes(block.nodes, scope, state);
   const branch = branchOf(steps);
-  reading.places.set(branch, block.place);
+  state.places.set(branch, block.place);
   return branch;
 }
 

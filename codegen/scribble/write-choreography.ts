@@ -19,7 +19,10 @@ interface WriteOptions {
   /** The specifiers from which the file imports the language and the schema builders. */
   readonly languageModule?: string;
   readonly schemaModule?: string;
-  /** Leaves out the functions, which each role then passes in `actions`. */
+  /**
+   * Prints a contract: a choreography without payload and decision functions, which each role
+   * passes in `actions` instead.
+   */
   readonly contract?: boolean | undefined;
 }
 
@@ -27,8 +30,8 @@ interface WriteOptions {
 const notationWidth = 96;
 
 /**
- * Returns the source of a file that type-checks as it is. Its `Answers` interface lists the
- * functions that the author must implement.
+ * Returns the source of a file that type-checks as it is. Unless it is a contract, its `Answers`
+ * interface lists the functions that the author must implement.
  */
 export function writeChoreography(
   imported: ImportedChoreography,
@@ -59,7 +62,10 @@ export function writeChoreography(
   return `${paragraphs.join("\n\n")}\n`;
 }
 
-/** Returns whether any of `declarations` uses the imported function or schema `name`. */
+/**
+ * Returns whether any of `declarations` uses the import `name`: as a call, with type arguments, or
+ * as the schema in `event("…", name, "device")`.
+ */
 function isUsed(name: string, declarations: readonly string[]): boolean {
   return declarations.some((text) => new RegExp(`\\b${name}(?:[(<]|,\\s+"device")`).test(text));
 }
@@ -121,7 +127,7 @@ function writeCall(step: GlobalStep<SourceCode>, indent: string): string {
   const name = JSON.stringify(step.label);
   switch (step.verb) {
     case "send":
-      return call(step.verb, name, indent, (inner) =>
+      return writeVerbCall(step.verb, name, indent, (inner) =>
         object(
           [
             `by: ${JSON.stringify(step.by)}`,
@@ -133,7 +139,7 @@ function writeCall(step: GlobalStep<SourceCode>, indent: string): string {
         ),
       );
     case "choice":
-      return call(step.verb, name, indent, (inner) =>
+      return writeVerbCall(step.verb, name, indent, (inner) =>
         object(
           [
             `by: ${JSON.stringify(step.by)}`,
@@ -150,7 +156,7 @@ function writeCall(step: GlobalStep<SourceCode>, indent: string): string {
         ? `again(${name})`
         : multilineCall("again", [name], indent);
     case "parallel":
-      return call(step.verb, name, indent, (inner) => writeBranches(step.blocks, inner));
+      return writeVerbCall(step.verb, name, indent, (inner) => writeBranches(step.blocks, inner));
     default:
       // Scribble has none of the other verbs, so this is unreachable.
       throw new TypeError(`no step of a Scribble protocol is a ${step.verb}`);
@@ -172,7 +178,7 @@ function messageFields({ event, payload }: Send<SourceCode>, indent: string): re
 }
 
 /** Prints `verb("Label", { … })`, or one argument per line if the first line would be too long. */
-function call(
+function writeVerbCall(
   verb: string,
   name: string,
   indent: string,

@@ -56,6 +56,8 @@ export function printImports(
 
 /**
  * Prints import statements for `names`, whose specifiers are relative to the choreography's file.
+ * An event that this file declares is imported from its copy in the generated events file. `types`
+ * holds further type imports by module.
  */
 export function printRelocatedImports(
   names: readonly ImportedName[],
@@ -167,7 +169,10 @@ export function printImport(names: readonly string[], from: string, typeOnly: bo
   return [`${keyword}{`, ...names.map((name) => `  ${name},`), `} from ${from};`].join("\n");
 }
 
-/** Returns the names that the user code in a role's script needs to import. */
+/**
+ * Returns the names that the user code in a role's script needs to import: for its abort event,
+ * steps, loop bounds, dates and params schema.
+ */
 export function importsOfUserCode(
   { choreography, body }: ProjectedRole<SourceChoreography>,
   params: SourceChoreography["params"],
@@ -242,19 +247,19 @@ export interface ScriptNames {
 }
 
 /**
- * Chooses a local name for each callee script in `runs`. It is the role's name (`voter`) or, if
- * that is taken, the choreography's and the role's (`lockingVoter`). Built-in scripts are reached
- * through their protocol, as in `takeLockProtocol.scripts.voter`.
+ * Chooses a local name for each script in `calleeScripts`, avoiding the names in `taken`. It is the
+ * role's name (`voter`) or, if that is taken, the choreography's and the role's (`lockingVoter`).
+ * Built-in scripts are reached through their protocol, as in `takeLockProtocol.scripts.voter`.
  */
 export function nameScripts(
-  runs: readonly { readonly scripts: CalleeScripts; readonly role: string }[],
+  calleeScripts: readonly { readonly scripts: CalleeScripts; readonly role: string }[],
   taken: readonly string[],
 ): ScriptNames {
   const used = new Set([...taken, ...commonJsNames]);
   const found = new Map<string, ImportedName>();
   const keyOf = (scripts: CalleeScripts, role: string) =>
     scripts.protocol ?? calleeScriptSpecifier(scripts, role);
-  for (const { scripts, role } of runs) {
+  for (const { scripts, role } of calleeScripts) {
     const key = keyOf(scripts, role);
     if (found.has(key)) continue;
     const { protocol: imported = role } = scripts;
@@ -283,8 +288,8 @@ export function calleeScriptSpecifier(
 }
 
 /**
- * Returns `role` as an identifier or, if it is in `used`, one made of both names, such as
- * `lockingVoter`, with a number if needed.
+ * Returns an identifier that is not in `used`: `role` if that is free, and otherwise `choreography`
+ * and `role` joined in camelCase (`lockingVoter`), with a number if needed. Both can be any words.
  */
 export function freeName(choreography: string, role: string, used: ReadonlySet<string>): string {
   if (!used.has(role)) return role;

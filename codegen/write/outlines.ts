@@ -40,43 +40,45 @@ const functionFields: ReadonlySet<string> = new Set([...actionFields, "only", "t
 /** Returns the text of the module that exports `outlines`, an object with one outline per role. */
 export function printOutlines(choreography: SourceChoreography, roles: readonly Role[]): string {
   const { global, exportName, languageModule, params } = choreography;
-  const source = capitalized(`${exportName}Choreography`);
+  const choreographyAlias = capitalized(`${exportName}Choreography`);
   const outlined = roles.map((role) => ({ ...role, body: outlineOf(role.body, choreography) }));
   const userImports = outlined.flatMap((role) => importsOfUserCode(role, params));
   const used = new Set(userImports.map(({ local }) => local));
-  const shared = freeName("shared", "head", used);
-  const all = freeName("role", "outlines", used);
-  const callees = nameCallees(choreography, outlined, [...used, shared, all]);
+  const sharedName = freeName("shared", "head", used);
+  const outlinesName = freeName("role", "outlines", used);
+  const callees = nameCallees(choreography, outlined, [...used, sharedName, outlinesName]);
   const fields = outlined.map(
-    (role) => [role.role, writeOutline(role, shared, callees.nameOf)] as const,
+    (role) => [role.role, writeOutline(role, sharedName, callees.nameOf)] as const,
   );
   const type = `Outlines<${quoted(choreography.instance?.declaredName ?? global.name)}, ${roles.map(({ role }) => quoted(role)).join(" | ")}>`;
   const value = printValue({ fields }, "", 0);
   const hasFunction = /=>|\bfunction\b/.test(value);
   const dates = printDates(
     global,
-    ` satisfies ScriptOf<typeof ${source}, ${quoted(roles[0]?.role ?? "")}>["dates"]`,
+    ` satisfies ScriptOf<typeof ${choreographyAlias}, ${quoted(roles[0]?.role ?? "")}>["dates"]`,
   );
   const imports = [
     ...callees.names,
     typeImport("Outlines", languageModule),
     ...(hasFunction ? [typeImport("AmountsOf", languageModule)] : []),
     ...(dates.length === 0 ? [] : [typeImport("ScriptOf", languageModule)]),
-    ...(hasFunction || dates.length > 0 ? [typeImport(exportName, "", source)] : []),
+    ...(hasFunction || dates.length > 0 ? [typeImport(exportName, "", choreographyAlias)] : []),
   ];
   const copies = withCopies(userImports, choreography, [
-    shared,
-    all,
+    sharedName,
+    outlinesName,
     ...imports.map(({ local }) => local),
   ]);
-  const typed = hasFunction ? `${value} as const satisfies AmountsOf<typeof ${source}>` : value;
+  const typed = hasFunction
+    ? `${value} as const satisfies AmountsOf<typeof ${choreographyAlias}>`
+    : value;
   return [
     firstLine(choreography),
     "",
     printRelocatedImports([...copies.names, ...imports], choreography),
     "",
     ...copies.lines,
-    `const ${shared} = {`,
+    `const ${sharedName} = {`,
     `  protocol: ${printName(choreography)},`,
     ...versionLines(choreography),
     ...(params === undefined ? [] : [`  params: ${indented(params.text, "  ")},`]),
@@ -86,26 +88,26 @@ export function printOutlines(choreography: SourceChoreography, roles: readonly 
     "} as const;",
     "",
     `/** Each role's steps in ${global.name}, without its code. Devices use them to check their peers. */`,
-    `${all === "outlines" ? "export " : ""}const ${all}: ${type} = ${typed};`,
-    ...(all === "outlines" ? [] : [`export { ${all} as outlines };`]),
+    `${outlinesName === "outlines" ? "export " : ""}const ${outlinesName}: ${type} = ${typed};`,
+    ...(outlinesName === "outlines" ? [] : [`export { ${outlinesName} as outlines };`]),
     "",
   ].join("\n");
 }
 
 /**
  * Converts one role's outline to a printable object.
- * @param shared the name of the constant with the fields that all roles share
+ * @param sharedName the name of the constant with the fields that all roles share
  */
 function writeOutline(
   { choreography: { global }, role, body }: Role,
-  shared: string,
+  sharedName: string,
   nameOf: NameOfScript,
 ): Written {
   const recursions = writeRecursions(recursionsOf(global, body));
   const streams = writeStreams(streamsOf(global, role));
   return withoutComments({
     fields: [
-      [`...${shared}`, `...${shared}`],
+      [`...${sharedName}`, `...${sharedName}`],
       ["role", quoted(role)],
       ["steps", writeBody(body, stepsByLabel(global.steps), nameOf)],
       ...(recursions.items.length === 0 ? [] : [["recursions", recursions] as const]),
@@ -119,14 +121,17 @@ function outlineOf(
   body: ProjectedBody<SourceCode>,
   choreography: SourceChoreography,
 ): ProjectedBody<SourceCode> {
-  const standIn = passedActionCode(choreography.headPlace, { module: choreography.languageModule });
+  const placeholder = passedActionCode(choreography.headPlace, {
+    module: choreography.languageModule,
+  });
   const inner = (steps: ProjectedBody<SourceCode>) => outlineOf(steps, choreography);
   const each = (parts: Readonly<Record<string, ProjectedBody<SourceCode>>>) =>
     Object.fromEntries(Object.entries(parts).map(([label, steps]) => [label, inner(steps)]));
   return body.map((original): ProjectedNode<SourceCode> => {
     const removed = Object.keys(original).filter((field) => functionFields.has(field));
-    const standIns = Object.fromEntries(removed.map((field) => [field, standIn]));
-    const node = { ...original, ...standIns };
+    const placeholders = Object.fromEntries(removed.map((field) => [field, placeholder]));
+    const node = { ...original, ...placeholders };
+    // `retry` only applies to an action, which an outline does not have.
     Reflect.deleteProperty(node, "retry");
     if (node.instruction === "Branch") return { ...node, branches: each(node.branches) };
     if (node.instruction === "Fork") return { ...node, blocks: each(node.blocks) };

@@ -1,13 +1,25 @@
 /**
  * The types of a run's prompts and known values, computed from the type of the option `actions`.
- * That option has a table for each role, with an "entry" for each step's label: an action, or for a
- * call a nested table. An "empty" message has no payload, so its action is optional.
+ * That option has a table (an object keyed by step label) for each role. The type of an "entry" in
+ * it is one of:
+ *
+ * - a required action, written as a function or as `{ run }`
+ * - an optional action, for an "empty" message, which has no payload
+ * - `{ accept }`, for a message that the role only receives
+ * - a nested table, for a call
+ * - a string, the error message for a step at which the role may pass nothing
+ *
+ * Below, `Prefix` is the path of the enclosing calls, such as `"Pay."`.
  */
 import type { ProtocolFromGeneratedFolder } from "../model/hints.ts";
 import type { PassedTo } from "../model/actions-option.ts";
 import type { KnownByEntry } from "../projection/actions-type.ts";
 
-/** A question for a person: one call of an action that was passed as `ask`. @tier everyday */
+/**
+ * A question for a person. If a role passes `ask` in place of an action, each call of that action
+ * becomes a prompt.
+ * @tier everyday
+ */
 export interface Prompt<
   Step extends string = string,
   Context = unknown,
@@ -82,8 +94,9 @@ type BranchesIn<Entries> = ReturnedBy<Entries[keyof Entries & `${string} | ${str
 type ReturnedBy<Entry> = Entry extends (context: never) => infer Returned ? Returned : never;
 
 /**
- * The prompts for an optional entry of `actions`: one for an empty message, those of the callee for
- * a call, and none for a step that takes no action.
+ * The prompts for an optional entry of `actions`. The function of an empty message gives one, and a
+ * call's table gives those of the callee. An error message gives none. Neither do the object forms
+ * `{ run }` and `{ accept }`, which both have the key `run`.
  */
 type OptionalPrompt<Entry, Role extends string, Step extends string> = Entry extends (
   context: infer Context,
@@ -99,8 +112,9 @@ type OptionalPrompt<Entry, Role extends string, Step extends string> = Entry ext
 export type Ignored = void | {} | null;
 
 /**
- * The prompt for the required `Entry` of `actions` at `Step`. For a call, whose entry is a table of
- * actions, the callee's prompts.
+ * The prompt for the required `Entry` of `actions` at `Step`. An action's type is a union of a
+ * function and `{ run }`, and the prompt is read from the latter alone. An entry without a function
+ * is a call's table, and gives the callee's prompts.
  */
 type PromptAt<Entry, Role extends string, Step extends string> = [
   Extract<Entry, CallableFunction>,

@@ -65,8 +65,8 @@ export interface Protocol<
  */
 export interface Versions {
   /**
-   * Returns the actions for the version that has these `scripts`. If `params` is given, the actions
-   * receive it instead of the session's params.
+   * Adapts the application's `actions` to the version that has these `scripts`. If `params` is
+   * given, the actions receive it instead of the session's params.
    */
   readonly actionsFor: (
     scripts: Readonly<Record<string, Script>>,
@@ -132,12 +132,20 @@ export type RoleProtocolOf<
   Uncounted extends string = never,
 > = OnlyFor<Role> & ProtocolWith<G, OfRoles<ActionsIn<G, Uncounted>, Role>>;
 
-/** Used by generated outlines: the scripts of a protocol's roles, without their code. @tier internal */
+/**
+ * The type of a generated module's outlines: the script of each role without its functions. A
+ * device uses them to track the other roles' steps.
+ * @tier internal
+ */
 export type Outlines<Name extends string, Roles extends string> = {
   readonly [Role in Roles]: ScriptIn<Name, Role>;
 };
 
-/** Used by generated outlines: gives the functions that compute a deadline or a count their parameter type. @tier internal */
+/**
+ * A constraint on the generated outlines of `G`. It gives the functions that compute a deadline or
+ * a count their parameter type.
+ * @tier internal
+ */
 export type AmountsOf<G> =
   G extends ChoreographyType<infer H, unknown, unknown, unknown, string>
     ? Readonly<
@@ -170,6 +178,8 @@ interface WithAmounts<Amount> {
 
 /**
  * The `Protocol` type of the choreography `G`, with `Actions` as the type of its `actions` option.
+ * The scripts carry `Actions` too (`OfContract`), because a simulation fixture has only the
+ * scripts.
  */
 type ProtocolWith<G, Actions> =
   G extends ChoreographyType<infer H, unknown, unknown, infer Declared, infer Result>
@@ -201,8 +211,9 @@ type ParticipantsIn<Context> = Context extends {
 export type Brought<Context> = Context extends { readonly device: infer Device } ? Device : never;
 
 /**
- * The type of the value under the label `L`, or `undefined` if `L` is not a step, as in
- * `returns("nothing")`.
+ * The type of the value under the label `L`: a message's payload, or the value that a step
+ * computes. If every member of a family sends the message (`~gathered`), it is the collection of
+ * their payloads. It is `undefined` if `L` is not a step, as in `returns("nothing")`.
  */
 type ValueUnder<Declared, L> = L extends keyof Declared
   ? Declared[L] extends infer E extends AnyEvent

@@ -2,9 +2,16 @@
  * The types of `withVersions`, which serves several versions of a protocol as one, so that old
  * sessions can finish after an upgrade. They check that each earlier version is compatible with the
  * current one, and compute one `device` type and one `actions` type that fit all versions.
+ *
+ * A "contract" is a version whose roles pass actions at run time; any other has its code inline. A
+ * contract's `actions` has a table for each role, with an "entry" for each step's label. The type
+ * of an entry is an action (a function or `{ run }`), `{ accept }` for a received message, a nested
+ * table for a call, or an error message if the role may pass nothing there. An action's "answer" is
+ * its return value, and an "empty" message has no payload.
+ *
  * `Now` belongs to the current version, and `Then` to an earlier one. `All` is a union with one
- * member per version, and `One` is a single member of it. A "contract" is a version whose roles
- * pass actions at run time; any other has its code inline.
+ * member per version. A type with the parameter `One` distributes over such a union, and so handles
+ * one member at a time.
  */
 import type { Awaitable, Verdict } from "../model/action.ts";
 import type { BeforeEmpty, Undone } from "../projection/actions-type.ts";
@@ -15,7 +22,10 @@ import type { Participants } from "../model/role.ts";
 
 export type AnyVersion = Protocol<unknown, Participants, unknown, unknown>;
 
-/** The type parameters of a `Protocol`, as a record. */
+/**
+ * The type parameters of a `Protocol`, as a record. `Who` is its participants by role, `Device` its
+ * private inputs, and `Input` its params before parsing.
+ */
 interface Types<Params, Who, Device, Result, Input, Actions> {
   readonly params: Params;
   readonly who: Who;
@@ -118,8 +128,9 @@ type SharesInputs<Now, Then> =
 type Run = (context: never) => unknown;
 
 /**
- * The labels, including those inside calls, whose actions must return different types in the
- * versions `Now` and `Then`.
+ * The labels, including those inside calls, at which the `actions` types `Now` and `Then` conflict:
+ * both have an action but the return types differ, or one has an action and the other a nested
+ * table.
  */
 type ConflictingLabels<Now, Then> = {
   [L in keyof (Now | Then) & string]: [AnswerOf<Now[L]>] extends [never]
@@ -162,32 +173,40 @@ type Nested<One> = One extends string | undefined | Run
     : One;
 
 /**
- * The intersection of the private inputs of all `Versions`. `Inline` is the current version's
- * `device` type, unless that version is a contract.
+ * The private inputs that the earlier `Versions` (a tuple or an array) add to the current
+ * version's, as an intersection. `CurrentDevice` is the current version's `device` type, or `never`
+ * if that version is a contract.
  */
-export type DeviceOfAll<Versions, Inline> = Versions extends readonly [infer First, ...infer Others]
-  ? AddedInputs<TypesOf<First>["device"], Inline> & DeviceOfAll<Others, Inline>
+export type DeviceOfAll<Versions, CurrentDevice> = Versions extends readonly [
+  infer First,
+  ...infer Others,
+]
+  ? AddedInputs<TypesOf<First>["device"], CurrentDevice> & DeviceOfAll<Others, CurrentDevice>
   : Versions extends readonly []
     ? unknown
-    : AddedInputs<TypesOf<Versions[number & keyof Versions]>["device"], Inline>;
+    : AddedInputs<TypesOf<Versions[number & keyof Versions]>["device"], CurrentDevice>;
 
 /**
- * The private inputs that an earlier version's `device` type (`Earlier`) adds to the current one
- * (`Inline`, which is `unknown` for a contract). If the current version has only dropped inputs,
- * those are optional, since programs for release 0.2 start sessions without them.
+ * The private inputs that an earlier version's `device` type (`Earlier`) adds. Normally that is all
+ * of `Earlier`, and always so if the current version is a contract (`CurrentDevice` is `never`).
+ * There are two exceptions:
+ *
+ * - If the two types are equivalent, or the current version declares no inputs, nothing is added.
+ * - If the current version has only dropped inputs, those are optional, since programs for release
+ *   0.2 start sessions without them.
  */
-type AddedInputs<Earlier, Inline> =
-  Fits<Earlier, Inline> extends false
+type AddedInputs<Earlier, CurrentDevice> =
+  Fits<Earlier, CurrentDevice> extends false
     ? Earlier
-    : Fits<Inline, Earlier> extends true
+    : Fits<CurrentDevice, Earlier> extends true
       ? unknown
-      : unknown extends Inline
+      : unknown extends CurrentDevice
         ? unknown
         : Partial<Earlier>;
 
 /**
- * The type of an `actions` option that serves all `Versions`. `Given` is the `{ params, device }`
- * that every action receives in any version.
+ * The type of an `actions` option that serves the union `Versions`, or `unknown` if none is a
+ * contract. `CommonContext` is the `{ params, device }` that every action receives in any version.
  */
 export type ActionsOfAll<Versions, Given> = [Contracts<Versions>] extends [never]
   ? unknown
@@ -272,16 +291,19 @@ type Entries<All, Given, HasInline> = HasInline extends unknown
   : never;
 
 /**
- * Merges the entries that the versions have for one label. It is an action if any version needs an
- * answer. Otherwise it is an optional action or an `accept` check, a nested table for a call, or
- * the error message that forbids an entry.
+ * Merges the entries that the versions have for one label. The first case that applies decides:
+ *
+ * - an action, if any version needs an answer
+ * - an optional action or `{ accept }`, if any version allows one
+ * - a nested table for a call, whose actions get the callee's `params` instead of the caller's
+ * - the error message that forbids an entry
  */
 type Entry<All, Given, HasInline> = [AnswerOf<All>] extends [never]
-  ? [ContextOf<All> | ChecksIn<All>] extends [never]
+  ? [ContextOf<All> | AcceptFunctionsIn<All>] extends [never]
     ? [Nested<All>] extends [never]
       ? Exclude<All, undefined>
       : Entries<Nested<All>, Omit<Given, "params">, HasInline>
-    : EmptyEntry<All, Given, HasInline> | CheckEntry<All, Given, HasInline>
+    : EmptyEntry<All, Given, HasInline> | AcceptOnlyEntry<All, Given, HasInline>
   : Action<
       Known<ContextOf<WithAnswer<All>>, Given>,
       AnswerOf<All>,
@@ -305,10 +327,10 @@ type EmptyEntry<All, Given, HasInline> = [ContextOf<All>] extends [never]
       | ActionParts<Known<ContextOf<All>, Given>, unknown, AcceptOf<All, Given, HasInline>>;
 
 /** The merged entry `{ accept }` for a step at which the role only receives. */
-type CheckEntry<All, Given, HasInline> = [ChecksIn<All>] extends [never]
+type AcceptOnlyEntry<All, Given, HasInline> = [AcceptFunctionsIn<All>] extends [never]
   ? never
   : {
-      readonly accept: Check<ChecksIn<All>, Given, HasInline>;
+      readonly accept: Check<AcceptFunctionsIn<All>, Given, HasInline>;
       readonly run?: never;
       readonly undo?: never;
       readonly retry?: never;
@@ -318,9 +340,9 @@ type CheckEntry<All, Given, HasInline> = [ChecksIn<All>] extends [never]
  * The merged type of an entry's `accept`: a function if any version allows one, and otherwise the
  * error message that forbids it.
  */
-type AcceptOf<All, Given, HasInline> = [ChecksIn<All>] extends [never]
+type AcceptOf<All, Given, HasInline> = [AcceptFunctionsIn<All>] extends [never]
   ? Extract<AcceptIn<All>, string>
-  : Check<ChecksIn<All>, Given, HasInline>;
+  : Check<AcceptFunctionsIn<All>, Given, HasInline>;
 
 /** A merged action: a function from `Context` to `Answer`, or `{ run }` with options. */
 type Action<Context, Answer, Accept> =
@@ -342,7 +364,7 @@ type ContextOf<One> = One extends (context: infer Context) => unknown ? Context 
 type AcceptIn<One> = One extends string ? never : At<One, "accept">;
 
 /** The `accept` function types of the entries in the union `One`. */
-type ChecksIn<One> = Extract<AcceptIn<One>, (payload: never, context: never) => unknown>;
+type AcceptFunctionsIn<One> = Extract<AcceptIn<One>, (payload: never, context: never) => unknown>;
 
 /** One `accept` function that can take the place of every function in the union `All`. */
 type Check<All, Given, HasInline> = (

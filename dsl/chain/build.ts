@@ -52,8 +52,8 @@ interface UntypedChain {
   abort(label: string, options: StepOptions): UntypedChain;
   returns(label: string): GlobalType<unknown>;
   /**
-   * The steps added so far. The parent chain reads them from the chain that a part's callback
-   * returns.
+   * The steps added so far. The parent chain reads them from the chain that the callback of a
+   * branch, block or loop body returns.
    */
   readonly steps: readonly GlobalStep<unknown>[];
 }
@@ -93,7 +93,7 @@ function extend(unfinished: UnfinishedType, within: unknown): UntypedChain {
     return extend({ ...unfinished, steps }, within);
   };
   const checkedStep = (verb: string, label: string, options: StepOptions): StepOptions => {
-    const fault = optionFault(verb, Object.keys(options)) ?? codeFault(verb, options);
+    const fault = optionFault(verb, Object.keys(options)) ?? functionOptionFault(verb, options);
     if (fault === undefined) return { ...withDefaults(verb, label, options, within), verb, label };
     const { what, todo } = fault;
     const where = { protocol: unfinished.name, step: label };
@@ -161,9 +161,11 @@ function withDefaults(
   given: StepOptions,
   within: unknown,
 ): StepOptions {
+  // Drop the options that only the compiler and the generator read.
   const { schema, result: _, retry: _retry, ...options } = given;
   if (verb === "local") return { action: passedAction, ...options };
   if (verb === "choice") return { decide: passedAction, ...options };
+  // In a race, the role `first` has the header's `within` to record which block won.
   if ("first" in options && within !== undefined) return { ...options, margin: within };
   if (verb === "wait") return "until" in options ? { ...options, epochs: 0 } : options;
   const timed = withDeadline(options, within);
@@ -173,8 +175,9 @@ function withDefaults(
 }
 
 /**
- * Sets a step's `within`: 0 if it has `until` or `interrupts`, and otherwise its own or the
- * header's default.
+ * Sets a step's `within`. It is 0 (unused) if the step has `until` or `interrupts`, and otherwise
+ * the step's own or the header's default. `isHeadWithin` marks the default, which counts from when
+ * the sender can act.
  */
 function withDeadline(options: StepOptions, headerWithin: unknown): StepOptions {
   if ("until" in options || "interrupts" in options) return { ...options, within: 0 };
@@ -190,7 +193,7 @@ function withDeadline(options: StepOptions, headerWithin: unknown): StepOptions 
  * - a `local` at `everyone` without `action`, or a `choice` by `everyone` without `decide`
  * - a `local` at one role with neither `action` nor `result`
  */
-function codeFault(verb: string, options: StepOptions) {
+function functionOptionFault(verb: string, options: StepOptions) {
   const has = (name: string): boolean => name in options;
   if (has("payload") && !has("event") && !has("schema")) return lacking(verb, "payload");
   if (has("undo") && options["at"] === everyone) return sharedUndo;

@@ -1,7 +1,8 @@
 /**
- * Types of two options of a `call` step: `each`, which runs the callee once per member of a family,
- * and `inputs`, which computes a role's private inputs for the callee. See `chain.ts` for `H`,
- * `Rest` and `Facts`.
+ * Types of two options of a `call` step: `each`, which runs the callee once per member of a family
+ * (a role that many devices play), and `inputs`, which computes a role's private inputs for the
+ * callee. `H` is the caller's header, `Rest` the remainder of its session type, and `Facts` the
+ * values that each of its roles knows.
  */
 import type { Awaitable, View } from "../model/action.ts";
 import type { WithMember } from "../model/call-marks.ts";
@@ -10,8 +11,8 @@ import type { SessionRest } from "../session/expect-type.ts";
 
 /**
  * The options of a call that starts one session per family member. `Players` are the caller's roles
- * that take part. `Fault` is an error message if the callee does not allow `each`, and otherwise
- * `never`.
+ * that take part, and `Each` is the family that `each` names, or `never`. `Fault` is an error
+ * message if the callee does not allow `each`, and otherwise `never`.
  */
 export interface EachOptions<H extends HeadType, Rest extends SessionRest, Players, Each, Fault> {
   /**
@@ -66,10 +67,13 @@ export interface InputsOption<
   Given,
 > {
   /**
-   * By role of this choreography: computes what that role's devices have as `device` in the callee, from the values
-   * that the role knows. `"passed"` leaves the function to the role's `actions`. A role that is not listed keeps its
-   * `device`. The function is outside the digest, and its answer is not written to the ledger. After a restart it
-   * runs again, but only to supply functions and class instances.
+   * For each role of this choreography, a function that computes the callee's `device` (its private
+   * inputs) from the values that the role knows. With `"passed"`, the role passes that function in
+   * `actions`. A role that is not listed keeps its `device`.
+   *
+   * The function is outside the digest, and its result is not written to the ledger. After a
+   * restart the stored inputs are used, and the function runs again only to supply the functions
+   * and class instances, which cannot be stored.
    */
   readonly inputs?: {
     readonly [R in Players]?:

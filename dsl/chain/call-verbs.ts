@@ -1,9 +1,17 @@
 /**
- * Signatures of the verbs that run a nested choreography: `call`, `acquire` and `release`. See
- * `chain.ts` for the chain's type parameters and for how errors are reported.
+ * Signatures of the verbs that run a nested choreography: `call`, `acquire` and `release`.
+ * `chain.ts` defines the chain's type parameters, and explains how a string literal type reports an
+ * error.
+ *
  * `G` is the callee. `M` is the option `roles`, which maps each role of the callee to the caller's
  * role that plays it (its "player"). `Each` is the family in `each`, `Inputs` the option `inputs`,
- * and `Fed` the roles that it lists.
+ * and `Fed` the roles that it lists. `Brought<H["own"]>` is a header's `device` type, its private
+ * inputs.
+ *
+ * `Rest` describes the step that the session type expects. Its label type is `called` for a plain
+ * `call`, `star` for one with `each`, and `step` for `acquire` and `release`. If the step is
+ * optional (`A?`), `orAbort` and `option` name the options that it then requires (`onAbort`, or
+ * `onTimeout` with `each`), and `late` is their value, `"absent"`.
  */
 import type {
   AnyFacts,
@@ -80,13 +88,14 @@ type PlayersContext<
 type HeaderOf<G> =
   G extends ChoreographyType<infer H, infer _F, unknown, unknown, string> ? H : never;
 
+/** The params that a caller passes to `G`, before its schema has parsed them. */
 type ParamsOf<G> = HeaderOf<G>["input"];
 
 /**
  * Validates the mapping `M` from the roles of the callee `G` to the caller's roles. Every callee
- * role needs its own caller role of a suitable kind. Evaluates to `M` if it is valid, and otherwise
- * to error messages. If `G` is not a choreography, `M` is accepted so that only that error is
- * shown.
+ * role needs its own caller role of a suitable kind. `InSession` is the mapping that the session
+ * type prescribes, or `unknown` if it has none. Evaluates to `M` if it is valid, and otherwise to
+ * error messages. If `G` is not a choreography, `M` is accepted so that only that error is shown.
  */
 type Players<
   G,
@@ -118,6 +127,10 @@ type PlayersInSession<M, InSession> = [Exclude<keyof InSession, keyof M>] extend
  */
 type HolderOf<G, M> = M[HolderRole<HeaderOf<G>["ones"]> & keyof M] & string;
 
+/**
+ * Picks the lock's holder from the union `Role` of single-device roles: `"holder"`, or the only
+ * member. `All` keeps the whole union while `Role` is distributed.
+ */
 type HolderRole<Role, All = Role> = Role extends "holder"
   ? Role
   : [All] extends [Role]

@@ -1,26 +1,32 @@
 /**
  * The static type of the builder that `choreography()` returns. `Chain` is a typestate: each verb
- * accepts only the step that the session type expects next, and returns a `Chain` with updated type
- * parameters.
+ * (a method such as `send`) accepts only the step that the session type expects next, and returns a
+ * `Chain` with updated type parameters.
  *
- * - `H`: the header (roles, params, private inputs).
- * - `Rest`: the remainder of the session type, as a state of `session/expect-type.ts`.
+ * - `H`: the header. `ones` are its single-device roles, `families` the roles that many devices
+ *   play, and `all` both plus `everyone`. `writers[Given]` are the roles that may send with those
+ *   options. `amount` is the type of a timeout or count, and `span` adds the option `within`.
+ * - `Rest`: the remainder of the session type. `label` is the next step's label and `next` the
+ *   state after it. `by`, `to` and `event` constrain that step if the session type names them. For
+ *   an optional step (`A?`), `missing` is its label and `absence` is `undefined`; otherwise both
+ *   are `never`.
  * - `Facts`: for each role, the values that it knows, by label: `{ shop: { Order: Item } }`.
- * - `Views`: the labels whose values may differ between devices.
- * - `Steps`: the steps so far, as a type-level list.
+ * - `Views`: the labels whose values may differ between devices. All other values are "agreed".
+ * - `Steps`: the steps so far, as a type-level list to which `Snoc` and `StepAfter` append.
  * - `Declared`: for each label, its event or the type of its value.
- * - `Open`: obligations that remain, namely held locks and choices whose check depends on later
- *   steps.
+ * - `Open`: obligations that remain, namely held locks and choices whose projection can only be
+ *   checked once later steps are known.
  *
  * Each verb infers `L` (the label that was written), `Given` (the names of the options that were
- * written, such as `"by" | "schema"`), the roles `By`, `To` or `At`, and for a message its schema
- * `S` and event `E`.
+ * written, such as `"by" | "schema"`), and for a message its schema `S` and event `E`. `By`, `To`,
+ * `At`, `Of`, `Pins`, `Combines` and `Unblinds` are the values of the options with those names, and
+ * `Count` is that of `atLeast`. In `wait`, `Span` is `epochs` and `By` is `vetoedBy`.
  *
  * To report a mistake, a verb changes the type of an argument to a string literal that holds the
  * error message, which the compiler then prints. `Rest` has the label type for each verb: `told`
- * for `broadcast`, `sent` for `send`, `star` for `collect` and `dealt` for `distribute`. Each is
- * the expected label, or a message if the verb does not fit. After a wrong label, a verb returns
- * `Halted`, which accepts anything.
+ * for `broadcast`, `sent` for `send`, `star` for `collect`, `dealt` for `distribute`, and `step`
+ * for `local`, `wait` and `check`. Each is the expected label, or a message if the verb does not
+ * fit. After a wrong label, a verb returns `Halted`, which accepts anything.
  */
 import type { Addressee, Collected, View } from "../model/action.ts";
 import type { EventType, PayloadOf } from "../model/event.ts";
@@ -111,11 +117,12 @@ export type ExpectedLabel<Expected extends string, L> = Expected | (L & null);
 // their variance by comparing all verbs.
 //
 // How to read the `label` type of a message verb: `Rest["needs"]` names the options that the step
-// requires, and `H["supplies"][Given]` those that the written options provide (`until` provides
-// `within`). If none is missing, the label must be the expected one. Otherwise the type is an error
-// message: about the missing option if the label is right, and about the label if it is not. The
-// compiler does not evaluate `infer Fault` while it infers a call's types, so correct steps do not
-// pay for that message.
+// requires, and `Rest["counted"]` adds `atLeast` to them. `H["supplies"][Given]` names the options
+// that the written ones provide: `until` provides `within`, and so does `by` if the header has a
+// default deadline. If none is missing, the label must be the expected one. Otherwise the type is
+// an error message: about the missing option if the label is right, and about the label if it is
+// not. The compiler does not evaluate `infer Fault` while it infers a call's types, so correct
+// steps do not pay for that message.
 /** A choreography under construction. Each verb adds the next step of the session type. @tier internal */
 export interface Chain<
   in out H extends HeadType,

@@ -22,9 +22,11 @@ import type { Halted } from "./halted.ts";
 import type { OptionsOf } from "./options.ts";
 
 /**
- * The type of a chain without steps, computed from the header's roles `R`, its session type `S` and
- * the names of its written options, `Given`. It is `Halted` if the session type or the roles are
- * invalid.
+ * The type of a chain without steps: no role knows a value yet, and no lock is held. It is
+ * `Halted`, which suppresses further errors, if the session type or the roles are invalid. `R` is
+ * the header's `roles`, `S` its session type, and `Given` the names of its written options.
+ * `Params` are the params as parsed, `Input` the params before parsing, `Device` the private
+ * inputs, and `Abort` the abort event.
  */
 type EmptyChain<
   Name extends string,
@@ -139,6 +141,9 @@ type NamesFault<R extends Roles> = [keyof R] extends [never]
             : `the role '${K}' is not a camelCase name`;
     }[RoleName<R>];
 
+/**
+ * The device ids of a session's participants, by role: a list for a family, and otherwise one id.
+ */
 type ParticipantsOf<R> = {
   readonly [K in keyof R]: R[K] extends Many ? readonly string[] : string;
 };
@@ -178,8 +183,9 @@ interface ChoreographyOptions<
   /** The type of each device's private inputs, as `type<T>()`. Actions read them as `device`. */
   readonly device?: WrittenAs<"type<T>()", Device>;
   /**
-   * With `false`, a role that resumes does not call the actions and checks whose answers it has. By default it does, so
-   * that they can rebuild state on `device`. It is not part of the digest.
+   * By default, a role that resumes after a restart calls its completed actions and `accept` checks
+   * again, so that they can rebuild state on `device`. `false` skips those calls. This option is
+   * not part of the digest.
    */
   readonly rerun?: boolean;
   /**
