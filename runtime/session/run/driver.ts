@@ -294,6 +294,8 @@ function* runSteps(
         ? guarded.result
         : yield* syncAtPause(journal, runRequest(stages, guarded.request, state, track));
     noteForHistory(stages, instruction, result);
+    // A timeout or a missed quorum in a race only suspends the block. If the block resumes, repeat
+    // the step.
     if (block !== undefined && (yield* suspendIfFailed(stages, block, instruction, result)))
       continue;
     stages.views.record(step);
