@@ -52,7 +52,7 @@ interface Frozen {
 
 /**
  * Copies the protocols of `file`, and the user code that they import, to `frozen/NAME.VERSION`
- * beside it.
+ * beside it. The scripts of the choreographies that they call must be current too.
  * @throws ProtocolError if the version exists, the scripts are not current, or the copy could behave differently
  */
 export function freeze({ file, version, share, cwd: workingFolder }: FreezeOptions): Frozen {
@@ -95,7 +95,6 @@ export function freeze({ file, version, share, cwd: workingFolder }: FreezeOptio
   const resolver = new Resolver();
   const roleProtocols = choreographies.flatMap(existingRoleProtocolFiles);
   const sources = sourcesFrom([...entries, ...roleProtocols], resolver, isShared);
-  // Throw if a called choreography has stale scripts.
   for (const callee of choreographyFilesOf(sources))
     if (callee !== path) currentChoreographies(callee, cwd);
   const entry = posix.join(folder, "index.ts");

@@ -206,7 +206,8 @@ type AddedInputs<Earlier, CurrentDevice> =
 
 /**
  * The type of an `actions` option that serves the union `Versions`, or `unknown` if none is a
- * contract. `CommonContext` is the `{ params, device }` that every action receives in any version.
+ * contract. Here and below, `Given` is the `{ params, device }` that every action receives in any
+ * version.
  */
 export type ActionsOfAll<Versions, Given> = [Contracts<Versions>] extends [never]
   ? unknown
