@@ -26,7 +26,7 @@ import type {
   TurnInside,
 } from "../model/global-type.ts";
 import type { Lacking, SharedWithout } from "../check/required-options.ts";
-import type { IsDeferred } from "../projection/merge-type.ts";
+import type { DeferredChoiceOf } from "../projection/merge-type.ts";
 import type { ExpectedSender } from "../model/hints.ts";
 import type { Everyone } from "../model/role.ts";
 import type { SessionRest } from "../session/expect-type.ts";
@@ -326,7 +326,7 @@ export interface ChoiceVerb<
         Given
       >,
       Declared & PartDeclared<Rest["parts"], B, L>,
-      OpenAfterChoice<Rest["parts"], B> | IsDeferred<H, PartSteps<Rest["parts"], B>, By, Rest>
+      OpenAfterChoice<Rest["parts"], B> | DeferredChoiceOf<H, PartSteps<Rest["parts"], B>, By, Rest>
     >
   >;
 }

@@ -1,17 +1,19 @@
 /**
  * Computes the type of the `actions` option from a contract `G`, a choreography that leaves out the
- * functions which only one role runs. For each role it lists the functions to pass, each with the
- * context that the role has at that step: `{ shop: { Confirm: (context: { Order: Item }) => string
- * } }`.
+ * functions which only one role runs. The application *passes* those functions in `actions`
+ * instead. For each role, the type lists them with the context that the role has at that step: `{
+ * shop: { Confirm: (context: { Order: Item }) => string } }`.
  *
- * A step's context is not stored while the chain grows, since a declaration file would then repeat
- * all earlier facts (the values that each role knows) at every step. Instead, `SitesOf` lists each
- * step with the labels before it, and `ContextAt` picks those labels from the facts at the end of
- * the step's own chain.
+ * A *chain* is a sequence of builder calls: the choreography's own, or that of a branch, block or
+ * loop body. Its *facts* are the values that each role knows, by label. A step's context is not
+ * stored while the chain grows, since a declaration file would then repeat all earlier facts at
+ * every step. Instead, `SitesOf` lists each step with the labels before it, and `ContextAt` picks
+ * those labels from the facts at the end of the step's own chain.
  *
  * The compiler prints a type's arguments in its errors. So the types that users see take only a
  * role, a label `L` and `G`, and look up the rest. Below, `S` is a `Site`, `P` a `RoleView`, and
  * `Beside` or `Given` the names of a step's written options; for a call, `Beside` is the callee.
+ * `Players` maps a callee's roles to the caller's.
  */
 import type { Accept, Addressee, Awaitable } from "../model/action.ts";
 import type { EachIn, PassingInputs, WithMember } from "../model/call-marks.ts";
@@ -36,7 +38,8 @@ export interface Undone {
   /** The idempotency key that the action received. */
   readonly idempotencyKey: string;
   /**
-   * The session in which the action ran, and whose result does not account for the action's answer.
+   * The session in which the action ran. The action is undone because its answer is not part of
+   * that session's result.
    */
   readonly session: { readonly id: string };
   /** The step's label. */
@@ -100,7 +103,7 @@ type PassingRoles<Steps, Found> = Steps extends AnySteps
       Steps["last"]["verb"] extends "broadcast" | "send" | "collect" | "distribute" | "local"
         ? "payload" extends Steps["beside"]
           ? Found
-          : Found | OwnerIfPassed<Steps["last"], Steps["beside"]>
+          : Found | PassingOwner<Steps["last"], Steps["beside"]>
         : Found | PassingInside<Steps["last"], Steps["beside"]>
     >
   : Found;
@@ -109,7 +112,7 @@ type PassingRoles<Steps, Found> = Steps extends AnySteps
  * The role of `Step` if it must pass the step's function, `MayPass` for an empty message, and
  * otherwise `never`.
  */
-type OwnerIfPassed<Step, Given> =
+type PassingOwner<Step, Given> =
   OmitsFunction<Given> extends true
     ? Step["by" & keyof Step]
     : IsEmptyMessage<Given> extends true
@@ -134,7 +137,7 @@ type MayPass = "~optional";
  * nested in it.
  */
 type PassingInside<Step, Beside> = Step extends { readonly branches: infer Parts }
-  ? OwnerIfPassed<Step, Beside> | PassingInParts<Parts>
+  ? PassingOwner<Step, Beside> | PassingInParts<Parts>
   : Step extends { readonly blocks: infer Parts }
     ? PassingInParts<Parts>
     : Step extends { readonly steps: infer Body }
@@ -198,6 +201,7 @@ interface AnyStep {
 
 type AnySite = Site<AnyStep, unknown, AnyScope, unknown>;
 
+/** Reverses the list `Steps` onto the accumulator `Out`. */
 type Reversed<Steps, Out> = Steps extends AnySteps
   ? Reversed<Steps["init"], StepAfter<Out, Steps["last"], Steps["beside"]>>
   : Out;
@@ -291,6 +295,10 @@ interface Contract<G> {
    */
   readonly parts: Known<"", Of<G, "facts">> &
     ("~facts" extends keyof Of<G, "declared"> ? At<Of<G, "declared">, "~facts"> : unknown);
+  /**
+   * Maps each label to its event or the type of its value. Keys that start with `~` hold the facts
+   * and loop contexts of nested chains.
+   */
   readonly declared: Of<G, "declared">;
   readonly byLabel: ByLabel<SitesOf<G>>;
 }
@@ -438,9 +446,9 @@ type OtherEntry<S extends AnySite, Role extends string, L, G> = [
     : `${WhyNoAction<S["step"], Role>}: remove it from the actions of ${Role}`;
 
 /**
- * The optional action of an empty message, which is sent when the action returns. Its answer is
- * passed only to `undo` and `onOrphan`. If the message begins a branch of a passed choice, `ask`
- * for the choice instead.
+ * The optional action of a message without a payload. The message is sent when the action returns,
+ * and the answer goes only to `undo` and `onOrphan`. If the message begins a branch, and the role
+ * passes an action for that choice, make the choice's action `ask` to let a person decide.
  * @tier internal
  */
 export interface BeforeEmpty<Context> {
@@ -448,11 +456,16 @@ export interface BeforeEmpty<Context> {
   readonly "~empty"?: true;
 }
 
+/** The first half of the error message for an action that `Role` must not pass for `Step`. */
 type WhyNoAction<Step extends AnyStep, Role> = Step["by"] extends Role | Everyone
   ? `'${Step["label"]}' needs no action, because the contract has all its code`
   : `'${Step["label"]}' is a step of ${Step["by"] & string}`;
 
-/** A role's entry for a step at which it only receives. @tier internal */
+/**
+ * A role's entry for a step at which it only receives. `_Sentence` is a message for the compiler to
+ * print if the role passes a function instead.
+ * @tier internal
+ */
 export interface AcceptOnly<_Sentence extends string, Role extends string, L, G> {
   /** This role's private check of each event that it receives at this step. */
   readonly accept: CheckAt<Role, L, G>;
@@ -630,7 +643,10 @@ type TurnAt<In extends AnyScope, P extends RoleFacts> = [In["loop"]] extends [ne
     ? LoopContextFor<In["turn"], keyof At<At<P["declared"], "~inner">, P["role"]>>
     : unknown;
 
-/** Restricts the `last` of a loop's context to the `Labels` that the role knows. */
+/**
+ * Restricts the field `last` of a loop's context `Turn` to the `Labels` that the role knows. The
+ * caller takes those from `"~inner"`, the facts inside all nested chains.
+ */
 type LoopContextFor<Turn, Labels> = Turn extends { readonly last: infer Last }
   ? Omit<Turn, "last"> & { readonly last: Earlier<Last, Labels> }
   : Turn;
@@ -654,6 +670,7 @@ type AnswerAt<Step extends AnyStep, Declared> = Step extends {
     ? At<Declared, Step["label"]>
     : InputOf<At<Declared, Step["label"]>>;
 
+/** The labels of the branches `Parts`, each of which is named after its first step. */
 type FirstLabels<Parts> =
   Parts extends Snoc<infer Init, { readonly label: infer L }> ? L | FirstLabels<Init> : never;
 

@@ -3,9 +3,10 @@
  * behaviours in the branches are merged into one, which may differ only after a message has
  * revealed the branch.
  *
- * A role may learn the branch only in a later iteration. In `rec X { { A . X | B } }`, a role that
- * sees neither `A` nor `B` has nothing to wait for before the jump. The loop is then unfolded: the
- * jump is replaced by one copy of the loop's body, and the merge is tried again.
+ * A role may learn the branch only in a later iteration. The loop `rec X { { A . X | B } }` repeats
+ * after `A` and ends after `B`. A role that sees neither has nothing to wait for before the jump.
+ * The loop is then unfolded: the jump is replaced by one copy of the loop's body, and the merge is
+ * tried again.
  */
 import type { Branch, Choice } from "../model/global.ts";
 import { everyone } from "../model/role.ts";
@@ -22,6 +23,8 @@ export function projectChoice<Code>(
   next: ProjectedBody<Code>,
   env: Env<Code>,
 ): Projection<Code> {
+  // This is the choice's own copy in a loop that is being unfolded for it, so it becomes a jump
+  // back.
   if (env.staying.includes(choice)) {
     return { body: [{ instruction: "Again", label: loopLabel(choice) }] };
   }
@@ -63,9 +66,9 @@ function buildBranchNode<Code>(
     choice.branches.map((branch, index) => [branch.label, bodies.bodies[index] ?? []]),
   );
   if (only !== undefined) {
-    const part = by === env.role ? own : { from: by };
+    const deciderFields = by === env.role ? own : { from: by };
     const agreed = agreedAt(choice, env).given;
-    return { body: [{ instruction: "Branch", label, ...part, only, agreed, branches }] };
+    return { body: [{ instruction: "Branch", label, ...deciderFields, only, agreed, branches }] };
   }
   const given = choice.by === everyone ? agreedAt(choice, env) : {};
   return { body: [{ instruction: "Branch", label, ...own, ...given, branches }] };
@@ -98,8 +101,9 @@ function isUnfolded<Code>({ unfolding, unfolded }: Enclosing<Code>): boolean {
 }
 
 /**
- * Merges the branches with the `chosen` loops unfolded once. If the result jumps back to this
- * choice, it is wrapped in a loop of its own.
+ * Merges the branches with the `chosen` loops unfolded once, or returns `undefined` if they still
+ * conflict. If the result jumps back to this choice, it is wrapped in a loop of its own, with the
+ * bound of the outermost chosen loop (the last parameter).
  */
 function mergeUnfolded<Code>(
   choice: Choice<Code>,
@@ -149,20 +153,20 @@ function mergeBranches<Code>(
   const all = projectBranches(choice, next, env);
   if (all.conflict !== undefined) return all;
   // Skip a branch that only jumps back to this choice. It adds no behaviour.
-  const back = loopLabel(choice);
+  const jumpBackLabel = loopLabel(choice);
   const bodies = all.bodies.flatMap((body, index) => {
     const branch = choice.branches[index];
-    return branch === undefined || isJumpTo(back, body) ? [] : [{ branch, body }];
+    return branch === undefined || isJumpTo(jumpBackLabel, body) ? [] : [{ branch, body }];
   });
   const [firstBranch, ...others] = bodies;
   let merged = firstBranch?.body ?? [];
   for (const [index, { branch, body }] of others.entries()) {
-    const { body: united, clash } = merge(merged, body, env);
+    const { body: combined, clash } = merge(merged, body, env);
     if (clash !== undefined) {
       const earlier = bodies.slice(0, index + 1);
       return { conflict: findConflictingPair(choice, earlier, { branch, body }, clash, env) };
     }
-    merged = united;
+    merged = combined;
   }
   return { body: merged };
 }

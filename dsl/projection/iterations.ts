@@ -49,13 +49,16 @@ export function unobservedLoops<Code>(
   );
 }
 
+/**
+ * Runs an `IterationWalk` for each distinct loop, and keeps the loops in which the role has a step.
+ */
 function analyseLoops<Code>({ steps }: Pick<GlobalType<Code>, "steps">, body: readonly AnyNode[]) {
   const own = allNodes(body).filter(isStep);
-  const taken = new Set(own.flatMap(({ label }) => label ?? []));
+  const ownLabels = new Set(own.flatMap(({ label }) => label ?? []));
   return allSteps(steps)
     .filter((step) => step.verb === "rec")
     .filter((rec, index, all) => all.findIndex((other) => isCopy(other, rec)) === index)
-    .map((rec) => ({ rec, ...new IterationWalk(rec, taken).through(steps) }))
+    .map((rec) => ({ rec, ...new IterationWalk(rec, ownLabels).through(steps) }))
     .filter(({ recursion }) => recursion.steps.length > 0);
 }
 
@@ -89,15 +92,22 @@ function carriedLabels<Code>(
   return { last, agreed: last.filter((label) => common.has(label)) };
 }
 
-const control: ReadonlySet<string> = new Set(["Loop", "Again", "Abort", "AwaitAbort", "Return"]);
+const controlInstructions: ReadonlySet<string> = new Set([
+  "Loop",
+  "Again",
+  "Abort",
+  "AwaitAbort",
+  "Return",
+]);
 
 /**
  * Returns whether an instruction performs a step of the choreography, as opposed to pure control
- * flow.
+ * flow. An external choice is control flow, since the wait that reveals its branch is an
+ * instruction of its own.
  */
 export function isStep({ instruction, from, only }: AnyNode): boolean {
-  const isOffer = instruction === "Branch" && from !== undefined && only === undefined;
-  return !isOffer && !control.has(instruction);
+  const isExternalChoice = instruction === "Branch" && from !== undefined && only === undefined;
+  return !isExternalChoice && !controlInstructions.has(instruction);
 }
 
 /**
@@ -108,7 +118,7 @@ type LoopProgress = "same" | "next" | "entered";
 
 /**
  * The abstract state of the walk: each step that the role may have taken last, prefixed by the
- * loop's progress since then, as in `"next Ask"`.
+ * loop's progress since then, as in `"next Ask"`. The label is empty before the role's first step.
  */
 type Before = ReadonlySet<string>;
 
@@ -138,9 +148,9 @@ class IterationWalk<Code> {
   #canCount = true;
   #seesLastIteration = true;
 
-  constructor(rec: Rec<Code>, taken: ReadonlySet<string>) {
+  constructor(rec: Rec<Code>, ownLabels: ReadonlySet<string>) {
     this.#rec = rec;
-    this.#ownLabels = taken;
+    this.#ownLabels = ownLabels;
   }
 
   /**
@@ -229,7 +239,8 @@ class IterationWalk<Code> {
 
   #recordJump(label: string, before: Before, isInside: boolean): void {
     const repeatsThisLoop = isInside && label === this.#rec.label;
-    // The role has no step in this iteration, so it cannot count it.
+    // If some path reaches the jump without a step of the role in this iteration, the role would
+    // miss that iteration.
     if (repeatsThisLoop && [...before].some((each) => !each.startsWith("same ")))
       this.#canCount = false;
     const back = this.#statesAtAgain.get(label);
@@ -257,22 +268,22 @@ class IterationWalk<Code> {
    * them, the earlier step ends one and `label` begins one.
    */
   #recordSuccessor(before: string, label: string): void {
-    const [how, last] = parseState(before);
+    const [progress, last] = parseState(before);
     const pair = `${last}\n${label}`;
-    if ((this.#progressBetween.get(pair) ?? how) !== how) this.#canCount = false;
-    this.#progressBetween.set(pair, how);
-    if (how !== "next" || !this.#labelsInLoop.has(last)) return;
+    if ((this.#progressBetween.get(pair) ?? progress) !== progress) this.#canCount = false;
+    this.#progressBetween.set(pair, progress);
+    if (progress !== "next" || !this.#labelsInLoop.has(last)) return;
     this.#ends.add(last);
     this.#begins.add(label);
   }
 }
 
-function withProgress(before: Before, how: LoopProgress): Before {
-  return new Set([...before].map((each) => `${how} ${parseState(each)[1]}`));
+function withProgress(before: Before, progress: LoopProgress): Before {
+  return new Set([...before].map((each) => `${progress} ${parseState(each)[1]}`));
 }
 
 function parseState(before: string): readonly [how: LoopProgress, last: string] {
   const at = before.indexOf(" ");
-  const how = before.slice(0, at);
-  return [how === "next" || how === "entered" ? how : "same", before.slice(at + 1)];
+  const progress = before.slice(0, at);
+  return [progress === "next" || progress === "entered" ? progress : "same", before.slice(at + 1)];
 }

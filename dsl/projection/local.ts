@@ -15,8 +15,9 @@ import type { RaceFields, Timing } from "./script.ts";
 export type ProjectedBody<Code> = readonly ProjectedNode<Code>[];
 
 /**
- * The function that selects the family member that sends or decides (`only`), and the labels of the
- * values that it receives (`agreed`).
+ * The fields of a step that one member of a family (a role with several devices) sends or decides.
+ * The function `only` selects that member. `agreed` has the labels of the values that it receives,
+ * which are equal on all devices.
  */
 interface SenderSelection<Code> {
   readonly only?: Code;
@@ -111,7 +112,10 @@ interface ProjectedCompute<Code> {
    * different quorums, so the action must give the same value for each.
    */
   readonly combines?: string;
-  /** Set if the action also receives the device's private context. */
+  /**
+   * Set if the action also receives `self`, `device` and `entropy`, to remove the device's private
+   * blinding from the combined value.
+   */
   readonly unblinds?: true;
 }
 
@@ -191,6 +195,7 @@ export type ProjectedNode<Code> =
       readonly instruction: "WaitEpochs";
       readonly label: string;
       readonly epochs: AmountCode<Code>;
+      /** The key in the script's `dates` of the date at which the sleep ends. */
       readonly until?: string;
       /** The family of which `atLeast` members can abort the session during the sleep. */
       readonly vetoedBy?: string;

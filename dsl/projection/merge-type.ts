@@ -224,6 +224,7 @@ type MergeAlternative<A, B, L extends string, Env> =
       : never
     : never;
 
+/** The conflict between two waits that have the same label but cannot be merged. */
 type Collision<Node, L extends string> = ConflictType<
   true,
   `it waits for ${NameOf<Node>} in two ways, one of them in the branch '${L}'`
@@ -248,6 +249,10 @@ type FirstWaitsOf<Node, Next, Body> =
 type OfferOfAwait<Step, Body> =
   Step extends RevealingMessage<infer L, infer From> ? OfferOf<From, Known<L, Body>> : NoFirstWait;
 
+/**
+ * The first waits of a `Body` that starts with a loop. They have the labels of `Inner`, the first
+ * waits inside the loop, and each leads to the whole `Body`.
+ */
 type OfferOfLoop<Inner, Body> =
   Inner extends LocalOffer<infer From, infer Branches>
     ? LocalOffer<From, { readonly [K in keyof Branches]: Body }>
@@ -321,6 +326,7 @@ export type AbortOnlyRace<Node> =
       : never
     : never;
 
+/** The description of an `AbortOnlyRace` in an error message. */
 export type WaitsForRace<L extends string> =
   `it waits for the race '${L}', whose abort involves every role`;
 
@@ -338,7 +344,8 @@ type LabelsOf<Branches> = keyof Branches extends infer K
 
 /**
  * The roles for which the branches cannot be merged without a continuation. For most choices it is
- * `never`.
+ * `never`. `H` is the choreography's header, and `By` the decider. No role merges if `By` is
+ * `everyone` or a family, because every role then computes the decision or its sender.
  */
 type UnmergedRoles<H extends HeadType, Branches, By extends string> = By extends
   | Everyone
@@ -396,7 +403,7 @@ export type DeferredChoice<L extends string> = `choice ${L}`;
  * The `DeferredChoice` for the choice that `Rest` expects, if its merge depends on later steps, and
  * otherwise `never`.
  */
-export type IsDeferred<
+export type DeferredChoiceOf<
   H extends HeadType,
   Branches,
   By extends string,

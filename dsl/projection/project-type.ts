@@ -50,7 +50,7 @@ import type {
 } from "./local-type.ts";
 import type { MergeBranches, MergeError, WaitsAfter, WaitsNext } from "./merge-type.ts";
 import type { LocalType } from "./script.ts";
-import type { EnterLoop, FollowUnfolded, ProjectAgain, Truncated } from "./unfold-type.ts";
+import type { EnterLoop, MergeByUnfolding, ProjectAgain, Truncated } from "./unfold-type.ts";
 import type { Duration } from "../model/duration.ts";
 
 /** The projection of choreography `G` onto `Role`: that role's local type. @tier advanced */
@@ -71,8 +71,9 @@ export type RoleIn<G> =
 /**
  * The types that the labels of a local type refer to, and the contexts of a script's functions.
  * `own` has every value that the role ever learns, `all` every value that all roles learn, and
- * `same` is `all` without the device's private fields. Availability at each step was already
- * checked in the choreography. Each member is evaluated lazily.
+ * `same` is `all` without the device's private fields. `amount` is the type of a timeout or a
+ * count, and `declared` maps each label to its event or value. Availability at each step was
+ * already checked in the choreography. Each member is evaluated lazily.
  */
 interface NamesOf<H extends HeadType, Facts, Declared, Role extends string> {
   readonly amount: H["amount"] | Duration;
@@ -140,11 +141,11 @@ export type ProjectSteps<Steps, Role extends string, Next, Env> = Steps extends 
     : Steps extends Snoc<infer Init, infer Step>
       ? Step extends SimpleStep
         ? ProjectSteps<Init, Role, ProjectStep<Step, Role, Next>, Env>
-        : ProjectBefore<ProjectComposite<Step, Role, Next, Env>, Init, Role, Env>
+        : ProjectEarlierSteps<ProjectComposite<Step, Role, Next, Env>, Init, Role, Env>
       : Next;
 
 /** Continues the fold with the earlier steps `Init`, unless `Body` is a conflict. */
-type ProjectBefore<Body, Init, Role extends string, Env> = Body extends AnyConflictType
+type ProjectEarlierSteps<Body, Init, Role extends string, Env> = Body extends AnyConflictType
   ? Body
   : ProjectSteps<Init, Role, Body, Env>;
 
@@ -289,18 +290,18 @@ type BranchBodies<Branches, Role extends string, Next, Env, Before = unknown> =
 type ProjectByMerging<L extends string, Branches, Role extends string, Next, Env> =
   Env extends EnvType<infer Loops, infer Staying>
     ? L extends Staying
-      ? Then<LocalAgain<FirstName<L>>, Done>
+      ? Then<LocalAgain<FirstBranchLabel<L>>, Done>
       : MergeBranches<
             Branches,
             Role,
             FallThrough,
             Truncated<Env, Next>,
-            FirstName<L>
+            FirstBranchLabel<L>
           > extends infer WithoutNext
         ? WithoutNext extends AnyConflictType
           ? MergeWithNext<WithoutNext, L, Branches, Role, Next, Env> extends infer WithNext
             ? WithNext extends AnyConflictType
-              ? FollowUnfolded<L, Branches, Role, Next, Env, Loops, never, WithNext>
+              ? MergeByUnfolding<L, Branches, Role, Next, Env, Loops, never, WithNext>
               : WithNext
             : never
           : Append<WithoutNext, Next>
@@ -318,12 +319,14 @@ type MergeWithNext<
   Role extends string,
   Next,
   Env,
-> = Next extends FallThrough ? WithoutNext : MergeBranches<Branches, Role, Next, Env, FirstName<L>>;
+> = Next extends FallThrough
+  ? WithoutNext
+  : MergeBranches<Branches, Role, Next, Env, FirstBranchLabel<L>>;
 
 /**
  * The first label of the choice `L`, which names the loop that the choice becomes after unfolding.
  */
-type FirstName<L extends string> = L extends `${infer First} | ${string}` ? First : L;
+type FirstBranchLabel<L extends string> = L extends `${infer First} | ${string}` ? First : L;
 
 /**
  * Projects the loop `L`. It tries the body alone, and copies `Next` into it only if that gives a
@@ -421,8 +424,9 @@ type ProjectParallel<L extends string, Blocks, Next> = Blocks extends AnyConflic
 type IsSingle<K, All = K> = K extends unknown ? ([All] extends [K] ? true : false) : never;
 
 /**
- * `true` if `Role` acts or waits in any of `Steps`. A jump to a loop that is not in `Inside`
- * involves every role.
+ * `true` if `Role` acts or waits in any of `Steps`. `Inside` has the labels of the loops that begin
+ * within the steps being examined. A jump to any other loop involves every role, since each must
+ * follow it.
  */
 type TakesPart<Steps, Role extends string, Inside extends string> =
   Steps extends Snoc<infer Init, infer Step>

@@ -15,6 +15,7 @@ import type { RaceFields } from "./script.ts";
 /** A device writes at most this many events in one session. */
 export const MAX_EVENTS = 65_536;
 
+/** Returns the fields that make the `Fork` of `role` a race, except for its `delays`. */
 export function raceFields<Code>(
   race: Race<Code>,
   { role, global }: { readonly role: string; readonly global: RolesOf },
@@ -49,7 +50,8 @@ function iterationsIn(steps: Steps<unknown>, times = 1): number {
 /**
  * Returns the roles that may still have a step to take when the arbiter sees the end of `steps`. A
  * step is known to be done only if a chain of messages leads from it to the arbiter, so the search
- * walks backwards.
+ * walks backwards. To be safe, it starts again from the arbiter alone before a jump, a choice, a
+ * loop or a parallel.
  * @param later the roles from which such a chain starts after `steps`
  */
 function rolesNotAwaited(
@@ -76,6 +78,10 @@ function rolesNotAwaited(
   });
 }
 
+/**
+ * Returns the roles that act in a simple step: its sender, the role that computes it, or the roles
+ * that take part in a call.
+ */
 function actorsOf(step: GlobalStep<unknown>): readonly string[] {
   if ("callee" in step) return Object.values(step.roles);
   return step.verb === "local" || isEventStep(step) ? [ownerOf(step) ?? ""] : [];

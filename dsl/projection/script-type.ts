@@ -223,7 +223,8 @@ type EachFields<Given, Each, Role, C extends AnyContexts> = [Each] extends [neve
 
 /**
  * The `inputs` field of a call: a function that returns the callee's `Device` if `Role` has inputs,
- * and otherwise forbidden.
+ * and otherwise forbidden. `Given` has `"inputs ROLE"` if that function is inline, and
+ * `"passed ROLE"` if the role passes it in `actions`.
  */
 type InputsField<Given, Role extends string, Device, C extends AnyContexts> = [
   Given & `${"inputs" | "passed"} ${Role}`,
@@ -231,7 +232,11 @@ type InputsField<Given, Role extends string, Device, C extends AnyContexts> = [
   ? { readonly inputs?: never }
   : { readonly inputs: (context: C["own"] & WithMember<EachIn<Given>>) => Awaitable<Device> };
 
-/** The extra fields of a `Compute` at `everyone`, which may combine a quorum. */
+/**
+ * The extra fields of a `Compute` at `everyone`. `combines` names a collect whose quorum the action
+ * reads. `Unblinds` is true if the action also reads the device's private fields, to remove a
+ * blinding.
+ */
 interface CombineFields<Unblinds> extends WithGiven {
   readonly combines?: string;
   readonly unblinds?: Unblinds;
@@ -310,6 +315,9 @@ type BroadcastWriteFields<Given, E extends AnyEvent, C extends AnyContexts> = "o
       Failover<Given>
   : WithoutOnly & SendDeadline<Given, C>;
 
+/**
+ * The timeout fields of a write at which other members of the sender's family wait for the event.
+ */
 interface WaitAtWrite<Amount> {
   readonly within: Amount;
   readonly delay?: Delay<Amount>;
@@ -327,7 +335,10 @@ interface WithReceiver<Context> {
   readonly agreed: readonly string[];
 }
 
-/** The fields that give the sender of an optional step its deadline. */
+/**
+ * The fields that give the sender of an optional step its deadline. A `distribute` that needs fewer
+ * than all senders also counts as optional.
+ */
 type SendDeadline<Given, C extends AnyContexts> = "onTimeout" extends Given
   ? { readonly within: C["amount"]; readonly onTimeout: "absent" }
   : unknown;

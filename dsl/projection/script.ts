@@ -1,7 +1,9 @@
 /**
  * The format of a script: the list of instructions that the interpreter runs for one role. The
  * compiler checks each generated script against its local type, field by field. In the node types,
- * `L` is the step's label, `E` its event, and `Context` the argument of its function.
+ * `L` is the step's label, `E` its event, and `Context` the argument of its function. `Within`,
+ * `Span`, `Count` and `Most` are the types of a timeout, a sleep's length, a quorum and a loop's
+ * bound.
  */
 import type { AnyAccept, Awaitable } from "../model/action.ts";
 import type { AnyAmount, Delay } from "../model/amount.ts";
@@ -14,9 +16,12 @@ import type { Retry } from "../model/retry.ts";
  * @tier internal
  */
 export interface Timing {
-  /** The name of the step's deadline in the script's `dates`. */
+  /** The key in the script's `dates` of the function that computes the step's deadline. */
   readonly until?: string;
-  /** Set if the message opens a block of a race and has no deadline of its own. */
+  /**
+   * Set if the message opens a block of a race, as a cancellation does. It has no deadline of its
+   * own, and can be sent as long as another block can end.
+   */
   readonly interrupts?: true;
 }
 
@@ -287,7 +292,10 @@ export interface RaceFields<Arbiter extends string, Amount> {
 /** @tier internal */
 export type RaceNode = ForkNode<string, ScriptBranches> & RaceFields<string, AnyAmount>;
 
-/** Run a nested choreography, as one of its roles. @tier internal */
+/**
+ * Run a nested choreography (the callee) as one of its roles, whose script has the type `S`.
+ * @tier internal
+ */
 export interface CallNode<L extends string, S, Players, Params, Context, Amount = AnyAmount> {
   readonly instruction: "RunSubProtocol";
   readonly label: L;
@@ -461,8 +469,8 @@ export type ScriptNode =
          */
         readonly combines?: string;
         /**
-         * True if the action also receives the device's private context, to remove a blinding that
-         * cancels out of the result.
+         * True if the action also receives `self`, `device` and `entropy`, to remove the device's
+         * private blinding from the combined value.
          */
         readonly unblinds?: boolean;
       })

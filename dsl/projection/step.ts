@@ -52,13 +52,13 @@ function instructionsFor<Code>(step: PlainStep<Code>, env: Env<Code>): Projected
     case "collect": {
       const { label, by: from, event, atLeast, within, payload } = step;
       const wait = { instruction: "AwaitThreshold", label, from, event, atLeast, within } as const;
-      const gather = { ...wait, ...waitOptions(step, commonAt(step, env)) };
+      const quorumWait = { ...wait, ...waitOptions(step, commonAt(step, env)) };
       if (role === from)
         return [
           { instruction: "WriteToLedger", label, event, payload, ...effectFields(step) },
-          gather,
+          quorumWait,
         ];
-      return [gather];
+      return [quorumWait];
     }
     case "distribute": {
       const { label, by: from, to, event, atLeast, within, payload, sealed } = step;
@@ -70,6 +70,8 @@ function instructionsFor<Code>(step: PlainStep<Code>, env: Env<Code>): Projected
         ...effectFields(step),
       } as const;
       const wait = { instruction: "AwaitThreshold", label, from, event, atLeast, within } as const;
+      // The receivers may continue without this sender's event, so the sender needs the deadline
+      // too.
       const canBeLeftOut = atLeast !== "all" || step.onTimeout !== undefined;
       const deadlineFields = canBeLeftOut ? ({ within, onTimeout: "absent" } as const) : {};
       const given = { ...write, ...(sealed && { sealedTo: to }), toEach: to, ...deadlineFields };
@@ -97,6 +99,7 @@ function instructionsFor<Code>(step: PlainStep<Code>, env: Env<Code>): Projected
       return role === step.at || step.at === everyone ? [projectCheck(step, global)] : [];
     case "call":
       return projectCall(step, env).map((node) => ({ ...node, ...callOptions(step, role) }));
+    // Taking or releasing a lock calls a built-in choreography.
     case "acquire":
     case "release":
       return projectCall(step, env);

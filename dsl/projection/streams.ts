@@ -1,7 +1,9 @@
 /**
  * Decides whether a stream (an unbounded loop) can run in segments, and how each role finds a
- * segment's end. A segment is a session of its own, with a fixed number of iterations. Devices
- * forget old segments, which keeps their memory bounded.
+ * segment's end. A segment is a fixed number of iterations that run as a session of their own,
+ * whose id every device derives from the parent session. Devices forget old segments, which keeps
+ * their memory bounded. A stream that cannot be segmented still runs, but keeps all its events, and
+ * the generator warns of that (AURA1430).
  */
 import { allSteps, canBeMissing, goesOn, ownerOf, partsOf } from "../model/global.ts";
 import type { GlobalStep, GlobalType, Rec, Steps } from "../model/global.ts";
@@ -33,7 +35,7 @@ interface Plans<Code> {
 }
 
 /** A loop, with its position in the choreography. */
-interface Site<Code> {
+interface LoopSite<Code> {
   readonly rec: Rec<Code>;
   /** The steps on the path that leads to the loop. */
   readonly before: Steps<Code>;
@@ -52,6 +54,9 @@ interface Site<Code> {
 
 const CALL_ADVICE = "Put the stream into a choreography of its own, and call that";
 
+/**
+ * The plans by choreography. Obstacles are dropped, so that one cache serves every type of `Code`.
+ */
 const planCache = new WeakMap<object, Plans<never>>();
 
 /** The streams that a role runs in segments. */
@@ -64,6 +69,7 @@ export function streamsOf<Code>(global: GlobalType<Code>, role: string): readonl
 /**
  * Returns each role's plan for the streams that can run in segments, and the obstacle for each of
  * the others.
+ * @param isStream selects the loops to segment. Tests pass it to segment bounded loops too.
  */
 export function planStreams<Code>(
   global: GlobalType<Code>,
@@ -85,7 +91,10 @@ export function planStreams<Code>(
  * Returns every loop in `steps`, at any depth, with its position. `around` is the position of
  * `steps` themselves.
  */
-function sitesIn<Code>(steps: Steps<Code>, around: Omit<Site<Code>, "rec">): readonly Site<Code>[] {
+function sitesIn<Code>(
+  steps: Steps<Code>,
+  around: Omit<LoopSite<Code>, "rec">,
+): readonly LoopSite<Code>[] {
   return steps.flatMap((step, at) => {
     const before = [...around.before, ...steps.slice(0, at)];
     const after = goesOn(step) ? [...steps.slice(at + 1), ...around.after] : [];
@@ -108,18 +117,21 @@ function sitesIn<Code>(steps: Steps<Code>, around: Omit<Site<Code>, "rec">): rea
  * Returns the reason why the stream's position prevents segments, if there is one. A segment is a
  * separate session, so its steps cannot refer to events from before it.
  */
-function obstacleAt<Code>(site: Site<Code>, streams: readonly Site<Code>[]): Reason | undefined {
+function obstacleAt<Code>(
+  site: LoopSite<Code>,
+  streams: readonly LoopSite<Code>[],
+): Reason | undefined {
   const { rec, after, outer, isJoined } = site;
   const before = allSteps(site.before);
   const inside = allSteps([rec, ...after]);
   const labels = new Set(inside.map(({ label }) => label));
   const others = streams.filter((other) => other !== site);
   const later = others.find((other) => allSteps(after).includes(other.rec));
-  const earlier = before.find(({ label }) => labels.has(label));
+  const reusedLabelStep = before.find(({ label }) => labels.has(label));
   const reader = inside.find((step) => !labels.has(referencedLabel(step) ?? step.label));
-  const vetoed = inside.find((step) => step.verb === "wait" && step.vetoedBy !== undefined);
+  const vetoableWait = inside.find((step) => step.verb === "wait" && step.vetoedBy !== undefined);
   const locks = before.flatMap((step) => (step.verb === "acquire" ? step.lock : []));
-  const held = locks.find(
+  const heldLock = locks.find(
     (lock) => !before.some((step) => step.verb === "release" && step.lock === lock),
   );
   const what = [
@@ -128,8 +140,8 @@ function obstacleAt<Code>(site: Site<Code>, streams: readonly Site<Code>[]): Rea
     isJoined && "steps follow its parallel block",
     later && `the stream '${later.rec.label}' follows it`,
     others.some((other) => other.rec.label === rec.label) && "several branches have it",
-    earlier && `'${earlier.label}' is also a step before it`,
-    held !== undefined && `it runs under the lock '${held}'`,
+    reusedLabelStep && `'${reusedLabelStep.label}' is also a step before it`,
+    heldLock !== undefined && `it runs under the lock '${heldLock}'`,
   ].find((reason) => typeof reason === "string");
   if (what !== undefined) return { what, todo: CALL_ADVICE };
   if (reader !== undefined)
@@ -138,7 +150,7 @@ function obstacleAt<Code>(site: Site<Code>, streams: readonly Site<Code>[]): Rea
       todo: `Move '${referencedLabel(reader)}' into the stream, or '${reader.label}' before it`,
     };
   const todo = "Put that wait into a choreography of its own, and call that";
-  return vetoed && { what: `'${vetoed.label}' waits for vetoes`, todo };
+  return vetoableWait && { what: `'${vetoableWait.label}' waits for vetoes`, todo };
 }
 
 /**
@@ -152,12 +164,13 @@ function referencedLabel<Code>(step: GlobalStep<Code>): string | undefined {
 /**
  * Plans how each role finds the end of a segment, or returns the reason why some role cannot. A
  * role that knows where each iteration begins counts the iterations. Any other role must begin the
- * segment by waiting for a single device. If that device leaves the segment without sending the
- * awaited event, the event belongs to a later segment, so the role moves on too.
+ * segment by waiting for a required message from a single device, its leader. If the leader leaves
+ * the segment without sending that message, the message belongs to a later segment, so the role
+ * moves on too.
  */
 function planSegments<Code>(
   global: GlobalType<Code>,
-  { rec, after }: Site<Code>,
+  { rec, after }: LoopSite<Code>,
 ): ReadonlyMap<string, Stream> | Reason {
   const labels = new Set(allSteps([rec, ...after]).map(({ label }) => label));
   const parts = Object.keys(global.roles).flatMap((role) => {
@@ -178,6 +191,7 @@ function planSegments<Code>(
     return steps.length === 0 ? [] : [{ role, steps, firsts, leaders: firstSenders, counts }];
   });
   const canAdvance = new Set(parts.flatMap(({ role, counts }) => (counts ? role : [])));
+  // A role can also advance if all its leaders can. One pass per role reaches the fixed point.
   for (const _ of parts)
     for (const { role, leaders: firstSenders } of parts)
       if (firstSenders.every((leader) => canAdvance.has(leader ?? ""))) canAdvance.add(role);
@@ -192,7 +206,8 @@ function planSegments<Code>(
   const optional = roles.filter(
     (role) => global.roles[role] === "one" && optionalSenders.has(role),
   );
-  // If every role could be optional, none is, because some role must set the pace.
+  // The stream does not wait for a single device that has an optional step. If that holds for every
+  // role, the stream waits for all of them instead, because some role must set the pace.
   const hasOptional = optional.length > 0 && optional.length < roles.length;
   const shared = {
     loop: rec.label,
@@ -209,8 +224,9 @@ function planSegments<Code>(
 }
 
 /**
- * Returns the iterations per segment. It is fewer if the body has a race with a long loop, such as
- * a streamed answer, which would otherwise exceed a session's event limit.
+ * Returns the iterations per segment. Each run of a race uses up `stride` iteration numbers, so a
+ * race with a long loop, such as a streamed answer, shortens the segment to keep within half of a
+ * session's event limit.
  */
 function segmentLength<Code>({ steps }: Rec<Code>): number {
   const stride = Math.max(1, ...allSteps(steps).filter(isRace).map(strideOf));
@@ -229,6 +245,8 @@ function canCount<Code>(
 ): boolean {
   const { atMost, begins = [] } =
     recursionsOf(global, body).find(({ label }) => label === rec.label) ?? {};
+  // A wait is ambiguous if it accepts both a message that begins an iteration and one that does
+  // not.
   const isAmbiguous = allNodes(body).some((node) => {
     if (node.instruction !== "Branch" || isStep(node)) return false;
     const branchLabels = Object.keys(node.branches).filter((label) => steps.includes(label));
@@ -238,17 +256,17 @@ function canCount<Code>(
 }
 
 /**
- * Returns the labels in `taken` that can come first in `steps`, and whether some path passes
- * through without any of them.
+ * Returns the labels in `ownLabels` that can come first in `steps`. `passes` is true if some path
+ * reaches the end of `steps` without any of them.
  */
 function firstOwnLabels<Code>(
   steps: Steps<Code>,
-  taken: ReadonlySet<string>,
+  ownLabels: ReadonlySet<string>,
 ): { readonly labels: readonly string[]; readonly passes: boolean } {
   const labels: string[] = [];
   for (const step of steps) {
-    if (taken.has(step.label)) return { labels: [...labels, step.label], passes: false };
-    const parts = partsOf(step).map((part) => firstOwnLabels(part.steps, taken));
+    if (ownLabels.has(step.label)) return { labels: [...labels, step.label], passes: false };
+    const parts = partsOf(step).map((part) => firstOwnLabels(part.steps, ownLabels));
     labels.push(...parts.flatMap((part) => part.labels));
     const passes =
       step.verb === "choice"

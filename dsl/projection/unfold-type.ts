@@ -89,34 +89,34 @@ type ProjectAgainIn<L extends string, Loops> =
 
 /**
  * Retries the merge of the choice `L` with the innermost loop unfolded, then the innermost two, and
- * so on. `Left` lists the loops not yet tried, and `Names` those already chosen. It gives the
+ * so on. `Untried` lists the loops not yet tried, and `Names` those already chosen. It gives the
  * original conflict `Failed` if no attempt succeeds.
  */
-export type FollowUnfolded<
+export type MergeByUnfolding<
   L extends string,
   Branches,
   Role extends string,
   Next,
   Env,
-  Left,
+  Untried,
   Names extends string,
   Failed,
 > =
-  Left extends Snoc<infer Outer, infer Loop1>
+  Untried extends Snoc<infer Outer, infer Loop1>
     ? Loop1 extends EnclosingLoop<infer X, infer Most, unknown, unknown, unknown, true, "no">
       ? MergeUnfolded<L, Branches, Role, Next, Env, Names | X> extends infer Body
         ? Body extends AnyConflictType
-          ? FollowUnfolded<L, Branches, Role, Next, Env, Outer, Names | X, Failed>
+          ? MergeByUnfolding<L, Branches, Role, Next, Env, Outer, Names | X, Failed>
           : Mentions<Body, FirstLabelOf<L>> extends true
             ? Then<LocalLoop<FirstLabelOf<L>, Most, Body>, FallThrough>
             : Body
         : never
-      : FollowUnfolded<L, Branches, Role, Next, Env, Outer, Names, Failed>
+      : MergeByUnfolding<L, Branches, Role, Next, Env, Outer, Names, Failed>
     : Failed;
 
 type FirstLabelOf<L extends string> = L extends `${infer Name} | ${string}` ? Name : L;
 
-/** One attempt of `FollowUnfolded`: the merge of `Branches` with the loops `Names` unfolded. */
+/** One attempt of `MergeByUnfolding`: the merge of `Branches` with the loops `Names` unfolded. */
 type MergeUnfolded<
   L extends string,
   Branches,

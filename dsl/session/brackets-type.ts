@@ -3,8 +3,8 @@
  * the transitions at `|`, `||`, `}` and `)`. A part is a branch, a parallel block or a loop body.
  * `R` is the remaining input, `Items` the current sequence, `Seen` the labels in use, `Bound` the
  * enclosing loops, and `F` the top frame of the stack. `Last` is the part that has just ended, and
- * `Done` the list of finished parts. When a frame is taken apart, `Up` is its saved items and `U`
- * the frame below.
+ * `Parts` the list of finished parts. When a transition takes a frame apart, `Up` is the items
+ * before its bracket, `B` the loops around it, and `Parent` the frame below.
  */
 import type { Nil, Snoc } from "../model/global-type.ts";
 import type { AllContinue, SomeContinue } from "./exits-type.ts";
@@ -98,20 +98,20 @@ type EndPart<W extends string, R extends string, Last, Seen extends string, F> =
 type NextBranch<R extends string, Last, Seen extends string, F> =
   F extends OpenBracket<
     "choice",
-    infer N,
+    infer BracketName,
     infer Done,
     infer Before,
     infer After,
     infer Up,
     infer B,
-    infer U
+    infer Parent
   >
     ? ParseItem<
         R,
         Nil,
         Before,
         B,
-        OpenBracket<"choice", N, Snoc<Done, Last>, Before, After | Seen, Up, B, U>
+        OpenBracket<"choice", BracketName, Snoc<Done, Last>, Before, After | Seen, Up, B, Parent>
       >
     : F extends { readonly kind: "parallel"; readonly name: infer Name }
       ? Wrong<Name extends "first" ? "barInRace" : "barInParallel">
@@ -121,34 +121,43 @@ type NextBranch<R extends string, Last, Seen extends string, F> =
 type NextBlock<R extends string, Last, Seen extends string, F> =
   F extends OpenBracket<
     "parallel",
-    infer N,
+    infer BracketName,
     infer Done,
     infer Before,
     infer After,
     infer Up,
     infer B,
-    infer U
+    infer Parent
   >
     ? ParseItem<
         R,
         Nil,
         Seen,
         Blocked<B>,
-        OpenBracket<"parallel", N, Snoc<Done, Last>, Before, After | Seen, Up, B, U>
+        OpenBracket<"parallel", BracketName, Snoc<Done, Last>, Before, After | Seen, Up, B, Parent>
       >
     : Wrong<"strayBars">;
 
 /** Handles `}`, which closes a loop or a choice. */
 type EndBrace<R extends string, Last, Seen extends string, F> =
-  F extends OpenBracket<"rec", infer N, Nil, string, string, infer Up, infer B, infer U>
+  F extends OpenBracket<
+    "rec",
+    infer BracketName,
+    Nil,
+    string,
+    string,
+    infer Up,
+    infer B,
+    infer Parent
+  >
     ? AfterComposite<
         SomeContinue<Snoc<Nil, Last>>,
-        N,
+        BracketName,
         R,
-        Snoc<Up, CompositeItem<N, "rec", Snoc<Nil, Last>>>,
+        Snoc<Up, CompositeItem<BracketName, "rec", Snoc<Nil, Last>>>,
         Seen,
         Guarded<B>,
-        U
+        Parent
       >
     : F extends OpenBracket<
           "choice",
@@ -158,21 +167,38 @@ type EndBrace<R extends string, Last, Seen extends string, F> =
           infer After,
           infer Up,
           infer B,
-          infer U
+          infer Parent
         >
-      ? CloseChoice<Snoc<Done, Last>, R, Up, Seen | After, B, U>
+      ? CloseChoice<Snoc<Done, Last>, R, Up, Seen | After, B, Parent>
       : Wrong<"unopened", "}">;
 
 type EndParallel<R extends string, Last, Seen extends string, F> =
-  F extends OpenBracket<"parallel", infer N, infer Done, string, string, infer Up, infer B, infer U>
-    ? CloseParallel<N extends "first" ? "race" : "parallel", Snoc<Done, Last>, R, Up, Seen, B, U>
+  F extends OpenBracket<
+    "parallel",
+    infer BracketName,
+    infer Done,
+    string,
+    string,
+    infer Up,
+    infer B,
+    infer Parent
+  >
+    ? CloseParallel<
+        BracketName extends "first" ? "race" : "parallel",
+        Snoc<Done, Last>,
+        R,
+        Up,
+        Seen,
+        B,
+        Parent
+      >
     : Wrong<"unopened", ")">;
 
 /**
  * Closes a choice, after checking that it has at least two branches and that their first labels
  * differ.
  */
-type CloseChoice<Done, R extends string, Up, Seen extends string, Bound extends string, U> =
+type CloseChoice<Done, R extends string, Up, Seen extends string, Bound extends string, Parent> =
   Done extends Snoc<Nil, ItemsPart<infer L, unknown>>
     ? Wrong<"oneBranch", L>
     : [BranchFault<Done, never>] extends [never]
@@ -184,7 +210,7 @@ type CloseChoice<Done, R extends string, Up, Seen extends string, Bound extends 
             Snoc<Up, CompositeItem<L, "choice", Done>>,
             Seen,
             Guarded<Bound>,
-            U
+            Parent
           >
         : never
       : BranchFault<Done, never>;
@@ -200,7 +226,7 @@ type CloseParallel<
   Up,
   Seen extends string,
   Bound extends string,
-  U,
+  Parent,
 > =
   Done extends Snoc<Nil, ItemsPart<infer L, unknown>>
     ? Wrong<"oneBlock", L>
@@ -212,7 +238,7 @@ type CloseParallel<
           Snoc<Up, CompositeItem<L, Kind, Done>>,
           Seen,
           Guarded<Bound>,
-          U
+          Parent
         >
       : never;
 
@@ -227,14 +253,14 @@ type AfterComposite<
   Items,
   Seen extends string,
   Bound extends string,
-  U,
+  Parent,
 > = CanContinue extends true
-  ? AfterItem<R, Items, Seen, Bound, U>
+  ? AfterItem<R, Items, Seen, Bound, Parent>
   : R extends `${infer W} ${infer Rest}`
     ? W extends PartEnd
-      ? AtPartEnd<W, Rest, Items, Seen, U>
+      ? AtPartEnd<W, Rest, Items, Seen, Parent>
       : Wrong<"dead", L>
-    : Finish<Items, U>;
+    : Finish<Items, Parent>;
 
 /** Handles the end of the input: `Items`, or an error if a bracket is still open. */
 export type Finish<Items, F> =

@@ -327,6 +327,10 @@ type BranchRest<Items, By extends string> =
       ? ExpectParts<L, F, P, Tail, PartEnded, By>
       : PartEnded;
 
+/**
+ * The state of a branch's first step. `WrittenRoles` is the step's long form, or `string` if it has
+ * none.
+ */
 type BranchRestOfStep<
   L extends string,
   F extends Form,
@@ -380,6 +384,9 @@ type RestOf<Items, End> = Items extends `${infer Label} . ${infer Tail}`
       ? ExpectParts<L, F, P, Tail, End, string>
       : End;
 
+/**
+ * The state of a parsed step. `WrittenRoles` is the step's long form, or `string` if it has none.
+ */
 type RestOfStep<
   L extends string,
   F extends Form,

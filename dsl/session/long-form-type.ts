@@ -28,11 +28,11 @@ export type LongRole<
  * Stores the parsed braces `P` in the last item. A form with `∈` also makes that item a `*` step.
  */
 type WithLongForm<P, R extends string, Items, Seen extends string, Bound extends string, F> =
-  Items extends Snoc<infer Init, StepItem<infer L, infer Fo, string, infer E>>
+  Items extends Snoc<infer Init, StepItem<infer L, infer StepForm, string, infer E>>
     ? P extends AnyLongForm
-      ? AfterItem<R, Snoc<Init, StepItem<L, Fo, P, E>>, Seen, Bound, F>
+      ? AfterItem<R, Snoc<Init, StepItem<L, StepForm, P, E>>, Seen, Bound, F>
       : P extends OfFamily<infer Q>
-        ? AfterItem<R, Snoc<Init, StepItem<L, FormOfFamily<Fo>, Q, E>>, Seen, Bound, F>
+        ? AfterItem<R, Snoc<Init, StepItem<L, FormOfFamily<StepForm>, Q, E>>, Seen, Bound, F>
         : Wrong<"noDot", "{">
     : Wrong<"noDot", "{">;
 
@@ -41,16 +41,17 @@ type WithLongForm<P, R extends string, Items, Seen extends string, Bound extends
  * valid.
  */
 export type LongAbort<R extends string, Items, Seen extends string, Bound extends string, F> =
-  Items extends Snoc<infer Init, StepItem<infer L, infer Fo, infer Who, infer E>>
-    ? [Fo, string, R] extends ["abort", Who, `${infer Inner} } ${infer Tail}`]
+  Items extends Snoc<infer Init, StepItem<infer L, infer StepForm, infer Who, infer E>>
+    ? [StepForm, string, R] extends ["abort", Who, `${infer Inner} } ${infer Tail}`]
       ? ReadLongForm<Inner> extends infer P extends AnyLongForm
         ? unknown extends P["to"] & P["roles"]
-          ? AfterLastItem<Tail, Snoc<Init, StepItem<L, Fo, P, E>>, Seen, Bound, F>
+          ? AfterLastItem<Tail, Snoc<Init, StepItem<L, StepForm, P, E>>, Seen, Bound, F>
           : Wrong<"unreached", L>
         : Wrong<"unreached", L>
       : Wrong<"unreached", L>
     : never;
 
+/** The form `F` of a step with `*` added, as `p ∈ family` implies. */
 type FormOfFamily<F> = F extends "step"
   ? "star"
   : F extends "step?"
@@ -75,16 +76,19 @@ export type LongEvent<
  * event.
  */
 type WithEvent<
-  Is extends boolean,
+  IsValidName extends boolean,
   Event extends string,
   R extends string,
   Items,
   Seen extends string,
   Bound extends string,
   F,
-> = [Is, Items] extends [true, Snoc<infer Init, StepItem<infer L, infer Fo, infer By, infer E>>]
+> = [IsValidName, Items] extends [
+  true,
+  Snoc<infer Init, StepItem<infer L, infer StepForm, infer By, infer E>>,
+]
   ? string extends E
-    ? AfterItem<R, Snoc<Init, StepItem<L, Fo, By, Event>>, Seen, Bound, F>
+    ? AfterItem<R, Snoc<Init, StepItem<L, StepForm, By, Event>>, Seen, Bound, F>
     : Wrong<"noDotBeforeBlocks">
   : Wrong<"noDotBeforeBlocks">;
 
@@ -105,12 +109,12 @@ export type AfterMark<
   Bound extends string,
   F,
 > =
-  Items extends Snoc<infer Init, StepItem<infer L, infer Fo, infer By, infer E>>
+  Items extends Snoc<infer Init, StepItem<infer L, infer StepForm, infer By, infer E>>
     ? W extends "*"
-      ? Fo extends "step"
+      ? StepForm extends "step"
         ? AfterItem<R, Snoc<Init, StepItem<L, "star", By, E>>, Seen, Bound, F>
         : Wrong<"unreadable", `${L} ${W}`>
-      : Fo extends "step" | "star"
-        ? AfterItem<R, Snoc<Init, StepItem<L, `${Fo}?`, By, E>>, Seen, Bound, F>
+      : StepForm extends "step" | "star"
+        ? AfterItem<R, Snoc<Init, StepItem<L, `${StepForm}?`, By, E>>, Seen, Bound, F>
         : Wrong<"unreadable", `${L} ${W}`>
     : Wrong<"noDot", W>;

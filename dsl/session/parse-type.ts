@@ -82,7 +82,7 @@ export type ParseItem<
  */
 type LongStep<
   P,
-  Is extends boolean,
+  IsValidEvent extends boolean,
   L extends string,
   E extends string,
   R extends string,
@@ -91,7 +91,7 @@ type LongStep<
   Seen extends string,
   Bound extends string,
   F,
-> = Is extends false
+> = IsValidEvent extends false
   ? ParseItemByWord<S, Items, Seen, Bound, F>
   : P extends AnyLongForm
     ? AfterItem<R, Snoc<Items, StepItem<L, "step", P, E>>, Seen | L, Guarded<Bound>, F>
@@ -120,12 +120,12 @@ type FirstWord<
   F,
 > = W extends Seen
   ? SeenWord<W, R, Items, Seen, Bound, F>
-  : W extends Mark
+  : W extends Punctuation
     ? ParseBracket<W, R, Items, Seen, Bound, F>
     : Label<W, R, Items, Seen, Bound, F>;
 
 /** Any punctuation token. */
-type Mark = Sign | "||" | "*" | "?";
+type Punctuation = Sign | "||" | "*" | "?";
 
 /**
  * Handles a word that is in `Seen`: a jump to a loop, the keyword `rec` or `abort`, or a duplicate
@@ -173,6 +173,7 @@ type Label<
       : Wrong<W extends MistakenKeyword ? "keyword" : "small", W>
     : AfterItem<R, Snoc<Items, StepItem<W, "step", string, string>>, Seen | W, Guarded<Bound>, F>;
 
+/** Matches a word that contains `*` or `?`. */
 type WithMark = `${string}*${string}` | `${string}?${string}`;
 
 /** Handles a new label that ends in `*`, `?` or `*?`. */
@@ -218,7 +219,11 @@ type ParseRec<
   : Wrong<"recursion", "rec">;
 
 /** The error for an invalid or duplicate loop name `X`, or `never`. */
-type RecNameFault<X extends string, Seen extends string, Bound extends string> = X extends Mark
+type RecNameFault<
+  X extends string,
+  Seen extends string,
+  Bound extends string,
+> = X extends Punctuation
   ? Wrong<"recursion", "rec">
   : X extends "rec" | "abort"
     ? Wrong<"recursion", `rec ${X}`>
@@ -298,7 +303,10 @@ type ParseBracket<
       ? Wrong<"noStep", W>
       : Wrong<"empty">;
 
-/** Parses the token after a step: a dot, a suffix of the step, or the end of a part. */
+/**
+ * Parses the token after a step: a dot or its synonym `→`, a suffix of the step, or the end of a
+ * part.
+ */
 export type AfterItem<
   S extends string,
   Items,

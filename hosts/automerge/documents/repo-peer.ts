@@ -1,8 +1,10 @@
 /**
- * The sync peer that one `Repo` talks to. It answers from the device's library, which stores each
- * document as *parts* (opaque chunks of Automerge changes with their heads), and never opens a
- * document itself. Each of its messages claims the library's heads, so the `Repo` answers with
- * exactly the changes that the library lacks.
+ * The sync peer that one automerge-repo `Repo` talks to. It answers from the *library*, the
+ * device's own copy of the account's documents, and never opens a document itself. The library
+ * stores a document as a `PartHistory` of *parts*: opaque chunks of Automerge changes, each with
+ * its heads and the hashes that it builds on (`base`). Each message of this peer gives the
+ * library's heads as its own, so the `Repo` answers with exactly the changes that the library
+ * lacks.
  */
 import { joinBytes } from "../../../runtime/crypto/hash.ts";
 import { getOrMake } from "../../../runtime/get-or-make.ts";
@@ -20,7 +22,7 @@ import {
 import type { SyncMessage } from "./sync-message.ts";
 
 /** The state of the sync protocol with the `Repo`, for one document. */
-interface Session {
+interface SyncState {
   /** The document parts that the `Repo` has, or has been sent. */
   delivered: WeakSet<Part>;
   /** The latest heads reported by the `Repo` that the library also has. */
@@ -57,7 +59,7 @@ const STOP_ANSWERING_AT = 9;
 export class RepoPeer {
   readonly port: PacedPort;
   readonly #library: DocumentLibrary;
-  readonly #sessions = new Map<string, Session>();
+  readonly #sessions = new Map<string, SyncState>();
   /**
    * The epoch at which the `Repo` requested each document that it does not have, by document id.
    */
@@ -87,51 +89,54 @@ export class RepoPeer {
    * A message without heads is a request for the document, which waits for `answer`.
    */
   receive(id: string, message: SyncMessage, epoch: number): void {
-    const session = this.#syncState(id);
+    const state = this.#syncState(id);
     if (message.heads.length === 0) {
       if (!this.#requests.has(id)) this.#requests.set(id, epoch);
       return;
     }
     this.#requests.delete(id);
-    this.#store(id, session, message);
+    this.#store(id, state, message);
     const history = this.#library.documents.get(id);
     if (history?.isRemoved === true) return;
     if (history?.knows(message.heads) === true) {
-      session.heads = message.heads;
-      history.noteAncestors(session.asked.filter((hash) => message.shared.includes(hash)));
+      state.heads = message.heads;
+      history.noteAncestors(state.asked.filter((hash) => message.shared.includes(hash)));
     }
-    if (history !== undefined && isInSync(history, session, message)) {
-      this.#handleInSync(id, history, session, message);
+    if (history !== undefined && isInSync(history, state, message)) {
+      this.#handleInSync(id, history, state, message);
       return;
     }
-    for (const part of partsUpTo(history?.parts ?? [], message.heads)) session.delivered.add(part);
-    session.stalls += 1;
-    if (session.stalls === RESEND_AT) session.delivered = new WeakSet();
-    session.isDoubtful ||= session.stalls === SUSPECT_DAMAGE_AT;
-    if (session.stalls < STOP_ANSWERING_AT) this.#send(id, session);
+    for (const part of partsUpTo(history?.parts ?? [], message.heads)) state.delivered.add(part);
+    state.stalls += 1;
+    if (state.stalls === RESEND_AT) state.delivered = new WeakSet();
+    state.isDoubtful ||= state.stalls === SUSPECT_DAMAGE_AT;
+    if (state.stalls < STOP_ANSWERING_AT) this.#send(id, state);
   }
 
-  /** Answers a request by sending the document, or by reporting it as unavailable. */
+  /**
+   * Answers a request by sending the whole document, or by reporting it as unavailable. A `Repo`
+   * that requests a document has none of it, whatever was sent before.
+   */
   answer(id: string): void {
-    const session = this.#syncState(id);
+    const state = this.#syncState(id);
     const history = this.#library.documents.get(id);
     this.#requests.delete(id);
-    session.heads = [];
-    session.delivered = new WeakSet();
-    session.stalls += 1;
-    if (history?.isHeld === true && session.stalls < STOP_ANSWERING_AT) this.#send(id, session);
+    state.heads = [];
+    state.delivered = new WeakSet();
+    state.stalls += 1;
+    if (history?.isHeld === true && state.stalls < STOP_ANSWERING_AT) this.#send(id, state);
     else this.port.unavailable(id);
   }
 
   /** Sends the parts that the `Repo` lacks, which makes it open the document if it has not yet. */
   update(id: string): void {
-    const session = this.#syncState(id);
+    const state = this.#syncState(id);
     const history = this.#library.documents.get(id);
     if (history === undefined || history.isRemoved || this.#requests.has(id)) return;
-    for (const part of partsUpTo(history.parts, session.heads)) session.delivered.add(part);
-    if (undeliveredParts(history, session).length === 0) return;
-    session.stalls = 0;
-    this.#send(id, session);
+    for (const part of partsUpTo(history.parts, state.heads)) state.delivered.add(part);
+    if (undeliveredParts(history, state).length === 0) return;
+    state.stalls = 0;
+    this.#send(id, state);
   }
 
   /**
@@ -139,28 +144,31 @@ export class RepoPeer {
    * those that it shares.
    */
   ask(id: string, changes: readonly string[]): void {
-    const session = this.#syncState(id);
-    session.asked = [...session.asked, ...changes];
-    this.#send(id, session, changes);
+    const state = this.#syncState(id);
+    state.asked = [...state.asked, ...changes];
+    this.#send(id, state, changes);
   }
 
   /** Makes the `Repo` send its latest changes now, instead of after its usual delay. */
   poll(): void {
-    for (const [id, session] of this.#sessions) {
-      const isOpen = !this.#requests.has(id) && session.heads.length > 0;
-      if (isOpen && this.#library.documents.get(id)?.isRemoved === false) this.#send(id, session);
+    for (const [id, state] of this.#sessions) {
+      const isOpen = !this.#requests.has(id) && state.heads.length > 0;
+      if (isOpen && this.#library.documents.get(id)?.isRemoved === false) this.#send(id, state);
     }
   }
 
   /** Adds the changes in a sync message to the library, as one part. */
-  #store(id: string, session: Session, { heads, shared, chunks }: SyncMessage): void {
+  #store(id: string, state: SyncState, { heads, shared, chunks }: SyncMessage): void {
     const history = this.#library.documents.get(id);
     const isKnown = history?.knows(heads) === true;
     const isSnapshot = isSavedDocument(chunks[0]);
     if (chunks.length === 0 && !isKnown) return;
-    // Build on the previous heads only if the message has changes. Without any, it may come from a
-    // document that was reloaded in an older state.
-    const before = chunks.length > 0 ? session.heads : [];
+    // A message with changes builds on the heads that the `Repo` reported before. A message without
+    // any may come from a document that was reloaded in an older state, so those heads need not be
+    // its ancestors.
+    const before = chunks.length > 0 ? state.heads : [];
+    // Changes that the library has are not stored again. An empty part still records that `base`
+    // precedes `heads`.
     const data = joinBytes(isKnown && !isSnapshot ? [] : chunks);
     const part = {
       heads,
@@ -169,40 +177,44 @@ export class RepoPeer {
       changes: countChanges(data),
       data,
     };
-    if (chunks.length > 0) session.stalls = 0;
+    if (chunks.length > 0) state.stalls = 0;
+    // The snapshot has no new changes. The library holds it until it next compacts its parts.
     if (isKnown && isSnapshot) return this.#library.offer({ id, part });
     const kept = this.#library.add({ id, part }, "repo");
-    if (kept !== undefined) session.delivered.add(kept);
+    if (kept !== undefined) state.delivered.add(kept);
   }
 
   /**
    * Handles a message from a `Repo` that is in sync: acknowledges its changes, and requests a
    * snapshot if one is due.
    */
-  #handleInSync(id: string, history: PartHistory, session: Session, message: SyncMessage): void {
-    session.stalls = 0;
-    if (!session.isDoubtful) for (const part of history.parts) session.delivered.add(part);
-    const areHeadsAlreadySent = session.claimed === headsToClaim(history, session).join();
+  #handleInSync(id: string, history: PartHistory, state: SyncState, message: SyncMessage): void {
+    state.stalls = 0;
+    if (!state.isDoubtful) for (const part of history.parts) state.delivered.add(part);
+    const areHeadsAlreadySent = state.claimed === headsToClaim(history, state).join();
     const { needsSnapshot } = history;
-    if (message.chunks.length > 0 || !areHeadsAlreadySent || needsSnapshot) this.#send(id, session);
+    if (message.chunks.length > 0 || !areHeadsAlreadySent || needsSnapshot) this.#send(id, state);
     if (!needsSnapshot) return;
     history.noteSnapshotRequest();
-    session.claimed = undefined;
+    state.claimed = undefined;
     this.port.sync(id, encodeSnapshotRequest());
   }
 
-  #send(id: string, session: Session, asked: readonly string[] = []): void {
+  /**
+   * Sends the undelivered parts, and claims the hashes `asked` in addition to this peer's heads.
+   */
+  #send(id: string, state: SyncState, asked: readonly string[] = []): void {
     const history = this.#library.documents.get(id);
-    const parts = history === undefined ? [] : undeliveredParts(history, session);
+    const parts = history === undefined ? [] : undeliveredParts(history, state);
     const claim =
-      history === undefined ? [] : [...new Set([...headsToClaim(history, session), ...asked])];
-    for (const part of parts) session.delivered.add(part);
-    session.claimed = claim.join();
+      history === undefined ? [] : [...new Set([...headsToClaim(history, state), ...asked])];
+    for (const part of parts) state.delivered.add(part);
+    state.claimed = claim.join();
     const chunks = parts.map(({ data }) => data).filter(({ length }) => length > 0);
     this.port.sync(id, encodeSync(claim, chunks));
   }
 
-  #syncState(id: string): Session {
+  #syncState(id: string): SyncState {
     return getOrMake(this.#sessions, id, () => ({
       delivered: new WeakSet(),
       heads: [],
@@ -214,15 +226,23 @@ export class RepoPeer {
   }
 }
 
-function undeliveredParts({ parts, detached }: PartHistory, session: Session): readonly Part[] {
-  return [...parts, ...detached].filter((part) => !session.delivered.has(part));
+/**
+ * Returns the parts that the `Repo` may lack. They include the `detached` ones, whose base the
+ * library cannot find but the `Repo` may have.
+ */
+function undeliveredParts({ parts, detached }: PartHistory, state: SyncState): readonly Part[] {
+  return [...parts, ...detached].filter((part) => !state.delivered.has(part));
 }
 
-function headsToClaim(history: PartHistory, session: Session): readonly string[] {
-  return session.isDoubtful ? session.heads : history.heads;
+function headsToClaim(history: PartHistory, state: SyncState): readonly string[] {
+  return state.isDoubtful ? state.heads : history.heads;
 }
 
-function isInSync(history: PartHistory, session: Session, message: SyncMessage): boolean {
+/**
+ * Returns true if the library has the `Repo`'s heads, and the `Repo` has the library's. The second
+ * test is skipped once a damaged part is suspected.
+ */
+function isInSync(history: PartHistory, state: SyncState, message: SyncMessage): boolean {
   const held = new Set([...message.heads, ...message.shared]);
-  return history.knows(message.heads) && (session.isDoubtful || includesAll(held, history.heads));
+  return history.knows(message.heads) && (state.isDoubtful || includesAll(held, history.heads));
 }

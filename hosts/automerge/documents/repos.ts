@@ -1,8 +1,8 @@
 /**
  * Manages the automerge-repo `Repo`s that use a device's documents: decides when each is sent a
- * document, and collects their latest changes into the library, the device's own copy. A
- * `repo.find` may be kept waiting while the relay can still deliver the document or a newer state
- * of it.
+ * document, and collects their latest changes into the library, the device's own copy. The library
+ * stores a document as *parts*, which are chunks of Automerge changes. A `repo.find` may be kept
+ * waiting while the relay can still deliver the document or a newer state of it.
  */
 import { Notifier } from "../../../runtime/time/notifier.ts";
 import { waitUntil } from "../../../runtime/time/wait-until.ts";
@@ -56,6 +56,7 @@ export class Repos {
   readonly #open: OpenDevice;
   readonly #library: DocumentLibrary;
   readonly #peers = new Set<RepoPeer>();
+  /** Notifies `collect` when a `Repo` connects. */
   readonly #arrivals = new Notifier();
   /** The ids of the documents that the device had before it began to read the relay. */
   readonly #heldAtStart: ReadonlySet<string>;
@@ -182,8 +183,9 @@ export class Repos {
 }
 
 /**
- * Returns the epoch until which another device may still be posting the document, since a link can
- * arrive before the document that it points to.
+ * Returns the epoch until which another device may still be posting the document `id`. A change
+ * that contains a document's URL can arrive before that document. The wait counts from
+ * `lastForeignAt`, when this device last read a piece of another device's upload.
  */
 function expectedUntil(log: DocumentLog | undefined, id: string, requestedAt: number): number {
   if (log === undefined) return -Infinity;

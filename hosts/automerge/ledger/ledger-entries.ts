@@ -1,7 +1,8 @@
 /**
  * Presents a ledger as the key-value entries that `replicateWith` stores in an Automerge document.
- * Each event is an entry, under its hash. Each closed session also has a list of its events'
- * hashes, which the receiving ledger checks against the session's root hash.
+ * Each event is an entry, under its hash. A session is *closed* once a snapshot of the account has
+ * fixed its events by their Merkle root. Each closed session has one more entry, its *list*: the
+ * hashes of those events, which the receiving ledger checks against that root.
  */
 
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
@@ -20,6 +21,10 @@ import {
   unpackLeaves,
 } from "../../../runtime/ledger/sync/sync-frames.ts";
 
+/**
+ * Throws `InvalidInput` unless the first argument of `replicateWith` is a ledger. The advice names
+ * the likely mistake.
+ */
 export function checkLedger(ledger: Ledger): void {
   const has = (method: string): boolean => typeof valueAt(ledger, method) === "function";
   if (["append", "get", "events", "subscribe"].every(has)) return;
@@ -48,15 +53,15 @@ export class LedgerEntries {
   }
 
   /**
-   * Returns true if the ledger needs the entry. It does not need an event that is waiting for
-   * admission, was compacted or has expired.
+   * Returns true if the ledger needs the entry. It does not need a pending event, which it holds
+   * but cannot accept yet, or one that it has compacted or let expire.
    */
   lacks(key: string): boolean {
     if (key.startsWith(CLOSED_PREFIX)) return !this.#sessionByListKey.has(key);
     return this.#ledger.lacks?.(key) ?? this.#ledger.get(key) === undefined;
   }
 
-  /** Returns the ledger's entry for a key, if that entry is admitted and stored. */
+  /** Returns the ledger's entry for a key, if the ledger has accepted and stored it. */
   find(key: string): Entry | undefined {
     const session = this.#sessionByListKey.get(key);
     if (session !== undefined) return this.#listOf(session);
@@ -65,14 +70,14 @@ export class LedgerEntries {
   }
 
   /**
-   * Returns the keys of all entries. It goes session by session, so that each part of an archive is
-   * read once.
+   * Returns the keys of all entries. It goes session by session, so that events archived on disk
+   * are read only once.
    */
   keys(): ReadonlySet<string> {
     const sessions = this.#sessions();
     const events = sessions.flatMap((session) => this.#ledger.events({ session }));
-    // Add the replicated events, which include those that came too late for their session. They are
-    // still links in their author's hash chain.
+    // Add every hash that replicas compare (the empty prefix matches all). They include events that
+    // came too late for their session, which are still links in their author's hash chain.
     const shared = this.#memory?.shared().below("") ?? [];
     this.newLists(sessions);
     return new Set([
@@ -90,15 +95,19 @@ export class LedgerEntries {
     );
   }
 
-  /** Returns true if this event may make the ledger admit entries that it has refused before. */
+  /**
+   * Returns true if this event may make the ledger accept entries that it has refused before: a
+   * change of membership, a snapshot that may close sessions, or an event whose author is not a
+   * member.
+   */
   mayAdmitOthers({ type, author }: SignedEvent): boolean {
     const isNotMember = this.#ledger.state.member(author) === undefined;
     return isNotMember || type === "AdoptConstitution" || type === "CommitSnapshot";
   }
 
   /**
-   * Returns the keys of the closed-session lists of these sessions that have not been returned
-   * before.
+   * Returns the keys of these sessions' lists that have not been returned before, and remembers
+   * them for `find` and `lacks`.
    */
   newLists(sessions: Iterable<string> = this.#sessions()): readonly string[] {
     return [...sessions].flatMap((session) => {
@@ -144,12 +153,20 @@ export class LedgerEntries {
     return this.#ledger.learnClosed({ session, leaves: unpackLeaves(leaves) }) ? [session] : [];
   }
 
+  /**
+   * Returns the ids of all sessions, including the account's own and the one in which devices
+   * advertise their format.
+   */
   #sessions(): readonly string[] {
     const { account, state } = this.#ledger;
     const others = this.#memory?.sessions() ?? state.sessions().map(({ id }) => id);
     return [...new Set([account, FORMAT_SESSION, ...others])];
   }
 
+  /**
+   * Returns a session's list, or `undefined` if its hashes are not known or are too many for one
+   * frame.
+   */
   #listOf(session: string): Entry | undefined {
     const closed: ClosedSession | undefined =
       this.#memory?.leavesWhenClosed(session) ?? this.#ledger.closed(session);
