@@ -17,7 +17,10 @@ export interface ActionCall {
   readonly key: string;
   readonly step: string;
   readonly idempotencyKey: string;
-  /** The name of the step's `undo`, if it has one. */
+  /**
+   * The name under which the step's `undo` function is registered, if it has one. The function
+   * itself cannot be journalled.
+   */
   readonly undo?: unknown;
   /** The fields of the answer that the step's schema marks as secret. */
   readonly secrets?: SecretFields | undefined;
@@ -29,7 +32,7 @@ export interface ActionCall {
 export interface Site extends Knowledge {
   readonly session: Session;
   readonly role: string;
-  /** The name of this run of the step. */
+  /** The name of this execution of the step, which tells it from the step's other iterations. */
   readonly call: string;
   /** The family member that the message is for, if the step sends one to each. */
   readonly to?: string | undefined;
@@ -46,6 +49,7 @@ export interface Site extends Knowledge {
  */
 export type Use = "pending" | "used" | "unused" | "lost" | "late";
 
+/** The state of one call of an action: its outcome, and whether the role has used its answer. */
 export interface Effect {
   readonly call: ActionCall;
   /** False for the late answer of a step without `once`, which is reported but never journalled. */
@@ -53,7 +57,10 @@ export interface Effect {
   /** The action's outcome. Absent while it runs. */
   end: ActionEnd | undefined;
   use: Use;
-  /** The ids of the step's session and its callers. Set once this run has reached the step. */
+  /**
+   * The ids of the step's session and of the sessions that call it. Absent for a recovered effect
+   * until the replay reaches its step.
+   */
   sessions?: readonly string[];
   /** The key of the race block around the step, if that block has lost. */
   lostBlock?: string | undefined;
@@ -65,8 +72,8 @@ export interface Effect {
   /** True if a restart would recover the action's outcome. */
   isJournalled: boolean;
   /**
-   * The outcome of an earlier attempt, which may have succeeded. An answer stands until a later
-   * attempt gives another.
+   * The outcome of an earlier attempt of the same call. That attempt may have had a side effect, so
+   * a later one that throws does not cancel it.
    */
   earlier?: ActionEnd | undefined;
 }
@@ -106,10 +113,18 @@ export function actionOf(key: string): string {
   return key.slice(key.indexOf("action "));
 }
 
+/**
+ * Journals that an action is about to start, so that a restart knows that it may have had a side
+ * effect.
+ */
 export function recordIntent(journal: Journal, { key, ...entry }: ActionCall): void {
   journal.record(EFFECT + key, JSON.stringify(entry));
 }
 
+/**
+ * Journals that an attempt of the action has thrown. The legacy flag `isRepeat` is carried over for
+ * `reportsLastThrow`.
+ */
 export function recordThrow(journal: Journal, { key, ...entry }: ActionCall): void {
   const threw = { isRepeat: reportsLastThrow(journal, key) };
   journal.record(EFFECT + key, JSON.stringify({ ...entry, threw }));
@@ -126,10 +141,15 @@ export function reportsLastThrow(journal: Journal, key: string): boolean {
   return entry === SETTLED || v.parse(entryShape, JSON.parse(entry)).threw?.isRepeat !== false;
 }
 
+/**
+ * Journals that the action's answer will be in no result, because the race block `lostBlock` has
+ * lost or, without one, because its optional call has failed.
+ */
 export function recordDiscard(journal: Journal, key: string, lostBlock = FAILED_CALL): void {
   journal.record(DISCARDED + key, lostBlock);
 }
 
+/** Journals that the action needs no undo and no report, so that a restart ignores it. */
 export function recordSettled(journal: Journal, key: string): void {
   journal.record(EFFECT + key, SETTLED);
 }

@@ -1,7 +1,10 @@
 /**
  * The side-effect state that all roles of one `SessionHost` share. Each side effect is eventually
- * *settled*: kept as part of a result, undone, or reported to `onOrphan`. An `undo` function cannot
- * be stored, so after a restart the application must join an ended session again to supply it.
+ * *settled*: kept as part of a result, undone with its step's `undo`, or reported to `onOrphan` as
+ * an *orphan*. The choice depends on the peers' *records*: the ledger events that say, for example,
+ * that a role has completed or aborted.
+ * An `undo` function cannot be stored, so after a restart the application must join an ended
+ * session again to supply it.
  */
 import type { Session } from "../../event/session.ts";
 import { Notifier } from "../../time/notifier.ts";
@@ -23,7 +26,10 @@ export interface TrackedRole {
    * yet.
    */
   readonly isBusy: boolean;
-  /** True if the role has stopped, and this run has nothing left to do. */
+  /**
+   * True if the role has stopped, and nothing more will be done about its effects before the next
+   * start.
+   */
   readonly isDone: boolean;
   /**
    * True if `onOrphan` failed or steps are not undone yet, so that the journal stays for the next
@@ -39,23 +45,27 @@ export interface TrackedRole {
   readonly undoing?: "pending" | "unfinished" | undefined;
   /** True while the role needs a peer's records to learn whether a step is an orphan. */
   readonly awaitsRecords?: boolean;
-  /** Reports the role's running actions with an unknown outcome, because the process may exit. */
+  /**
+   * Prepares for the process to exit: reports the running actions as orphans with an unknown
+   * outcome. If the journal will be lost, the steps that are not undone are reported too.
+   */
   abandon?(): void;
-  /** Called when the host stops starting `once` actions, as it does before it closes. */
+  /** Called when `Effects.isHeld` becomes true. */
   onHold?(): void;
   /**
-   * Reports the actions that are still running as orphans, so that the steps before them can be
-   * undone.
+   * Reports the running actions as orphans, so that the steps before them can be undone. Unlike
+   * `abandon`, it assumes that the process keeps running.
    */
   reportRunning?(): void;
   /** Decides again whether to keep, undo or report each of the role's effects. */
   review?(): void;
 }
 
+/** The id and protocol of a session that has ended with steps to undo. */
 export type EndedSession = TrackedRole["options"]["session"];
 
 export interface EffectsOptions extends OrphanHandlers {
-  /** Fires when the host is paused. */
+  /** Fires when the host is shut down. Its roles then stop without ending their sessions. */
   readonly off?: AbortSignal | undefined;
 }
 
@@ -73,22 +83,29 @@ export class Effects {
    * peers' records.
    */
   readonly isHosted: boolean;
+  /** The application's running callbacks and `once` actions, which the host's `close` waits for. */
   readonly callbacks = new Callbacks();
   readonly changes = new Notifier();
-  /** True if a `once` action has ever begun on this host. */
+  /**
+   * True if a `once` action has ever begun on this host, so that a failed run may have left a side
+   * effect.
+   */
   hasBegun = false;
-  /** If true, no further `once` action starts. */
+  /** True once the host has stopped starting `once` actions, as it does before it closes. */
   isHeld = false;
-  /** True if a `once` action has answered since the last call of `stored`. */
+  /**
+   * True if a role has used a new answer of a `once` action since storage was last flushed. The
+   * next action then calls `stored` first, so that a crash in it cannot lose that answer.
+   */
   hasNewAnswer = false;
   /**
-   * True once the ledger gets no further events, because the host has shut down. A message on which
-   * no peer's record has decided yet is then assumed to have counted.
+   * True once the host has shut down, so that no further records will arrive. A side effect is then
+   * kept if the records so far leave open whether peers accepted its step's message.
    */
   isLedgerFinal = false;
   /**
    * The roles that ended before a restart, and wait for the application to join them again with
-   * their `undo`. Absent if it cannot.
+   * their `undo`. Absent without a host, and after `endJoining`.
    */
   #joinable: Set<TrackedRole> | undefined;
   readonly #joinListeners = new Set<(session: EndedSession) => void>();
@@ -108,6 +125,7 @@ export class Effects {
     );
   }
 
+  /** Returns the tracked roles of a session, or only those named `role`. */
   rolesOf(session: string, role?: string): readonly TrackedRole[] {
     return [...this.roles].filter(
       ({ options }) => options.session.id === session && (role ?? options.role) === options.role,
@@ -129,7 +147,10 @@ export class Effects {
     this.#joinable?.delete(role);
   }
 
-  /** Keeps an ended role's journal until the application joins it again. Returns false if that cannot happen. */
+  /**
+   * Keeps an ended role's journal until the application joins its session again. Returns false if
+   * this host takes no such joins.
+   */
   awaitJoin(options: TrackedRole["options"]): boolean {
     if (this.#joinable === undefined) return false;
     const role = { options, isBusy: false, isDone: true, isUnhandled: true, hasUndo: true };
@@ -149,6 +170,7 @@ export class Effects {
     return () => void this.#joinListeners.delete(listener);
   }
 
+  /** Checks whether an ended role of this session waits to be joined again. */
   isJoinable(session: string): boolean {
     return [...(this.#joinable ?? [])].some(({ options }) => options.session.id === session);
   }

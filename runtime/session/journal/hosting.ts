@@ -1,20 +1,25 @@
 /**
  * Defines how the hosts (a device, a server, a client) differ: their storage and retry settings,
- * and their outcome rule, which says whose records decide whether side effects are kept or undone.
- * `docs/reference/failures.md` has a row for each preset.
+ * and their outcome rule. That rule says whose records (the ledger events that say how a role
+ * ended) decide whether side effects are kept or undone. `docs/reference/failures.md` has a row for
+ * each preset.
  */
 import type { drive } from "../../task.ts";
 import type { SharedRun } from "./shared-run.ts";
 
 /**
- * The outcome rule of a served session: the server's end decides whether side effects are kept. If
- * the server plays no role, the clients' records decide.
+ * The outcome rule of a served session: side effects are kept or undone according to how the
+ * server's roles end. If the server plays no role, the clients' records decide.
  */
 export interface ServerRule {
   readonly decider: "server";
   /** The server's id among the participants. */
   readonly server: string;
 
+  /**
+   * Returns the state of the server's roles, or `undefined` if this host knows no more than the
+   * ledger shows.
+   */
   readonly serverState?: () => ServerState | undefined;
   /** On the server, returns true if this client has no connection. */
   readonly isOffline?: (client: string) => boolean;
@@ -42,6 +47,7 @@ export type ServerState = "stopped" | "reconnecting" | "unknown";
 
 export type OutcomeRule = ServerRule | { readonly decider: "peers"; readonly server?: undefined };
 
+/** The outcome rule of a session without a server, where the peers' records decide. */
 export const PEERS: OutcomeRule = { decider: "peers" };
 
 export interface HostSettings {
@@ -55,8 +61,9 @@ export interface HostSettings {
   /** The maximum number of calls of a failing `undo` in one run of its role. */
   readonly undoAttempts: number;
   /**
-   * The epochs after which a role stops waiting to learn whether its side effects are kept or
-   * undone. If set, the role also ends only after its `undo`.
+   * Set only in simulations: the epochs after which a role stops waiting to learn whether its side
+   * effects are kept or undone. Such a role also finishes its `undo` functions before it ends,
+   * instead of leaving them to the background.
    */
   readonly maxDoubt?: number;
   /**
@@ -88,6 +95,7 @@ export const PRESETS = {
   memory: { journals: "lost", deadlines: "restarted", undoAttempts: 3 },
 } as const satisfies Readonly<Record<string, HostSettings>>;
 
+/** The rules and services that a host gives to the roles that it runs. */
 export interface Hosting {
   readonly rule: OutcomeRule;
   readonly settings: HostSettings;
@@ -97,8 +105,8 @@ export interface Hosting {
    */
   readonly flush?: (() => Promise<void>) | undefined;
   /**
-   * Resolves when the events that follow from an answer have been sent, or cannot be. Set by a host
-   * that cannot send once it is closed.
+   * Resolves when the events that follow from a person's answer to a prompt have been sent, or
+   * cannot be. A client sets it, because it cannot send once it is closed.
    */
   readonly sent?: () => Promise<void>;
   /**

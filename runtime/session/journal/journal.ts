@@ -22,7 +22,10 @@ const PAGE_LENGTH = 4 * 1024;
  * compaction frees only whole pages.
  */
 const LOG_PAGE_LENGTH = 64 * 1024;
-/** Longer entries are split, so that a page fits a key store's record at six bytes a character. */
+/**
+ * Longer entries are split into parts of this many characters, so that a page fits a key store's
+ * record even if JSON escapes each character to six bytes.
+ */
 const PART_LENGTH = 128 * 1024;
 
 const HEADER = JSON.stringify({ version: FORMAT });
@@ -39,7 +42,10 @@ export class Journal {
   readonly #name: string;
   /** The entries of earlier runs. */
   readonly #recovered = new Map<string, string>();
-  /** The recovered keys that this run has written again. */
+  /**
+   * The recovered keys that this run has overwritten. For any other key, `record` skips an entry
+   * that equals the recovered one.
+   */
   readonly #replaced = new Set<string>();
   /** The entries of this run, kept only if the journal may be compacted. */
   readonly #recorded: Map<string, string> | undefined;
@@ -47,6 +53,7 @@ export class Journal {
   readonly #unsaved: string[] = [];
   /** The last page, as it is stored. */
   #page = { index: 0, text: HEADER };
+  /** The write in progress, if the store is asynchronous. */
   #saving: Promise<void> | undefined;
   #isUnsynced = false;
   readonly #afterSync: (() => void)[] = [];
@@ -83,6 +90,7 @@ export class Journal {
     for (let index = 0; ; index = Math.max(index + 1, this.#start.first)) {
       const text = yield* this.#load(index);
       if (text === undefined) {
+        // A killed process may have appended to the last page without syncing it.
         if (index > 0) textLogsOf(this.#store)?.sync(this.#pageName(this.#page.index));
         return;
       }
@@ -156,6 +164,8 @@ export class Journal {
    * Drops the entries that are not needed, if they are a third of the journal and at least a page.
    * That depends only on the journal's content, so a restart causes no compaction. The remaining
    * entries are first written to new pages, so a crash loses none.
+   * @param isNeeded decides whether to keep a key; its `has` tests whether the journal has another
+   * key
    */
   *compact(isNeeded: (key: string, has: (key: string) => boolean) => boolean): Task<void> {
     yield* this.flush();
@@ -214,6 +224,7 @@ export class Journal {
   #savePage(mayDefer: boolean): Promise<void> | undefined {
     const logs = textLogsOf(this.#store);
     const length = logs && !this.#recorded ? LOG_PAGE_LENGTH : PAGE_LENGTH;
+    // A deferred sync must be completed on its own page, before a new page begins.
     const isFull = this.#page.text.length >= length && !this.#isUnsynced;
     const header = logs ? `${HEADER.slice(0, -1)},"after":${this.#page.text.length}}` : HEADER;
     const page = isFull ? { index: this.#page.index + 1, text: header } : { ...this.#page };
@@ -224,6 +235,7 @@ export class Journal {
     for (; count < this.#unsaved.length && before.length + added.length < length; count += 1)
       added += `\n${this.#unsaved[count]}`;
     page.text += added;
+    // Only a synchronous store that appends can defer, and never twice in a row.
     const isDeferred =
       mayDefer && length === LOG_PAGE_LENGTH && !this.#isUnsynced && !logs?.written;
     const commit = (): undefined => {
@@ -237,6 +249,7 @@ export class Journal {
     return saved.then(commit).finally(() => (this.#saving = undefined));
   }
 
+  /** Reads a page. If it is the header that a compaction left on page 0, also sets `#start`. */
   *#load(index: number): Task<string | undefined> {
     const page = yield* settled(this.#store.load(this.#pageName(index)));
     const text = page && new TextDecoder().decode(page);
@@ -251,8 +264,8 @@ export class Journal {
 }
 
 /**
- * Checks whether a record that is about to be erased exists. A damaged record counts, and must not
- * stop the erasure.
+ * Checks whether a record that is about to be erased exists. A damaged record is erased at once,
+ * and counts as stored, so that the caller's erasure continues.
  */
 export function* isStored(store: ErasableSecrets, name: string): Task<boolean> {
   try {

@@ -17,14 +17,16 @@ import { replayOf } from "./replay.ts";
 import type { RoleSecret } from "./secret.ts";
 
 /**
- * Special entries: `UNCHANGED` for an output that equals the input, and `OPAQUE` for one that is
- * not plain data. Other entries are snapshots.
+ * The two special journal entries. `UNCHANGED` means that the output equals the input. `OPAQUE`
+ * means that it is not plain data, so a replay parses the value again, without refinements if they
+ * reject it. Any other entry is a snapshot: the output serialised as text.
  */
 const UNCHANGED = "";
 const OPAQUE = "#";
 /** The key prefix of a reading that holds for all roles of the host. */
 const ADOPTED = "adopted ";
 
+/** The position of a payload in a session: its author, step and iteration. */
 type Slot = Pick<SignedEvent, "author" | "step" | "iteration">;
 
 export class Readings {
@@ -78,7 +80,8 @@ export class Readings {
   #read(key: string, ...[schema, value]: Parameters<Parser>): Parsed {
     const { journal } = this.#secret;
     const entry = (replayOf(this.#secret) && journal.recovered(key)) ?? this.#accepted.get(key);
-    // Copy an adopted reading into this journal, because the sender's may be erased first.
+    // Copy an adopted reading into this role's journal, because the journal of the role that
+    // adopted it may be erased first.
     if (entry !== undefined) this.#record(key, entry);
     if (entry === UNCHANGED) return { value };
     if (entry === OPAQUE) return parseAccepted(schema, value);

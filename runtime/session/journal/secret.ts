@@ -41,6 +41,7 @@ import { mergePreferringGiven, mergePreferringStored, storedInputs } from "./inp
 import type { RestoredInputs } from "./inputs.ts";
 import { Journal } from "./journal.ts";
 
+/** One role of one session, with the device that plays it and that device's ledger. */
 interface RoleIdentity {
   readonly device: Device;
   readonly ledger: Ledger;
@@ -114,6 +115,7 @@ export function* beginSecret(
     isLost || (isNew && identity.isDeclined === true) ? memorySecrets() : device.erasable;
   const journal = new Journal(store, name, hasStream(script));
   if (!isNew) yield* journal.recover();
+  // Once an event or an action may depend on the inputs, a replay needs the same ones.
   const areInputsFixed = hasWritten || journal.keys.some((key) => key.startsWith("action "));
   const inputs = (areInputsFixed ? mergePreferringStored : mergePreferringGiven)(
     before && inputsIn(before, journal),
@@ -149,6 +151,7 @@ function inputsIn(saved: StoredRole, journal: Journal): unknown {
   return snapshot === undefined ? mutableCopy(saved.data) : restore(snapshot);
 }
 
+/** Loads a role's stored secret. Returns `undefined` if it is absent or malformed. */
 function* loadRole({ erasable }: Device, name: string): Task<StoredRole | undefined> {
   const loaded = yield* settled(erasable.load(name));
   const reading = loaded && readCbor(loaded, { maxBytes: MAX_KEPT_BYTES, maxDepth: 34 });
@@ -222,10 +225,12 @@ function hasActed({ ledger, device, session, script }: RoleIdentity): boolean {
   return own.some(({ step }) => steps.has(step) || steps.has(labelOf(step)));
 }
 
+/** Returns the storage name of the count of consecutive crashes while resuming this session. */
 export function crashCountName(session: string): string {
   return `session-${sha256Hex(lengthPrefixed("aura/session/crashes/v1", session))}`;
 }
 
+/** Returns the storage name of a role's secret, which also prefixes its journal's pages. */
 export function roleSecretName(session: string, role: string): string {
   return `session-${sha256Hex(lengthPrefixed("aura/session/secret/v1", session, role))}`;
 }

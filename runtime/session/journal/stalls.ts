@@ -19,7 +19,7 @@ export interface StepFailure {
   readonly cause: string;
 }
 
-/** One call of an action or of `save`, with all its attempts. */
+/** Identifies one call of an action or of `save`, across all its attempts. */
 export interface Work {
   /** The calls around the step, from the outermost, and then the step itself. */
   readonly path: readonly { readonly script: Script; readonly label: string }[];
@@ -27,7 +27,7 @@ export interface Work {
 
 /**
  * The state of an action that can stall. An `overdue` one has used up its step's time, and is about
- * to stall.
+ * to stall. A `stalled` one waits until `Stalls.retries` exceeds its own `retries`.
  */
 type WorkState =
   | { readonly status: "running" }
@@ -39,6 +39,7 @@ type WorkState =
  * registered so that a rival block cannot use that delay to win with a step taken after the date.
  */
 export interface DatedSleep {
+  /** The epoch at which the sleep ends. */
   readonly date: number;
   /** The race block of the sleep, followed by the blocks around it. */
   readonly blocks: readonly BlockId[];
@@ -81,8 +82,8 @@ export class Stalls {
   }
 
   /**
-   * The current failures, one for each step. Duplicates are common: all of a server's roles fail at
-   * its `save`, and often all members of a family at their action.
+   * The failures that the operator has not retried yet, one for each step. Duplicates are common:
+   * all of a server's roles fail at its `save`, and often all members of a family at their action.
    */
   get failures(): readonly StepFailure[] {
     const all = [...this.#states.values()].flatMap((state) =>

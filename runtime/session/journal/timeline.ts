@@ -32,12 +32,16 @@ import { Stalls } from "./stalls.ts";
 const RANKS = { timer: 0, end: 1, step: 2 } as const;
 
 /**
- * The seconds for which one pending promise, such as that of an `accept`, may hold up the queue.
- * `MAX_BUSY_SECONDS_BEFORE_TIMER` applies if a timer is queued.
+ * The seconds for which one running function of the application, such as an `accept`, may hold up
+ * the queue. `MAX_BUSY_SECONDS_BEFORE_TIMER` applies if a timer is queued.
  */
 const MAX_BUSY_SECONDS = 5;
 const MAX_BUSY_SECONDS_BEFORE_TIMER = 30;
 
+/**
+ * Work that waits for its place in logical time: a timeout, the end of a race block, or the start
+ * of a step.
+ */
 interface QueueEntry {
   readonly kind: keyof typeof RANKS;
   /**
@@ -47,19 +51,26 @@ interface QueueEntry {
   readonly epoch: number;
 }
 
+/** A role that runs on this timeline, with the id of the device that plays it. */
 interface FollowedRole {
   readonly device: string;
-  /** True unless the role is paused. */
+  /**
+   * True while the role's code is executing or about to. False while its task is suspended in a
+   * `Pause`.
+   */
   isRunning: boolean;
-  /** The role's latest pause: one part for each parallel block. */
+  /** The waits in which the role's task was last suspended: one for each parallel block. */
   parts: readonly Pause[];
 }
 
-/** Work that the timeline waits for without limit, such as an action that is called again. */
+/**
+ * A handle that keeps the timeline from advancing, without a time limit, while a replay calls an
+ * action or `accept` again.
+ */
 export interface Hold {
   /**
-   * Records that the work hangs. The replay then stops hiding peers' aborts, so that the session
-   * can still be cancelled.
+   * Records that the repeated call hangs. The replay then stops hiding peers' aborts, so that the
+   * session can still be cancelled.
    */
   readonly stall: (cause: string) => void;
   readonly release: () => void;
@@ -73,9 +84,12 @@ export class Timeline {
   readonly stalls: Stalls = new Stalls();
   readonly #time: TimeSource;
   readonly #roles = new Set<FollowedRole>();
-  /** The active holds, each with the cause of its stall, if any. */
+  /** The active holds. The value is the cause if the hold's call hangs. */
   readonly #holds = new Map<Hold, string | undefined>();
-  /** The time at which each pending promise of the application's code was first seen. */
+  /**
+   * The time at which each running function of the application was first seen, keyed by its
+   * `Pause.acting`.
+   */
   readonly #busySince = new WeakMap<object, number>();
   readonly #changes = new Notifier();
   readonly #onResumed: (() => void)[] = [];
@@ -84,14 +98,15 @@ export class Timeline {
   /** The clock's time at which the `behind` phase began. */
   #behindSince = 0;
   /**
-   * The epoch that the session has caught up to, and the clock's time at that moment. From there,
-   * both advance together.
+   * The base of `position`: the logical `epoch` that the session has caught up to, and the clock's
+   * time `at` that moment. From there, both advance together.
    */
   #reached = { epoch: 0, at: 0 };
   /** The latest deadline that the queue has let fire, as an epoch. */
   #releasedUntil = -Infinity;
-  /** The running attempts in races that have begun since the session fell behind. */
+  /** The running attempts of actions in races that started during the current `behind` phase. */
   readonly #lateAttempts = new Set<Task<unknown>>();
+  /** Cancels the timer that advances the queue when a busy role's time limit is up. */
   #cancelTimer: (() => void) | undefined;
 
   constructor(time: TimeSource) {
@@ -176,14 +191,15 @@ export class Timeline {
   }
 
   /**
-   * Wraps a host's backlog, the object that every wait asks whether it may time out yet. The
-   * wrapper also holds a timeout back until its place in the queue is reached.
+   * Returns the host's `Backlog`, the object that every wait asks whether it may time out yet,
+   * extended so that timeouts fire in the queue's order and not during a stall.
    */
   ordering(host: Backlog | undefined): Backlog {
     return {
       ...host,
       ...(host?.of && { of: host.of.bind(host) }),
       isUnread: () => host?.isUnread() === true,
+      // A stall holds only the roles' own waits, which ask while their role is running.
       isStalled: () => (host?.isStalled?.() ?? this.stalls.isStalled) && this.#isRunning(),
       stallPeriods: host?.stallPeriods ?? (() => this.stalls.periods),
       holds: (deadline) => host?.holds?.(deadline) === true || this.#holdsTimer(deadline),
@@ -208,9 +224,11 @@ export class Timeline {
   }
 
   /**
-   * Queues a step or a race block's end, and waits until the replay is over and everything due
-   * before the epoch `due` has happened. It also ends if the role stops. It returns at once in the
-   * `live` phase.
+   * Queues an entry, and waits until the replay is over and all earlier entries are released, or
+   * until the role stops. It returns at once in the `live` phase.
+   * @param due the epoch at which the work was due. It is clamped between `position` and the clock,
+   * so 0 queues at the current position, and `Infinity` behind all overdue work
+   * @param waitOf returns the signals and aborts that end the wait
    */
   *awaitEarlierWork(kind: QueueEntry["kind"], due: number, waitOf: () => SessionWait): Task<void> {
     if (this.#phase === "live" || !this.#isRunning()) return;
@@ -279,13 +297,16 @@ export class Timeline {
   }
 
   /**
-   * Decides whether an expired deadline must wait in the queue. A wait outside the roles, such as
-   * that of an `undo`, never does.
+   * Decides whether a wait whose deadline has expired must hold its timeout back, and if so queues
+   * a timer. Only the roles' own waits are held, which are recognised by a role running during the
+   * call. A wait outside the roles, such as that of an `undo`, never is.
    */
   #holdsTimer(deadline: number): boolean {
     const now = nowOf(this.#time);
     const epoch = Math.ceil(deadline);
+    // A live session falls behind only if the timer is at least one epoch late.
     if (!this.#isRunning() || (this.#phase === "live" && now < deadline + 1)) return false;
+    // The queue has already released this deadline, or a later one.
     if (!this.isReplaying && !waitsForEarlier(epoch, this.#releasedUntil)) return false;
     if (this.#phase === "live") this.#fallBehind();
     if (!this.#queue.some((entry) => entry.kind === "timer" && entry.epoch === epoch))
@@ -315,6 +336,7 @@ export class Timeline {
         if (end < Infinity) this.#cancelTimer = this.#time.at(end, () => this.#advanceQueue());
         break;
       }
+      // All roles are idle, so the replay is over.
       if (this.isReplaying) this.#fallBehind();
       this.#releaseFirst();
       this.#changes.notify();
@@ -337,7 +359,8 @@ export class Timeline {
     );
     const ends = this.#allPauses().map(({ wake, calls, acting }) => {
       if (wake !== undefined || (calls !== undefined && !this.isReplaying)) return -Infinity;
-      // Without `acting`, the role is waiting for its own storage, which has no time limit.
+      // `acting` marks a running function of the application. Without it, the role is waiting for
+      // its own storage, which has no time limit.
       return ((acting && this.#busySince.get(acting)) ?? Infinity) + maxBusyEpochs;
     });
     const [first] = this.#queue;

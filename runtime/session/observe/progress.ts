@@ -19,15 +19,18 @@ import type { Notice } from "./notices.ts";
  */
 export interface RunConnection {
   /**
-   * True once the server's `store` has the session, or the seat in its room, and every message that
-   * this side can currently send.
+   * True once the server's `store` has the session (in a room that several clients share, this
+   * client's seat), and every message that this side can currently send.
    */
   readonly isStored: boolean;
   /** True while the run has lost its connection and is trying to reconnect. */
   readonly isReconnecting: boolean;
 }
 
-/** The part of a run that `useRun` reads. Each field is replaced when it changes. */
+/**
+ * The part of a run that `useRun` reads. Each field is replaced when it changes. `Asked` is the
+ * type of the protocol's prompts, and `Known` that of its steps' values.
+ */
 export interface RunProgress<Asked = Prompt, Known = Values> {
   /** The session's participants. Absent until the session is open. */
   readonly participants: Participants | undefined;
@@ -43,7 +46,10 @@ export interface RunProgress<Asked = Prompt, Known = Values> {
   readonly watch: (listener: () => void) => () => void;
 }
 
-/** The members that every run offers to a user interface. */
+/**
+ * The members that every run offers to a user interface. `Asked` is the type of the protocol's
+ * prompts, `Known` that of its steps' values, and `Entry` that of the messages in its history.
+ */
 export interface FollowedRun<Asked = Prompt, Known = Values, Entry = HistoryEntry> {
   /**
    * Yields this device's notices from the start of the session to its end: its steps, the devices
@@ -65,6 +71,10 @@ export interface FollowedRun<Asked = Prompt, Known = Values, Entry = HistoryEntr
   readonly "~progress": RunProgress<Asked, Known>;
 }
 
+/**
+ * Collects the notices, values, prompts and waits that a run's roles report, and notifies listeners
+ * of each change.
+ */
 export class Progress implements RunProgress {
   participants: Participants | undefined;
   connection: RunConnection = { isStored: false, isReconnecting: false };
@@ -145,6 +155,7 @@ export class Progress implements RunProgress {
     };
   }
 
+  /** Records that the session is open, and that its roles are starting or replaying. */
   begin(participants: Participants): void {
     this.participants = participants;
     this.isReplaying = true;
@@ -157,6 +168,7 @@ export class Progress implements RunProgress {
     this.#changes.notify();
   }
 
+  /** Updates `connection`, and notifies listeners if it has changed. */
   connect(next: RunConnection): void {
     const { isStored, isReconnecting } = this.connection;
     if (next.isStored === isStored && next.isReconnecting === isReconnecting) return;
