@@ -22,7 +22,11 @@ import { paramsFault } from "./arguments.ts";
 import { isStillAwaited } from "./late-join.ts";
 import { versionFor } from "./versions.ts";
 
-/** A session in which this device has a role that is not running. @tier advanced */
+/**
+ * A session in which this device has a role that is not running. `Who` is the type of its
+ * participants, and `Device` that of this device's private inputs.
+ * @tier advanced
+ */
 export interface Invitation<Params, Who extends Participants, Device, Result, Actions = unknown> {
   /** The version of the protocol that the session runs, if this device serves it. */
   readonly protocol: Protocol<Params, Who, Device, Result, unknown, Actions>;
@@ -120,8 +124,8 @@ export class Invitations<Params, Who extends Participants, Device, Result, Actio
   }
 
   /**
-   * @internal Returns the invitation to a session that this device has joined before, even if it is
-   * over.
+   * @internal Returns the invitation that resumes the session with this id, even if the session is
+   * over. The caller must know that this device has joined it before.
    */
   to(id: string): Invitation<Params, Who, Device, Result, Actions> | undefined {
     const state = this.#options.ledger.state.session(id);
@@ -156,15 +160,15 @@ export class Invitations<Params, Who extends Participants, Device, Result, Actio
     signal?: AbortSignal,
   ): AsyncGenerator<Invitation<Params, Who, Device, Result, Actions>, void> {
     let wake = (): void => undefined;
-    const end = (): void => wake();
+    const recheck = (): void => wake();
     const { off, backlog } = this.#options;
     const stopped = anySignal([signal, off].filter((each) => each !== undefined));
-    stopped.addEventListener("abort", end);
+    stopped.addEventListener("abort", recheck);
     const stop = this.#options.ledger.subscribe(({ step }) => {
       if (step === openedStep) wake();
     });
-    const unwatch = backlog?.watch(end);
-    const unfollow = this.#options.settlement?.onAwaitingUndo(end);
+    const unwatch = backlog?.watch(recheck);
+    const unfollow = this.#options.settlement?.onAwaitingUndo(recheck);
     try {
       for (;;) {
         if (signal?.aborted === true || off?.reason instanceof ProtocolError) return;
@@ -182,7 +186,7 @@ export class Invitations<Params, Who extends Participants, Device, Result, Actio
       stop();
       unwatch?.();
       unfollow?.();
-      stopped.removeEventListener("abort", end);
+      stopped.removeEventListener("abort", recheck);
     }
   }
 
@@ -205,9 +209,12 @@ export class Invitations<Params, Who extends Participants, Device, Result, Actio
       const isFailed = status === "Aborted" || status === "TimedOut";
       if ((isFailed && !undoes) || !this.#invitationTo(session)) continue;
       this.#yielded.add(name);
-      const brought = await storedInputsOf(session);
-      if (isPlaying(id) || (brought === undefined && this.#isClosed(session))) continue;
-      const invitation = this.#invitationTo(session, brought && (brought.isWhole ? brought : {}));
+      const storedInputs = await storedInputsOf(session);
+      if (isPlaying(id) || (storedInputs === undefined && this.#isClosed(session))) continue;
+      const invitation = this.#invitationTo(
+        session,
+        storedInputs && (storedInputs.isWhole ? storedInputs : {}),
+      );
       if (invitation === undefined || this.#isServedElsewhere(invitation)) continue;
       return invitation;
     }
@@ -218,7 +225,10 @@ export class Invitations<Params, Who extends Participants, Device, Result, Actio
     return this.#options.settlement?.awaitsUndo(session) === true;
   }
 
-  /** Checks whether it is too late to join a session. */
+  /**
+   * Checks whether it is too late to join a session. One that is over can still be joined to undo
+   * steps or, if it has completed, while another device still waits for a message of this one.
+   */
   #isClosed(state: SessionState): boolean {
     if (this.#awaitsUndo(state.id)) return false;
     const invitation = state.status === "Completed" ? this.#invitationTo(state) : undefined;

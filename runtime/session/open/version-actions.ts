@@ -1,5 +1,8 @@
 /**
- * Selects the actions for one version of a contract from an object that serves several versions.
+ * Selects the actions for one version of a protocol from an `actions` object that serves several
+ * versions. That object maps each role to its *entries*, by step label. An entry is a function, an
+ * object of *parts* such as `run` and `undo`, or, for a call of another choreography, the callee's
+ * entries.
  */
 import { isPassed } from "../../../dsl/model/contract.ts";
 import type { Script } from "../../../dsl/projection/script.ts";
@@ -9,7 +12,7 @@ import { isAsk } from "../actions/asking.ts";
 import { takesOptionalAction } from "../actions/empty-message.ts";
 import { fieldOf, isWait, passedField, retryOf } from "../host/passed-actions.ts";
 
-/** The fields of one step's entry in `actions`. */
+/** The parts that one step's entry can have. */
 const PARTS: ReadonlySet<string> = new Set(["run", "accept", "undo", "retry"]);
 
 /**
@@ -32,13 +35,18 @@ export function actionsOfVersion(
       const script = own[role];
       const entries = fieldOf(actions, role);
       const scripts = all.flatMap((version) => version[role] ?? []);
+      // Drop a role that only other versions have, and keep one that no version has.
       if (script === undefined) return scripts.length > 0 ? [] : [[role, entries]];
       return [[role, selectEntries(script, scripts, entries, params)]];
     }),
   );
 }
 
-/** Selects one role's actions for one version of its script, including those of its calls. */
+/**
+ * Returns one role's entries for one version of its script, including those of its calls. Parts
+ * that only other versions use become `undefined`.
+ * @param all the role's script in every version
+ */
 function selectEntries(
   script: Script,
   all: readonly Script[],
@@ -58,21 +66,23 @@ function selectEntries(
     // A callee has its own params, so only its `inputs` function gets the replaced ones.
     if (callee !== undefined) {
       const inputs = fieldOf(entry, "inputs");
-      const isTaken = nodesAt([script], label).some(
+      const takesInputs = nodesAt([script], label).some(
         (node) => "inputs" in node && isPassed(node.inputs),
       );
       const own =
-        isTaken && typeof inputs === "function"
+        takesInputs && typeof inputs === "function"
           ? boundAction(inputs, entry, "run", params)
           : undefined;
       const inner = selectEntries(callee, callees, entry, undefined);
       return own === undefined ? inner : Object.assign({}, inner, { inputs: own });
     }
     const partAt = (part: string, code: unknown, owner: unknown): unknown => {
+      // Drop a part that only other versions use, and keep one that no version uses.
       if (!usesPart([script], label, part, all))
         return usesPart(all, label, part) ? undefined : code;
       return typeof code === "function" ? boundAction(code, owner, part, params) : code;
     };
+    // A bare function is short for `{ run }`.
     if (typeof entry !== "object" || entry === null) return partAt("run", entry, entries);
     const keys = Object.keys(entry).filter((key) => callees.length === 0 || PARTS.has(key));
     return Object.fromEntries(
@@ -82,6 +92,7 @@ function selectEntries(
       ]),
     );
   };
+  // Only a key with a capital first letter can be a step's label.
   return Object.fromEntries(
     [...labels].map((label) => [label, /^[A-Z]/.test(label) ? entryAt(label) : undefined]),
   );
@@ -91,6 +102,7 @@ function nodesAt(scripts: readonly Script[], label: string) {
   return scripts.flatMap((each) => scriptFacts(each).nodes).filter((node) => node.label === label);
 }
 
+/** Returns the scripts that the step `label` calls, if it is a call of another choreography. */
 function calleesAt(scripts: readonly Script[], label: string): readonly Script[] {
   return nodesAt(scripts, label).flatMap((node) =>
     node.instruction === "RunSubProtocol" ? node.script : [],
@@ -98,8 +110,10 @@ function calleesAt(scripts: readonly Script[], label: string): readonly Script[]
 }
 
 /**
- * Checks whether the step `label` of these scripts uses this part of an action entry, such as `run`
- * or `accept`.
+ * Checks whether the step `label` of these scripts uses this part of an entry. A step that receives
+ * uses `accept`, and a step that takes an action uses the other parts.
+ * @param all the role's script in every version. An optional action belongs to the version that
+ * requires it, if one does
  */
 function usesPart(scripts: readonly Script[], label: string, part: string, all = scripts): boolean {
   return (
@@ -112,14 +126,18 @@ function usesPart(scripts: readonly Script[], label: string, part: string, all =
   );
 }
 
-/** Binds `code` as a method of `owner`, and replaces `params` in its context. */
+/**
+ * Binds `code` as a method of `owner`. If `params` is given, it replaces the params in the context,
+ * which is the first argument of `run` and the second of `accept`. An `ask` keeps its marker
+ * properties, and gets `params` for its prompt.
+ */
 function boundAction(code: CallableFunction, owner: unknown, part: string, params: unknown) {
-  const at = params === undefined ? -1 : ["run", "accept"].indexOf(part);
+  const contextIndex = params === undefined ? -1 : ["run", "accept"].indexOf(part);
   const method = (...values: unknown[]): unknown =>
     Reflect.apply(
       code,
       owner,
-      values.map((value, index) => (index === at ? withParams(value, params) : value)),
+      values.map((value, index) => (index === contextIndex ? withParams(value, params) : value)),
     );
   return isAsk(code) ? Object.assign(method, code, { params }) : method;
 }

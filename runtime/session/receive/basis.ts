@@ -1,9 +1,13 @@
 /**
  * Avoids blaming an honest author whose device computed different values than this one, as with
- * another library version. Before an event, its author records hashes (commitments) of the computed
- * values that it depends on. An event that this device parses differently does not count. A
- * rejection blames the author only if every computed value that the check read is known to be the
- * same.
+ * another library version. A *computed value* is one that each device works out for itself: the
+ * result of a shared computation or of a call, or params or a payload that a schema transformed.
+ * Before an event, its author writes hashes (*commitments*) of the computed values that the event
+ * depends on. The receiver compares them with its own values:
+ * - If the payload or the params differ, the event does not count, and nobody is blamed.
+ * - If `accept` rejects the event, its author is blamed only if every computed value that `accept`
+ *   read is known to be the same.
+ *
  * A false commitment cannot be proved false. It spares a Byzantine author the blame, but never
  * makes an event count.
  */
@@ -16,9 +20,11 @@ import type { RoleEnv } from "../role/role-env.ts";
 import type { Hashes } from "../send/computed-record.ts";
 
 /**
- * Drops the hash of the parsed payload from the author's commitments, unless their `wire` hash
- * matches the event that arrived. An author that restarts after writing its commitments may send
- * another payload than it committed to.
+ * Returns the author's commitments, without the hash of the parsed payload if that hash is for
+ * another payload than the one that arrived. An author that restarts after writing its commitments
+ * may send another payload than it committed to.
+ * @param wire the payload as it arrived, before parsing. It is compared with the commitment named
+ * `wire`
  */
 export function withoutStalePayloadHash(hashes: Hashes, wire: unknown, env: RoleEnv): Hashes {
   if (hashes["payload"] === undefined || compare(wire, hashes["wire"], env) === "same")
@@ -61,8 +67,9 @@ interface Check {
 }
 
 /**
- * Returns the verdict of `accept`, but without its blame if the author may hold other computed
- * values. If `accept` read one of this role's own values that derives from a computed one, all
+ * Returns the verdict of `accept`, but turns a rejection into "does not count, no blame" if
+ * `accept` read a computed value that differs from the author's, or that cannot be compared with
+ * it. If it read the result of one of this role's actions that depends on a computed value, all
  * computed values are compared.
  * @param hashes the author's commitments, by the name of each value
  */
@@ -74,21 +81,23 @@ export function fairVerdict(
 ): Verdict | ExplainedVerdict {
   const { computed, scripts } = env;
   if (verdict.accepted || verdict.reason === undefined) return verdict;
-  const readsAll = [...reads].some((label) => computed.derived.has(label));
-  const author = scripts[wanted.from];
+  const readsDerived = [...reads].some((label) => computed.derived.has(label));
+  const authorScript = scripts[wanted.from];
   const isKnownToAuthor = (label: string): boolean =>
-    author === undefined || label === "params" || nodesOf(author, label).length > 0;
+    authorScript === undefined || label === "params" || nodesOf(authorScript, label).length > 0;
   const values: readonly NamedValue[] = [
-    ...computed.valuesIn(wanted).filter(({ label }) => readsAll || reads.has(label)),
+    ...computed.valuesIn(wanted).filter(({ label }) => readsDerived || reads.has(label)),
     { name: "payload", label: "", value: payload },
   ];
-  const isComputed = ({ name, label }: NamedValue): boolean =>
+  // Compare each value that the author committed to, or should have committed to.
+  const mustCompare = ({ name, label }: NamedValue): boolean =>
     name in hashes ||
     (name === "payload" ? isTransformed : computed.labels.has(label) && isKnownToAuthor(label));
   const unconfirmed = values
-    .filter(isComputed)
+    .filter(mustCompare)
     .map(({ name, value }) => ({ name, result: compare(value, hashes[name], env) }))
     .filter(({ result }) => result !== "same");
+  // Name a known difference in preference to a value that could not be compared.
   const worst = unconfirmed.find(({ result }) => result === "differs") ?? unconfirmed[0];
   if (worst === undefined) return verdict;
   const differs = worst.result === "differs";
@@ -97,6 +106,10 @@ export function fairVerdict(
   return { accepted: false, explanation, differs };
 }
 
+/**
+ * Compares this device's value with the author's hash of it. The result is `same`, `differs` or
+ * `unknown`.
+ */
 function compare(value: unknown, hash: unknown, { computed }: RoleEnv): Comparison {
   return computed.compare(computed.describer.describe(value), hash);
 }

@@ -43,9 +43,14 @@ import { StepCollector } from "./step-collector.ts";
 import type { CollectorOptions, Reading } from "./step-collector.ts";
 
 interface CollectorsHooks {
+  /**
+   * Tracks the role's Views: values that can differ between honest devices. An `accept` that reads
+   * one blames nobody.
+   */
   readonly views: Views;
   /** The signal that `accept` functions receive. It fires when the role stops. */
   readonly signal: AbortSignal;
+  /** Returns the signals and aborts that end a wait at this step. */
   readonly waitAt: (label: string) => SessionWait;
 }
 
@@ -55,10 +60,16 @@ export class Collectors {
   readonly #signal: AbortSignal;
   readonly #waitAt: CollectorsHooks["waitAt"];
   readonly #beforeStream: Collectors | undefined;
+  /**
+   * All collectors, by `slotKey`. The key of a `check` step's own collector has the prefix `look`.
+   */
   readonly #byKey = new Map<string, StepCollector>();
   /** The collectors of `#byKey`, indexed by the step and iteration that they read. */
   readonly #bySlot = new Map<string, StepCollector[]>();
-  /** Each collector's latest wait, whose values `accept` receives. */
+  /**
+   * Each collector's latest `Wanted`: the description of the expected event, with the role's values
+   * that `accept` receives.
+   */
   readonly #wanted = new Map<string, Wanted>();
   /** The collectors of choices, indexed by the collector of each branch's first event. */
   readonly #branches = new Map<StepCollector, BranchCollector[]>();
@@ -80,7 +91,8 @@ export class Collectors {
 
   /**
    * Starts without any collector.
-   * @param base in a segment of a stream, the collectors of the steps before the stream
+   * @param base if these collectors serve one segment (a batch of iterations) of an unbounded loop,
+   * the collectors of the steps before that loop
    */
   constructor(env: RoleEnv, { views, signal, waitAt }: CollectorsHooks, base?: Collectors) {
     this.#beforeStream = base;
@@ -140,8 +152,8 @@ export class Collectors {
   }
 
   /**
-   * Returns the collector for a `check` step: of the iteration `at`, or else of the latest one that
-   * has an event.
+   * Returns the collector for a `check` step, which looks for another step's event without waiting.
+   * It reads the iteration `at`, or else the latest one that has an event.
    */
   ofLatest(wanted: Wanted, at?: number): StepCollector {
     const { ledger, session } = this.#env;
@@ -265,13 +277,17 @@ export class Collectors {
     else this.#contradictory.delete(branches);
   }
 
+  /**
+   * Returns the step's name on the ledger. It includes this device's id if the event is addressed
+   * to this device alone.
+   */
   #stepOf({ label, addressed }: Wanted): string {
     return addressed === undefined ? label : addressedStep(label, this.#env.device.id);
   }
 
   /**
-   * Verifies, decrypts and parses a payload. The result is marked as uncounted if its author's
-   * schema gave another value.
+   * Verifies, decrypts and parses a payload. If the session compares computed values (see
+   * `basis.ts`) and the author's schema gave another value, the result is marked as uncounted.
    */
   #read(wanted: Wanted, payload: unknown, from: string): Awaitable<Reading> {
     const { session, device, rules, computed } = this.#env;
@@ -333,7 +349,8 @@ export class Collectors {
     const equivocation = this.equivocation(wanted.label);
     if (equivocation !== undefined) throw equivocation;
     if (only !== undefined && only !== author) {
-      // Do not blame the author, which may honestly have computed another selection.
+      // The choreography selects one family member to write this step, and the author is another.
+      // Do not blame it, because it may honestly have computed another selection.
       return { accepted: false };
     }
     if (accept === undefined) return { accepted: true };
@@ -342,6 +359,7 @@ export class Collectors {
       use.observe((onDeviceRead) =>
         this.#callAccept(accept, wanted, payload, { author, hash, onDeviceRead }),
       );
+    // Journal no verdict for an unsigned draft, or for a built-in check that never varies.
     if (hash === undefined || pureChecks.has(accept)) return run();
     const { journal } = env.secret;
     const block = blockAt(env, label);
@@ -349,6 +367,8 @@ export class Collectors {
     const replay = isAccepted || wasUncounted(journal, hash) ? replayOf(env.secret) : undefined;
     if (replay === undefined) return journalVerdict(journal, hash, run(), block !== undefined);
     const stops = [this.#signal, ...(block?.signals ?? [])];
+    // The journalled verdict stands. Call `accept` again only because it may keep state on
+    // `device`.
     const rerun = rerunCheck({ env, replay, label, use }, run, stops);
     return andThen(rerun, () => (isAccepted ? accepted : uncounted));
   }
@@ -369,8 +389,9 @@ export class Collectors {
   ): Awaitable<Verdict> {
     const { performed } = wanted;
     const { rules, computed } = this.#env;
-    // Read the wait's own iteration, because a later one may have begun by the time a late event is
-    // judged.
+    // Returns the author's own payload in an earlier step, for the context's `earlier`. It reads
+    // the iteration that preceded this wait, because a later one may have begun by the time a late
+    // event is judged.
     const written = (label: string): unknown => {
       const key = slotKey({ label, iteration: iterationOf(performed, "wait", label) - 1 });
       return (
@@ -384,8 +405,8 @@ export class Collectors {
       call: `accept ${slotKey(wanted)} ${author}`,
       onDeviceRead,
     };
-    // Parse the earlier collects first, because `earlier` is synchronous and their schemas may not
-    // be.
+    // Parse the author's payloads in earlier `collect` steps (the values that are arrays) in
+    // advance, because `earlier` is synchronous and their schemas may not be.
     const collects = Object.keys(wanted.facts).filter((label) =>
       Array.isArray(wanted.facts[label]),
     );
@@ -414,6 +435,7 @@ export class Collectors {
         const isCompared = rules.comparesResults && hash !== undefined;
         const fair = isCompared ? fairVerdict(given, check, hashes, this.#env) : given;
         const text = (): string => computed.describer.describe(payload).text;
+        // A rejection's reason is published, so it must not quote a sealed payload.
         return wanted.sealed === true ? withPublicReason(fair, text) : fair;
       });
     });

@@ -18,6 +18,7 @@ import { pinnedContributions } from "../role/pin-value.ts";
 import type { CollectorOptions } from "./step-collector.ts";
 import type { Readings } from "../journal/readings.ts";
 
+/** The context that `asPin` needs to validate one step's pins. */
 interface Pinning {
   /**
    * Returns the `collect` that the pin refers to. It is a function because the pin may begin a
@@ -26,6 +27,7 @@ interface Pinning {
   readonly pins: () => Pinnable;
   readonly session: Session;
   readonly readings: Readings;
+  /** The protocol, role and step that an error names. */
   readonly place: ErrorPlace;
   /** Runs this device's `accept` of the collect on a contribution. */
   readonly check: (contribution: Contribution<unknown>, pins: Pinnable) => Awaitable<Verdict>;
@@ -84,6 +86,10 @@ function isCollected(value: unknown): value is readonly Contribution<unknown>[] 
   return Array.isArray(value);
 }
 
+/**
+ * Builds the error for a pinned contribution that this device's `accept` refuses. It blames the
+ * contribution's author, if the verdict gives a reason.
+ */
 function pinRejectedError(
   { author, hash }: Contribution<unknown>,
   { reason }: Exclude<Verdict, { readonly accepted: true }>,

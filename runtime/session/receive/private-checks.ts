@@ -44,6 +44,7 @@ export function announceChecks(env: RoleEnv, writer: EventWriter): void {
   if (checked.length === 0) return;
   const step = tallyStep(script.role, CHECKS);
   const isWritten = ledger.events({ session: session.id, step, authors: [device.id] }).length > 0;
+  // Announce nothing if a participant runs an older release, which would see a violation.
   if (!isWritten && allReadComputed(ledger, session)) writeEntries({ env, writer }, step, checked);
 }
 
@@ -63,7 +64,10 @@ function checkedSteps(script: Script, prefix = ""): readonly (readonly [string, 
   });
 }
 
-/** Returns the collecting roles that have announced a private `accept` for this step. */
+/**
+ * Returns the roles, each with its device, that have announced a private `accept` for this step.
+ * Announcements are in the outermost session, and map each step's path to the collecting role.
+ */
 function checkersOf(env: RoleEnv, label: string): readonly Receiver[] {
   let root = env;
   let path = label;
@@ -77,6 +81,7 @@ function checkersOf(env: RoleEnv, label: string): readonly Receiver[] {
       env.ledger.events({ session: segment?.of ?? id, step: tallyStep(role, CHECKS) }),
     )
     .flatMap(({ author, payload }) => {
+      // The record reuses the format of commitments, so its entries are in the field `hashes`.
       const role = isComputedPayload(payload) ? payload.hashes[path] : undefined;
       const plays = role !== undefined && Object.hasOwn(env.session.participants, role);
       return plays && membersOf(env.session.participants, role).includes(author)
@@ -163,6 +168,7 @@ export function* awaitCollectors(
   });
 }
 
+/** Checks whether this role's next step, in every branch, waits for a message from `role`. */
 function nextStepWaitsFor({ frames }: InterpreterState, role: string): boolean {
   const next = nodeAfter(frames);
   const firsts = next === undefined ? [] : leading([next]);

@@ -29,12 +29,16 @@ type Judging = Pick<
 > &
   Partial<Pick<StepCollector, "explanation" | "isJudged">> & { judge: () => Task<unknown> };
 
+/** A wait for `need` accepted events from `authors`. An optional one may end with fewer. */
 export interface QuorumWait extends Quorum {
   /** The wait's context: the ledger, the clock, the stop signals and the session's aborts. */
   readonly scope: SessionWait;
   readonly collector: Judging;
   readonly deadline: number;
-  /** Set if stalls or outages of the server can extend the deadline. */
+  /**
+   * Identifies the awaited messages and the start of the wait. Set if a server's stalls or outages
+   * can extend the deadline.
+   */
   readonly awaited?: Awaited | undefined;
   /**
    * Maps the authors whose events are missing to the devices that a timeout error names. They can
@@ -102,6 +106,7 @@ function endBelowQuorum(wait: QuorumWait): QuorumEnd | undefined {
   if (aborts.decided) return abortedError(aborts, place, collector.blamed());
   const isSilent = (device: string): boolean =>
     !faulty.has(device) && !uncounted.has(device) && !collector.has(device);
+  // Authors that aborted before writing this step will never contribute.
   const left = aborts.left.filter((device) => authors.includes(device) && isSilent(device));
   const withLeft = { ...tally, absent: faulty.size + left.length };
   if (waitStatus(wait, withLeft) === "open") return undefined;
@@ -122,7 +127,8 @@ function onlyLosesBlock(wait: QuorumWait, tally: Tally): boolean {
 
 /**
  * Returns the awaited authors whose events do not count: `faulty` ones are blamed, and `uncounted`
- * ones are not. It filters, because with `only` the collector also sees the rest of the family.
+ * ones are not. If the step selects one member of a family, the collector also sees the other
+ * members, which are filtered out.
  */
 function notCounted({
   authors,

@@ -64,6 +64,7 @@ export class Receiver {
     }
     const events = yield* waits.events(wait);
     rules.checkReceived(events, wanted.event, this.#env);
+    // A wait that needs every author always ends with the same events, and needs no entry.
     if (dependsOnTiming(quorumOf(wait, session.participants)))
       yield* this.#record(key, events, {
         epoch: time.epoch(),
@@ -72,7 +73,11 @@ export class Receiver {
     return events;
   }
 
-  /** Returns the events that a `check` step finds, without waiting. */
+  /**
+   * Returns the events that a `check` step finds for another step, without waiting. If this role
+   * has performed that step, it reads that iteration. Otherwise it reads the latest iteration that
+   * has an event or, in a replay, the one that it found before.
+   */
   *check({ label: step, wanted, isPerformed }: Check): Task<Contributions> {
     const label = countedName(this.#env, step);
     const { collectors } = this.#hooks;
@@ -80,8 +85,10 @@ export class Receiver {
     this.#checks.set(label, iteration + 1);
     const key = this.#keyOf({ label, iteration });
     const entry = this.#entry(key);
-    const found = this.#env.ledger.get(entry?.hashes[0] ?? "")?.iteration;
-    const collector = isPerformed ? collectors.of(wanted) : collectors.ofLatest(wanted, found);
+    const journalledIteration = this.#env.ledger.get(entry?.hashes[0] ?? "")?.iteration;
+    const collector = isPerformed
+      ? collectors.of(wanted)
+      : collectors.ofLatest(wanted, journalledIteration);
     yield* collector.judge();
     const events =
       (entry && (yield* journalledEvents(this.#env, collector, entry))) ?? collector.accepted();
