@@ -3,7 +3,7 @@
  * the transitions at `|`, `||`, `}` and `)`. A part is a branch, a parallel block or a loop body.
  * `R` is the remaining input, `Items` the current sequence, `Seen` the labels in use, `Bound` the
  * enclosing loops, and `F` the top frame of the stack. `Last` is the part that has just ended, and
- * `Parts` the list of finished parts. When a transition takes a frame apart, `Up` is the items
+ * `Done` the list of finished parts. When a transition takes a frame apart, `Up` is the items
  * before its bracket, `B` the loops around it, and `Parent` the frame below.
  */
 import type { Nil, Snoc } from "../model/global-type.ts";

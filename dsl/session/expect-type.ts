@@ -328,8 +328,7 @@ type BranchRest<Items, By extends string> =
       : PartEnded;
 
 /**
- * The state of a branch's first step. `WrittenRoles` is the step's long form, or `string` if it has
- * none.
+ * The state of a branch's first step. `Who` is the step's long form, or `string` if it has none.
  */
 type BranchRestOfStep<
   L extends string,
@@ -384,9 +383,7 @@ type RestOf<Items, End> = Items extends `${infer Label} . ${infer Tail}`
       ? ExpectParts<L, F, P, Tail, End, string>
       : End;
 
-/**
- * The state of a parsed step. `WrittenRoles` is the step's long form, or `string` if it has none.
- */
+/** The state of a parsed step. `Who` is the step's long form, or `string` if it has none. */
 type RestOfStep<
   L extends string,
   F extends Form,
