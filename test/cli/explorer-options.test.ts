@@ -43,12 +43,12 @@ describe("a call with each", () => {
     expect(step("Map")).toMatchObject({
       says: "calls sample, master as owner, worker as sampler, once for each worker; the quorum is 2",
       does: {
-        master: "run sample as owner with each of worker, and wait for 2 of them",
+        master: "run sample as owner with each worker, and wait for 2 of them",
         worker:
           "run sample as sampler, in a separate session for this member, or continue without the value",
       },
     });
-    expect(states).toContain("run sample as owner with each of worker, and wait for 2 of them");
+    expect(states).toContain("run sample as owner with each worker, and wait for 2 of them");
     expect(detail("Map", "Known to")).toBe("master");
     expect(detail("Map", "Times out")).toBe("after 30s; the session aborts");
   });
@@ -87,10 +87,10 @@ it("shows a secret as sealed for its receiver", () => {
 it("gives a stream no bound", async () => {
   const { lines, states, step, detail } = shown("fixtures/protocols/feed", "feed");
   expect(lines).toContain("loop Next, until cancelled");
-  expect(states).toContain("repeat until cancelled");
+  expect(states).toContain("loop until cancelled");
   expect(step("Next")).toMatchObject({
     says: "repeats until cancelled",
-    does: { sensor: "repeat until cancelled" },
+    does: { sensor: "loop until cancelled" },
   });
   expect(detail("Reading", "Latest finish")).toBe("no limit, because of a stream");
   const { out } = await aura(process.cwd(), [

@@ -32,7 +32,7 @@ it("is an event of the runtime's, which says the hashes of what is pinned", asyn
   const [chair, voter] = ["chair", "voter"].map((role) => bench.read(`generated/poll.${role}.ts`));
   expect(chair).toContain('import { Pinned } from "aura-choreography/dsl";');
   expect(chair).toContain("payload: ({ Answer }) => Answer.map(({ hash }) => hash),");
-  expect(voter).toContain("// Pin: wait for chair to say which events of Answer count.");
+  expect(voter).toContain("// Pin: wait for chair (the list of the Answer messages that count).");
   await generate(pinning("More"));
   const digestIn = (text = "") => /digest: "(\w+)"/.exec(text)?.[1];
   expect(digestIn(bench.read("generated/poll.chair.ts"))).not.toBe(digestIn(chair));

@@ -33,7 +33,7 @@ it("lets a role that is told only of the end follow its sender", () => {
   const steps = [stream("Next", either("chair", ["More", more], ["Stop", tell("Stop")]))];
   expect(obstacles("rec Next { { More . Next | Stop } }", steps)).toEqual([]);
   expect(bench.read("generated/poll.clerk.ts")).toContain("follows: true");
-  expect(bench.read("generated/poll.voter.ts")).not.toContain("follows");
+  expect(bench.read("generated/poll.voter.ts")).not.toContain("follows:");
 });
 
 it.each([

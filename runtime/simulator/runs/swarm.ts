@@ -54,7 +54,7 @@ export function swarm(seed: number, limits: SwarmLimits = {}): Scenario {
     share,
     devices,
     healed,
-    faulty: faulty,
+    faulty,
     byzantine: faulty.slice(0, threshold - 1),
   };
   const aims = limits.aim ?? seed % 2 === 0;
@@ -101,7 +101,7 @@ function timedFaults(
   settings: FaultSettings,
   seed: number,
 ): readonly DeviceFault[] {
-  const { share, devices, healed, faulty: faulty, byzantine: byzantine } = settings;
+  const { share, devices, healed, faulty, byzantine } = settings;
   const chance = new Chance(seed, "swarm", kind);
   if (kind === "delay" || !chance.happens(share)) return [];
   if (kind === "corrupt")
@@ -137,7 +137,7 @@ const notAimed: ReadonlySet<FaultKind> = new Set(["clock", "full"]);
  */
 function aimedFaults(
   kind: FaultKind,
-  { share, devices, faulty: faulty }: FaultSettings,
+  { share, devices, faulty }: FaultSettings,
   seed: number,
 ): readonly DeviceFault[] {
   if (notAimed.has(kind)) return [];

@@ -123,7 +123,11 @@ describe("the phases", () => {
   });
 
   it("stall an ended session whose undo fails", () => {
-    const roles = { ...finished, stage: "concluded", debt: { since: NOW, cause: "503" } } as const;
+    const roles = {
+      ...finished,
+      stage: "concluded",
+      unsettledEffects: { since: NOW, cause: "503" },
+    } as const;
     expect(next(held, { roles })).toMatchObject({
       phase: "stalled",
       manifest: { reportedAt: NOW, stall: { cause: "503", retryAt: NOW + 60 } },
@@ -222,7 +226,11 @@ describe("after another process's cancellation has won the write", () => {
   });
 
   it("an earlier failure of undo is not its last attempt", () => {
-    const roles = { ...finished, stage: "concluded", debt: { since: NOW, cause: "503" } } as const;
+    const roles = {
+      ...finished,
+      stage: "concluded",
+      unsettledEffects: { since: NOW, cause: "503" },
+    } as const;
     expect(next({ ...held, lastTry: "undo" }, { roles, stored: held }).manifest.lastTry).toBe(
       "undo",
     );
