@@ -36,6 +36,10 @@ import { labelOf, openPrompts, promptIdOf } from "./state/inbox.ts";
 import { failureCause, outcomeOf } from "./state/outcome.ts";
 import type { ServedPrompt, SessionDetails } from "./options/workflow-types.ts";
 
+/**
+ * The description of a session that the application's callbacks receive: its id, params,
+ * participants and users.
+ */
 export type Client = ServedSession<unknown, unknown>;
 
 /** The values that `authenticate` returned, by the client's id, where they are still in memory. */
@@ -43,7 +47,8 @@ type Users = ReadonlyMap<string, unknown>;
 
 /**
  * Builds the `client` argument of the application's callbacks, or returns `undefined` if the ledger
- * lacks the session's opening.
+ * lacks the session's opening. Its `user` is the first of the session's users. A room or a workflow
+ * also has `users`, by role or party id.
  */
 export function clientOf(
   { served, protocol, users: liveUsers }: SessionContext,
@@ -63,6 +68,8 @@ export function clientOf(
     script,
     wasJoined === true || (room ?? start) !== undefined ? joinedParams : undefined,
   );
+  // The params of a session that began under an older protocol version get the current version's
+  // defaults.
   const versions = protocol === undefined || digest === served.digest ? undefined : served.versions;
   const params = versions === undefined ? own : versions.paramsFor(own, record.session.params);
   const namedUsers = (start?.users ?? []).flatMap(({ role, isMember, party, user }) => {
@@ -139,8 +146,8 @@ export function toListEntry(
 /**
  * Selects the waits for messages that a session's list entry shows: all of them, except in a
  * workflow. There, a wait for the server's own parties is omitted, since the entry already shows
- * the prompt or action that holds them up. If an idle workflow would then show nothing at all, the
- * wait with the earliest deadline is shown.
+ * the prompt or action that holds them up. If a workflow would then show nothing at all, and is
+ * neither about to run (`wake` is 0) nor failed, the wait with the earliest deadline is shown.
  */
 function waitsToList(manifest: Manifest, waits: readonly Wait[]): readonly Wait[] {
   if (!isWorkflow(manifest)) return waits;
@@ -205,6 +212,8 @@ export async function detailsOf(
   const version = sent === undefined ? undefined : versionFor(served, digest);
   const own =
     version === undefined ? sent : parsedParams(scriptHeaderOf(version), sent, joinedParams);
+  // The params of a session that began under an older protocol version get the current version's
+  // defaults.
   const versions = version === undefined || version === served ? undefined : served.versions;
   const namedUsers = start?.users ?? [];
   const users = [...new Map(namedUsers.map((each) => [each.role, each]))].map(
@@ -224,6 +233,7 @@ export async function detailsOf(
   };
 }
 
+/** Returns the params, as sent, from a session's opening event. */
 function paramsIn([first]: readonly SignedEvent[]): unknown {
   const record = first && readRecord(first);
   return record?.kind === "opened" ? record.session.params : undefined;
@@ -237,7 +247,10 @@ function retryAtField(retryAt: number | undefined): { readonly retryAt?: Date } 
   return retryAt === undefined ? {} : { retryAt: dateOf(retryAt) };
 }
 
-/** Returns the waits that a room's clients have reported, one per step. */
+/**
+ * Returns the waits that a room's clients have reported, one per step. A list shows them once the
+ * server's roles have ended (`isDone`).
+ */
 function clientWaits(seats: readonly Seat[]): readonly Wait[] {
   const waits = seats.flatMap((seat) => (hasFinished(seat) ? [] : (seat.wait ?? [])));
   return [...new Map(waits.map((wait) => [wait.step, wait])).values()];

@@ -28,8 +28,8 @@ export const droppedShape = v.object({
   counts: byName(v.number()),
   last: byName(v.string()),
   /**
-   * The session ids of the most recent drops, kept to recognise their events if a peer sends them
-   * again.
+   * The ids of the dropped sessions, in one list for each of the most recent drops. They are kept
+   * to recognise those sessions' events if a peer sends them again.
    */
   sessions: v.array(v.array(v.string())),
 });
@@ -56,7 +56,10 @@ export class PartyLedger {
   /** True if a role has finished a segment of an unbounded loop since the last `dropPassed`. */
   #mayDrop = false;
 
-  /** @param store makes events durable before anything acts on them */
+  /**
+   * @param self the id of the local party, whose events are never accepted from a peer
+   * @param store makes events durable before anything acts on them
+   */
   constructor(parties: readonly Party[], self: string, store?: WriteEvents) {
     this.#parties = parties;
     this.#self = self;
@@ -131,6 +134,8 @@ export class PartyLedger {
    * ledger now has them all.
    */
   receive(events: readonly SignedEvent[]): boolean {
+    // Admit the opening event alone first, since `#mayAdmit` accepts other events only once the
+    // session is known.
     const batches = this.session === undefined ? [events.slice(0, 1), events.slice(1)] : [events];
     for (const batch of batches)
       this.ledger.receive(batch.filter((event) => this.#mayAdmit(event)));
@@ -151,6 +156,8 @@ export class PartyLedger {
     const { author, session, authorization } = event;
     const ids = this.#parties.map(({ id }) => id);
     if (author === this.#self || !ids.includes(author)) return false;
+    // Refuse account events, and events signed with a voting or guardian key, since the parties
+    // share no account.
     if (session === this.ledger.account || authorization.kind !== "device") return false;
     const opened = rootOpenedBy(event);
     if (this.session !== undefined) return opened === undefined || session === this.session.id;

@@ -17,9 +17,9 @@ import { SERVER } from "../../wire/roles.ts";
 import type { StreamTerms } from "./manifest.ts";
 
 /**
- * Returns the parties that the session's streams require, how long a client may be offline
- * (`patience`, the longest bounded step or block), and whether the server runs the stream on a
- * schedule. Returns `undefined` if the protocol has no stream.
+ * Returns the parties that the session's streams require, how many seconds a client may be offline
+ * (`patience`, the duration of the longest bounded step or block), and whether the server runs the
+ * stream on a schedule. Returns `undefined` if the protocol has no stream.
  */
 export function streamTerms(protocol: AnyProtocol, opened: ScriptSession): StreamTerms | undefined {
   const scripts = Object.values(protocol.scripts);
@@ -35,6 +35,7 @@ export function streamTerms(protocol: AnyProtocol, opened: ScriptSession): Strea
         params: parsedParams(script, opened.params, joinedParams),
       }),
     );
+    // Ignore the streams and the blocks that contain them, whose duration is practically infinite.
     const longest = Math.max(0, ...durations.filter((span) => span < UNTIL_CANCELLED - 1));
     const serverScripts = scripts.filter(({ role }) => opened.participants[role] === SERVER);
     return { required, patience: Math.ceil(longest), isScheduled: isScheduled(serverScripts) };
@@ -44,8 +45,13 @@ export function streamTerms(protocol: AnyProtocol, opened: ScriptSession): Strea
   }
 }
 
-/** Returns the maximum duration of each step and block, in seconds. */
+/**
+ * Returns the maximum duration of each step and block, in seconds, including those of called
+ * protocols. Each is measured as a script that consists of only that node.
+ */
 function stepDurations(script: Script, session: ScriptSession): readonly number[] {
+  // `sessionDuration` adds an allowance for unknown dates to a script that has `dates`. Only a node
+  // with `until` gets it.
   const { dates: _, ...undated } = script;
   const durationOfNode = (node: ScriptNode): number =>
     sessionDuration(

@@ -37,6 +37,8 @@ export function textFormOf(instance: object): TextForm {
   const forms = METHODS.map((method) => textFromMethod(instance, method));
   const texts = forms.flatMap(({ text }) => text ?? []);
   if (texts.length === 0) return forms.find((form) => form !== NO_TEXT) ?? NO_TEXT;
+  // A field that `toJSON` shows but the instance does not own is private state, which cannot be
+  // probed. One scalar field is accepted and added to the text.
   const privateFieldTexts = Object.entries(jsonFieldsOf(instance))
     .filter(([key, field]) => !Object.hasOwn(instance, key) && isData(field))
     .map(([, field]) => scalarText(field));
@@ -115,6 +117,10 @@ function watchedCall(
   return { text: scalarText(tryMethod(watched, method)), read };
 }
 
+/**
+ * Returns true for a field value that could be part of an id. Booleans, functions, symbols and
+ * missing values are ignored.
+ */
 function isData(field: unknown): boolean {
   return isObject(field) || ["string", "number", "bigint"].includes(typeof field);
 }

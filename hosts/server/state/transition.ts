@@ -1,8 +1,13 @@
 /**
  * The pure state machine of a served session. From the manifest (the stored state), a process's
- * report on its in-memory copy, and the time, it computes the next manifest, the commands for that
- * process, and when to run again. `phase.ts` lists the phases. Only the process that holds the
- * session's lease runs its roles.
+ * `Report` on its in-memory copy, and the time, it computes the next manifest, the commands for
+ * that process, and when to run again.
+ *
+ * Only the process that holds the session's lease runs the server's roles. A session's *phase*
+ * (`phase.ts`) follows from the manifest, whereas the roles' *stage* describes their run in this
+ * process. A *stalled* session cannot run its roles, and waits for its next *attempt* to resume
+ * them. To *conclude* a session is to deliver its receipt and run its last callbacks. A *notice* is
+ * a pending callback for a prompt, or for an answer that no role will take.
  */
 import { JITTER } from "../../../runtime/wait/lateness.ts";
 import {
@@ -37,14 +42,17 @@ import type { Terms } from "./terms.ts";
 export type Command =
   /** Start the roles, or resume them from their journals. */
   | "startRoles"
-  /** Cancel the roles with the manifest's ending. */
+  /** Cancel the roles, for the reason in `manifest.ending`. */
   | "cancelRoles"
   /** Deliver the receipt, and wait for the last callbacks. */
   | "concludeRoles"
   /** Discard the roles without recording an end, so that a later attempt resumes them. */
   | "stopRoles"
   | "reportStall"
-  /** Call `onPrompt`, and undo or report unused answers. */
+  /**
+   * Run the notices that are due: `onPrompt` for a new prompt, and `undo` or `onOrphan` for an
+   * answer that no role will take.
+   */
   | "notify"
   /** Write the manifest, with the new events and secrets. */
   | "commit"
@@ -54,12 +62,12 @@ export type Command =
   | "leave";
 
 /** The manifest after part of a transition, with the commands that this part has produced. */
-interface Step {
+interface Decision {
   readonly manifest: Manifest;
   readonly commands: readonly Command[];
 }
 
-export interface Transition extends Step {
+export interface Transition extends Decision {
   /** The time of the next transition if nothing else happens. `Infinity` means never. */
   readonly wakeAt: number;
 }
@@ -75,14 +83,15 @@ const CLIENT_OFFLINE: Ending = {
 };
 
 /**
- * Takes one step. It applies the timeouts, records the roles' progress, and decides whether to
- * start or stop them. If the roles need no command, it decides whether to write and whether to
- * unload the session.
+ * Computes one transition. It applies the timeouts, records the roles' progress, and decides
+ * whether to start or stop them. If the roles need no command, it decides whether to write and
+ * whether to unload the session.
  * @param terms the process's fixed settings, such as its lease token and its kind of store
  */
 export function transition(given: Manifest, report: Report, terms: Terms, now: number): Transition {
   const current = withoutDelayedPrompts(given, report, Math.floor(now));
   if (current !== given) return { manifest: current, commands: [], wakeAt: now };
+  // The session is already being unloaded, so only write its remaining changes.
   if (report.residency === "leaving")
     return {
       manifest: given,
@@ -110,7 +119,8 @@ export function transition(given: Manifest, report: Report, terms: Terms, now: n
 
 /**
  * Returns true if the roles have reached their next prompts, waits or actions, here or in another
- * process, and that state is stored.
+ * process, and that state is stored. It is also true for a session that is stalled or accepts no
+ * answers.
  */
 export function isAtRest({ stored: manifest, roles, replica }: Report, now: number): boolean {
   if (!takesAnswers(manifest) || isStalled(manifest)) return true;
@@ -137,7 +147,10 @@ export function maySuspend(
   return roles.activity === "idle" && !hasHangOrFailure && roles.hasAsyncOption !== true;
 }
 
-/** Returns true if this process may run the application's code for the session. */
+/**
+ * Returns true if this process may run the application's code for the session: its lease is valid,
+ * and it is neither shutting down nor unloading the session.
+ */
 function mayRun({ residency, leaseEnd = 0 }: Report, now: number): boolean {
   return residency === "resident" && now < leaseEnd;
 }
@@ -160,7 +173,11 @@ function withoutDelayedPrompts(
   return { ...withRolesDue(manifest, secondOf(first.id)), inbox: withoutUnseen(inbox, delayed) };
 }
 
-/** Ends a session whose clients are gone, and begins or ends one whose room is due. */
+/**
+ * Ends a session whose clients have been silent or offline for too long. A room (a session that
+ * waits for several clients) begins once enough have joined, or ends if too few have by its
+ * deadline.
+ */
 function applyTimeouts(
   manifest: Manifest,
   { clients }: Report,
@@ -176,11 +193,14 @@ function applyTimeouts(
   )(manifest);
 }
 
-/** Records in the manifest the stage that the roles have reached. */
-function recordRolesStage(manifest: Manifest, { roles, stored }: Report, now: number): Step {
+/**
+ * Records in the manifest what the roles report: their completion, failures or end. If they could
+ * not be resumed, it stalls the session and stops them.
+ */
+function recordRolesStage(manifest: Manifest, { roles, stored }: Report, now: number): Decision {
   switch (roles?.stage) {
     case undefined:
-      return step(manifest);
+      return decision(manifest);
     case "playing":
     case "saving":
     case "cancelled": {
@@ -188,12 +208,12 @@ function recordRolesStage(manifest: Manifest, { roles, stored }: Report, now: nu
       // members that it did not need.
       const isNewlyCompleted = roles.hasLeadCompleted && manifest.isCompleted !== true;
       const next = withFailures(withHang(manifest, roles.hang), roles);
-      return step(
+      return decision(
         isNewlyCompleted && roles.activity === "idle" ? withOutcome(next, "completed") : next,
       );
     }
     case "failed":
-      return step(stalledByFailure(manifest, roles, now), "reportStall", "stopRoles");
+      return decision(stalledByFailure(manifest, roles, now), "reportStall", "stopRoles");
     case "finished":
     case "concluding":
     case "concluded": {
@@ -217,47 +237,49 @@ function recordFailedUndo(
   stored: Manifest,
   roles: FinishedRoles,
   now: number,
-): Step {
+): Decision {
   const cause = roles.unsettledEffects?.cause;
-  if (cause === undefined) return step(roles.isActing ? manifest : withoutStall(manifest));
+  if (cause === undefined) return decision(roles.isActing ? manifest : withoutStall(manifest));
   if (!roles.isActing && phaseOf(manifest) === "ended")
-    return step(stalledByFailedUndo(manifest, stored, cause, now), "stopRoles");
+    return decision(stalledByFailedUndo(manifest, stored, cause, now), "stopRoles");
   // Show the cause while the attempts are still running, since slow ones can take half an hour.
-  return step(withHang(manifest, cause));
+  return decision(withHang(manifest, cause));
 }
 
 /**
  * Claims the lease if the session is due. With the lease, it decides whether to start, cancel or
  * conclude the roles.
  */
-function directRoles(manifest: Manifest, report: Report, terms: Terms, now: number): Step {
+function directRoles(manifest: Manifest, report: Report, terms: Terms, now: number): Decision {
   const { roles, stored, residency } = report;
   if (residency === "closing") {
     // During a shutdown, start nothing new, but finish a cancellation up to its receipt.
     const isCancelled = roles?.stage === "finished" && manifest.ending !== undefined;
     return isCancelled && phaseOf(manifest) === "ending"
-      ? step(manifest, "concludeRoles")
-      : step(manifest);
+      ? decision(manifest, "concludeRoles")
+      : decision(manifest);
   }
-  if (!mayRun(report, now)) return step(withLeaseIfDue(manifest, terms, now));
+  if (!mayRun(report, now)) return decision(withLeaseIfDue(manifest, terms, now));
   const isDue = (wakeOf(manifest, roles, now) ?? Infinity) <= now;
   const isConclusionDue = conclusionTime(manifest, terms) <= now;
   switch (phaseOf(manifest)) {
     case "gathering":
     case "opening":
-      return step(manifest);
+      return decision(manifest);
     case "stalled":
-      return step(isDue ? withAttemptBegun(manifest) : manifest);
+      return decision(isDue ? withAttemptBegun(manifest) : manifest);
     case "running":
     case "saving":
     case "ending":
     case "ended":
+      // Without a first event there are no roles to run, so the session can only be marked as
+      // ended.
       if (manifest.isOpened !== true)
-        return step(isConclusionDue ? withReported(manifest, Math.floor(now)) : manifest);
+        return decision(isConclusionDue ? withReported(manifest, Math.floor(now)) : manifest);
       // Wait until the start of the attempt is stored, so that a crash in the application's code is
       // counted.
-      if (isStalled(stored)) return step(manifest);
-      return step(
+      if (isStalled(stored)) return decision(manifest);
+      return decision(
         manifest,
         ...commandsToRoles(manifest, roles, { isDue, isReportDue: isConclusionDue }),
       );
@@ -278,6 +300,8 @@ function commandsToRoles(
       return cancel;
     case "finished":
     case "concluded":
+      // Finished roles are due only to retry a failed `undo`, which takes a replay from their
+      // journals.
       if (isDue && !roles.isActing) return ["stopRoles", "startRoles", ...cancel];
       return isConclusionDue ? ["concludeRoles"] : [];
     case "saving":
@@ -292,32 +316,36 @@ function commandsToRoles(
  * Decides whether to write the changes, renew the lease, or unload the session. It does nothing
  * while a role is about to take another step, so that one write covers both.
  */
-function persist(manifest: Manifest, report: Report, terms: Terms, now: number): Step {
+function persist(manifest: Manifest, report: Report, terms: Terms, now: number): Decision {
   const { roles, replica, clients } = report;
   const activity = roles !== undefined && "activity" in roles ? roles.activity : undefined;
   const isAdvancing =
     activity === "advancing" || (activity === "held" && clients.backlog === "polling");
-  if (isAdvancing) return step(manifest);
+  if (isAdvancing) return decision(manifest);
   const isWorking = hasWork(manifest, report, terms, now);
+  // Other processes learn from the stored `wake` when to run the roles, so a new time needs a
+  // write.
   const isWakeOutdated =
     !isWorking && roles !== undefined && wakeOf(manifest, roles, now) !== manifest.wake;
   const isDirty = replica !== "clean" || isWakeOutdated;
   if (mayUnload(manifest, report, terms, now)) {
     // Skip the write that releases the lease if the session will never run again.
     if (!isDirty && (isSettled(manifest, terms) || !isHolder(manifest, terms)))
-      return step(manifest, "leave");
-    return step(prepareWrite(manifest, report, terms, now), "release", "leave");
+      return decision(manifest, "leave");
+    return decision(prepareWrite(manifest, report, terms, now), "release", "leave");
   }
   const needsLease = isWorking || isActing(report);
   if (replica === "busy") {
-    // Renew the lease in the draft now, because a pending change keeps further reads from delaying
-    // the write.
+    // Nothing can be committed during a read or a write. Renew the lease in the unwritten manifest
+    // anyway, because with a change pending, further reads cannot delay the next write.
     const isDue =
       needsLease && isHolder(manifest, terms) && renewalTime(manifest.lease?.until, terms) <= now;
-    return step(isDue ? withLease(manifest, terms, now) : manifest);
+    return decision(isDue ? withLease(manifest, terms, now) : manifest);
   }
   const mustWrite = isDirty || (needsLease && renewalTime(report.leaseEnd, terms) <= now);
-  return mustWrite ? step(prepareWrite(manifest, report, terms, now), "commit") : step(manifest);
+  return mustWrite
+    ? decision(prepareWrite(manifest, report, terms, now), "commit")
+    : decision(manifest);
 }
 
 /**
@@ -333,8 +361,8 @@ function prepareWrite(given: Manifest, { roles }: Report, terms: Terms, now: num
 }
 
 /**
- * Returns true if the session can be unloaded. A stored one can whenever it is idle and has no
- * connection, but an in-memory one only after its end.
+ * Returns true if the session can be unloaded from this process. With a durable store it can
+ * whenever it is idle and has no connection, but with the in-memory store only after its end.
  */
 function mayUnload(manifest: Manifest, report: Report, terms: Terms, now: number): boolean {
   const { roles, replica, clients, residency, isInUse, isNotifying } = report;
@@ -409,6 +437,6 @@ function wakeTime(manifest: Manifest, report: Report, terms: Terms, now: number)
   return Math.min(...times.filter((time) => time > now));
 }
 
-function step(manifest: Manifest, ...commands: readonly Command[]): Step {
+function decision(manifest: Manifest, ...commands: readonly Command[]): Decision {
   return { manifest, commands };
 }

@@ -59,7 +59,9 @@ export class DatabaseStore implements SessionStore {
   readonly #missingKeys: MissingKeys;
   /** The kinds (version and key) of stranded sessions that have already been reported. */
   readonly #reportedKinds = new Set<string>();
+  /** The time of the last count, or `-Infinity` until the store has first been opened. */
   #countedAt = -Infinity;
+  /** The running or completed work of `indexEarlier`. */
   #indexing: Promise<void> | undefined;
 
   constructor(context: ServiceContext, location: DatabaseLocation, listener: StoreListener) {
@@ -143,6 +145,7 @@ export class DatabaseStore implements SessionStore {
   async *indexed(range: KeyRange): AsyncIterable<IndexEntry> {
     const tables = await this.open();
     for await (const page of indexPagesOf(tables, range)) {
+      // A session can have several index keys, so decrypt it only once per page.
       const opened = new Map<string, ManifestRow | undefined>();
       for (const { key, row } of page)
         yield { key, row: row && getOrMake(opened, row.id, () => this.#tryDecrypt(tables, row)) };
@@ -150,8 +153,8 @@ export class DatabaseStore implements SessionStore {
   }
 
   /**
-   * Adds the sessions of earlier releases to the lists' index, once. After a failure, the next call
-   * tries again.
+   * Adds the sessions that earlier releases stored to the index that `service.list` reads. It runs
+   * once, unless it fails.
    */
   async indexEarlier(): Promise<void> {
     const tables = await this.open();
@@ -170,7 +173,10 @@ export class DatabaseStore implements SessionStore {
     yield* this.#openOrStalled(tables, "unsettled");
   }
 
-  /** Returns nothing, because the tables keep the whole ended session, including its ending. */
+  /**
+   * Always returns `undefined`. The tables keep the whole ended session, so a client that
+   * reconnects learns why it ended from its manifest.
+   */
   endingOf(): undefined {
     return undefined;
   }
@@ -236,8 +242,9 @@ export class DatabaseStore implements SessionStore {
    * Counts the sessions, and reports to `onError` each missing key and each kind of session whose
    * version this process does not serve. Those sessions stay unchanged, so that a corrected
    * deployment can finish them.
-   * @param dueBy if given, a kind is reported only once, and only if one of its sessions was due by
-   * this time
+   * @param dueBy omitted on opening, when every stranded kind is reported, including ended sessions
+   * that are stalled. The periodic check passes it, and reports a kind only once, and only if one
+   * of its sessions was due by this time
    */
   async #reportStranded(tables: SessionTables, dueBy = Infinity): Promise<void> {
     const { name } = this.#context.served;

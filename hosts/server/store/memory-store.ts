@@ -31,8 +31,8 @@ export class MemoryStore implements SessionStore {
   count = 0;
   readonly #context: ServiceContext;
   /**
-   * The sessions that have not been unloaded, and ended ones whose late answer has a failing `undo`
-   * or report.
+   * The sessions that have not been unloaded. It also holds ended ones that got an answer too late,
+   * if the `undo` or `onOrphan` for that answer has failed.
    */
   readonly #live = new Map<string, Row>();
   /** The ended workflows that have been unloaded, oldest first. */
@@ -130,12 +130,16 @@ export class MemoryStore implements SessionStore {
   ): boolean {
     if (before === undefined && manifest.room && this.#ids.room.has(manifest.room.name))
       return false;
+    // Move an unloaded session back to `#live` if undoing or reporting a late answer has failed, so
+    // that `active` lists it.
     const ended = this.#ended.get(id);
     if (ended !== undefined && failedReport(manifest) !== undefined) {
       this.#ended.delete(id);
       this.#live.set(id, ended);
     }
     const rows = this.#ended.has(id) ? this.#ended : this.#live;
+    // A write that compacts the log contains all the events that remain, so it replaces the old
+    // ones.
     const events = manifest.dropped?.version === version ? [] : (rows.get(id)?.events ?? []);
     for (const event of added) events.push(event);
     rows.set(id, { id, version, manifest, events, users });
@@ -160,7 +164,7 @@ export class MemoryStore implements SessionStore {
     this.#live.delete(id);
     this.#index(id, row.manifest, undefined);
     if (isWorkflow(row.manifest) && row.manifest.reportedAt !== undefined)
-      this.#unexpired().set(id, row);
+      this.#pruneEnded().set(id, row);
   }
 
   /**
@@ -190,15 +194,15 @@ export class MemoryStore implements SessionStore {
   }
 
   #row(id: string): Row | undefined {
-    return this.#live.get(id) ?? this.#unexpired().get(id);
+    return this.#live.get(id) ?? this.#pruneEnded().get(id);
   }
 
   #all(): readonly Row[] {
-    return [...this.#unexpired().values(), ...this.#live.values()];
+    return [...this.#pruneEnded().values(), ...this.#live.values()];
   }
 
   /** Deletes the ended sessions whose retention has passed, and returns the rest. */
-  #unexpired(): Map<string, Row> {
+  #pruneEnded(): Map<string, Row> {
     for (const [id, { manifest }] of this.#ended) {
       const expires = (manifest.reportedAt ?? -Infinity) + this.#context.seconds.retention;
       if (expires > this.#context.time.epoch()) break;
@@ -209,8 +213,9 @@ export class MemoryStore implements SessionStore {
 }
 
 /**
- * Returns true while a session counts against the limit, which is until its clients have left,
- * because it takes memory until then.
+ * Returns true while a session counts against `limits.sessions`: until it has an `ending` or its
+ * last callback has returned. That can be after it stops being open, because it takes memory until
+ * its clients have left.
  */
 function countsAgainstLimit(manifest: Manifest | undefined): boolean {
   return manifest !== undefined && (manifest.ending ?? manifest.reportedAt) === undefined;

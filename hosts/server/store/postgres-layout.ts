@@ -12,8 +12,8 @@ import {
 } from "./session-database.ts";
 
 /**
- * The stored function through which earlier releases write a session. This release uses the
- * statements in `postgres-sessions.ts`.
+ * The stored function through which version 0.2 writes a session. It is kept for rolling upgrades
+ * and rollbacks. This release writes with the statements in `postgres-sessions.ts`.
  */
 const OLD_WRITE = `(
     _service TEXT, _id TEXT, _version INTEGER, _kind TEXT, _room TEXT, _session TEXT, _open BOOLEAN,
@@ -61,6 +61,10 @@ function lacksRowIn(table: string): string {
   return `NOT EXISTS (SELECT FROM ${table} WHERE service = d.service AND id = d.id)`;
 }
 
+/**
+ * Returns SQL that deletes the matching rows, aliased `d`, from each of `DETAIL_TABLES`. `prefix`
+ * qualifies the tables' names with a schema.
+ */
 function deleteDetails(where: string, prefix = ""): string {
   return DETAIL_TABLES.map((table) => `DELETE FROM ${prefix}${table} d WHERE ${where}`).join("; ");
 }
@@ -84,8 +88,9 @@ export const SESSION_LAYOUT: StoreLayout = {
     table: "aura_sessions",
     each: "FOR EACH ROW",
     body: deleteDetails("service = OLD.service AND id = OLD.id"),
-    // Delete nothing while `aura_sessions` is empty, because a restore fills the other tables first
-    // and creates the trigger last.
+    // `catchUp` deletes the rows that were orphaned while the trigger was missing. It deletes
+    // nothing while `aura_sessions` is empty, because a restore fills the other tables first and
+    // creates the trigger last.
     catchUp: deleteDetails(`EXISTS (SELECT FROM aura_sessions) AND ${lacksRowIn("aura_sessions")}`),
   },
   afterExposure:

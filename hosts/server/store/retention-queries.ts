@@ -35,19 +35,25 @@ const SELECT_OLD_FORMAT = [`< ${LOWEST}`, `> ${HIGHEST}`].map((range) =>
     "expires",
   ),
 );
-const ID_PARAMETERS = Array.from({ length: PAGE }, (_, at) => 2 * at + 2);
+/**
+ * The numbers of the SQL parameters that hold a page's session ids (2, 4, 6…). Each is followed by
+ * that session's new `expires`. A short page is padded with an empty id, which matches no row.
+ */
+const ID_PARAMETER_NUMBERS = Array.from({ length: PAGE }, (_, at) => 2 * at + 2);
 /**
  * Converts the `expires` of a page of sessions to the current format. It skips rows that are
- * already converted or have not ended, because an id can be reused after a deletion.
+ * already converted or have not ended, because an id can be reused after a deletion. The `+ 0`
+ * keeps the planner from using the index on `expires`.
  */
 const CONVERT_END_TIMES = `
   UPDATE aura_sessions
-  SET expires = CASE id ${ID_PARAMETERS.map((at) => `WHEN $${at} THEN $${at + 1}`).join(" ")} ELSE expires END
-  WHERE service = $1 AND id IN (${ID_PARAMETERS.map((at) => `$${at}`).join()})
+  SET expires = CASE id ${ID_PARAMETER_NUMBERS.map((at) => `WHEN $${at} THEN $${at + 1}`).join(" ")} ELSE expires END
+  WHERE service = $1 AND id IN (${ID_PARAMETER_NUMBERS.map((at) => `$${at}`).join()})
     AND expires + 0 NOT BETWEEN ${LOWEST} AND ${HIGHEST}`;
 /**
- * Upserts this process's retention. It inserts nothing into an emptied settings table, so that the
- * next start can still report the loss.
+ * Upserts this process's retention, as a setting named `retention SERVICE SECONDS` whose value is
+ * the current time. It inserts nothing into an emptied settings table, so that the next start can
+ * still report the loss.
  */
 const ANNOUNCE = `
   INSERT INTO aura_session_settings (name, value)
@@ -81,7 +87,7 @@ export function retentionQueries(
       const pairs = sessions.map(({ id, end }) => [id, endMark(end)]);
       await query(CONVERT_END_TIMES, [
         service,
-        ...ID_PARAMETERS.flatMap((_, at) => pairs[at] ?? ["", 0]),
+        ...ID_PARAMETER_NUMBERS.flatMap((_, at) => pairs[at] ?? ["", 0]),
       ]);
     },
     announceRetention: async (seconds, now) =>

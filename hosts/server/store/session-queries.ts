@@ -1,7 +1,8 @@
 /**
  * The queries of `SessionTables` that are the same on both databases. `$1` is usually the service's
  * hashed name. The column `head` is a session's encrypted manifest, and `kind` its protocol version
- * and key.
+ * and key. A query marked `"hint"` backs no acknowledgement, so it does not wait for a standby
+ * database.
  */
 import * as v from "valibot";
 import { isBytes, isArrayBuffer } from "../../../dsl/support/built-ins.ts";
@@ -57,7 +58,7 @@ const INDEX_KEYS = "SELECT token, id FROM aura_session_seats WHERE token > $2 AN
 const KEYS_AT_ONCE = 200;
 /**
  * Inserts a batch of index keys, given as pairs of a session id and a key. It skips deleted
- * sessions and keys that exist.
+ * sessions and keys that exist. A short batch is padded with an empty id, which matches no session.
  */
 const ADD_KEYS = `INSERT INTO aura_session_seats (service, id, token)
   SELECT service, id, column2 FROM (VALUES ${Array.from({ length: KEYS_AT_ONCE }, (_, at) => `($${2 * at + 2}, $${2 * at + 3})`).join()}) AS k
@@ -91,19 +92,19 @@ const bytes = v.pipe(
 const text = v.string();
 const number = v.number();
 const maybeBytes = v.nullable(bytes);
-const parts = v.array(
+const manifestAndLogRows = v.array(
   v.object({ version: number, kind: text, bytes: maybeBytes, secrets: maybeBytes }),
 );
 const ids = v.array(v.object({ id: text }));
-const dues = v.array(v.object({ id: text, due: number }));
+const dueRows = v.array(v.object({ id: text, due: number }));
 const sizes = v.array(v.object({ id: text, size: number }));
 const head = v.object({ id: text, version: number, kind: text, head: bytes });
-const manifests = v.array(head);
-const keyed = v.array(v.looseObject({ token: text, version: v.nullable(number) }));
+const manifestRows = v.array(head);
+const indexKeyRows = v.array(v.looseObject({ token: text, version: v.nullable(number) }));
 const kinds = v.array(v.object({ kind: text, count: number }));
 const kindNames = v.array(v.object({ kind: text }));
-const total = v.tuple([v.object({ count: number })]);
-const values = v.array(v.object({ value: text }));
+const countRow = v.tuple([v.object({ count: number })]);
+const settingRows = v.array(v.object({ value: text }));
 
 type Queries = Omit<
   SessionTables,
@@ -118,7 +119,7 @@ export function sessionQueries(query: SessionDatabase["query"], service: string)
   const lookUp = async (sql: string, key: string, ...more: number[]): Promise<readonly unknown[]> =>
     key.includes("\0") ? [] : query(sql, [service, key, ...more]);
   const setting = async (name: string): Promise<string | undefined> =>
-    v.parse(values, await query(SETTING, [name]))[0]?.value;
+    v.parse(settingRows, await query(SETTING, [name]))[0]?.value;
   return {
     service,
     read: async (id, after) => sessionInRows(id, await lookUp(READ, id, after)),
@@ -128,7 +129,7 @@ export function sessionQueries(query: SessionDatabase["query"], service: string)
     },
     find: async (by, value) => v.parse(ids, await lookUp(FIND[by], value))[0]?.id,
     due: async (kind, { due, id } = { due: -Number.MAX_VALUE, id: "" }, limit) =>
-      v.parse(dues, await query(DUE, [service, kind, due, id, limit], "hint")),
+      v.parse(dueRows, await query(DUE, [service, kind, due, id, limit], "hint")),
     sizes: async (wanted) => {
       const sql = `${SIZES} AND id IN (${wanted.map((_, at) => `$${at + 2}`).join()})`;
       const rows = v.parse(sizes, await query(sql, [service, ...wanted], "hint"));
@@ -142,7 +143,7 @@ export function sessionQueries(query: SessionDatabase["query"], service: string)
       const order = isReversed ? "token DESC" : "token";
       const sql = withManifests(`${INDEX_KEYS} ORDER BY ${order} LIMIT $4`, order);
       const rows = await query(sql, [service, service + above, service + below, limit]);
-      return v.parse(keyed, rows).map((row) => ({
+      return v.parse(indexKeyRows, rows).map((row) => ({
         key: row.token.slice(service.length),
         row: row.version === null ? undefined : v.parse(head, row),
       }));
@@ -163,7 +164,7 @@ export function sessionQueries(query: SessionDatabase["query"], service: string)
     endedKinds: async () =>
       v.parse(kindNames, await query(ENDED_KINDS, [service], "hint")).map(({ kind }) => kind),
     countOf: async (owner) =>
-      v.parse(total, await query(COUNT_OF, [service, owner], "hint"))[0].count,
+      v.parse(countRow, await query(COUNT_OF, [service, owner], "hint"))[0].count,
     setting: async (name, initial) => {
       const stored = await setting(name);
       if (stored !== undefined || initial === undefined) return stored;
@@ -175,7 +176,7 @@ export function sessionQueries(query: SessionDatabase["query"], service: string)
 
 /** Reads the result of `READ`: the manifest's row, followed by the entries of the log. */
 function sessionInRows(id: string, rows: unknown): Awaited<ReturnType<Queries["read"]>> {
-  const [first, ...rest] = v.parse(parts, rows);
+  const [first, ...rest] = v.parse(manifestAndLogRows, rows);
   if (!first?.bytes) return undefined;
   const entries = rest.map((row) => ({
     version: row.version,
@@ -186,5 +187,5 @@ function sessionInRows(id: string, rows: unknown): Awaited<ReturnType<Queries["r
 }
 
 export function storedManifests(rows: unknown): readonly StoredManifest[] {
-  return v.parse(manifests, rows);
+  return v.parse(manifestRows, rows);
 }

@@ -11,6 +11,10 @@ import type { SecretEdit } from "./session-row.ts";
 const MIN_WASTE = 128 * 1024;
 
 export class SessionSecrets {
+  /**
+   * The interface through which the party `"server"` loads, saves and erases its secrets. Its names
+   * have no prefix, unlike those of `of`.
+   */
   readonly erasable: ErasableSecrets;
   /** The secrets as stored. Here and in `#changed`, an erased secret is `undefined`. */
   readonly #stored = new Map<string, Uint8Array | undefined>();
@@ -76,14 +80,17 @@ export class SessionSecrets {
   }
 
   /**
-   * True if the log holds much more superseded than current data. That happens because a role's
-   * record grows with each `wait`, and is replaced whole.
+   * True if the log holds much more superseded than current data. That happens when a secret is
+   * replaced whole again and again, as a role's stored state is at each `wait`.
    */
   get isWasteful(): boolean {
     return this.#waste >= MIN_WASTE && this.#waste > 2 * this.bytes;
   }
 
-  /** Returns edits that recreate all secrets in an empty log. */
+  /**
+   * Returns edits that recreate all secrets in an empty log, for a compaction. Erased secrets are
+   * omitted, unless the erasure has not been written yet.
+   */
   snapshot(): readonly SecretEdit[] {
     return this.#rewrite().filter(([name, , rest]) => rest !== null || this.#changed.has(name));
   }
@@ -97,7 +104,10 @@ export class SessionSecrets {
     return [...names].map((name) => [name, 0, this.load(name) ?? null]);
   }
 
-  /** Applies edits that have been written to or read from the store. */
+  /**
+   * Applies edits that have been written to or read from the store, and drops the pending changes
+   * that are stored as a result.
+   */
   apply(edits: readonly SecretEdit[]): void {
     for (const [name, kept, rest] of edits) {
       const before = this.#stored.get(name) ?? new Uint8Array();
