@@ -18,6 +18,7 @@ import type { Identity, StoredSession } from "./folder/session.ts";
 import { encodeParams } from "../wire/opening.ts";
 import type { Frame } from "../wire/web-frames.ts";
 
+/** A client that asks for admission: its protocol version, its keys and its `hello` frame. */
 export interface Applicant {
   /**
    * The protocol version that matches the hello's digest, or the current version if the client does
@@ -32,6 +33,8 @@ export interface Applicant {
 
 /**
  * Builds the client's keys and hello, reusing the identity in `stored` if there is one.
+ * @param sealingKeyOf derives the public encryption key. It is called only if the protocol has a
+ * sealed (encrypted) step
  * @param wanted the digest of the version to ask for, if a room has refused the current one
  */
 export async function applicantFor(
@@ -58,11 +61,14 @@ export async function applicantFor(
     sealingKey: isSealed(Object.values(version.scripts))
       ? await sealingKeyOf(sealingSecret)
       : undefined,
+    // The hello has params only for a room, whose clients must agree on them.
     params:
       room === undefined || params === undefined
         ? undefined
         : (stored?.roster?.params ?? encodeParams(version, params)),
+    // Tell the server that this client has a folder, and so may come back after any time.
     isDurable: stored && true,
+    // The steps that count as side effects only because this client passes an `undo` for them.
     passedUndos: passedUndosIn(bound),
   });
   const erasable = stored?.erasable ?? memorySecrets();

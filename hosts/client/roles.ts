@@ -44,6 +44,7 @@ interface ClientRolesOptions {
   readonly options: ClientOptions;
   readonly roster: Roster;
   readonly device: Device;
+  /** The acknowledged exchange of events with the server. */
   readonly link: Link;
   readonly stored: StoredSession | undefined;
   /** Pauses the roles without aborting the session, so that a later run can resume them. */
@@ -53,6 +54,7 @@ interface ClientRolesOptions {
    * cannot fetch.
    */
   readonly isOffline: () => boolean;
+  /** Returns what the connection shows about the server's roles, beyond the ledger. */
   readonly serverState: NonNullable<ServerRule["serverState"]>;
   readonly observe: (notice: Notice) => void;
 }
@@ -67,8 +69,12 @@ export class ClientRoles {
    */
   readonly session: Session;
   readonly roster: Roster;
-  /** In a room, tells the server if the client's current wait has changed. */
+  /**
+   * In a room, reports the client's current wait to the server if it has changed. A *wait* is a
+   * step at which a role is blocked, with its deadline.
+   */
   readonly reportWait: (() => void) | undefined;
+  /** The running roles. Absent until `start`. */
   run: SessionRun<unknown> | undefined;
   readonly #options: ClientRolesOptions;
   /** The session with its params as they were sent, before any conversion between versions. */
@@ -85,10 +91,14 @@ export class ClientRoles {
   #lateDelivery = { at: -Infinity, offered: 0 };
   /**
    * The server's latest report of a stall, a failed step that waits for an operator's retry. `at`
-   * is when the session was last stalled, on this client's clock.
+   * is when the session was last stalled, on this client's clock. `isOngoing` is true if a step is
+   * stalled or may stall now. `isPaused` is true only in the first case, which suspends all
+   * timeouts.
    */
   #stall = { at: -Infinity, isOngoing: false, isPaused: false };
+  /** The stalls that the server has reported, on this client's clock. They extend deadlines. */
   #stallPeriods: readonly StallPeriod[] = [];
+  /** Notified when `#stall.isPaused` changes. */
   readonly #pauses = new Notifier();
 
   constructor(given: ClientRolesOptions) {
@@ -222,11 +232,11 @@ export class ClientRoles {
   dropPassed(): void {
     const { party } = this;
     const { link, stored, device } = this.#options;
-    const delivered = (): number => {
+    const firstUndeliveredIndex = (): number => {
       const own = party.events.flatMap(({ author }, at) => (author === device.id ? at : []));
       return own[Math.max(0, own.length - link.undelivered)] ?? Infinity;
     };
-    if (party.dropPassed(delivered).length === 0) return;
+    if (party.dropPassed(firstUndeliveredIndex).length === 0) return;
     stored?.replaceEvents(party);
     this.#resetOutgoing();
   }

@@ -32,6 +32,7 @@ interface ClientSocketOptions {
   readonly onDenied: (refusal: Frame<"refusal">) => boolean;
   /** Called for each frame from the server. `send` replies on the same connection. */
   readonly onFrame: (frame: Frame, send: (frame: Frame) => void) => void;
+  /** Sends a frame to which the server replies, to test an idle connection. */
   readonly ping: () => void;
   /** Called when a connection is lost and the socket will try again. */
   readonly onLoss: () => void;
@@ -69,8 +70,11 @@ const EAGER_SECONDS = 15;
 const REFUSED_SECONDS = 4;
 /** The minimum time for which a `resume` is retried after temporary refusals. */
 const REFUSED_RESUME_SECONDS = 15;
+/** The number of ping intervals without a message after which a connection counts as lost. */
 const MAX_SILENT_INTERVALS = 4;
-/** The number of consecutive failed connections before which the client never stops trying. */
+/**
+ * The client stops reconnecting only after at least this many consecutive connections have failed.
+ */
 const FIRST_ATTEMPTS = 3;
 const MAX_RETRY_SECONDS = 2;
 const WEBSOCKET_SETTINGS = {
@@ -187,6 +191,7 @@ export class ClientSocket {
         return true;
       }
       this.#heardAt = time.epoch();
+      // Only events, not a mere welcome, count as a working connection and reset the retry limits.
       if (frame.type === "events") {
         this.#socket.failures = 0;
         this.#refusedAt = undefined;

@@ -1,6 +1,7 @@
 /**
  * Announces this process's writes to other processes, and learns of theirs, through
- * `LISTEN`/`NOTIFY` where that works and through polling.
+ * `LISTEN`/`NOTIFY` where that works and through polling. A *notice* is the payload
+ * `SENDER WORD TEXT`, where SENDER is the process's id, and the store defines the rest.
  * A transaction that notifies holds a server-wide lock until its commit is on disk
  * (`PreCommit_Notify` in PostgreSQL's async.c). So notices are sent after their writes, in batches
  * whose commits do not wait for the disk.
@@ -29,26 +30,30 @@ const FLUSH_MS = 250;
 export const NOTIFY = `SELECT count(pg_notify($1, payload)) FROM ${NOT_DURABLE}, unnest($2::text[]) AS payload`;
 
 /**
- * Additional traffic that shares the notification connection. If one of its calls rejects, the
- * connection is replaced.
+ * A second notification channel that shares the connection, used for the relay's broadcasts. If one
+ * of its calls rejects, the connection is replaced.
  */
 export interface SideChannel {
   readonly channel: string;
+  /** Called for each payload that another process sends on `channel`. */
   readonly receive: (payload: string) => void;
+  /** Called for each new connection. `isListening` is false if `LISTEN` does not work on it. */
   readonly connect: (session: PostgresSession, isListening: boolean) => Promise<void>;
   /**
    * Returns the time at which `exchange` must next be called. Call `Notifications.wake` if that
    * time becomes earlier.
    */
   readonly dueAt: () => number;
+  /** Runs the side channel's due statements, to send or to poll. */
   readonly exchange: (session: PostgresSession) => Promise<void>;
   readonly disconnect: () => void;
 }
 
+/** A store's callbacks for notices, and (in `Watch`) the items to poll for changes. */
 export interface Subscriber extends Watch {
   /**
-   * Called for each notice from another process. `sender` is that process's id, `word` the first
-   * word of the announced notice, and `text` the rest.
+   * Called for each notice from another process, with its three parts. `word` is the service or the
+   * account that was written to.
    */
   readonly onNotice: (word: string, text: string, sender: string) => void;
   /** Called after each new connection, because notifications may have been missed. */
@@ -93,13 +98,17 @@ export class Notifications {
     });
   }
 
-  /** Queues a notice about a write. Call this after the write has committed. */
+  /**
+   * Queues a notice about a write to the item `key`. Call this after the write has committed.
+   * @param notice the whole payload, which must start with `process`
+   */
   announce(key: WatchedKey, notice: string): void {
     if (this.#notices.size < MAX_NOTICES) this.#notices.add(notice);
     this.#poller?.touch(key);
     this.wake();
   }
 
+  /** Makes the sending loop check for work again. */
   wake(): void {
     this.#changes.notify();
   }

@@ -1,6 +1,6 @@
 /**
- * Decides which PostgreSQL schema holds a store. Version 0.2 ignored the URL's `schema` parameter,
- * so the tables that it created stay in use where they are.
+ * Decides which PostgreSQL schema holds a store. This package's version 0.2 ignored the URL's
+ * `schema` parameter, so the tables that it created stay in use where they are.
  */
 import { escapeIdentifier } from "pg";
 import { ProtocolError } from "../../dsl/errors/errors.ts";
@@ -27,6 +27,7 @@ export interface StoreTables {
   readonly settings: Table;
   /** All of the store's tables, including `settings`. */
   readonly tables: readonly Table[];
+  /** The store's delete trigger, whose function has the same name and must move with the tables. */
   readonly trigger: { readonly name: string };
   /**
    * True if existing tables are accepted in any schema of the search path, and false if only in the
@@ -51,6 +52,7 @@ export interface StorePlace {
 interface FoundTables {
   readonly schema: string;
   readonly names: readonly string[];
+  /** The tables' comment if it is one of `MARKS`, or `null` for tables of version 0.2. */
   readonly mark: string | null;
   /** True if the connected user may read at least one of the tables. */
   readonly isReadable: boolean;
@@ -140,11 +142,11 @@ async function defaultPlace(
     if (row === undefined || front === undefined) return undefined;
     // A schema named after the user moves to the front of the path once it is created. It must not
     // hide the user's existing store.
-    const mayHide = front === row.user && row.path.startsWith('"$user"');
+    const isUserSchemaFirst = front === row.user && row.path.startsWith('"$user"');
     const isStore = (name: string): boolean =>
       found.some(
         ({ schema, isOwned }) =>
-          schema === name && (searchesPath || name === front || (mayHide && isOwned)),
+          schema === name && (searchesPath || name === front || (isUserSchemaFirst && isOwned)),
       );
     const schema = row.schemas.find(isStore) ?? front;
     return { schema, path: `${escapeIdentifier(schema)}, ${row.path}`, isDefault: true };
@@ -154,11 +156,13 @@ async function defaultPlace(
   if (current === undefined || current.schema === initial?.schema) return initial;
   if (initial === undefined || hasPath || (await hasOwnSession(pool))) return current;
   const mark = markAt(current, found);
-  const isInitialMarked = [MARKS.default, MARKS.own].some(
+  const hasMarkedStoreOnInitialPath = [MARKS.default, MARKS.own].some(
     (each) => each === markAt(initial, found),
   );
+  // Use the current path if it leads to a store marked as default, or to one of version 0.2 while
+  // the initial path leads to no marked store.
   const [used, other] =
-    mark === MARKS.default || (mark === "old" && !isInitialMarked)
+    mark === MARKS.default || (mark === "old" && !hasMarkedStoreOnInitialPath)
       ? [current, initial]
       : [initial, current];
   return { ...used, warning: ambiguousPathWarning(used.schema, other.schema) };

@@ -1,7 +1,8 @@
 /**
  * Creates a PostgreSQL store, or the parts (tables, indexes, functions) that it lacks, and checks
  * existing tables for lost rows. A complete store is only read here, so its user needs no privilege
- * to create anything.
+ * to create anything. During a rolling upgrade, processes of this package's version 0.2 may share
+ * the store.
  */
 import { escapeIdentifier, escapeLiteral } from "pg";
 import { ProtocolError } from "../../dsl/errors/errors.ts";
@@ -50,7 +51,10 @@ interface ExistingTables {
 
 /** Describes one kind of store, the relay's or the server's, for `setUpStore`. */
 export interface StoreLayout extends StoreTables {
-  /** The key of the advisory lock under which version 0.2 creates its tables. */
+  /**
+   * The key of the advisory lock that serializes setup in the default schema. Version 0.2 takes the
+   * same lock.
+   */
   readonly lock: number;
   /** SQL that reads the store's format version. `insertVersion` writes it in a new store. */
   readonly selectVersion: string;
@@ -60,7 +64,7 @@ export interface StoreLayout extends StoreTables {
   readonly trigger: DeleteTrigger;
   /**
    * The SQL function through which version 0.2 writes. It is kept for rolling upgrades and
-   * rollbacks.
+   * rollbacks. This version never calls it, so a failure to create it is ignored.
    */
   readonly oldWrite: StorePart;
   /** Returns the kinds of data loss to check for. */
@@ -111,8 +115,10 @@ class StoreSetup {
 
   /**
    * Checks the existing tables' version and contents, creates the missing parts, and collects
-   * warnings for the operator. A new store's tables get a *mark*, a table comment that says whether
-   * the store is in the default schema or in its own.
+   * warnings for the operator.
+   * It also sets the *mark*, a table comment that says whether the store is in the default schema
+   * or in its own. Only the latter gets notification channels with a suffix. An existing store
+   * keeps its mark, or stays without one, so that all its processes keep using the same channels.
    */
   async run(): Promise<ReadyStore> {
     const { settings, tables, trigger, oldWrite, selectVersion, insertVersion } = this.#layout;
@@ -129,12 +135,14 @@ class StoreSetup {
       oldWrite,
     ];
     const missing = await this.#filterBySql(parts, ({ isThere }) => `NOT (${isThere})`);
-    // Tables moved here from the default schema also count as new. They lack `oldWrite`, so no
-    // process of version 0.2 can use them.
-    const isNew = names.length === 0 || (!isDefault && missing.includes(oldWrite));
-    const wantedMark = isNew ? MARKS[isDefault ? "default" : "own"] : mark;
-    const unmarked = tables.filter(({ name }) => wantedMark !== mark || !names.includes(name));
-    if (wantedMark !== null) missing.push(...unmarked.map((table) => markPart(table, wantedMark)));
+    // Tables that an operator has moved here from the default schema are marked like new ones. The
+    // move leaves the `oldWrite` function behind, so no process of version 0.2 can be using them.
+    const needsNewMark = names.length === 0 || (!isDefault && missing.includes(oldWrite));
+    const wantedMark = needsNewMark ? MARKS[isDefault ? "default" : "own"] : mark;
+    // Mark every table if the mark changes, and otherwise only the tables about to be created.
+    const tablesToMark = tables.filter(({ name }) => wantedMark !== mark || !names.includes(name));
+    if (wantedMark !== null)
+      missing.push(...tablesToMark.map((table) => markPart(table, wantedMark)));
     if (!hasVersion) {
       const name = `the version in ${settings.name}`;
       missing.push({
@@ -211,9 +219,9 @@ class StoreSetup {
   }
 
   /**
-   * Creates the parts one at a time, to find out which cannot be created. Throws if the store needs
-   * that part, and otherwise warns, except for `oldWrite`. This also serves as a retry after a race
-   * with a process that uses another lock.
+   * Creates the parts one at a time, after creating them together has failed. Throws if a part that
+   * the store needs fails, and otherwise warns, except for `oldWrite`. This also serves as a retry
+   * if another process was creating the same parts under a different lock key.
    */
   async #makeEach(parts: readonly StorePart[]): Promise<void> {
     for (const part of parts)
@@ -230,8 +238,8 @@ class StoreSetup {
   }
 
   /**
-   * Runs statements under the store's advisory lock. They are sent as one `DO` block, so that a
-   * paused process holds no lock.
+   * Runs statements under the store's advisory lock. They are sent as one `DO` block, which the
+   * server finishes by itself, so a client that is suspended midway cannot keep the lock.
    */
   async #underLock(statements: string): Promise<void> {
     const lock = this.#place.isDefault ? this.#layout.lock : Number.parseInt(this.#schemaHash, 16);

@@ -94,6 +94,7 @@ export type Access = "serve" | "manage" | "exclusive";
 export class SqliteFile {
   readonly #path: string;
   readonly #clock: TimeSource;
+  /** The program that uses the database, which determines the wording of errors. */
   readonly #owner: DatabaseOwner;
   readonly #space: DiskSpace;
   readonly #writeLock: WriteLock;
@@ -105,13 +106,14 @@ export class SqliteFile {
    * up.
    */
   #logFiles: LogFiles | undefined;
+  /** The PRAGMA statements from `configure`, run on each new connection. */
   #settings = "";
   /** The reason why the file cannot be used any more, if any. */
   #fatalFault: Fault | undefined;
   /** The tail of the write queue, which settles when all writes so far have. */
   #writes: Promise<unknown> = Promise.resolve();
   /**
-   * The bytes of messages written since the last checkpoint. Infinite if the write-ahead log
+   * The bytes added through `grow` since the last checkpoint. Infinite if the write-ahead log
    * already had content when the connection opened.
    */
   #uncheckpointedBytes = 0;
@@ -189,21 +191,22 @@ export class SqliteFile {
     this.#sqlite.batch([["exec", sql]]);
   }
 
+  /** Runs `work` in a read transaction, retrying while the database is locked. */
   read<T>(work: () => T): Promise<T> {
     return this.#withRetries(false, () => this.#transaction(BEGIN_READ, work));
   }
 
   /**
-   * Runs a write transaction that stores no messages, such as a deletion. On a full disk it may use
-   * the reserved space.
+   * Runs a write transaction that adds no bulk data, such as a deletion. On a full disk it may use
+   * the reserve.
    */
   write<T>(work: () => T): Promise<T> {
     return this.#queueWrite(true, () => this.#transaction(BEGIN_WRITE, work));
   }
 
   /**
-   * Runs a write transaction that stores `bytes` of messages. It fails if the disk has too little
-   * space.
+   * Runs a write transaction that adds about `bytes` of data, such as the relay's messages. It
+   * fails if the disk has too little space, and never uses the reserve.
    */
   grow<T>(bytes: number, work: () => T): Promise<T> {
     return this.#queueWrite(false, () => {

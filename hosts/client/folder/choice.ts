@@ -47,15 +47,17 @@ export async function chooseStored(
   const hasExactName = (key: string): boolean => key.startsWith(`session-${name}`);
   const keys = (await storage.keys(folder)).filter((key) => !foreign.has(key)).toSorted();
   const keysWithParams = keys.filter((key) => params === undefined && key.endsWith(`.${name}`));
+  // The errors from opening sessions with this exact name. Other candidates are just skipped.
   const failures: unknown[] = [];
   let best: StoredSession | undefined;
   for (const key of [...keys.filter(hasExactName), ...keysWithParams]) {
     const stored = await openStored(storage.open, key, options).catch(
       (error: unknown) => void (hasExactName(key) && failures.push(error)),
     );
-    const worse = rankOf(stored) > rankOf(best) ? best : stored;
-    if (worse === best) best = stored;
-    await worse?.close(worse.identity === undefined);
+    const loser = rankOf(stored) > rankOf(best) ? best : stored;
+    if (loser === best) best = stored;
+    // Release the lower-ranked session, and delete it if it is empty.
+    await loser?.close(loser.identity === undefined);
     if (rankOf(best) === RANKS.sameCredential) break;
   }
   // A session that failed to open, because it is locked or damaged, may be this user's. Unless an
@@ -65,6 +67,7 @@ export async function chooseStored(
     throw failures[0];
   }
   const suffix = room === undefined || name === hashWithParams({}) ? "" : `.${hashWithParams({})}`;
+  // No stored session suits, so create one under the first key that is not another user's.
   for (let number = 0; best === undefined; number += 1) {
     const key = `session-${name}${number === 0 ? "" : `-${number}`}${suffix}`;
     if (!foreign.has(key)) best = await openStored(storage.open, key, options);

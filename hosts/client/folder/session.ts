@@ -93,6 +93,7 @@ const ACTION_SECONDS = 30;
 
 /** The stored sessions that are open in this process or page, by folder and key. */
 const holders = new Map<string, Holder>();
+/** Notified whenever a stored session in `holders` is closed. */
 const releases = new Notifier();
 
 /**
@@ -115,6 +116,7 @@ export async function openStored(
     if (await waitUntil(isFree, { watch, signal, deadline: { time, epoch: deadline } })) continue;
     if (holder.stored?.isUndoing === true)
       throw signal.aborted ? cancelled(signal) : stillUndoing(folder);
+    // The earlier run is only closing, with nothing to undo, so wait for it past the deadline.
     await waitUntil(isFree, { watch });
   }
   const own: Holder = { isLeaving };
@@ -135,6 +137,10 @@ export async function openStored(
   }
 }
 
+/**
+ * One session in a client's folder, opened and locked. Values change in memory at once, and are
+ * written to the log in the background.
+ */
 export class StoredSession {
   readonly key: string;
   /**
@@ -192,15 +198,15 @@ export class StoredSession {
         this.#serial = Math.max(this.#serial, Number(name.slice(EVENT.length)) + 1);
     }
     const [identity, dropped] = ["identity", "dropped"].map((name) => this.#values.get(name));
-    const [first, second, third] = ["welcome", "roster", "refusal"]
+    const [welcomeFrame, rosterFrame, refusalFrame] = ["welcome", "roster", "refusal"]
       .map((name) => this.#values.get(name))
       .map((bytes) => bytes && readFrame(bytes));
     this.key = key;
     this.identity = identity && read(identityShape, identity);
     this.dropped = dropped && read(v.object({ dropped: droppedShape }), dropped).dropped;
-    this.welcome = first?.type === "welcome" ? first : undefined;
-    this.roster = second?.type === "roster" ? second : undefined;
-    this.refusal = third?.type === "refusal" ? third : undefined;
+    this.welcome = welcomeFrame?.type === "welcome" ? welcomeFrame : undefined;
+    this.roster = rosterFrame?.type === "roster" ? rosterFrame : undefined;
+    this.refusal = refusalFrame?.type === "refusal" ? refusalFrame : undefined;
     this.events = [...this.#values].flatMap(([name, value]) =>
       name.startsWith(EVENT) ? [value] : [],
     );
@@ -295,6 +301,7 @@ export class StoredSession {
       { device: { ...device, id: welcome.client }, ledger, time, onOrphan, onError },
       { rule: { decider: "server", server: SERVER }, settings: PRESETS.folder },
     );
+    // The roles cannot run again to undo their steps, so those steps go to `onOrphan`.
     host.settlement.endJoining();
     await host.declineVersion(session, script);
     return party.events.filter(({ author }) => author === welcome.client);

@@ -47,7 +47,10 @@ export function handleFailure(seat: ClientSeat, failure: unknown, isTemporary: b
   close(seat, isLockedOut ? "lockedOut" : "failed", failure);
 }
 
-/** Disconnects without an abort, so that a later run can resume the stored session. */
+/**
+ * Disconnects without an abort, so that a later run can resume the stored session. Like `close`, it
+ * clears the link's backlog, which would delay timeouts for events that can no longer arrive.
+ */
 export function pause(seat: ClientSeat, error: ProtocolError): void {
   if (!seat.isEnded) seat.pausing.abort(error);
   seat.socket?.close();
@@ -84,8 +87,9 @@ export function close(seat: ClientSeat, cause: CloseCause, error?: unknown): voi
 }
 
 /**
- * Cancels the roles after a fatal connection failure. If a peer's abort is on the ledger, they
- * first get `ABORT_SECONDS` to fail with that.
+ * Cancels the roles after a fatal connection failure, starting them first if necessary, since only
+ * a run can be cancelled. If a peer's abort is on the ledger, they first get `ABORT_SECONDS` to
+ * fail with that, unless an earlier run has stored the server's refusal.
  */
 function abortRoles(seat: ClientSeat): void {
   const { roles, stored } = seat;

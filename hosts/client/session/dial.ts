@@ -36,7 +36,11 @@ export function dial(seat: ClientSeat, applicant: Applicant): void {
       credential,
       greeting: (current) => seat.applicant && greeting(seat, seat.applicant, current),
       onDenied: (refusal) => onDenied(seat, refusal),
+      // An events frame, even an empty one, serves as the ping.
       ping: () => link.flush(),
+      // Keep reconnecting past the usual limit if a server with a store keeps the session for roles
+      // that still run, or if this run has yet to reach the server about a stored, unfinished
+      // session.
       isPatient: (wasAdmitted) =>
         wasAdmitted
           ? seat.welcome?.isDurable === true && areRolesRunning(seat)
@@ -85,6 +89,7 @@ function greeting(
 ): Frame<"hello" | "resume"> {
   if (seat.welcome === undefined) return applicant.hello;
   const { token, room, roles } = applicant.hello;
+  // Tell the server whether this is still the login that it admitted to the session.
   const isKnown = seat.wasAdmitted || !seat.isOtherLogin(credential);
   return {
     type: "resume",

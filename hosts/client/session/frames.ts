@@ -73,6 +73,7 @@ export function receive(
 export function onDenied(seat: ClientSeat, refusal: Frame<"refusal">): boolean {
   if (!seat.stored || seat.wasAdmitted || seat.roles?.run || seat.isEnded) return false;
   seat.moveRun(refusal.isOtherUser === true ? "otherUserFound" : "loginDenied");
+  // Forget the identity, roles and outgoing events that were restored from the stored session.
   seat.applicant = undefined;
   seat.roles = undefined;
   seat.link.rebase(0, []);
@@ -95,6 +96,7 @@ function onWelcome(
   const { room, params } = seat.options;
   if (room !== undefined && frame.isRoom !== true) throw noRooms();
   const { user, reauthenticates = false } = frame;
+  // Keep the session's first welcome, and update only its fields about the login.
   const welcome = { ...(seat.welcome ?? frame), ...present({ user }), reauthenticates };
   if (seat.socket?.greeting) seat.stored?.keepCredential(seat.socket.greeting);
   seat.stored?.keepFrame(welcome);

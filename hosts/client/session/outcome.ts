@@ -1,6 +1,7 @@
 /**
- * Determines a client run's final error, and how much the client knows about the server's outcome,
- * which decides whether it may undo its own steps. `seat` is the session's mutable state.
+ * Determines the error with which a call of `connect` fails, and whether the server may have saved
+ * a result all the same. A failed client must not undo steps that a saved result includes. `seat`
+ * is the session's mutable state.
  */
 import type { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { hasOnceStep } from "../../../runtime/monitor/local-types.ts";
@@ -15,13 +16,15 @@ import type { ClientSeat } from "./seat.ts";
  */
 export function runError(seat: ClientSeat, thrown: unknown): ProtocolError {
   const roles = seat.roles;
-  const mayHaveActedElsewhere =
+  const hasOtherClientsOrRuns =
     seat.options.room !== undefined || seat.stored?.roster !== undefined;
+  // A session that has opened may have had a side effect on the server, or in a `once` action (one
+  // that must not be repeated) of this run, of an earlier run or of another client in the room.
   const mayHaveActed =
     roles?.party.session !== undefined &&
     (seat.hasEffects !== false ||
       roles.host.settlement.hasBegun ||
-      (mayHaveActedElsewhere && hasOnceStep(Object.values(seat.protocol.scripts))));
+      (hasOtherClientsOrRuns && hasOnceStep(Object.values(seat.protocol.scripts))));
   if (mayHaveActed && seat.closeCause === "lockedOut" && seat.failure)
     return lockedOutError(seat.failure);
   // Prefer the thrown error to the connection's failure if it is a peer's abort or a missing
@@ -34,15 +37,19 @@ export function runError(seat: ClientSeat, thrown: unknown): ProtocolError {
 export function requireServerCompleted(seat: ClientSeat): void {
   const end = seat.roles?.serverEnd;
   if (end === "completed") return;
+  // The server has not said that its roles have ended, so a connection failure or a cancellation
+  // cut the wait short.
   if (!seat.link.isPeerDone) throw seat.failure ?? cancelled(seat.options.signal);
   throw end ?? serverFailure();
 }
 
 /**
- * Returns what the client knows of a server whose end is not on the ledger, which decides whether
- * the client undoes its steps. The result is `stopped` if the server will write nothing more. If
- * the server may have saved a result, it is `reconnecting` while the client can still find out, and
- * `unknown` afterwards. Otherwise it is `undefined`.
+ * Tells the runtime what the connection shows about the server's roles. If the client fails before
+ * the ledger has the server's outcome, this decides whether it may undo its steps.
+ * - `stopped`: the server will write nothing more, so the ledger decides.
+ * - `undefined`: the server cannot have saved a result unnoticed, so the ledger decides.
+ * - `reconnecting`: it may have, and the next connection will tell. The client awaits its record.
+ * - `unknown`: it may have, and the client will never find out, so it must not undo.
  */
 export function serverState(seat: ClientSeat): ServerState | undefined {
   if (seat.link.isPeerDone || seat.closeCause === "serverFailed") return "stopped";
@@ -51,16 +58,18 @@ export function serverState(seat: ClientSeat): ServerState | undefined {
 }
 
 /**
- * Returns true if the server may have saved a result without the client's knowledge, either after
- * the client's last step or while it was offline.
+ * Returns true if the server may have saved a result without the client's knowledge. Until the
+ * connection fails for good, that is so whenever the client is offline from a server with side
+ * effects. Afterwards, the failure must leave the outcome unknown, and the server must have been
+ * able to finish: the client's roles have returned, or the session is stored on either side.
  */
 function mayServerHaveSaved(seat: ClientSeat): boolean {
   const { failure } = seat;
   const hasEffects = seat.hasEffects !== false;
-  const isStored = seat.welcome?.isDurable === true || seat.stored?.roster !== undefined;
+  const isResumable = seat.welcome?.isDurable === true || seat.stored?.roster !== undefined;
   if (failure === undefined) return hasEffects && !seat.isOnline;
   const isUnknown =
     (seat.closeCause === "lockedOut" && hasEffects) ||
     finalError(failure, hasEffects).reason === "OutcomeUnknown";
-  return isUnknown && (seat.roles?.haveReturned === true || isStored);
+  return isUnknown && (seat.roles?.haveReturned === true || isResumable);
 }

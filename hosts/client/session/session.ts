@@ -136,6 +136,7 @@ export class ClientSession {
     const seat = this.#seat;
     const party = seat.roles?.party;
     if (party?.session === undefined) return undefined;
+    // Wait for the connection to close, so that the receipt has the other parties' last events.
     await seat.until(() => false);
     return makeFixedReceipt(party.ledger, party.session.id);
   }
@@ -148,15 +149,16 @@ export class ClientSession {
 async function play(seat: ClientSeat): Promise<unknown> {
   const { link } = seat;
   const { signal, room } = seat.options;
-  const isUnopened = (): boolean =>
+  const awaitsOpeningEvent = (): boolean =>
     seat.roles !== undefined && seat.roles.party.session === undefined;
-  await seat.until(() => isUnopened() || seat.roles?.run !== undefined, signal);
+  await seat.until(() => awaitsOpeningEvent() || seat.roles?.run !== undefined, signal);
   // The room may have started since the last run. Wait briefly to find out, because its other
   // clients would then need this client's abort.
   if (room !== undefined && seat.stored?.welcome !== undefined && seat.roles === undefined)
     await seat.until(() => seat.hasHeard, undefined, seat.options.time.epoch() + ABORT_SECONDS);
   seat.pausing.signal.throwIfAborted();
-  if (seat.roles === undefined || (isUnopened() && seat.isClosed)) throw cancelled(signal);
+  // The session never began. If the connection has failed, `runError` reports that instead.
+  if (seat.roles === undefined || (awaitsOpeningEvent() && seat.isClosed)) throw cancelled(signal);
   const run = seat.roles.start();
   seat.changes.notify();
   const result = await run.result.finally(() => link.finish());

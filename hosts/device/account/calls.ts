@@ -173,7 +173,10 @@ export class Call {
     }
   }
 
-  /** Waits for earlier work, unless the caller cancels first. */
+  /**
+   * Waits for the promise `earlier` before the call continues. Throws if the call is cancelled or
+   * the device is closed meanwhile.
+   */
   async after(earlier: Promise<unknown>): Promise<void> {
     await unlessAborted(earlier, this.signal);
     this.#requireActive();
@@ -198,6 +201,8 @@ export class Call {
       try {
         return await attempt();
       } catch (error) {
+        // Never retry after a device has provably broken the protocol. The caller must learn of
+        // that.
         if (!(error instanceof ProtocolError) || error.blamed.length > 0) throw error;
         const { code, reason } = error;
         // The device closed mid-session. The caller is gone after a restart, so the call fails

@@ -67,19 +67,23 @@ import { dueShareReports } from "./key-change/missing-shares.ts";
 import { startHighMarks } from "./recovery-set/lost-history.ts";
 import { warnOfUnit } from "./calls.ts";
 
+/** The internals that `Home` needs: the operations' shared context, and the fields below. */
 type Parts = KeyContext & {
+  /** Adopts the new membership after a recovery. */
   readonly outcomes: Recoveries["outcomes"];
+  /** The symmetric keys that encrypt the account's data. */
   readonly dataKeys: DataKeys;
+  /** Encrypts the data keys to each device, and rotates them. */
   readonly rewrap: Rewrap;
 };
 
-const contexts = new WeakMap<AccountDevice, Parts>();
+const internalsByDevice = new WeakMap<AccountDevice, Parts>();
 
 /**
  * Gives `Home` access to an account device's internals. The package does not export this function.
  */
 export function partsOf(account: AccountDevice): Parts {
-  const context = contexts.get(account);
+  const context = internalsByDevice.get(account);
   if (context === undefined) throw new TypeError("the account device is not constructed yet");
   return context;
 }
@@ -99,6 +103,7 @@ export class AccountDevice {
   readonly #context: KeyContext;
   readonly #keyChanges: KeyChanges;
   readonly #recoveries: Recoveries;
+  /** Starts and cancels a recovery, on a guardian. */
   readonly #sponsor: Sponsor;
   readonly #closing = new AbortController();
   readonly #signing: Signing;
@@ -109,11 +114,13 @@ export class AccountDevice {
   readonly #locks: Locks;
   readonly #counters: Counters;
   readonly #tickets: Tickets;
+  /** The error with which writing calls reject after `suspend`. */
   #suspension: ProtocolError | undefined;
 
   constructor(options: AccountDeviceOptions) {
     const { device, ledger, time, onError } = options;
     checkPolicy(options);
+    // Called only to validate the option.
     retentionOf(options);
     const { signal } = this.#closing;
     const shares = new KeptShares(device.erasable);
@@ -161,13 +168,14 @@ export class AccountDevice {
     }
     keys.eraseSupersededShares(onError);
     startRetention(context);
+    // Keep counter values and lock tokens from repeating after a restore or a recovery.
     startHighMarks(context);
     reconciler.add({ kind: "record", due: () => dueShareReports(this.#context) });
 
     this.#keyChanges = new KeyChanges(this.#context, rewrap, this.#locks);
     this.#recoveries = new Recoveries(this.#context, this.#keyChanges.resharings, rewrap);
     const { outcomes } = this.#recoveries;
-    contexts.set(this, { ...this.#context, dataKeys: rewrap.keys, rewrap, outcomes });
+    internalsByDevice.set(this, { ...this.#context, dataKeys: rewrap.keys, rewrap, outcomes });
     this.#sponsor = new Sponsor(this.#context, this.#recoveries);
   }
 
@@ -189,7 +197,7 @@ export class AccountDevice {
 
   /**
    * After this device has adopted a recovery, waits until the devices again hold every key that the
-   * guardians kept, and the lost devices' presence tickets are refused.
+   * guardians kept, and the lost devices' tickets (from `issueTicket`) are refused.
    */
   recovered({ signal }: Pick<KeyChangeOptions, "signal"> = {}): Promise<void> {
     return unlessRemoved(this.#context, "the recovery", signal, (stop) =>
