@@ -102,8 +102,8 @@ export class SessionLedger {
   }
 
   /**
-   * True if all roles of the lead party, `"server"`, have completed. Family members that the server
-   * plays are separate parties, and may still be running.
+   * True if all roles of the lead party, `"server"`, have completed. Any members of a family (a
+   * role with many players) that the server plays are separate parties, and may still be running.
    */
   get hasLeadCompleted(): boolean {
     const { isOpened, serverRoles, session = "" } = this.#options.replica.draft;
@@ -247,6 +247,7 @@ export class SessionLedger {
     if (party.events.length > known) this.#recordNewEvents(session, ledger);
     const ends = seat.roles.map((role) => recordsIn(ledger, session.id).endOf(role, id));
     const ended = ends.filter((end) => end.hasEnded);
+    // A client that says it is done, although none of its roles has recorded an end, has failed.
     if (isValid && frame.isDone && ended.length === 0)
       onEnd(id, { reason: "Failed", why: "the client's role failed" });
     else if (seat.isDone !== true && (frame.isDone || ended.length === seat.roles.length))
@@ -254,6 +255,7 @@ export class SessionLedger {
     const now = context.time.epoch();
     if (ended.length > 0 && replica.draft.isDone && this.areStepsOver(ledger))
       replica.update((manifest) => withOver(manifest, now));
+    // A stream has no final deadline, so `streamDesertionTime` uses this time to end it.
     if (replica.hasStreams && seat.abortedAt === undefined && ends.every((end) => end.abort))
       replica.update(withSeat(id, { abortedAt: now }));
     return isValid;

@@ -71,7 +71,10 @@ export class SessionReplica {
   /** True if a role has left a stream segment since the last check for segments to drop. */
   #mayCompact = false;
   #isSpeculative = false;
-  /** True while a write has been sent and its outcome is unknown. */
+  /**
+   * True from the start of a write until one is known to have succeeded. It stays true after a
+   * conflict or a store error.
+   */
   #isWriting = false;
   #io: "idle" | "busy" | "closed" = "idle";
 
@@ -263,6 +266,8 @@ export class SessionReplica {
     const { isWasteful } = this.secrets;
     const revision = this.#nextRevision();
     const { version, manifest, secrets } = revision;
+    // Delete the stored edits of the secrets if no secret is left, or if most of the edits are
+    // superseded.
     const erasesSecrets = secrets.length > 0 && (manifest.isErased === true || isWasteful);
     this.#isWriting = true;
     const isWritten = await record.write(revision, {

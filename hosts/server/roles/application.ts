@@ -31,6 +31,7 @@ export interface Caller {
   readonly cancelling: AbortController;
   /** Fires when the server stops waiting for the function. */
   readonly abandoned: AbortSignal;
+  /** Tracks the running application functions, so that closing the host waits for them. */
   readonly callbacks: Callbacks;
   readonly onError: (error: unknown) => void;
 }
@@ -39,7 +40,7 @@ export interface Caller {
  * The time limit for `inputs` or `actions` when a stored session is woken. The session's deadlines
  * cannot fire before its roles run, so a hanging function would otherwise block it forever.
  */
-const OPTION_SECONDS = 60;
+const RESUME_CALL_TIMEOUT_SECONDS = 60;
 
 export class ApplicationCalls {
   /** The state of `save` in this run. */
@@ -51,7 +52,7 @@ export class ApplicationCalls {
   readonly isWoken: boolean;
   /**
    * True if `inputs` or `actions` has returned a promise. It may then load data that changes
-   * between calls, so the roles are not cached.
+   * between calls, so idle roles are not kept in memory, but replayed each time.
    */
   hasAsyncOption = false;
   readonly #scope: RunScope;
@@ -120,6 +121,7 @@ export class ApplicationCalls {
     replica.update(withSaveBegun(events.counts));
     await flush?.();
     const { saved, ending } = replica.draft;
+    // The session got an ending before the start of `save` could be stored, so `save` must not run.
     if (saved === undefined && ending !== undefined)
       cancelling.abort(new Cancellation(ending.reason, ending.why));
     if (cancelling.signal.aborted) throw this.#cancellation(caller);
@@ -137,6 +139,8 @@ export class ApplicationCalls {
     } catch (error) {
       this.save = "failed";
       if (!(error instanceof Reported) || !shouldStall(error.cause)) throw error;
+      // Make the session cancellable again, unless an earlier, interrupted call may have saved the
+      // result.
       if (!this.isSaveInDoubt) replica.update(withSaveFailed);
       throw error.cause;
     }
@@ -182,7 +186,7 @@ export class ApplicationCalls {
         void stops.push(
           time.at(secondAfter(time, seconds), () => fail(`did not return within ${seconds} s`)),
         );
-      limit(OPTION_SECONDS);
+      limit(RESUME_CALL_TIMEOUT_SECONDS);
       on(caller.cancelling.signal, () => limit(this.#scope.context.seconds.close));
       on(caller.abandoned, () => fail("was cut off"));
       call().then(resolve, (error: unknown) => fail(`threw: ${causeOf(error)}`, error));

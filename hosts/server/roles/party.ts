@@ -2,9 +2,9 @@
  * Runs one of the server's parties in a session, on its own `SessionHost`, and reports its errors
  * and orphans (side effects that no result accounts for).
  *
- * The *lead* party, `"server"`, calls `save` and decides the outcome. Any others are family
- * members. If a stored session's roles cannot be resumed, the session *stalls*: it is kept, and
- * tried again later.
+ * The *lead* party, `"server"`, calls `save` and decides the outcome. Any others are members of a
+ * family (a role with many players). If a stored session's roles cannot be resumed, the session
+ * *stalls*: it is kept, and tried again later.
  */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { present } from "../../../dsl/support/defined-fields.ts";
@@ -46,8 +46,14 @@ import { isRoutine, reachesLead, resumeFailure, thrownBy } from "./failures.ts";
 import type { ResumeFailure } from "./failures.ts";
 import type { RunScope } from "./run-scope.ts";
 
+/**
+ * The state that all parties of one run share. Of its inherited fields, `before` is the manifest at
+ * the start of the run, and `off` fires when this process stops the roles so that they can be
+ * resumed later.
+ */
 export interface PartyScope extends RunScope {
   readonly application: ApplicationCalls;
+  /** Keeps the roles from acting or timing out while input for them is still unread. */
   readonly backlog: Backlog;
   /** Fires when the run stops waiting for the application's functions. */
   readonly abandoned: AbortSignal;
@@ -72,6 +78,7 @@ const NOT_SAVED: Ending = { reason: "SaveFailed", why: "it could not save the re
 export class ServerParty {
   readonly id: string;
   readonly host: SessionHost;
+  /** The open prompts and current waits of the party's roles. */
   readonly progress = new Progress(new RunHistory((count) => this.#storeCount(count)));
   readonly reporter: Reporter;
   readonly #scope: PartyScope;
@@ -83,6 +90,7 @@ export class ServerParty {
   #stage: "joining" | "joined" | "returned" | "stopped" = "joining";
   /** The options with which the party's roles were started. */
   #joinOptions: object | undefined;
+  /** The host's latest error, which `unhandled` gives as the cause. */
   #lastError: unknown;
 
   constructor(id: string, scope: PartyScope, hosting: Hosting) {
@@ -136,7 +144,10 @@ export class ServerParty {
     return this.host.settlement.isBusy || this.reporter.isBusy;
   }
 
-  /** The reason why a step is still to be undone or reported, if an attempt has failed. */
+  /**
+   * Describes the failure of an `undo` or of `onOrphan`, while a side effect is still to be undone
+   * or reported.
+   */
   get unhandled(): string | undefined {
     const { hasUnhandled, hasUndo } = this.host.settlement;
     const error = this.#lastError;
@@ -190,6 +201,8 @@ export class ServerParty {
     const invitation = isResumed ? invitations.to(client?.session ?? "") : invitations.now()[0];
     if (invitation === undefined || client === undefined)
       return { reason: "Declined", why: "its params are invalid, or it was cancelled" };
+    // This process lacks the session's protocol version, so it can only abort the roles and report
+    // their side effects.
     if (invitation.outdated === true && isResumed) {
       declineOn(this.host, invitation);
       return undefined;
@@ -199,6 +212,8 @@ export class ServerParty {
     if (!sameValue({ ...participants }, expected) || pace !== undefined || digest !== before.digest)
       return { reason: "Rejected", why: "it does not match the client's greeting" };
     replica.update(withJoined);
+    // The session was cancelled while stalled, and its side effects are only to be reported. So
+    // abort without calling the application's `inputs` or `actions`.
     if (before.lastTry === "report") return this.#abort(invitation, CANCELLED_WHILE_STALLED);
     return this.#joinWithOptions(invitation, client).catch((error: unknown) =>
       this.#handleFailure(error, invitation),
@@ -293,7 +308,8 @@ export class ServerParty {
     replica.update(withCause(thrownCause(failure) ?? replica.draft.failures?.[0]?.cause));
     const hasCalledSave = this.id === SERVER && application.save !== "unused";
     const hasSaveFailed = hasCalledSave && failure instanceof Reported;
-    // Otherwise the clients learn of the failure only from the returned ending.
+    // An end record or a cancellation informs the clients. A failed `save` needs the returned
+    // ending even if there is an end record.
     const isKnownToClients = (hasEndRecord && !hasSaveFailed) || this.#cancelling.signal.aborted;
     if (!(failure instanceof Reported)) this.#report(failure, isKnownToClients);
     const ending = hasCalledSave
@@ -388,8 +404,8 @@ export class ServerParty {
   }
 
   /**
-   * Records in the manifest that a role has accepted (counted) a message. `service.history` is
-   * built from this tally.
+   * Records in the manifest which messages a role continued with at the end of a wait.
+   * `service.history` is built from this tally.
    */
   #storeCount(count: Count): void {
     const { replica, ledger } = this.#scope;
@@ -414,6 +430,8 @@ export class ServerParty {
     if (!application.isSaveInDoubt) return handler;
     const onError = (error: unknown): void => this.reporter.error(error, client);
     return (orphan) => {
+      // The saved result may rely on this action, so report it as an error if it has a side effect
+      // (`once`).
       if (application.isSaveInDoubt && (orphan.resumes || !this.#isRunningWithoutFailure()))
         return void (orphan.once && onError(saveInDoubtError(orphan)));
       return handler === undefined ? void reportOrphan(orphan, { onError }) : handler(orphan);

@@ -1,13 +1,15 @@
 /**
  * Connects the running roles to the session's stored inbox, to which any process can add answers.
- * It stores the prompts that the roles open, and delivers the stored answers to them. It runs only
- * in the process that holds the lease.
- * A prompt is identified by its `call`, the idempotency key of its action, and an answer by its
- * `ticket`. An *early* answer waits for its prompt to open. A *pending* one is matched to a prompt,
- * and awaits delivery. An answer that no prompt will take is marked *unused*, to be undone or
- * reported.
- * A *date* is an absolute time given in the protocol, as by `until`. A *deadline* is the time at
- * which a wait times out.
+ * It runs only in the process that holds the lease.
+ *
+ * A role opens a prompt when it needs a person's answer. This file stores the prompt under its
+ * `call`, the idempotency key of its action, and later delivers the stored answer, whose id is its
+ * `ticket`. An answer is *early* until its prompt opens, and then *pending* until it is delivered.
+ * One that no prompt will take is marked *unused*, to be undone or reported.
+ *
+ * The roles may run long after an answer was stored, so this file also holds back timeouts that the
+ * answer would have prevented. A *deadline* is the time at which a wait times out. A *date* is an
+ * absolute time given in the protocol, as by `until`.
  */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { Prompt } from "../../../dsl/application/prompt.ts";
@@ -66,6 +68,9 @@ const HOLD_SECONDS = 30;
 export class SessionPrompts {
   /** True if an answer has just been delivered, and its role has not run since. */
   isHandingOver = false;
+  /**
+   * Each role's position in its script, which shows whether it can still reach an answer's step.
+   */
   readonly positions: RolePositions;
   readonly #scope: RunScope;
   readonly #lateness: Lateness;
@@ -82,10 +87,17 @@ export class SessionPrompts {
   #heldDeadlines:
     | { readonly from: number; readonly to: number; readonly cancel: () => void }
     | undefined;
-  /** The step of the answer that was delivered last. */
+  /**
+   * The step of the answer that was delivered last. Its next answer waits while a role is still
+   * sending.
+   */
   #lastStep: string | undefined;
 
-  /** @param open returns the open prompts of the running roles */
+  /**
+   * @param lateness tracks the server's own delays, which extend deadlines. This constructor lets
+   * it look up when each prompt was stored
+   * @param open returns the open prompts of the running roles
+   */
   constructor(scope: RunScope, lateness: Lateness, open: () => readonly Prompt[]) {
     this.positions = new RolePositions(scope);
     this.#scope = scope;
@@ -139,7 +151,10 @@ export class SessionPrompts {
   /**
    * Synchronizes the inbox with the roles' prompts, and delivers pending answers. It closes each
    * stored prompt that the roles do not have open, so call it only after they have replayed.
-   * @param until answers that arrived after this time are not delivered yet
+   * @param activity the roles' current activity. Nothing is done while a role has just been woken
+   * (`advancing`)
+   * @param until the time of the roles' next timer. Answers that arrived after it are not delivered
+   * yet
    */
   update(activity: Activity, until: number): void {
     const { replica, context, events, off } = this.#scope;
@@ -169,13 +184,16 @@ export class SessionPrompts {
     const deliversOneAtATime =
       pending.length > 1 && Object.values(context.protocol?.scripts ?? {}).some(hasRace);
     const due = pending.slice(0, deliversOneAtATime ? 1 : undefined).toReversed();
-    // Deliver one answer per step at a time. It may complete the quorum, in which case the next
-    // finds its prompt closed and is reported.
+    // Deliver only the oldest answer of each step (`due` is reversed, so the map keeps that one).
+    // It may complete the quorum, in which case the next finds its prompt closed and is reported.
     for (const answer of new Map(due.map((each) => [each.step, each])).values())
       if (this.#lastStep !== answer.step || !isSending(activity)) this.#deliver(answer, live);
   }
 
-  /** Releases the timers that were held back while the roles processed an answer. */
+  /**
+   * Releases the deadlines that were held back while the roles processed an answer. It also notes
+   * the roles' positions, so that `#holdForEarlyAnswer` starts no new hold until a role has moved.
+   */
   release(): void {
     this.#heldDeadlines?.cancel();
     this.#heldDeadlines = undefined;
@@ -248,8 +266,9 @@ export class SessionPrompts {
 
   /**
    * Returns the tickets of branch answers that can no longer be delivered. Answering a branch's
-   * first message stores two answers: one for the choice, and one that follows it. The second is
-   * lost if the role has taken the first, but will not open the branch's prompt.
+   * first message stores two answers: one for the choice, and one for the message. After the role
+   * has taken the first, the second is undeliverable if the roles are idle, have passed its step,
+   * or are offering the choice again.
    */
   #unreachedBranchAnswers(activity: Activity): readonly string[] {
     const { draft } = this.#scope.replica;
@@ -408,7 +427,8 @@ function promptOpeningTimes(prompts: readonly StoredPrompt[]): ReadonlyMap<strin
 }
 
 /**
- * Returns true if the role's message has a date, or is an interrupt and so may race against a date.
+ * Returns true if the role's message at `path` has an `until` date, or has `interrupts`. Such a
+ * message opens one block of a race, and a date in another block may close it.
  */
 function mayHaveDate(script: Script, path: readonly string[]): boolean {
   return nodesAt(script, path)
@@ -422,10 +442,15 @@ function mayHaveDate(script: Script, path: readonly string[]): boolean {
  */
 function deadlineAfterStall({ id, deadline }: StoredPrompt, prompt: Prompt): number | undefined {
   const last = questionOf(prompt)?.env.timeline.stalls.periods.at(-1);
+  // `last[2]` is the end of the latest pause, and the prompt's id encodes when it was stored.
   if (deadline === undefined || last === undefined || last[2] < secondOf(id)) return deadline;
   return Math.max(deadline, (prompt.deadline ?? 0) / 1000);
 }
 
+/**
+ * Returns the dates that close a prompt: its own (`until`), and that of a `wait` that races against
+ * it (`rivalDate`).
+ */
 function datesOf(prompt: Prompt): Pick<StoredPrompt, "until" | "rivalDate"> {
   const question = questionOf(prompt);
   return {
@@ -434,6 +459,7 @@ function datesOf(prompt: Prompt): Pick<StoredPrompt, "until" | "rivalDate"> {
   };
 }
 
+/** Returns the prompt's loop iteration, or `undefined` outside a loop. */
 function turnOf({ context }: Prompt): number | undefined {
   const turn = fieldOf(context, "turn");
   return typeof turn === "number" ? turn : undefined;

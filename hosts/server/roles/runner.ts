@@ -43,6 +43,10 @@ import { SessionPrompts } from "./prompts.ts";
 import { RoleBacklog } from "./role-backlog.ts";
 import type { RunScope, SessionCopy } from "./run-scope.ts";
 
+/**
+ * The stage of a run. The roles are `playing`, winding down after being `cancelled`, or have
+ * `failed` to resume. The other stages follow their end at the time `at`: see `FinishedRoles`.
+ */
 type RunState =
   | { readonly stage: "playing" }
   | { readonly stage: "cancelled" }
@@ -54,12 +58,14 @@ type RunState =
     };
 
 export class RoleRunner {
-  /** The errors that have stalled steps in this run, by label. */
+  /** The errors thrown by steps that wait for `service.retry` in this run, by step label. */
   readonly thrownAt: Map<string, unknown> = new Map();
   readonly #scope: RunScope;
   readonly #application: ApplicationCalls;
+  /** Keeps the roles from acting or timing out while input for them is outstanding. */
   readonly #backlog: RoleBacklog;
   readonly #prompts: SessionPrompts;
+  /** The timeline and other state that all of the server's parties share. */
   readonly #shared: SharedRun;
   readonly #lead: ServerParty;
   readonly #parties: readonly ServerParty[];
@@ -191,6 +197,8 @@ export class RoleRunner {
       this.#parties.find(({ id }) => id === party)?.cancel({ reason: "Cancelled", why });
     this.#backlog.release();
     const { lateness } = this.#backlog;
+    // While a role works, keep a short timer running, whose delay reveals that the process was
+    // suspended.
     if (this.#parties.every(({ activity }) => activity === "idle")) lateness.stopProbing();
     else lateness.probe();
   }
@@ -316,6 +324,7 @@ export class RoleRunner {
     const { reporter, host } = this.#lead;
     const { onReceipt } = context.settings;
     if (client === undefined || (serverRoles.length > 0 && wasJoined !== true)) return;
+    // Report a client that has rejected a message although the server's roles completed.
     const rejection = lateRejection(events.ledger, client.session, host.hosting);
     if (rejection !== undefined) reporter.error(rejection, client, true);
     if (onReceipt === undefined) return;
@@ -451,6 +460,8 @@ export class RoleRunner {
         ),
     };
     if (!context.store.isDurable) return { rule, shared, settings: PRESETS.memory };
+    // In the last attempt after a crash loop, report an interrupted action instead of running it
+    // again for its `undo`, since it may have caused the crashes.
     const distrustsCutOff =
       before.lastTry !== undefined && (before.crashes ?? 0) >= CRASH_LOOP_THRESHOLD;
     return {
@@ -467,6 +478,7 @@ export class RoleRunner {
     const { replica, lease } = this.#scope;
     const endLateness = this.#backlog.lateness.begin();
     do {
+      // Force a write, which renews the lease or shows that it is lost.
       if (!lease.isValid) replica.touch();
       if (!(await replica.flushed()))
         throw new ProtocolError({

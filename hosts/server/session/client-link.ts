@@ -19,6 +19,7 @@ import type { StallStatus } from "../state/stall.ts";
 export interface ClientLinkOptions {
   readonly id: string;
   readonly time: TimeSource;
+  /** Tracks whether client messages may still be unread. All clients of the session share it. */
   readonly backlog: LinkBacklog;
   /** True if the client is resuming, and may have events from an earlier connection to send. */
   readonly isResumed: boolean;
@@ -70,6 +71,7 @@ export class ClientLink {
   /** The time of the client's latest message. */
   heardAt: number;
   readonly #options: ClientLinkOptions;
+  /** Numbers, resends and acknowledges events across this client's connections. */
   readonly #link: Link;
   #socket: WebSocket | undefined;
   #attachedAt = 0;
@@ -127,6 +129,7 @@ export class ClientLink {
     if (!this.#charge(isStored ? 0 : CONNECTION_COST)) return;
     socket.on("message", (bytes: Buffer) => this.#socket === socket && this.#receive(bytes));
     socket.on("close", (code) => {
+      // With this close code, the client says that it has received all events.
       if (code === FINISHED) onEnd({ reason: "Disconnected", why: "the client left" });
       if (this.#socket !== socket) return;
       this.#socket = undefined;
@@ -157,8 +160,8 @@ export class ClientLink {
         Object.values(others).reduce((sum, count) => sum + count, 0),
         [],
       );
-      // Reset the counts after a compaction, since the byte limit applies only to the events that
-      // are kept.
+      // The client's removed events still count as received. Reset the other counts, since the log
+      // is read from its start again and the byte limit applies only to the events that are kept.
       link.received = own;
       this.#processedEvents = 0;
       this.#chargedBytes = 0;
@@ -204,8 +207,8 @@ export class ClientLink {
   }
 
   /**
-   * Returns the status fields of an events frame. Stalls are sent as ages instead of times, since
-   * the client's clock may differ.
+   * Returns the status fields of an events frame. The times of stalls (pauses after a failed step)
+   * are sent as seconds before now, since the client's clock may differ.
    */
   #status(): Pick<Frame<"events">, "isOver" | "stall" | "isPaused" | "stallAges"> {
     const { last, isPaused, periods } = this.#stalls;

@@ -21,10 +21,11 @@ import type { Call, CallbackName } from "./unused-answers.ts";
 /** An inbox entry that can have a callback pending. Only an answer has a `ticket`. */
 type Item = StoredPrompt | StoredAnswer;
 
-const CALLBACK_SECONDS = 60;
-const UNDO_SECONDS = 600;
+const CALLBACK_TIMEOUT_SECONDS = 60;
+const UNDO_TIMEOUT_SECONDS = 600;
 
 export class InboxNotices {
+  /** Tracks the running callbacks, so that closing the host waits for them. */
   readonly callbacks = new Callbacks();
   readonly #copy: SessionCopy;
   readonly #unused: UnusedAnswers;
@@ -88,6 +89,7 @@ export class InboxNotices {
   async #attempt(item: Item, { failures }: Notice): Promise<void> {
     const { replica, context, onChange } = this.#copy;
     const { time, reporter, store } = context;
+    // The application function that was called last, to name it if it fails.
     const last: { name: CallbackName } = { name: "actions" };
     // Start no callback after the session has left memory, because another copy takes over.
     const call: Call = async (name, callback) =>
@@ -106,6 +108,7 @@ export class InboxNotices {
       next = { at, failures: failures + 1, ...("ticket" in item && { cause }) };
     }
     this.#runningCount -= 1;
+    // Only an in-memory session limits the attempts at an `undo`.
     const isLastAttempt = !store.isDurable && failures + 1 >= PRESETS.memory.undoAttempts;
     replica.update(
       holderChange(replica.draft, (inbox) => withNotice(inbox, item, next, isLastAttempt)),
@@ -119,7 +122,7 @@ export class InboxNotices {
     ...[name, callback]: Parameters<Call>
   ): Promise<unknown> {
     const { id, time, served } = this.#copy.context;
-    const seconds = name === "undo" ? UNDO_SECONDS : CALLBACK_SECONDS;
+    const seconds = name === "undo" ? UNDO_TIMEOUT_SECONDS : CALLBACK_TIMEOUT_SECONDS;
     const timeout = new AbortController();
     const { signal } = timeout;
     const late = new Promise((_, reject) =>

@@ -97,6 +97,7 @@ export class ServerSession {
     return estimateHeapBytes(this.#replica);
   }
 
+  /** The trackers of the session's running application functions, for which a shutdown waits. */
   get callbacks(): readonly Callbacks[] {
     const { notices, roles } = this.#driver;
     return [notices, ...(roles?.settlements ?? [])].map(({ callbacks }) => callbacks);
@@ -336,7 +337,10 @@ export class ServerSession {
     return this.#driver.until(({ residency }) => residency !== "leaving");
   }
 
-  /** Runs the driver, and resolves when any work that is due has begun. */
+  /**
+   * Takes a step of the state machine, which begins any work that is due, and resolves when its
+   * changes are stored.
+   */
   async attend(): Promise<boolean> {
     await this.#driver.stepped();
     return this.#replica.flushed();
@@ -417,6 +421,7 @@ export class ServerSession {
         if (obstacle.kind === "stalled") return nextWorkTime(report.stored, context) > deadline;
         return obstacle.kind === "open";
       }, deadline);
+      // Give clients that are connected to other processes time to learn of the session's end.
       const deliveredAt = Math.min(
         deliveredTime(this.manifest, context),
         deadline + CALLBACK_WAIT_SECONDS,
@@ -451,6 +456,7 @@ export class ServerSession {
       else this.#end(SHUTDOWN);
     } else if (driver.residency === "resident") {
       driver.residency = "closing";
+      // Let no further `once` action start.
       driver.roles?.settlements.forEach((each) => each.hold());
       driver.onChange();
     }

@@ -1,8 +1,9 @@
 /**
  * Manages the connections of a session's clients to this process. Each client has a *seat* in the
  * stored manifest, where this file records whether it is online, so that every process can tell. A
- * *room* is a session of several clients. An *ending* is the reason why a session or a seat has
- * ended, and a *refusal* is the frame that tells a client so.
+ * connection that is silent for `RESUME_SECONDS` is closed. A *room* is a session of several
+ * clients. An *ending* is the reason why a session or a seat has ended, and a *refusal* is the
+ * frame that tells a client so.
  */
 import type { WebSocket } from "ws";
 import { present } from "../../../dsl/support/defined-fields.ts";
@@ -80,6 +81,8 @@ export class SessionClients {
     const { manifest } = replica;
     const seat = manifest.seats.find((each) => each.token === token);
     if (seat === undefined) return refuse(socket, this.#options.refusal() ?? SEAT_LOST);
+    // A client of a stored session that has an ending first gets its events. `update` then refuses
+    // it.
     const refusal = context.store.isDurable ? undefined : this.#options.refusal();
     if (refusal !== undefined) return refuse(socket, refusal);
     if (socket.readyState !== socket.OPEN) return this.#markAway(seat.id);
@@ -174,7 +177,10 @@ export class SessionClients {
     this.#markAway(id);
   }
 
-  /** Records that a client that has not finished is offline, from now or from `awayAt`. */
+  /**
+   * Records that a client is offline, from now or from `awayAt`. Does nothing once the client has
+   * finished, or the session's last callback has returned (`reportedAt`).
+   */
   #markAway(id: string, awayAt = this.#options.context.time.epoch()): void {
     const { replica } = this.#options;
     const seat = replica.draft.seats.find((each) => each.id === id);

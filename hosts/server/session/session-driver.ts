@@ -65,6 +65,7 @@ export class SessionDriver implements SessionCopy {
   readonly notices: InboxNotices;
   /** The running roles. Set only while this process runs them. */
   roles: RoleRunner | undefined;
+  /** Runs the roles in the `AsyncLocalStorage` context of the call that woke the session. */
   readonly callerContext = new CallerContext();
   /**
    * Where this copy is: in use (`resident`), shutting down (`closing`), making its last write
@@ -236,6 +237,8 @@ export class SessionDriver implements SessionCopy {
       replica.update((latest) =>
         latest === draft ? manifest : transition(latest, report, context, now).manifest,
       );
+      // Erase the server's key for the session's encrypted messages, so that they cannot be
+      // decrypted later.
       if (phaseOf(manifest) === "ended") void replica.secrets.erasable.erase(SEALING_SECRET);
       this.#step = "none";
       this.#wakeAt(wakeAt, now);
@@ -255,6 +258,7 @@ export class SessionDriver implements SessionCopy {
     if (this.residency !== "resident") return;
     this.events.catchUp();
     if (!this.lease.isValid) return;
+    // Fire the timers that came due while the lease was not valid.
     this.lease.runDeferred();
     this.roles?.exchange();
   }

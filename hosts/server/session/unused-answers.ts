@@ -64,9 +64,9 @@ export class UnusedAnswers {
   /** Undoes or reports an unused answer. Rejects if that must be retried. */
   async settle(answer: StoredAnswer, call: Call): Promise<void> {
     const { context, replica } = this.#copy;
-    // If this process lacks the session's version, the current version's `undo` runs. It may get
-    // only an answer that was refused as late, since only that was validated against the current
-    // version.
+    // If this process lacks the protocol version that the session runs, the current version's
+    // `undo` runs. It may get only an answer that was refused as late, since only that was
+    // validated against the current version.
     const fitsUndoSchema =
       context.protocol !== undefined || isRefused(replica.manifest, answer.ticket);
     const shouldUndo = fitsUndoSchema && fateOfUnused(answer) === "undo";
@@ -95,7 +95,10 @@ export class UnusedAnswers {
     return printable(key === undefined ? session : `${session} (key ${JSON.stringify(key)})`);
   }
 
-  /** Returns true if the contract or the step's last prompt shows that the step is `once`. */
+  /**
+   * Returns true if the choreography itself or the step's last prompt shows that the step is
+   * `once`. This needs no call of the application's `actions`.
+   */
   #isKnownOnce(slot: Slot): boolean {
     const { context, replica } = this.#copy;
     const script = (context.protocol ?? context.served).scripts[slot.role];
@@ -135,7 +138,8 @@ export class UnusedAnswers {
 
   /**
    * Calls the step's `undo` with the answer. Resolves with false if there is no `undo` that can
-   * take it.
+   * take it. One that is written in the choreography (`isInline`) cannot if the session never
+   * began, or if it reads a value that only a running role has (`MissingValue`).
    */
   async #undo(
     answer: StoredAnswer,

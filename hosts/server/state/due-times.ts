@@ -105,6 +105,7 @@ export function conclusionTime(manifest: Manifest, { store, seconds }: Terms): n
   // An in-memory session with clients sets no such time, because concluding it would also close
   // their connections.
   if (!store.isDurable && manifest.seats.length > 0) return Infinity;
+  // The session's first event has not arrived yet.
   if (phase === "opening") return activeAt + (room === undefined ? OPEN_SECONDS : RESUME_SECONDS);
   if (!manifest.isDone) return Infinity;
   const unfinished = manifest.seats.filter((seat) => !hasFinished(seat));
@@ -119,6 +120,8 @@ export function conclusionTime(manifest: Manifest, { store, seconds }: Terms): n
     const silence = Math.min(room?.duration ?? Infinity, seconds.retention);
     return Math.min(Math.max(activeAt, ...goneAt), activeAt + silence) + RESUME_SECONDS;
   }
+  // No client has a step left, but some have not finished. Wait while one is online or may still
+  // reconnect, for at most `FINISH_SECONDS`.
   const lastAway = Math.max(...unfinished.map(({ awayAt = Infinity }) => awayAt));
   const graceSeconds = manifest.isAborted === true ? 0 : RESUME_SECONDS;
   return Math.min(lastAway + graceSeconds, overAt + FINISH_SECONDS);

@@ -5,7 +5,9 @@
  *
  * A *slot* is one step of one party's role, `call` identifies a prompt, and a *ticket* identifies
  * an answer. An answer is *early* until its prompt opens, then *pending* until the role takes it.
- * If no role will, it is *unused*, and has a `notice` until it has been undone or reported.
+ * If no role will, it is *unused*, and has a `notice` (a scheduled callback) until it has been
+ * undone or reported. An unused answer is *late* if its step got no other answer. Only a late one
+ * may be undone, since a second answer may describe the same side effect as the first.
  */
 import { isInTime } from "../../../runtime/interpreter/dates.ts";
 import { fateOfUnused } from "../../../runtime/session/undo/unused-answer.ts";
@@ -31,14 +33,17 @@ export interface Reply {
   readonly step: string;
   readonly slots: readonly Slot[];
   /**
-   * The hash of the answering user's id. Empty for a user without an identity, as in a request
-   * without a login.
+   * The hash of the answering user's id. It is `""` for a user without an identity, as in a request
+   * without a login, and `undefined` if the call names no user.
    */
   readonly owner: string | undefined;
+  /** The id that the stored answer gets. A repeat with the same `key` has the same ticket. */
   readonly ticket: string;
   /** The caller's idempotency key, such as a webhook's event id. */
   readonly key: string | undefined;
+  /** The id of the one prompt for which the reply is meant, if the caller names one. */
   readonly promptId: string | undefined;
+  /** The loop iteration for which the reply is meant, if the caller names one. */
   readonly turn: number | undefined;
 }
 
@@ -235,11 +240,15 @@ export function targetOf(
   const isPrecedingChoice = (slot: Slot): boolean =>
     mayChoose({ key, promptId }) && slots.some((each) => leadsTo(slot, each));
   const choices = inTurn.filter(isPrecedingChoice);
+  // Prefer the step's own prompts to those of a choice that leads to it.
   const open = own.length > 0 ? own : choices;
   const [first] = open;
   const asked = inbox.asked.filter((last) => slots.some(isAt(last)));
   const isRepeated = first?.isRepeated === true || (own.length === 0 && asked.length > 0);
   if (promptId !== undefined) {
+    // An id that matches no open prompt is late only if it can be that of an earlier prompt for
+    // this step. It cannot be if the step has had no prompt, if its first is still open, or if the
+    // id is another open prompt's.
     const isInvalidPromptId =
       (asked.length === 0 && !inbox.asked.some(isPrecedingChoice)) ||
       (first !== undefined && !isRepeated) ||
@@ -250,6 +259,7 @@ export function targetOf(
   if (open.length > 1) return "unnamed";
   const isIterationPast = asked.some((last) => (last.turn ?? 0) >= (turn ?? Infinity));
   if (first === undefined && isIterationPast) return lateOr("closed");
+  // With no prompt open, a reply with a key waits at its slot as an early answer.
   if (key !== undefined) return first ?? (hasRoom(inbox) ? (slots[0] ?? "closed") : "full");
   if (first === undefined) return "closed";
   return isRepeated && turn === undefined ? "unnamed" : first;

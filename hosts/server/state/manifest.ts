@@ -33,20 +33,23 @@ export interface Manifest {
   readonly order?: number | undefined;
   /** The roles played by the party `"server"`. */
   readonly serverRoles: readonly string[];
+  /** Set if `service.start` created the session, instead of a client. */
   readonly start?: Start | undefined;
+  /** Absent until the session has had a prompt or an answer. */
   readonly inbox?: Inbox | undefined;
   /** The session's reassignments, oldest first. */
   readonly reassignments?: readonly Reassignment[] | undefined;
   readonly departures?: readonly Departure[] | undefined;
   /**
-   * A tally of the messages that the server's roles have accepted (counted), for `service.history`.
-   * Absent if an earlier release wrote the manifest.
+   * A tally of the messages with which the server's roles continued after each wait, for
+   * `service.history`. Absent if an earlier release wrote the manifest.
    */
   readonly stepCounts?: readonly StepCount[] | undefined;
   /** The serialized result of the server's roles, if it is kept. */
   readonly result?: string | undefined;
   /** True if the server's roles have completed, as opposed to aborted. */
   readonly isCompleted?: boolean | undefined;
+  /** The error with which the session failed. Its users may see it. */
   readonly error?: StoredError | undefined;
   /** The message of the application error that failed the session. Only the operator may see it. */
   readonly cause?: string | undefined;
@@ -54,6 +57,7 @@ export interface Manifest {
   readonly sealingKey?: string | undefined;
   /** One entry for each client of the session. */
   readonly seats: readonly Seat[];
+  /** Set if the session waits for several clients before it begins. */
   readonly room?: Room | undefined;
   /**
    * The session's id on the ledger. It is set when a room is complete, or otherwise with the
@@ -111,7 +115,8 @@ export interface Manifest {
   /** The periods in which the roles were runnable, but no process ran them. */
   readonly outages?: readonly Outage[] | undefined;
   /**
-   * True if the roles were working at the last write, so they may have begun a side effect since.
+   * True if the roles had not ended and were working at the last write, so they may have begun a
+   * side effect since. Unlike `isWorking`, it ignores work after their end and inbox callbacks.
    */
   readonly isBusy?: boolean | undefined;
   /** True if a `once` action or `save` may have begun on the server. */
@@ -303,6 +308,7 @@ export interface Route {
   readonly until?: number | undefined;
 }
 
+/** An answer in the inbox. `at` is the time at which it arrived. */
 export interface StoredAnswer extends Slot, UnusedAnswer {
   /**
    * Identifies the answer: a hash of its user, step and key. Without a key it is random, and only
@@ -390,6 +396,7 @@ export interface Seat {
   /** A hash of the client's resumption token. */
   readonly token: string;
   readonly roles: readonly string[];
+  /** The client's public signing key. */
   readonly key: string;
   readonly sealingKey?: string | undefined;
   /** A hash of the user's id. Absent for an anonymous user. */
@@ -411,7 +418,10 @@ export interface Seat {
   readonly formerTokens?: readonly string[] | undefined;
   /** The serialized user, if the server has a store. */
   readonly user?: string | undefined;
-  /** True if the client stores its session in a folder, and so can resume after a restart. */
+  /**
+   * True if the client stores its session on its own side (in its `folder` option), and so can
+   * resume after a restart.
+   */
   readonly isDurable: boolean;
   /** The steps for which the client passes an `undo`, as stated in its greeting. */
   readonly passedUndos?: readonly string[] | undefined;
@@ -422,6 +432,7 @@ export interface Seat {
    * connection keeps pushing it into the future, in case its process dies.
    */
   readonly awayAt?: number | undefined;
+  /** True once the client's roles have ended. */
   readonly isDone?: boolean | undefined;
   /** The time at which the client's last role aborted, if all of them have. */
   readonly abortedAt?: number | undefined;
@@ -457,12 +468,13 @@ interface Lease {
   readonly holder: string;
   readonly until: number;
   /**
-   * A random name for the opening of the store under which the lease was taken. In a store that
-   * only one process can use, a lease from an earlier opening is void.
+   * A random id that the store gets each time it is opened, as it was when the lease was taken. In
+   * a store that only one process can use, a lease with an earlier id is void.
    */
   readonly opening: string;
 }
 
+/** A step at which a role is waiting for other parties' messages or for a deadline. */
 export interface Wait {
   readonly step: string;
   /** The ids of the awaited parties. */

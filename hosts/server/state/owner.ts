@@ -132,6 +132,8 @@ function plainOwnership(user: unknown): Ownership {
     const scopes = given.map(identifierOf);
     const isUnreadable = (value: unknown, at: number): boolean =>
       isRecord(value) && !canIdentify(scopes[at]?.name);
+    // A scope that cannot be read leaves the user anonymous, since ignoring it could merge users of
+    // different tenants.
     if (!canIdentify(name) || given.some(isUnreadable)) return ANONYMOUS;
     const names = scopes.map((scope) => scope.name);
     const text = canonicalText(names.some(canIdentify) ? [name, ...names] : name);
@@ -170,6 +172,7 @@ export function isPlainData(user: unknown): boolean {
 
 /**
  * Serializes a user for storage.
+ * @param name describes the user in the error message
  * @throws ProtocolError `InvalidInput` unless the user is a small amount of plain data, apart from
  * its ids
  */

@@ -15,8 +15,8 @@ export interface Report {
   /** The state of the roles. Absent while this process does not run them. */
   readonly roles: RolesReport | undefined;
   /**
-   * `resident` normally, `closing` during a shutdown, and `leaving` while the session is unloaded
-   * after its last write.
+   * `resident` normally, `closing` during a shutdown, and `leaving` while the last write before
+   * unloading the session is under way.
    */
   readonly residency: "resident" | "closing" | "leaving";
   /** The manifest as stored, without the pending changes. */
@@ -25,7 +25,10 @@ export interface Report {
    * The replica's state: `dirty` if it has changes to write, and `busy` during a read or a write.
    */
   readonly replica: "clean" | "dirty" | "busy";
-  /** The time at which this copy's lease expires. Absent until its claim is stored or assumed. */
+  /**
+   * The time at which this copy's lease expires. Absent until it has stored its claim to the lease,
+   * or runs the roles on the assumption that this write will succeed.
+   */
   readonly leaseEnd: number | undefined;
   readonly clients: ClientsReport;
   /** True while a service call or a client's greeting is using the session. */
@@ -37,8 +40,8 @@ export interface Report {
 export interface ClientsReport {
   readonly isConnected: boolean;
   /**
-   * The state of the clients' incoming messages. `polling` means that only the sockets' buffers are
-   * left to read.
+   * The state of the clients' incoming messages: `read` if none is in flight, `unread` if a client
+   * may have more events, and `polling` during a last, brief check of the sockets.
    */
   readonly backlog: "read" | "polling" | "unread";
   /** The time of the latest message from a client. */
@@ -49,7 +52,7 @@ export interface ClientsReport {
 
 export type RolesReport = PlayingRoles | FailedRoles | FinishedRoles;
 
-interface Effects {
+interface SideEffectStatus {
   /** True if stopping now would interrupt a side effect or a callback. */
   readonly isActing: boolean;
   /** True if a `once` action or `save` has begun. */
@@ -57,15 +60,15 @@ interface Effects {
 }
 
 /** The report of roles that are running. */
-export interface PlayingRoles extends Effects {
+export interface PlayingRoles extends SideEffectStatus {
   /**
    * The stage of running roles. It is `saving` while a stored session's `save` is pending, during
    * which they cannot be cancelled, and `cancelled` while they wind down after a cancellation.
    */
   readonly stage: "playing" | "saving" | "cancelled";
   /**
-   * The roles' activity. It is also `held` while the manifest or the log has input that they have
-   * yet to take.
+   * The activity of the busiest role. It is `held` (waiting for the host) instead of `idle` while
+   * the manifest or the log has input that the roles have yet to take.
    */
   readonly activity: Activity;
   readonly waits: readonly Wait[];
@@ -91,6 +94,7 @@ export interface PlayingRoles extends Effects {
         readonly isStalled: boolean;
       }
     | undefined;
+  /** The periods during which failed steps stalled the session. They extend its deadlines. */
   readonly stallPeriods?: readonly StallPeriod[];
   /**
    * True if the party `"server"` has completed its roles, even if family members that the server
@@ -100,7 +104,7 @@ export interface PlayingRoles extends Effects {
 }
 
 /** The report of roles that could not be resumed. */
-export interface FailedRoles extends Effects {
+export interface FailedRoles extends SideEffectStatus {
   readonly stage: "failed";
   readonly cause: string;
   /** The manifest as it was before the failed attempt. */
@@ -108,7 +112,7 @@ export interface FailedRoles extends Effects {
 }
 
 /** The report of roles that have ended. */
-export interface FinishedRoles extends Effects {
+export interface FinishedRoles extends SideEffectStatus {
   /**
    * The stage of finished roles. It is `concluding` while the receipt and the last callbacks are in
    * progress.

@@ -26,6 +26,10 @@ import type { FailedRoles, PlayingRoles } from "./report.ts";
  * crashes again.
  */
 const SUSPECT_CRASHES = CRASH_LOOP_THRESHOLD - 1;
+/**
+ * The backoff policy that staggers suspects. Its jitter gives 5 to 10 seconds, from which
+ * `withTakeover` subtracts 5.
+ */
 const STAGGER_SECONDS = { first: 10, max: 10 };
 /** How long after a failed attempt a reconnecting client may trigger the next. */
 const RECONNECT_RETRY_SECONDS = 5;
@@ -69,7 +73,7 @@ export function storedStall(manifest: Manifest): Stall | undefined {
 
 /** The stall information that clients need to extend their deadlines. */
 export interface StallStatus {
-  /** `now` during a stall, or else the time at which the last one ended. */
+  /** `"now"` during a stall, or else the time at which the last one ended. */
   readonly last?: "now" | number | undefined;
   readonly isPaused: boolean;
   readonly periods: readonly StallPeriod[];
@@ -212,6 +216,7 @@ export function withTakeover(manifest: Manifest, now: number): Manifest {
   if (manifest.isWorking !== true || manifest.isOpened !== true) return withAttemptBegun(manifest);
   const { session = "", lastTry, running = [] } = manifest;
   const crashes = (manifest.crashes ?? 0) + 1;
+  // The last attempt to undo a cancelled session has crashed, so only report its side effects.
   if (lastTry === "undo") return withAttemptBegun({ ...manifest, crashes, lastTry: "report" });
   if (crashes < SUSPECT_CRASHES) return withAttemptBegun({ ...manifest, crashes });
   const pause =
@@ -299,8 +304,10 @@ export function needsVersion(manifest: Manifest): boolean {
 }
 
 /**
- * For a process that lacks the session's version: returns true if the client that sent this
- * greeting should keep its session, and try again after the next deployment.
+ * For a process that lacks the session's protocol version: returns true if the client that sent
+ * this greeting should keep its session, and try again after the next deployment. In the greeting,
+ * `isOutdated` means that the client lacks the version too, and `isLeaving` that it only reports
+ * that its run is over.
  */
 export function awaitsVersion(
   manifest: Manifest,
