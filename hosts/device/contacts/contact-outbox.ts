@@ -34,8 +34,12 @@ import {
 } from "./retransmission.ts";
 
 interface OutboxOptions extends ContactsContext {
+  /** The receiver's card: its signed name, keys and inbox URL. */
   readonly to: Card;
-  /** The session's id, parties and encryption key, signed by the device that started it. */
+  /**
+   * The session's id, parties and encryption key, signed by the device that started it. It is
+   * attached to the first message, which is then the receiver's *invitation*.
+   */
   readonly charter: Charter;
   /** The session's events in ledger order. This is a live array that grows with the ledger. */
   readonly events: readonly SignedEvent[];
@@ -92,7 +96,7 @@ export class ContactOutbox {
   #retransmissions = new Set<number>();
   /**
    * The request for missing events that is waiting to be sent. With `compares`, it also says how
-   * many events this device has sent.
+   * many events this device has sent, so that a receiver with fewer asks for the rest.
    */
   #request: { readonly compares: boolean } | undefined;
   /** The number of the receiver's events that this device had when it last sent a request. */
@@ -151,8 +155,9 @@ export class ContactOutbox {
 
   /**
    * The number of leading events that need no further delivery and may be dropped from the ledger.
-   * It is `Infinity` if the unsent events span more than `WINDOW + 2` segments of an unbounded
-   * loop, so that an unreachable receiver cannot make the ledger grow forever.
+   * An unbounded loop runs as a chain of sessions (*segments*), of which the ledger keeps about the
+   * last `WINDOW`. If the unsent events span more than `WINDOW + 2` segments, the result is
+   * `Infinity`, so that an unreachable receiver cannot make the ledger grow forever.
    */
   get delivered(): number {
     const { events, device } = this.#options;
@@ -189,8 +194,9 @@ export class ContactOutbox {
   }
 
   /**
-   * Recovers from messages that a relay may have lost, by retransmitting unconfirmed events and
-   * asking the receiver to compare counts.
+   * Recovers from messages that a relay may have lost, by asking the receiver to compare event
+   * counts. Aborts are retransmitted unasked. A receiver that has never sent a request also gets a
+   * few of the events that followed its own last one.
    */
   resynchronise(): void {
     const { events, to } = this.#options;
@@ -214,7 +220,11 @@ export class ContactOutbox {
     this.#resume();
   }
 
-  /** Asks the receiver for the events that this device lacks, if any. */
+  /**
+   * Asks the receiver for the events that this device lacks, if any.
+   * @param compares also sends this device's count of sent events, so that the receiver can notice
+   * a loss
+   */
   request(compares: boolean = false): void {
     this.#request = { compares: compares || this.#request?.compares === true };
     this.#receivedAtLastRequest = this.#countFromReceiver();
@@ -320,6 +330,7 @@ export class ContactOutbox {
     if (this.#hasNewEvents()) {
       await this.#sendBatch(logs).catch(noteRefusal);
       if (refusals.length === 0) return;
+      // The inbox has no space for the batch, but an abort alone may still fit.
       this.#retransmit(abortPositions(this.#options.events));
     }
     while (this.#retransmissions.size > 0) {
@@ -344,8 +355,8 @@ export class ContactOutbox {
   async #sendRetransmission(logs: LogClient): Promise<void> {
     const { events, isAborted } = this.#options;
     const [at = 0] = this.#retransmissions;
-    // Do not retransmit the opening of an aborted session. A receiver that lacks the opening
-    // ignores the abort, and would then run the session.
+    // Do not retransmit the first event (the opening) of an aborted session. A receiver that lacks
+    // the opening ignores the abort, and would then run the session.
     const event = at === 0 && isAborted?.() === true ? undefined : events[at];
     if (event !== undefined) await this.#sendEvents(logs, [event.bytes], at);
     this.#retransmissions.delete(at);
@@ -382,6 +393,7 @@ export class ContactOutbox {
   }
 
   #append(logs: LogClient, message: Uint8Array): Promise<void> {
+    // An inbox URL ends in `-<inbox id>-<MAC>`.
     const channel = inboxChannel(this.#options.to.inbox.split("-").at(-2) ?? "");
     return logs.append(channel, message, "until-truncated");
   }

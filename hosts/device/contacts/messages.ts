@@ -1,9 +1,11 @@
 /**
- * Encodes and encrypts the messages that contacts send to each other's inboxes. Events are
- * encrypted under the session's key, which travels in the *charter*.
+ * Encodes and encrypts the messages that contacts (devices of different accounts) send to each
+ * other's inboxes at a relay. Events are encrypted under the session's key, which travels in the
+ * *charter*.
  *
- * The session's starter signs the charter. Every sender seals it to a receiver that it has not
- * heard from, since a third party's events can arrive before the starter's.
+ * The device that starts the session (the *starter*) signs the charter. Every sender encrypts it to
+ * a receiver that it has not heard from, since a third party's events can arrive before the
+ * starter's.
  */
 import * as v from "valibot";
 import type { RandomBytes } from "../../../dsl/model/action.ts";
@@ -25,7 +27,9 @@ import { parseCard } from "./card.ts";
  */
 export interface Charter {
   readonly session: string;
-  /** The parties' cards, with the starter's first. */
+  /**
+   * The parties' cards (each a device's signed name, keys and inbox URL), with the starter's first.
+   */
   readonly cards: readonly string[];
   readonly key: Uint8Array;
   readonly signature: Uint8Array;
@@ -33,13 +37,15 @@ export interface Charter {
 
 /** One inbox message, with its contents still encrypted. */
 export interface Message {
-  /** The hash that identifies the session: see `tagOf`. */
+  /** The hash of the session's id, in hex. */
   readonly tag: string;
   /**
    * The charter, encrypted to the receiver. Absent if the sender expects the receiver to have it.
    */
   readonly charter?: Uint8Array | undefined;
+  /** The list of signed events, encrypted under the session's key. */
   readonly events: Uint8Array;
+  /** An `EventRequest`, encrypted under the session's key. */
   readonly request?: Uint8Array | undefined;
   /** The whole encoded message, as received. */
   readonly bytes: Uint8Array;

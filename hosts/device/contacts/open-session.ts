@@ -33,12 +33,14 @@ export class OpenSession {
    * confirmed it.
    */
   readonly #abortConfirmed = new Map<Card, boolean>();
+  /** Called when the session stops being open, because it was archived or discarded. */
   readonly #onArchived: () => void;
   #cancelTimer: (() => void) | undefined;
   /** True while `#archiveWhenDone` is waiting, so that `update` starts no second one. */
   #isArchiveCheckRunning = false;
   /**
-   * True while the session must stay open because some side effects are not yet undone or reported.
+   * True while the session must stay open because some side effects of its actions are not yet
+   * undone, or reported to `onOrphan`.
    */
   #awaitsCleanup = false;
   /**
@@ -122,6 +124,7 @@ export class OpenSession {
         this.#hasEventFrom(to) &&
         this.#mustStayOpenFor(to)
       ) {
+        // Ask the party once to confirm the abort, so that this device can archive the session.
         this.#abortConfirmed.set(to, false);
         outbox.request(true);
       }
@@ -286,9 +289,10 @@ export class OpenSession {
   }
 
   /**
-   * Waits for the running roles, and archives the session if it is over and no party needs it, or
-   * if it is over or unanswered and has been idle too long. Otherwise it sets a timer to check
-   * again.
+   * Waits for the running roles, and then archives the session or sets a timer to check again. A
+   * session that is over is archived as soon as no party needs it. One that is over or was never
+   * joined is archived in any case `ARCHIVE_AFTER_SECONDS` after this device's last event, or after
+   * the invitation.
    */
   async #archiveWhenDone(): Promise<void> {
     const { time, device, onError } = this.#context;

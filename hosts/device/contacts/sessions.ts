@@ -64,6 +64,7 @@ export class Sessions {
     for (const tag of files.openTags()) {
       try {
         if (files.has("archive", tag)) {
+          // The session was archived, but its open file was left behind.
           files.removeOpen(tag);
           continue;
         }
@@ -162,8 +163,11 @@ export class Sessions {
   #deliver(message: Message): boolean {
     const stored = this.find(message.tag);
     if (this.#newerFiles.has(message.tag)) throw this.#newerFiles.get(message.tag);
+    // A session whose file failed to load is known too. Drop its messages, so that none creates it
+    // anew.
     if (stored === undefined) return this.#options.files.has("open", message.tag);
     const events = eventsIn(message, stored.charter);
+    // An event that this device signed but does not have shows that it was restored from a backup.
     if (events.some((event) => stored.hasForgotten(event)))
       this.open.get(stored.tag)?.abandon(RESTORED);
     stored.receive(events);
@@ -206,6 +210,7 @@ export class Sessions {
     });
     const events = eventsIn(message, charter);
     const [opening] = events;
+    // The first event must belong to this session and come from its starter, whose card is first.
     if (opening?.session !== charter.session || opening.author !== stored.cards[0]?.id) return;
     if (
       !stored.cards.some(
@@ -213,8 +218,11 @@ export class Sessions {
       )
     )
       return;
+    // This device took part before it was restored from a backup, so joining could sign a step
+    // twice.
     if (events.some((event) => stored.hasForgotten(event))) return;
     stored.receive([opening]);
+    // Ignore the invitation if the ledger has refused that event.
     if (stored.party.session === undefined) return;
     const session = this.add(stored);
     try {
@@ -225,6 +233,10 @@ export class Sessions {
     }
   }
 
+  /**
+   * Archives the oldest sessions that this device has not joined, once their number or total size
+   * exceeds the limits.
+   */
   #archiveExcessInvitations(): void {
     const { limits } = this.#options;
     let bytes = 0;

@@ -191,11 +191,14 @@ export class KeyStore {
       try {
         commitKeyChange(files, folder, record, new Map(own.map(reseal)));
       } catch (error) {
+        // After the commit point the new key is in force, so continue despite the error.
         if (!isKeyChangeCommitted(files, folder)) throw error;
       }
     });
     this.#key = key;
     this.#mayHavePendingKeyChange = true;
+    // An empty operation suffices, since `#withFolder` first moves the re-encrypted files into
+    // place.
     this.#withFolder(
       `${folder} has the new passphrase, but its files could not all be replaced yet`,
       () => undefined,
@@ -231,6 +234,7 @@ export class KeyStore {
       this.#remove(name);
       this.save(name, secret);
     };
+    // Register the operations for append-only secrets, which `textLogsOf` finds through `save`.
     textLogs.set(save, {
       append: (...parts) => this.#append(...parts),
       written: this.#files.written,
@@ -290,6 +294,7 @@ export class KeyStore {
   #writeFile(write: Write, name: string, sealed: Uint8Array): void {
     const { folder, random } = this.#options;
     const file = secretFileName(name);
+    // A random suffix keeps the temporary files of concurrent processes apart.
     const writer = `.${toHex(random(8))}`;
     this.#logSizes.delete(name);
     this.#withFolder(`cannot save ${name} in ${folder}`, () =>

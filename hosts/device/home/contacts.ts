@@ -161,6 +161,10 @@ export class Contacts {
     );
   }
 
+  /**
+   * Starts a session with contacts. Invalid arguments throw at once, and later failures reject the
+   * returned run.
+   */
   start<Params, Who extends Participants, Inputs, Result, Input, Actions>(
     protocol: Protocol<Params, Who, Inputs, Result, Input, Actions>,
     starting: Starting<GivenParams<Params, Input>, Who, Inputs, Result, Actions>,
@@ -210,6 +214,8 @@ export class Contacts {
     );
     const { agent, stored } = opened;
     const run = agent.join({ protocol, session, from: device.id, roles: [] }, joining);
+    // `join` writes the session's first event synchronously. If that failed, no session exists to
+    // keep.
     if (stored.party.session === undefined) this.#openDevice.reporting(() => opened.discard());
     return this.#starts.follow({ agent, scripts: protocol.scripts, run });
   }
@@ -266,6 +272,7 @@ export class Contacts {
     for (const session of this.#sessions.open.values()) listener(session);
   }
 
+  /** Returns the ledger of an open or archived session with contacts, by the session's id. */
   ledgerOf(session: string): Ledger | undefined {
     return this.#isActive ? this.#sessions.find(tagOf(session))?.party.ledger : undefined;
   }
@@ -319,6 +326,10 @@ export class Contacts {
     }
   }
 
+  /**
+   * Starts reading this device's inbox at the relay `url`. `shared` is the account's own
+   * connection, if it leads to that relay.
+   */
   #startInboxReader(url: string, shared: InboxReader["shared"]): InboxReader {
     return new InboxReader({
       ...this.#context,

@@ -1,10 +1,12 @@
 /**
  * Acts on the outcome of a recovery session (an *attempt*). A recovery changes the membership
- * without a vote, so each member must adopt the new constitution by itself.
+ * without a vote, so each member must adopt the new constitution (membership configuration) by
+ * itself. The *roster* is a member's constitution together with the earlier ones.
  *
- * An attempt *commits* once enough guardians have *dealt*, that is, handed their shares to the new
- * devices. This member then adopts it, or tells the user why it cannot. If the attempt fails, a
- * guardian undoes its provisional *admission* of the new devices to its roster.
+ * One guardian, the *sponsor*, starts an attempt, and the account's existing devices take part in
+ * the role `owner`. The attempt *commits* once enough guardians have *dealt*, that is, handed their
+ * shares to the new devices. This member then adopts it, or tells the user why it cannot. If the
+ * attempt fails, a guardian undoes its provisional *admission* of the new devices to its roster.
  *
  * The attempt's *base* is the constitution that it started from. Guardians sign an *endorsement*
  * that names the base, for the members that took no part. A member has *diverged* if its own
@@ -194,6 +196,7 @@ export class RecoveryOutcomes {
       );
   }
 
+  /** Returns the reconciler's work list: the step, if any, that `stepOf` gives for each attempt. */
   async #due(stepOf: (attempt: Attempt) => Promise<DueWork["run"]>): Promise<readonly DueWork[]> {
     const work: DueWork[] = [];
     for (const attempt of this.#context.recoveries.sessions.all()) {
@@ -216,6 +219,7 @@ export class RecoveryOutcomes {
     if (!recoveries.isCommitted(attempt)) return this.#dueRollback(attempt);
     const { constitution } = ledger.state;
     const { add, remove } = attempt.params;
+    // A new device that is already a voter, or was removed since, leaves nothing to adopt.
     if (
       add.some((one) =>
         idsOf([...constitution.voters, ...constitution.former]).includes(one.device),
@@ -231,6 +235,8 @@ export class RecoveryOutcomes {
     const base = this.#knownBase(attempt);
     if (base === undefined) return undefined;
     const isGuardian = guardiansOf(ledger).includes(device.id);
+    // The attempt's owners are the voters that the sponsor knew. If they differ from this member's
+    // voters, the two disagree about the membership.
     const wereAllVotersInvited = isSameSet(
       membersOf(attempt.participants, "owner"),
       idsOf(constitution.voters),
@@ -288,6 +294,10 @@ export class RecoveryOutcomes {
       .toSorted((a, b) => b.height - a.height)[0];
   }
 
+  /**
+   * Asks the user to confirm the recovery, and adopts it unless the membership has changed while
+   * the user decided.
+   */
   async #askUserThenAdopt(attempt: Attempt, base: Constitution): Promise<void> {
     const { recoveries, signal, ledger } = this.#context;
     const isWanted = await confirmRecovery(this.#context, attempt.id, recoveries.request(attempt), {
@@ -322,6 +332,7 @@ export class RecoveryOutcomes {
     return (this.#outcomes.get(id) ?? "rolledBack") !== "rolledBack";
   }
 
+  /** Records the outcome and passes the roster to `onRoster`, at most once for each outcome. */
   #changeRoster(attempt: Attempt, outcome: "adopted" | "rolledBack", roster: AccountRoster): void {
     const isDone = this.#hasFinalOutcome(attempt) || this.#outcomes.get(attempt.id) === outcome;
     if (isDone || this.#context.signal.aborted) return;

@@ -1,7 +1,10 @@
 /**
  * This device's data keys, the symmetric keys that encrypt the account's data. Each is *announced*
- * in a `NewDataKey` note, and *escrowed*: encrypted to a threshold key that guardians can recover.
- * A data key is *current* until a device is removed or that threshold key is replaced.
+ * in a `NewDataKey` record on the ledger, and *escrowed*: encrypted to a threshold key that
+ * guardians can recover. An announcement names the key's *generation*, the period between two
+ * removals of a device. A data key is *current* until a device is removed or that threshold key is
+ * replaced.
+ *
  * The keys are stored locally as well as on the ledger, because removing a device can retract its
  * records.
  */
@@ -44,10 +47,11 @@ interface Handover {
 const announcements = list(record({ id: text(), generation: text() }));
 const handover = record<Handover>({ keys: list(bytes(32)), current: announcements });
 
-const INTERIM = "interim ";
-const FILE = "data-keys";
+/** The prefix that marks an interim key's `generation` in its announcement. */
+const INTERIM_PREFIX = "interim ";
+const KEYS_FILE = "data-keys";
 const stored = record({ version: oneOf(2), keys: list(bytes(32)) });
-const HANDED_FILE = "data-keys-handed";
+const ANNOUNCEMENTS_FILE = "data-keys-handed";
 const storedHanded = record({ version: oneOf(2), current: announcements });
 const damaged = {
   what: "this device's data keys are damaged",
@@ -76,11 +80,13 @@ export class DataKeys {
   async all(): Promise<readonly DataKey[]> {
     if (this.#keys !== undefined) return this.#keys;
     const { erasable } = this.#context.device;
-    const file = await loadValues(erasable, FILE, stored, damaged);
+    const file = await loadValues(erasable, KEYS_FILE, stored, damaged);
     // Ignore a damaged file of announcements, since the ledger has them too.
     const handed =
       file &&
-      (await loadValues(erasable, HANDED_FILE, storedHanded, damaged).catch(() => undefined));
+      (await loadValues(erasable, ANNOUNCEMENTS_FILE, storedHanded, damaged).catch(
+        () => undefined,
+      ));
     this.#inviterAnnouncements = handed?.current ?? [];
     return (this.#keys ??= file?.keys.map(withKeyId) ?? []);
   }
@@ -98,7 +104,7 @@ export class DataKeys {
   /** Returns the key's kind, or `undefined` if the ledger lacks the key's announcement. */
   kindOf({ id }: DataKey): KeyKind | undefined {
     const announced = readRecords(this.#context, "NewDataKey").find((one) => one.id === id);
-    return announced && (announced.generation.startsWith(INTERIM) ? "interim" : "regular");
+    return announced && (announced.generation.startsWith(INTERIM_PREFIX) ? "interim" : "regular");
   }
 
   /**
@@ -179,7 +185,7 @@ export class DataKeys {
     const { former } = this.#context.ledger.state.constitution;
     const removed = former.filter((one) => one.kind === "device").map(({ id }) => id);
     const hash = toHex(labelled("aura/data-key/generation/v1", ...removed.toSorted()));
-    return kind === "interim" ? INTERIM + hash : hash;
+    return kind === "interim" ? INTERIM_PREFIX + hash : hash;
   }
 }
 
@@ -191,11 +197,11 @@ export async function saveHandover(device: Device, encoded: Uint8Array): Promise
   const handed: Handover = reading.value;
   const { keys, current } = handed;
   await saveDataKeys(device, keys);
-  await device.erasable.save(HANDED_FILE, encode({ version: 2, current }));
+  await device.erasable.save(ANNOUNCEMENTS_FILE, encode({ version: 2, current }));
 }
 
 async function saveDataKeys(device: Device, keys: readonly Uint8Array[]): Promise<void> {
-  await device.erasable.save(FILE, encode({ version: 2, keys }));
+  await device.erasable.save(KEYS_FILE, encode({ version: 2, keys }));
 }
 
 function withKeyId(key: Uint8Array): DataKey {

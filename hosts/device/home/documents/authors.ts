@@ -35,7 +35,7 @@ export interface AuthorsOptions {
  * Epochs to wait for a removal's votes after seeing its fence. If they do not arrive, the fence
  * comes from a fork of the account.
  */
-const VOTES_WAIT = 15;
+const VOTES_WAIT_EPOCHS = 15;
 
 /**
  * Returns true if a device has moved all valid changes out of this data key's log. Devices that
@@ -46,6 +46,10 @@ export function isRetired({ account }: OpenDevice, key: DataKey): boolean {
   return notes.some(({ id }) => id === key.id);
 }
 
+/**
+ * Tracks the fences and unknown authors that one reader of a log has passed, and judges each
+ * message by them.
+ */
 export class LogAuthors {
   /** The epoch until which to wait for the votes on a removal that a fence has revealed. */
   pausedUntil: number = -Infinity;
@@ -137,7 +141,7 @@ export class LogAuthors {
       const tag = fenceTag(key, id);
       for (let at = TAG_BYTES; at < message.length; at += TAG_BYTES) {
         if (!equalBytes(message.subarray(at, at + TAG_BYTES), tag)) continue;
-        if (!this.#hasSeenFence(id)) this.pausedUntil = open.time.epoch() + VOTES_WAIT;
+        if (!this.#hasSeenFence(id)) this.pausedUntil = open.time.epoch() + VOTES_WAIT_EPOCHS;
         this.#fencedBeforeCursor.add(id);
       }
     }

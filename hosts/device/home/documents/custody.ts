@@ -1,7 +1,7 @@
 /**
  * Connects document sync to the account's operations and status. Syncing starts only when the
- * device has a copy of the documents, has left a relay or gets a `Repo`, so an account without
- * documents pays nothing for it.
+ * device has a copy of the documents, has left a relay or gets an Automerge `Repo`, so an account
+ * without documents pays nothing for it.
  */
 import { ProtocolError } from "../../../../dsl/errors/errors.ts";
 import { present } from "../../../../dsl/support/defined-fields.ts";
@@ -20,7 +20,7 @@ import { DocumentSync } from "./sync.ts";
 import { uncopiedRelays } from "./uncopied-relays.ts";
 
 /** Epochs for which an edit must stay unsent before it appears in the account's status. */
-const SHOW_AFTER = 2;
+const SHOW_UNSENT_AFTER_EPOCHS = 2;
 /**
  * The subject of the pending entry for documents that may remain at a relay that the account has
  * left.
@@ -117,6 +117,8 @@ export class DocumentCustody {
     if (sync === undefined) return;
     await sync.editors?.collect();
     const refusal = sync.stepNow();
+    // Stop if the relay refuses the changes, or if nothing is unsent and the wait for a missing
+    // data key has timed out.
     const cannotSend = (): boolean =>
       refusal() !== undefined ||
       (!sync.keys.isComplete && !sync.keys.isAwaited && sync.library.unsent().length === 0);
@@ -189,7 +191,7 @@ export class DocumentCustody {
 
   /**
    * Derives the pending entry and `isAtRisk` from the state of the sync loop. An unsent edit is
-   * shown only after `SHOW_AFTER`, so that ordinary typing does not change the status.
+   * shown only after a delay, so that ordinary typing does not change the status.
    */
   #updateStatus(sync: DocumentSync): void {
     const { library, logs, former, keys, obstacles, error } = sync;
@@ -198,9 +200,11 @@ export class DocumentCustody {
     const now = this.#open.time.epoch();
     const hasUnsent = library.unsent().length > 0;
     const cannotReadLogs = !obstacles.mayRead && library.documents.size > 0;
-    const isEvicting = logs.current?.isEvictedByOther === true;
-    const isAtRisk = isEvicting || (hasUnsent && logs.mayHaveLost) || cannotReadLogs;
-    this.#showAt = hasUnsent ? (this.#showAt ?? now + SHOW_AFTER) : undefined;
+    const isOtherDeviceEvicting = logs.current?.isEvictedByOther === true;
+    // Acknowledged changes may be missing from the relay if another device is rewriting the log to
+    // free quota, if the relay has lost messages, or if this device cannot read the logs to check.
+    const isAtRisk = isOtherDeviceEvicting || (hasUnsent && logs.mayHaveLost) || cannotReadLogs;
+    this.#showAt = hasUnsent ? (this.#showAt ?? now + SHOW_UNSENT_AFTER_EPOCHS) : undefined;
     const isUnsentTooLong = now >= (this.#showAt ?? Infinity);
     if (hasUnsent && !isUnsentTooLong) sync.alarm.set(this.#showAt);
     const isFormerRelaySilent =

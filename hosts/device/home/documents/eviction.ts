@@ -5,8 +5,8 @@
  *
  * A log is handled one *segment* at a time, a page of messages that the relay can delete. The
  * segment's changes are posted again at the end of the current log, using the relay's *headroom* (a
- * small allowance above the quota), and only then is the segment deleted. No change is ever missing
- * from the relay, so an eviction can stop at any point, and any device can restart it.
+ * temporary allowance above the quota), and only then is the segment deleted. No change is ever
+ * missing from the relay, so an eviction can stop at any point, and any device can restart it.
  */
 import { ProtocolError } from "../../../../dsl/errors/errors.ts";
 import { getOrMake } from "../../../../runtime/get-or-make.ts";
@@ -56,7 +56,11 @@ export class Eviction {
     this.#interruptionsAtStart = options.current.interruptions;
   }
 
-  /** Rewrites the logs. Returns true if it has rewritten all of them. */
+  /**
+   * Rewrites the logs, and returns true if it has rewritten all of them. Two empty batches enclose
+   * the work: `remaining: EVICTING` makes the other devices stop posting, and the last one lets
+   * them resume and gives them the log's new size.
+   */
   async run(): Promise<boolean> {
     const { current, old } = this.#options;
     await this.#post({ parts: [], remaining: EVICTING });
@@ -121,7 +125,9 @@ export class Eviction {
   async #repostAndDelete(log: DocumentLog, segment: Segment): Promise<boolean> {
     const { current, isKeyKept } = this.#options;
     const liveParts = partsIn(segment).filter(({ id }) => !this.#isRemoved(id));
+    // Keep a segment with part of an upload that another device may still complete.
     if (log === current && [...segment.uploads].some(({ isOpen }) => isOpen)) return false;
+    // Move changes out of an old log only if a recovery could decrypt them in the current one.
     if (log !== current && liveParts.length > 0 && !(this.#isKeyRecoverable ||= isKeyKept()))
       return false;
     const heads = new Map<string, string[]>();

@@ -21,7 +21,8 @@ const MAX_PARTS = 1000;
  * build on one of them.
  */
 const RECENT_HASHES = 16;
-const MAX_UNCONFIRMED = 256;
+/** Bounds `#awaitingBaseAtRelay`. Beyond it, the oldest parts are forgotten. */
+const MAX_AWAITING_BASE = 256;
 
 export class PartHistory {
   /** The document's parts in dependency order. */
@@ -33,6 +34,7 @@ export class PartHistory {
   detached: Part[] = [];
   /** The estimated size of `parts` in bytes. */
   size = 0;
+  /** Hashes of the latest changes in `parts`, on which no other builds. */
   #heads = new Set<string>();
   /**
    * Hashes of the changes that this history is known to contain. A change in the middle of a part
@@ -55,6 +57,10 @@ export class PartHistory {
     return [...this.#heads];
   }
 
+  /**
+   * True if the document was deleted from the account. Its history is then a *tombstone*, a special
+   * whole part.
+   */
   get isRemoved(): boolean {
     return isTombstone(this.parts[0]);
   }
@@ -73,6 +79,7 @@ export class PartHistory {
     return this.#posted.size < this.parts.length;
   }
 
+  /** The heads of the document as far as the relay has it. */
   get postedHeads(): readonly string[] {
     return this.hasUnsent ? headsOf(this.parts.filter((one) => this.#posted.has(one))) : this.heads;
   }
@@ -122,7 +129,7 @@ export class PartHistory {
 
   /** Records that the relay's current log has this part. */
   confirm(part: Part): void {
-    this.#awaitingBaseAtRelay = [...this.#awaitingBaseAtRelay.slice(-MAX_UNCONFIRMED), part];
+    this.#awaitingBaseAtRelay = [...this.#awaitingBaseAtRelay.slice(-MAX_AWAITING_BASE), part];
     this.#confirmWaiting();
   }
 

@@ -19,9 +19,9 @@ import type { OpenDevice } from "../lifecycle.ts";
  * Epochs to wait for a data key that the ledger mentions and this device lacks, before continuing
  * without it.
  */
-const KEY_WAIT = 30;
+const MISSING_KEY_WAIT_EPOCHS = 30;
 /** Epochs that a device without any data key waits for one, before it generates an interim key. */
-const FIRST_KEY_WAIT = 5;
+const FIRST_KEY_WAIT_EPOCHS = 5;
 
 export class KeyRing {
   /** The data keys that this device has, as last loaded. */
@@ -41,6 +41,7 @@ export class KeyRing {
   #expectsMoreKeys = true;
   /** The number of data keys that the ledger had announced when the keys were last loaded. */
   #announcedCount = 0;
+  /** The epoch in which the wait for the missing keys began, or was last restarted. */
   #missingSince = -Infinity;
   /** The epoch of the next attempt to generate an interim key. */
   #interimAt: number | undefined;
@@ -71,15 +72,15 @@ export class KeyRing {
 
   /**
    * True while the device should wait for a data key: the ledger has announced one since the last
-   * load, or one has been missing for less than `KEY_WAIT`. In the second case, reading this
-   * schedules a wake-up for the end of the wait.
+   * load, or one has been missing for less than `MISSING_KEY_WAIT_EPOCHS`. In the second case,
+   * reading this schedules a wake-up for the end of the wait.
    */
   get isAwaited(): boolean {
     // The last load may predate an announcement, as when a new device reads the whole ledger and
     // its own empty log at once.
     if (readRecords(partsOf(this.#open.account), "NewDataKey").length > this.#announcedCount)
       return true;
-    const due = this.#missingSince + KEY_WAIT;
+    const due = this.#missingSince + MISSING_KEY_WAIT_EPOCHS;
     if (this.#missingIds === "" || this.#open.time.epoch() >= due) return false;
     this.#wake(due);
     return true;
@@ -93,8 +94,8 @@ export class KeyRing {
   requireOne(): void {
     const { account, time } = this.#open;
     if (this.all.length > 0 || this.currentIds.length === 0) return;
-    if (time.epoch() >= (this.#interimAt ??= time.epoch() + FIRST_KEY_WAIT)) {
-      this.#interimAt = time.epoch() + KEY_WAIT;
+    if (time.epoch() >= (this.#interimAt ??= time.epoch() + FIRST_KEY_WAIT_EPOCHS)) {
+      this.#interimAt = time.epoch() + MISSING_KEY_WAIT_EPOCHS;
       // Ignore a failure, since the account already reports a full disk or a restored folder.
       partsOf(account)
         .rewrap.currentKey()
@@ -147,6 +148,8 @@ export class KeyRing {
         dueSharing(context, keyset) !== undefined,
     );
     const missing = [...new Set([...heldByOthers, ...escrowed].map(({ id }) => id))].join();
+    // Restart the wait while a resharing is awaited and when it ends, since opening the escrows
+    // only begins then.
     if (this.#expectsMoreKeys && heldByOthers.length === 0) this.#missingSince = time.epoch();
     this.#expectsMoreKeys = heldByOthers.length > 0 || awaitsResharing;
     this.holders = voters.filter(
@@ -183,8 +186,9 @@ export async function availableKeys(
 ): Promise<Pick<KeyRing, "all" | "isComplete">> {
   const changes = new Notifier();
   const { time } = open;
+  // Ignore timed wake-ups, since the wait below has its own deadline.
   const ring = new KeyRing(open, (epoch) => epoch ?? changes.notify());
-  const deadline = { time, epoch: time.epoch() + KEY_WAIT + 1 };
+  const deadline = { time, epoch: time.epoch() + MISSING_KEY_WAIT_EPOCHS + 1 };
   const mayStopWaiting = (): boolean => ring.isComplete || open.isClosed;
   await waitUntil(mayStopWaiting, { watch: changes.watch, deadline, signal });
   ring.close();

@@ -39,6 +39,8 @@ export class DocumentLibrary {
     for (const { added, posted, positions } of records) {
       for (const { from, document } of added)
         this.#update(document.id, (one) => one.add(document.part, from === "repo" && !isDamaged));
+      // A lost record may have held parts, so trust neither the posted heads nor the read
+      // positions. The logs are then read again from their start.
       if (isDamaged) continue;
       for (const [id, heads] of Object.entries(posted))
         this.#update(id, (one) => one.setPosted(heads));
@@ -84,7 +86,10 @@ export class DocumentLibrary {
     return document.part.isWhole ? this.#history(document.id).parts[0] : document.part;
   }
 
-  /** Holds a snapshot from the `Repo` until `compact` applies it. */
+  /**
+   * Holds a snapshot (one compressed part that replaces many) from the application's Automerge
+   * `Repo`, until `compact` applies it.
+   */
   offer({ id, part }: DocumentPart): void {
     this.#update(id, (one) => one.offer(part));
   }
@@ -149,6 +154,8 @@ export class DocumentLibrary {
         from: origin,
         document: { id, part },
       });
+      // Label attached parts as `repo` whatever their source, so that loading appends them without
+      // checking their base.
       return { added: [...parts.map(from("repo")), ...detached.map(from("relay"))], posted: {} };
     });
     const posted = this.#postedHeadsById(positions === undefined ? [] : this.documents.keys());
@@ -179,7 +186,10 @@ export class DocumentLibrary {
   }
 }
 
-/** Returns the positions with each log reset to its start, keeping the fences that were seen. */
+/**
+ * Returns the positions with each log reset to its start, keeping the fences (markers of a device's
+ * removal) that were seen.
+ */
 export function rewindPositions({ logs, current }: Positions): Positions {
   const starts = Object.entries(logs).map(
     ([id, { fenced }]) => [id, { cursor: "", bytes: 0, fenced }] as const,

@@ -1,8 +1,13 @@
 /**
  * Reads and writes one document log: the encrypted messages that the relay stores for one data key.
- * Devices append to it, and delete superseded messages. A device posts a *batch* of *parts* (chunks
- * of Automerge changes) as one *upload*, cut into signed *pieces* of one message each. Reading
- * verifies each piece's author, reassembles the batches, and passes on their parts.
+ * A device posts a *batch* of *parts* (chunks of Automerge changes) as one *upload*, cut into
+ * signed *pieces* of one message each. Reading verifies each piece's author, reassembles the
+ * batches, and passes on their parts.
+ *
+ * Devices also delete superseded messages. Readers that are already past those would not notice, so
+ * the deleting device then posts a batch whose `remaining` is the log's new size. The special value
+ * `EVICTING` instead announces an *eviction*, a rewrite of the log in place to free quota, which
+ * lasts until the next batch with `remaining`.
  */
 import type { ProtocolError } from "../../../../dsl/errors/errors.ts";
 import { equalBytes } from "../../../../runtime/crypto/hash.ts";
@@ -26,6 +31,7 @@ import { segmentsOf } from "./segments.ts";
 import type { Segment } from "./segments.ts";
 
 export interface DocumentLogOptions extends AuthorsOptions {
+  /** The client for the relay's log service. */
   readonly logs: LogClient;
   /** Schedules a call of `read`, at once or in the given epoch. */
   readonly wake: (epoch?: number) => void;
@@ -42,7 +48,9 @@ export interface LogReader {
   readonly onPart: (document: DocumentPart) => void;
 }
 
+/** This device's latest upload, tracked until it has been read back from the relay. */
 interface OwnUpload {
+  /** The id that all pieces of the upload carry. */
   readonly upload: string;
   /**
    * The pieces that were posted and not yet read back. They are recognised by their bytes, which
@@ -56,6 +64,10 @@ interface OwnUpload {
 export class DocumentLog {
   readonly key: DataKey;
   readonly logs: LogClient;
+  /**
+   * The relay's token for the position up to which pages have been applied. Empty at the log's
+   * start.
+   */
   cursor: string;
   /** The size of the log up to the cursor. */
   bytes: number;
@@ -66,18 +78,18 @@ export class DocumentLog {
   /** The ids of new documents that some device has announced it will post. */
   readonly announced: Set<string> = new Set();
   /**
-   * Parts by removed or unknown authors, which stay unapplied until the user decides. See
-   * `UnverifiedChanges`.
+   * Parts by removed or unknown authors, which stay unapplied until the user accepts or discards
+   * them.
    */
   unverified: DocumentPart[] = [];
   /**
    * True if this log has held unverified changes, so that other devices may be asking their users
-   * about them.
+   * about them. Once they are resolved here, the uploader deletes them from the relay and clears
+   * this flag.
    */
   hadUnverified = false;
   /**
-   * True while another device is rewriting the log in place to free quota (an *eviction*). See
-   * `EVICTING`.
+   * True while another device's eviction is in progress, during which this device posts nothing.
    */
   isEvictedByOther = false;
   /**
@@ -97,6 +109,7 @@ export class DocumentLog {
   readonly #pages: LogPage[] = [];
   readonly #progress = new Notifier();
   readonly #stop: readonly (() => void)[];
+  /** Reassembles the uploads of valid authors from their pieces. */
   #assembly = new Assembly();
   #isAtEnd = false;
   /**
@@ -215,6 +228,8 @@ export class DocumentLog {
   /**
    * Posts a batch, and returns true if it was read back whole. The relay's acknowledgements alone
    * would not show that readers can reassemble it.
+   * @param budget `headroom` lets the batch exceed the quota, for a post that allows other messages
+   * to be deleted
    * @throws ProtocolError `Storage` over the quota
    */
   post(batch: Batch, budget?: Budget): Promise<boolean> {
@@ -331,6 +346,8 @@ export class DocumentLog {
     if (authors.readFence(message)) return undefined;
     const opened = this.#decryptPiece(message);
     this.bytes += storedSize(message);
+    // The author of a message in a newer format cannot be checked. After a fence it may be a
+    // removed device, which must not be able to block deletion or raise an error.
     if (opened.kind === "newer" && !authors.isBehindFence) {
       this.#hasSkippedNewerFormat = true;
       if (authors.fenced.length === 0)
@@ -373,6 +390,7 @@ export class DocumentLog {
       this.close();
       this.#options.wake();
     }
+    // Adopt the size that the batch announces after a deletion.
     if (this.unverified.length === 0)
       this.bytes = Math.min(this.bytes, batch.remaining ?? Infinity);
     return batch;

@@ -18,7 +18,9 @@ import { DocumentLog } from "./log.ts";
 interface LogsOptions {
   readonly open: OpenDevice;
   readonly library: DocumentLibrary;
+  /** Schedules an iteration of the sync loop, at once or in the given epoch. */
   readonly wake: (epoch?: number) => void;
+  /** Called whenever a page of messages arrives, as a sign of progress. */
   readonly onPage: () => void;
 }
 
@@ -33,7 +35,8 @@ export class DocumentLogs {
   current: DocumentLog | undefined;
   /**
    * True when the device has started a *survey*: it has marked all its changes as not posted, and
-   * reads the log to learn which of them the relay has. The uploader clears it.
+   * reads the log to learn which of them the relay has. The uploader clears it when it schedules
+   * the next post.
    */
   isSurveying = false;
   /**
@@ -51,6 +54,9 @@ export class DocumentLogs {
   readonly #openDevice: OpenDevice;
   readonly #library: DocumentLibrary;
   readonly #logs = new Map<string, DocumentLog>();
+  /**
+   * The id of the key whose log is written to. It keeps its last value while `current` is absent.
+   */
   #currentId: string;
   /** True once some log has had a change by another device. */
   #hasSeenOtherAuthor = false;
@@ -125,7 +131,12 @@ export class DocumentLogs {
       : undefined;
   }
 
-  /** Opens the logs of new keys or of a new relay, and applies the pages that have arrived. */
+  /**
+   * Chooses the current log, opens the logs of new keys or of a new relay, and applies the pages
+   * that have arrived.
+   * @param currentIds the ids of the keys that may encrypt now. The smallest is chosen, so that
+   * devices that rotated at once agree.
+   */
   update(keys: readonly DataKey[], currentIds: readonly string[]): void {
     const [id] = keys
       .map((key) => key.id)
@@ -150,9 +161,11 @@ export class DocumentLogs {
   }
 
   /**
-   * Rewrites the logs in place with `Eviction`, and returns true if it finished. If it does not
-   * finish, or the device crashes, each log is read again from its start: a cursor past the deleted
-   * messages would show neither the log's size nor that a removed document's tombstone is missing.
+   * Frees quota by rewriting the logs in place (an *eviction*), and returns true if it finished. If
+   * it does not finish, or the device crashes, each log is read again from its start: a cursor past
+   * the deleted messages would show neither the log's size nor that a removed document's tombstone
+   * is missing.
+   * @param isKeyKept returns true if a recovery would obtain the current data key
    */
   async evict(current: DocumentLog, isKeyKept: () => boolean): Promise<boolean> {
     const open = this.#openDevice;

@@ -26,14 +26,14 @@ import { Uploader } from "./uploader.ts";
  * Epochs between two attempts to save on a full disk, and between two saves that would only move a
  * cursor.
  */
-const SAVE_INTERVAL = 5;
+const SAVE_INTERVAL_EPOCHS = 5;
 /**
- * Seconds after the start within which the first connection is expected. This wait and the next two
- * use the platform's clock, not epochs.
+ * Seconds after the start within which the first connection is expected. Until then, the device
+ * does not count as offline.
  */
-const CONNECT_WAIT = 3;
+const CONNECT_WAIT_SECONDS = 3;
 /** Seconds without a page from the relay after which `whileProgressing` stops waiting. */
-const STALL_WAIT = 60;
+const STALL_WAIT_SECONDS = 60;
 /** The longest time that closing waits for the last changes to upload. */
 const CLOSE_WAIT_MS = 3000;
 
@@ -58,6 +58,10 @@ export class DocumentSync {
   /** The readers of the relays that the account has left. */
   readonly former: FormerLogs;
   readonly uploader: Uploader;
+  /**
+   * Detects the conditions under which this device cannot sync at all, such as its removal or a
+   * relay without logs.
+   */
   readonly obstacles: Obstacles;
   /** The timer that runs the next iteration of the sync loop. */
   readonly alarm: Alarm;
@@ -65,6 +69,7 @@ export class DocumentSync {
   readonly steps: Notifier = new Notifier();
   /** The application's `Repo`s. Absent if it has none. */
   editors: Editors | undefined;
+  /** The first error in saving the library since the last successful save. */
   diskError: ProtocolError | undefined;
   isClosed = false;
   readonly #open: OpenDevice;
@@ -130,6 +135,7 @@ export class DocumentSync {
     return this.obstacles.error ?? this.diskError ?? this.logs.outdated;
   }
 
+  /** The most serious error that currently affects syncing, for the account's status. */
   get error(): ProtocolError | undefined {
     return this.lastingError ?? this.uploader.error ?? this.#unverified.error ?? this.former.error;
   }
@@ -197,7 +203,7 @@ export class DocumentSync {
       signal?.aborted === true ||
       this.obstacles.error !== undefined ||
       this.#isOffline ||
-      this.#seconds >= Math.max(start, this.#lastPageAt) + STALL_WAIT;
+      this.#seconds >= Math.max(start, this.#lastPageAt) + STALL_WAIT_SECONDS;
     // Poll every second, since nothing notifies of a lost connection.
     while (!mayStopWaiting()) {
       const deadline = { time, epoch: time.epoch() + 1 };
@@ -226,7 +232,8 @@ export class DocumentSync {
 
   get #isOffline(): boolean {
     return (
-      this.#open.relay?.isConnected() !== true && this.#seconds >= this.#startedAt + CONNECT_WAIT
+      this.#open.relay?.isConnected() !== true &&
+      this.#seconds >= this.#startedAt + CONNECT_WAIT_SECONDS
     );
   }
 
@@ -249,6 +256,8 @@ export class DocumentSync {
       library.documents.size === 0 ||
       (logs.isCurrent && !logs.keepsOld && library.unsent().length === 0);
     const hasKeys = keys.isComplete && keys.all.length > 0;
+    // Forget the former relays that have been read completely, once their documents are on disk
+    // here.
     if (!library.hasUnsaved && hasKeys && logs.knowsMembers)
       this.#tryWriting(() => former.forgetRead(isSent));
     this.uploader.update();
@@ -257,7 +266,7 @@ export class DocumentSync {
 
   /**
    * Writes new changes to disk at once. A save that would only move a cursor, or that follows a
-   * disk error, waits for `SAVE_INTERVAL`.
+   * disk error, waits for `SAVE_INTERVAL_EPOCHS`.
    */
   #save(): void {
     const { library } = this;
@@ -271,7 +280,7 @@ export class DocumentSync {
     if (!library.hasUnsaved && havePositionsChanged !== true) return;
     const isUrgent = library.hasUnsaved && this.diskError === undefined;
     if (!isUrgent && now < this.#nextSave) return this.alarm.set(this.#nextSave);
-    this.#nextSave = now + SAVE_INTERVAL;
+    this.#nextSave = now + SAVE_INTERVAL_EPOCHS;
     const error = this.#tryWriting(() => library.save(positions));
     this.diskError = error && (this.diskError ?? error);
   }
@@ -283,7 +292,7 @@ export class DocumentSync {
       return undefined;
     } catch (error) {
       if (!(error instanceof ProtocolError) || error.code !== "Storage") throw error;
-      this.alarm.set(this.#open.time.epoch() + SAVE_INTERVAL);
+      this.alarm.set(this.#open.time.epoch() + SAVE_INTERVAL_EPOCHS);
       return error;
     }
   }

@@ -1,7 +1,8 @@
 /**
  * Posts the document changes that the relay lacks. The relay has one log for each data key. Changes
  * go to the *current* key's log, and the *old* logs are those of the other keys. A key's *escrow*
- * is the copy of it that a recovery can decrypt.
+ * is the copy of it that a recovery can decrypt. Escrows reach the relay through `storedSets`, the
+ * account's records that the relay keeps without expiry, under the same quota.
  *
  * To stay within the relay's quota, this also deletes superseded messages in four ways:
  * - A *rewrite* posts every document whole, and deletes everything before that.
@@ -51,7 +52,7 @@ const STAGGER_EPOCHS = 2;
  * The most epochs that this device waits for another one's upload after a survey, or for the next
  * message of another's eviction.
  */
-const MAX_HOLD = 60;
+const MAX_PEER_WAIT_EPOCHS = 60;
 
 export interface UploaderOptions {
   readonly open: OpenDevice;
@@ -73,6 +74,7 @@ export class Uploader {
   /** The number of upload tasks that have ended, with or without success. */
   finished = 0;
   readonly #options: UploaderOptions;
+  /** The epoch before which no task starts, because of a backoff or the delay after a survey. */
   #notBefore = -Infinity;
   #failures = 0;
   /**
@@ -87,7 +89,7 @@ export class Uploader {
    */
   #sizeAtEviction = Infinity;
   #failedEvictions = 0;
-  #stopWatching: (() => void) | undefined;
+  #stopAwaitingReconnect: (() => void) | undefined;
   /**
    * True if the detached parts (changes whose predecessors this device lacks) must be posted again.
    * The library does not track which of them the relay has, so all are posted after a survey.
@@ -120,7 +122,7 @@ export class Uploader {
     }
     if (this.isBusy || log === undefined || !this.#mayPost(log)) return;
     if (log.isEvictedByOther) {
-      const waitsUntil = log.lastForeignAt + MAX_HOLD;
+      const waitsUntil = log.lastForeignAt + MAX_PEER_WAIT_EPOCHS;
       return open.time.epoch() < waitsUntil ? wake(waitsUntil) : logs.readAgain();
     }
     this.#delayAfterSurvey(log);
@@ -167,18 +169,18 @@ export class Uploader {
       const { voters } = open.ledger.state.constitution;
       const online = onlineMembers(partsOf(open.account));
       const rank = voters.filter(({ id }) => id < open.device.id && online.includes(id)).length;
-      this.#surveyDelay = { end: now + MAX_HOLD, pieces: log.foreignPieces };
+      this.#surveyDelay = { end: now + MAX_PEER_WAIT_EPOCHS, pieces: log.foreignPieces };
       this.#notBefore = now + 1 + STAGGER_EPOCHS * rank;
       for (const id of unsent)
         if (library.documents.get(id)?.postedHeads.length !== 0) reconcile(id);
     }
     this.#mustRepostDetached ||= logs.isSurveying && this.#detachedParts().length > 0;
     logs.isSurveying = false;
-    const hold = this.#surveyDelay;
-    if (hold === undefined || now < this.#notBefore) return;
-    const isOtherPosting = !log.isBetweenUploads && log.foreignPieces > hold.pieces;
-    hold.pieces = log.foreignPieces;
-    if (isOtherPosting && now < hold.end) this.#notBefore = now + STAGGER_EPOCHS;
+    const delay = this.#surveyDelay;
+    if (delay === undefined || now < this.#notBefore) return;
+    const isOtherPosting = !log.isBetweenUploads && log.foreignPieces > delay.pieces;
+    delay.pieces = log.foreignPieces;
+    if (isOtherPosting && now < delay.end) this.#notBefore = now + STAGGER_EPOCHS;
     else this.#surveyDelay = undefined;
   }
 
@@ -191,6 +193,8 @@ export class Uploader {
       return async () => (await this.#postUnsent(log)) && this.#rewriteIfBloated(log);
     if (open.isClosed) return undefined;
     if (this.#mustRepostDetached) return () => this.#postDetached(log);
+    // Changes by a removed or unknown author have been accepted or discarded here. Delete them from
+    // the log, so that other devices stop asking their users.
     if (log.hadUnverified && this.#mayTruncate(log)) return () => this.#rewrite(log);
     const old = logs.old.find(({ bytes, isFullyApplied }) => bytes > 0 && isFullyApplied);
     if (old !== undefined && this.#mayRetire()) return () => this.#retireOldLog(old, log);
@@ -231,10 +235,10 @@ export class Uploader {
   async #postUnsent(log: DocumentLog): Promise<boolean> {
     const { open, library, logs } = this.#options;
     const isLeavingOldLog = !logs.keepsOld && logs.old.some(({ bytes }) => bytes > 0);
-    const indexed = logs.old.flatMap(({ segments = [] }) =>
+    const idsInOldLogOrder = logs.old.flatMap(({ segments = [] }) =>
       segments.flatMap(partsIn).map(({ id }) => id),
     );
-    const unsent = [...new Set([...indexed, ...library.unsent()])].flatMap((id) => {
+    const unsent = [...new Set([...idsInOldLogOrder, ...library.unsent()])].flatMap((id) => {
       const history = library.documents.get(id);
       return history?.hasUnsent === true ? { id, history, size: history.unsentSize } : [];
     });
@@ -256,8 +260,9 @@ export class Uploader {
   }
 
   /**
-   * Deletes the leading pages of each indexed old log whose documents the current log already has,
-   * so that two logs need little more space than one. Returns true if it deleted any.
+   * Deletes the leading pages of each old log whose documents the current log already has, so that
+   * two logs need little more space than one. It skips a log whose pages `index` has not listed.
+   * Returns true if it deleted any.
    */
   async #trimOldLogs(): Promise<boolean> {
     const { library, logs } = this.#options;
@@ -300,7 +305,10 @@ export class Uploader {
     return log.isFullyApplied && log.isBetweenUploads && this.#mayPost(log);
   }
 
-  /** Compacts a log by posting every document whole, and then deleting everything before that. */
+  /**
+   * Compacts a log by posting every document whole, and then deleting everything before that. A
+   * last, empty batch announces the log's new size to the other readers.
+   */
   async #rewrite(log: DocumentLog): Promise<boolean> {
     const { library } = this.#options;
     const { cursor, bytes } = log;
@@ -329,6 +337,8 @@ export class Uploader {
       writeRecord(partsOf(open.account), "RetiredLog", { id: old.key.id });
     if (!old.hadUnverified) return true;
     old.hadUnverified = false;
+    // Announce that the log is empty, so that other devices read it again and drop its unverified
+    // changes.
     return old.post({ parts: [], remaining: 0 });
   }
 
@@ -341,7 +351,8 @@ export class Uploader {
     const { open, library, logs } = this.#options;
     const log = logs.current;
     const { size } = library;
-    const isSafe = logs.all.every(({ isFullyApplied }) => isFullyApplied) && this.#mayDropOldKeys();
+    const isSafe =
+      logs.all.every(({ isFullyApplied }) => isFullyApplied) && this.#mayAbandonOldLogs();
     if (log === undefined || !this.#mayPost(log) || !isSafe || open.isClosed) return false;
     if (log.isEvictedByOther || this.#sizeAtEviction < size + SLACK_BYTES) return false;
     const total = logs.all.reduce((sum, { bytes }) => sum + bytes, 0);
@@ -364,10 +375,11 @@ export class Uploader {
     open.relay?.accountChannel.storedSets.flush();
     this.#failedEvictions = isDone ? 0 : this.#failedEvictions + 1;
     if (isDone || this.#failedEvictions % EVICTION_ATTEMPTS === 0) this.#sizeAtEviction = size;
-    this.#stopWatching?.();
+    this.#stopAwaitingReconnect?.();
     // After a failed eviction, allow another on the next connection, which may be steadier or lead
     // to an upgraded relay.
-    if (!isDone) this.#stopWatching = log.logs.onConnect(() => (this.#sizeAtEviction = Infinity));
+    if (!isDone)
+      this.#stopAwaitingReconnect = log.logs.onConnect(() => (this.#sizeAtEviction = Infinity));
     return true;
   }
 
@@ -377,7 +389,9 @@ export class Uploader {
    */
   #mayRetire(): boolean {
     const { library, logs } = this.#options;
-    return this.#isKeyEscrowed() && logs.isCurrent && !library.hasUnsaved && this.#mayDropOldKeys();
+    return (
+      this.#isKeyEscrowed() && logs.isCurrent && !library.hasUnsaved && this.#mayAbandonOldLogs()
+    );
   }
 
   /** Returns true if the relay or the guardians have the escrow of the current data key. */
@@ -396,7 +410,7 @@ export class Uploader {
    * Returns true if the old logs are empty, or a recovery would obtain the current key. An escrow
    * that the relay has refused for lack of quota counts, unlike in `#isKeyEscrowed`.
    */
-  #mayDropOldKeys(): boolean {
+  #mayAbandonOldLogs(): boolean {
     const { open, logs } = this.#options;
     const isNeeded = logs.old.some(({ bytes }) => bytes > 0);
     if (this.#awaitsGuardians()) return false;
