@@ -108,6 +108,8 @@ function addCredentialCommands(relay: Command, host: CommandHost): void {
       const warn = ({ message }: Error): void => host.error(message);
       database.warnings?.forEach(warn);
       if (database.isShared) return await work(credentialsIn(database, clock));
+      // SQLite only: changes also go to a journal file, so that restoring the database from a
+      // backup cannot bring back a revoked token or purged messages.
       const journal = new CredentialJournal(database, folder, "manage", warn);
       const beforeChange = journal.reconcile.bind(journal);
       const record = journal.record.bind(journal);

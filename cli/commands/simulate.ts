@@ -33,8 +33,11 @@ import type { TrialFlags } from "../flags/trial.ts";
 interface SimulateOptions extends SwarmLimits, TrialFlags {
   readonly runs: number;
   readonly seed: number;
+  /** The roles that a server plays. */
   readonly server?: readonly string[];
+  /** The replay code of the one scenario to run. */
   readonly replay?: string;
+  /** True to run each scenario twice and report nondeterminism. */
   readonly check?: boolean;
   readonly jobs?: number;
   readonly json?: boolean;
@@ -81,18 +84,18 @@ export const addSimulate: AddCommand = (program, host, exit) => {
           findings: isRandom ? await shrinkFindings(all, runOne, progress) : unshrunk,
         };
       });
-      const place = setup.trial.path;
+      const protocolPath = setup.trial.path;
       const flags =
         trialWords(options) + (options.server ? ` --server ${options.server.join()}` : "");
       const replayCommand = (report: Report) =>
         `aura simulate ${protocol}${flags} --replay ${encodeScenario(report.scenario)}`;
-      const source = choreographyFile(resolve(host.cwd, place));
+      const source = choreographyFile(resolve(host.cwd, protocolPath));
       // `aura explore` has no `--server` flag and would show a different run, so it is suggested
       // only without that flag.
       const canExplore = source !== undefined && options.server === undefined;
       const exploreLines = ({ scenario }: Report): readonly string[] =>
         canExplore
-          ? [`Explore: aura explore ${place}${flags} --replay ${encodeScenario(scenario)}`]
+          ? [`Explore: aura explore ${protocolPath}${flags} --replay ${encodeScenario(scenario)}`]
           : [];
       const lines =
         options.json === true
@@ -126,10 +129,10 @@ function seriesSetupFromFlags(
   const { runs, seed, replay, check = false, actions, params, server, ...limits } = options;
   const file =
     extname(protocol).toLowerCase() === ".toml" ? readScenario(protocol, cwd) : undefined;
-  const place = file?.protocol ?? protocol;
-  expectCurrent(place, cwd);
+  const protocolPath = file?.protocol ?? protocol;
+  expectCurrent(protocolPath, cwd);
   return {
-    trial: trialSource(place, cwd, { actions, params }),
+    trial: trialSource(protocolPath, cwd, { actions, params }),
     check,
     server,
     file,
@@ -166,8 +169,8 @@ async function shrinkFindings(
 }
 
 /**
- * Formats the number of runs and the counts of how the roles ended. `hasty` counts the timeouts in
- * runs without any fault.
+ * Formats the number of runs, and how often the roles ended with each outcome. `hasty` counts the
+ * timeouts in runs without a device fault, which suggest that a step's `within` is too short.
  * @param isRandomSeries true if the runs are random, which makes it meaningful to list endings that
  * were never reached
  */

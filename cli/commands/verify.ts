@@ -25,13 +25,19 @@ import type { SymbolicProtocol } from "../loading/symbolic-scripts.ts";
 import { aligned } from "../terminal/table.ts";
 
 interface VerifyCommandOptions {
+  /** The sizes to try for each family, a role with several players. */
   readonly devices: readonly number[];
+  /** The numbers of crashes to try. */
   readonly faults: readonly number[];
   readonly timeouts: Timeouts;
+  /** The maximum number of iterations of a loop. */
   readonly turns: number;
+  /** The maximum number of states to explore per model. */
   readonly limit: number;
   readonly param: Readonly<Record<string, number>>;
+  /** The roles that a server plays. */
   readonly server?: readonly string[];
+  /** A file to write the first model to, in SPIN's language, instead of checking. */
   readonly promela?: string;
   readonly force?: boolean;
   readonly json?: boolean;
@@ -141,10 +147,10 @@ function withServerRoles(
   protocols: readonly SymbolicProtocol[],
   { server = [] }: VerifyCommandOptions,
 ): readonly SymbolicProtocol[] {
-  const served = protocols.filter(({ scripts, families }) =>
+  const withRoles = protocols.filter(({ scripts, families }) =>
     server.every((role) => Object.hasOwn(scripts, role) && !families.includes(role)),
   );
-  return served.length > 0 ? served : protocols;
+  return withRoles.length > 0 ? withRoles : protocols;
 }
 
 /**
@@ -195,8 +201,9 @@ function checkAll(
 }
 
 /**
- * Explains that a search stopped at the state limit. If only the check of compensation (`undo`)
- * stopped, it adds that the other properties hold.
+ * Explains that a search stopped at the state limit. A result has `unfinished` if only its check of
+ * compensation (`undo`) stopped. If that is so for all stopped searches, the message adds that the
+ * other properties hold.
  */
 function limitError(results: readonly CheckedModel[], limit: number): string {
   return results.every(({ isExhaustive, unfinished }) => isExhaustive || unfinished !== undefined)

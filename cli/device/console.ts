@@ -46,10 +46,12 @@ export class DeviceConsole {
   readonly #questions: Questions;
   readonly #commands: Commands;
   readonly #pendingCommands = new Set<AbortController>();
+  /** True while the `watch` command is on. */
   #printsSteps = false;
   /**
-   * True if the device is closing during a recovery that it started as a guardian. The recovery
-   * continues when it reopens, so the error of the pending `recover` command is not printed.
+   * True if the device is closing during an account recovery that it started as a guardian (a
+   * member that helps the owner regain access). The recovery continues when it reopens, so the
+   * error of the pending `recover` command is not printed.
    */
   #closesDuringOwnRecovery = false;
 
@@ -204,6 +206,8 @@ export class DeviceConsole {
     );
     if (found === undefined) return print(`There is no command ${name}. Type help.`);
     const [own, command] = found;
+    // Library errors name `Home` methods. A user who types such a name is shown the command that
+    // stands for it.
     if (own !== name || !fitsUsage(words, command.usage))
       return print(`Type ${own} ${command.usage}`.trim());
     const cancel = new AbortController();

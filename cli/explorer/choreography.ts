@@ -102,7 +102,7 @@ class ChoreographyReader {
       ...(isEventStep(step) && quorumShown(step)),
       ...(isRace(step) && { stride: strideOf(step) }),
       says: sentenceOf(step, global.roles),
-      about: commentOn(purposeOf(step)),
+      about: commentOn(mainCodeOf(step)),
       does: this.#rolePartsAt(step.label),
       details: this.#details(step),
       findings: this.#findings(step),
@@ -195,19 +195,23 @@ class ChoreographyReader {
   }
 
   /**
-   * Returns the problems located at this step, or at one of its branches or blocks, and marks them
-   * as placed.
+   * Returns the problems to show at this step, and marks them as placed: those whose main position
+   * is the step, and those whose only position is one of its branches or blocks.
    */
   #findings(step: Step): readonly Finding[] {
     const found = this.#problems.filter(({ places: [first, ...others] }) => {
-      const isFree = others.length === 0 && this.#isAt(first, partsOf(step));
-      return isFree || this.#isAt(first, [step]);
+      const isAtOwnPart = others.length === 0 && this.#isAt(first, partsOf(step));
+      return isAtOwnPart || this.#isAt(first, [step]);
     });
     for (const problem of found) this.placed.add(problem);
     return found.map(findingOf);
   }
 
-  /** If a role cannot tell this branch from another, describes what the role does in this one. */
+  /**
+   * If a role cannot tell this branch from another, describes what the role does in this one. Such
+   * a problem lists the branches as its related positions, and has the role's local type for each
+   * in `locals`.
+   */
   #ambiguityNotes(part: Branch<SourceCode>): readonly string[] {
     return this.#problems.flatMap(({ role, locals = {}, places: [, ...others] }) => {
       if (!others.some((place) => this.#isAt(place, [part]))) return [];
@@ -250,14 +254,14 @@ const kinds = Object.freeze({
 /**
  * Returns the step's payload, action or decision function, whose doc comment describes the step.
  */
-function purposeOf(step: Step): SourceCode | undefined {
+function mainCodeOf(step: Step): SourceCode | undefined {
   if (isEventStep(step)) return step.payload;
   if (step.verb === "local") return step.action;
   return step.verb === "choice" ? step.decide : undefined;
 }
 
 function passedActionText(step: Step): string | undefined {
-  if (purposeOf(step)?.isPassed !== true) return undefined;
+  if (mainCodeOf(step)?.isPassed !== true) return undefined;
   return `${isEventStep(step) ? step.by : ownerOf(step)} passes it at run time`;
 }
 
@@ -330,6 +334,7 @@ function roleActionsOf({ choreography: { global }, body }: ProjectedRole): RoleA
       // Skip `Again`: it shares its loop's label, and the loop's description already says that it
       // repeats.
       if (node.instruction !== "Return" && node.instruction !== "Again") {
+        // Strip the description's prefix, up to the first colon, and its full stop.
         const text = describeNode(node, steps)
           .replace(/^.*?: |\.$/g, "")
           .replace(/\.$/, "");

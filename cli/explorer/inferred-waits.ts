@@ -1,18 +1,21 @@
 /**
  * Infers which messages each device was waiting for, in a run where only the sends are known, such
- * as a ledger or a counterexample. Time is the index of a *moment* (one action), and a *lane* is
- * one device in one role.
+ * as a ledger or a counterexample. A run is a list of *moments* (single actions), and every time in
+ * this file is an index into that list, or `Infinity` for "never". A *lane* is one device in one
+ * role.
  *
- * It walks the choreography along the path that the run took, finds when each step ended, and lets
- * each receiver wait until then. It ignores deadlines, treats parallel blocks as sequential, and
- * stops at calls and at branches without events.
+ * `visitedSteps` follows the path that the run took through the choreography, `withEndMoments`
+ * finds when each step ended, and `inferredWaits` lets each receiver wait until then. The inference
+ * ignores deadlines, treats parallel blocks as sequential, does not look inside calls, and stops at
+ * a choice if no branch has a send.
  */
 import { waitStatus } from "../../runtime/interpreter/wait-rule.ts";
 import type { Quorum } from "../../runtime/interpreter/wait-rule.ts";
 import { flatSteps, nameOf } from "./model.ts";
 import type { ShownRun, ShownStep, ShownWait } from "./model.ts";
 
-type Written = Pick<ShownRun, "lanes" | "moments">;
+/** The parts of a run that are known before its waits are inferred. */
+type RecordedRun = Pick<ShownRun, "lanes" | "moments">;
 
 /** Maps each lane to the index of the moment at which it sent a step's message. */
 type SendMoments = ReadonlyMap<number, number>;
@@ -26,14 +29,14 @@ interface StepVisit extends ShownStep {
  * Returns each lane's waits. A wait is split whenever one of the awaited messages arrives, so that
  * each part lists the senders still missing.
  */
-export function inferredWaits(run: Written, steps: readonly ShownStep[]): readonly ShownWait[] {
+export function inferredWaits(run: RecordedRun, steps: readonly ShownStep[]): readonly ShownWait[] {
   const path = withEndMoments(visitedSteps(run, steps), run);
   return run.lanes.flatMap(({ device: self, role }, lane) => {
-    const last = run.moments.findIndex(
+    const laneEnd = run.moments.findIndex(
       (moment) => moment.lane === lane && ["returned", "aborted", "fault"].includes(moment.kind),
     );
     const waits: ShownWait[] = [];
-    let now = 0;
+    let time = 0;
     for (const {
       label,
       kind,
@@ -46,7 +49,8 @@ export function inferredWaits(run: Written, steps: readonly ShownStep[]): readon
       fails,
       hasOneReceiver,
     } of path) {
-      if (from.includes(role)) now = Math.max(now, writes.get(lane) ?? end);
+      // A lane that performs the step is occupied until it sends, or else until the step ends.
+      if (from.includes(role)) time = Math.max(time, writes.get(lane) ?? end);
       if (!to.includes(role) || kind !== "message") continue;
       // If the message goes to one selected member of a role (`toOnly`), only that member waits.
       // The event's addressee shows which.
@@ -55,15 +59,15 @@ export function inferredWaits(run: Written, steps: readonly ShownStep[]): readon
         ![...writes.values()].some((at) => run.moments[at]?.addressee === self)
       )
         continue;
-      const stop = Math.min(end, last < 0 ? Infinity : last);
-      while (now < stop) {
-        const missingSenders = authors.filter(({ at }) => at > now);
+      const stop = Math.min(end, laneEnd < 0 ? Infinity : laneEnd);
+      while (time < stop) {
+        const missingSenders = authors.filter(({ at }) => at > time);
         const next = Math.min(stop, ...missingSenders.map(({ at }) => at));
         const missing = missingSenders.map(({ name }) => name);
         const have = authors.length - missingSenders.length;
-        const wait = { lane, from: now, step: label, at: label, missing, have, need };
+        const wait = { lane, from: time, step: label, at: label, missing, have, need };
         waits.push(next === Infinity ? wait : { ...wait, to: next });
-        now = next;
+        time = next;
       }
       if (fails) break;
     }
@@ -72,23 +76,29 @@ export function inferredWaits(run: Written, steps: readonly ShownStep[]): readon
 }
 
 /**
- * Adds to each visit the moment at which it ended (`end`): when enough messages had been sent, or
- * when a waiting role moved on, for example after a timeout. `fails` means that a required quorum
- * became unreachable and no such role moved on.
- * It goes through the visits backwards, because only a role's next send shows that the role has
- * moved on.
+ * Adds to each visit:
+ * - `authors`: the lanes that could send its message, each with the moments at which it sent (`at`)
+ *   and aborted (`leftAt`).
+ * - `need`: the number of messages that end the step. It is all of them unless the step gives a
+ *   number.
+ * - `end`: the moment at which enough were sent or became impossible, or at which a waiting role
+ *   moved on, as after a timeout.
+ * - `fails`: true if a required quorum became unreachable, and no waiting role moved on.
+ *
+ * The visits are processed backwards, because only a role's send in a later step shows that the
+ * role has moved on.
  */
-function withEndMoments(path: readonly StepVisit[], { lanes, moments }: Written) {
+function withEndMoments(path: readonly StepVisit[], { lanes, moments }: RecordedRun) {
   const movedOnAt = new Map<string, number>();
-  const first = (roles: readonly string[]): number =>
+  const earliestMoveOn = (roles: readonly string[]): number =>
     Math.min(...roles.map((role) => movedOnAt.get(role) ?? Infinity));
   const abortedAt = (lane: number): number => {
     const at = moments.findIndex((moment) => moment.lane === lane && moment.kind === "aborted");
     return at < 0 ? Infinity : at;
   };
   const backwards = path.toReversed().map((visit) => {
-    // If the quorum size is unknown, ignore aborts, because nothing shows whether one ends the
-    // wait.
+    // A quorum that depends on the params is unknown here, and is treated as "all". Ignore aborts
+    // in that case, since the real quorum may be reachable without the lane that aborted.
     const authors = lanes.flatMap(({ device, role }, lane) =>
       visit.from.includes(role)
         ? [
@@ -110,13 +120,13 @@ function withEndMoments(path: readonly StepVisit[], { lanes, moments }: Written)
     );
     // With `toOnly`, unselected members move on immediately, so their progress does not end the
     // step.
-    const continued =
+    const movedOn =
       visit.hasOneReceiver === true
         ? Infinity
-        : first(visit.kind === "message" ? visit.to : visit.from);
-    const end = Math.min(quorumEnd.at, continued);
-    const fails = quorumEnd.isShort && !isOptional && continued === Infinity;
-    for (const { role, at } of authors) movedOnAt.set(role, Math.min(at, first([role])));
+        : earliestMoveOn(visit.kind === "message" ? visit.to : visit.from);
+    const end = Math.min(quorumEnd.at, movedOn);
+    const fails = quorumEnd.isShort && !isOptional && movedOn === Infinity;
+    for (const { role, at } of authors) movedOnAt.set(role, Math.min(at, earliestMoveOn([role])));
     return { ...visit, authors, need, end, fails };
   });
   return backwards.toReversed();
@@ -133,13 +143,13 @@ function earliestEnd(
   const changes = authors
     .map(({ at, leftAt: abortedAt }) => Math.min(at, abortedAt))
     .filter((at) => at < Infinity);
-  for (const now of [0, ...changes.toSorted((a, b) => a - b)]) {
-    const counted = authors.filter(({ at }) => at <= now).length;
+  for (const time of [0, ...changes.toSorted((a, b) => a - b)]) {
+    const counted = authors.filter(({ at }) => at <= time).length;
     const absent = authors.filter(
-      ({ at, leftAt: abortedAt }) => at > now && abortedAt <= now,
+      ({ at, leftAt: abortedAt }) => at > time && abortedAt <= time,
     ).length;
     const status = waitStatus(quorum, { counted, declined: 0, absent });
-    if (status !== "open") return { at: now, isShort: status === "short" };
+    if (status !== "open") return { at: time, isShort: status === "short" };
   }
   return { at: Infinity, isShort: false };
 }
@@ -151,7 +161,7 @@ function earliestEnd(
  * and the iteration numbers of the other blocks' steps advance by the race's `stride`, as they do
  * at run time.
  */
-function visitedSteps({ moments }: Written, all: readonly ShownStep[]): readonly StepVisit[] {
+function visitedSteps({ moments }: RecordedRun, all: readonly ShownStep[]): readonly StepVisit[] {
   const slots = writesBySlot(moments);
   const iterations = new Map<string, number>();
   const writesOf = ({ label }: ShownStep): SendMoments =>
@@ -170,10 +180,10 @@ function visitedSteps({ moments }: Written, all: readonly ShownStep[]): readonly
     const earliest = Math.min(...branches.map(firstSendIn));
     const taken = branches.find((steps) => firstSendIn(steps) === earliest);
     if (taken !== undefined && earliest < Infinity) return walk(taken);
-    const firsts = branches.flatMap((steps) => messageSteps(steps).slice(0, 1));
+    const firstMessages = branches.flatMap((steps) => messageSteps(steps).slice(0, 1));
     // Show the choice as pending only if every branch has a message. A branch without one may have
     // been taken unnoticed.
-    if (firsts.length === branches.length) path.push(undecidedChoice(step, firsts));
+    if (firstMessages.length === branches.length) path.push(undecidedChoice(step, firstMessages));
     return step;
   };
   const advanceIteration = ({ label }: ShownStep, count: number) =>
@@ -184,15 +194,17 @@ function visitedSteps({ moments }: Written, all: readonly ShownStep[]): readonly
     for (const { label, steps } of step.parts)
       if (label === winner) walk(steps);
       else for (const each of distinctSteps(steps)) advanceIteration(each, stride);
+    // The record of the race's winner is awaited like a message.
     path.push({ ...step, kind: "message", writes });
     advanceIteration(step, 1);
     return winner === undefined ? step : undefined;
   };
   const loop = (label: string, inside: readonly ShownStep[]): ShownStep | undefined => {
     for (;;) {
-      const isLast = firstSendIn(inside) === Infinity;
+      const hasNoSends = firstSendIn(inside) === Infinity;
       const exit = walk(inside);
-      if (isLast || exit?.kind !== "again" || exit.label !== label) return exit;
+      // An iteration without sends is as far as the run got, so it is the last to visit.
+      if (hasNoSends || exit?.kind !== "again" || exit.label !== label) return exit;
     }
   };
   const visit = (step: ShownStep): ShownStep | undefined => {
@@ -231,14 +243,14 @@ function distinctSteps(steps: readonly ShownStep[]): Iterable<ShownStep> {
  * Represents an undecided choice as one unsent message between the roles of its branches' first
  * steps.
  */
-function undecidedChoice(step: ShownStep, firsts: readonly ShownStep[]): StepVisit {
-  const from = firsts.flatMap((each) => each.from);
-  const to = firsts.flatMap((each) => each.to);
+function undecidedChoice(step: ShownStep, firstMessages: readonly ShownStep[]): StepVisit {
+  const from = firstMessages.flatMap((each) => each.from);
+  const to = firstMessages.flatMap((each) => each.to);
   return { ...step, kind: "message", from, to, writes: new Map() };
 }
 
 /** Groups the sends by step and iteration, under the key "LABEL ITERATION". */
-function writesBySlot(moments: Written["moments"]): ReadonlyMap<string, SendMoments> {
+function writesBySlot(moments: RecordedRun["moments"]): ReadonlyMap<string, SendMoments> {
   const slots = new Map<string, SendMoments>();
   for (const [at, { lane, slot }] of moments.entries()) {
     if (slot === undefined) continue;

@@ -31,7 +31,9 @@ export interface ShownRole {
 /** A problem that `aura check` reports. */
 export interface Finding {
   readonly code: string;
+  /** The description of the problem, without a full stop. */
   readonly what: string;
+  /** The advice for fixing the problem, without a full stop. */
   readonly todo: string;
 }
 
@@ -82,6 +84,7 @@ export interface ShownStep {
   /** The nested lists of steps: a choice's branches, a parallel step's blocks, or a loop's body. */
   readonly parts: readonly ShownPart[];
   readonly findings: readonly Finding[];
+  /** Set for a call or a lock operation. */
   readonly called?: ShownCall;
 }
 
@@ -162,6 +165,11 @@ export interface Moment {
   readonly epoch?: number;
   /** The index of the moment's lane. */
   readonly lane: number;
+  /**
+   * `wrote` is a send, `heard` a receive, and `did` any other ordinary action. `fault` is an
+   * injected fault or an error, and `blamed` an accusation of another device. `returned` and
+   * `aborted` end the role.
+   */
   readonly kind: "wrote" | "heard" | "did" | "fault" | "blamed" | "returned" | "aborted";
   /** The step's label, prefixed with the call path inside a call. */
   readonly step: string;

@@ -39,10 +39,15 @@ export class Recorder implements Onlooker {
     this.#cast = cast;
   }
 
+  /** Notes that `session` is the nested call with the given path, such as `Stay.Appeal`. */
   call(session: string, path: string): void {
     this.#cast.enter(session, path);
   }
 
+  /**
+   * Records an action or a wait of a role. `written` is the event that the role sent, if any.
+   * Notices from other protocols are ignored.
+   */
   notice(given: Notice, written?: SignedEvent, iteration: number = written?.iteration ?? 0): void {
     const part = this.#cast.partOf(given);
     if (part === undefined) return;
@@ -51,6 +56,7 @@ export class Recorder implements Onlooker {
     else this.#recordMoment(part, notice, written, iteration);
   }
 
+  /** Records an error about compensation, such as a failed `undo`. Other errors are ignored. */
   error(epoch: number, device: string, error: ProtocolError): void {
     const { protocol = "", role = "", step = "" } = error.where;
     const part = this.#cast.partOf({ protocol, role });
@@ -67,10 +73,12 @@ export class Recorder implements Onlooker {
     });
   }
 
+  /** Records the start or end of an injected fault, which `text` describes. */
   fault(epoch: number, device: string, text: string): void {
     const deviceLanes = this.#lanes.flatMap((lane, at) => (lane.device === device ? [at] : []));
     if (deviceLanes.length === 0) deviceLanes.push(this.#laneOf(device, ""));
-    // Only a power loss stops all of a device's roles. A disconnected device keeps waiting.
+    // A power loss stops all of a device's roles, so it appears in each lane and ends its wait. Any
+    // other fault appears once, in the device's newest lane, and the waits continue.
     const isPowerLoss = text === "loses power";
     for (const lane of isPowerLoss ? deviceLanes : deviceLanes.slice(-1)) {
       if (isPowerLoss) this.#endWait(lane);
@@ -86,16 +94,16 @@ export class Recorder implements Onlooker {
     const lanes = this.#lanes.toSorted(
       (a, b) => devices.indexOf(a.device) - devices.indexOf(b.device) || (a.role < b.role ? -1 : 1),
     );
-    const places = this.#lanes.map((lane) => lanes.indexOf(lane));
-    const moved = <T extends Moment | ShownWait>(each: T): T => ({
+    const sortedIndexes = this.#lanes.map((lane) => lanes.indexOf(lane));
+    const withSortedLane = <T extends Moment | ShownWait>(each: T): T => ({
       ...each,
-      lane: places[each.lane] ?? 0,
+      lane: sortedIndexes[each.lane] ?? 0,
     });
     return {
       lanes,
-      moments: this.#moments.map(moved),
+      moments: this.#moments.map(withSortedLane),
       arrows: this.#arrows,
-      waits: this.#waits.map(moved),
+      waits: this.#waits.map(withSortedLane),
     };
   }
 
@@ -113,7 +121,7 @@ export class Recorder implements Onlooker {
     if (description === undefined) return;
     const { session, step, device, epoch } = notice;
     const lane = this.#laneOf(device, part.role);
-    const place = (author: string): string => `${session} ${step} ${author}`;
+    const sendKey = (author: string): string => `${session} ${step} ${author}`;
     const before = this.#moments.at(-1);
     const repeatsSend =
       before?.lane === lane && before.text === description.text && notice.kind === "wrote";
@@ -128,19 +136,21 @@ export class Recorder implements Onlooker {
       // session.
       const label = step.slice(stepDisplayName(part, "").length);
       this.#moments.push({ ...moment, slot: { label, turn: iteration } });
-      this.#sendMoments.set(place(device), at);
-      if (written) this.#sendMoments.set(written.hash, at).set(`${place(device)} ${iteration}`, at);
+      this.#sendMoments.set(sendKey(device), at);
+      if (written)
+        this.#sendMoments.set(written.hash, at).set(`${sendKey(device)} ${iteration}`, at);
     } else if (notice.kind === "blamed") {
       const evidence = notice.blame.evidence.flatMap((hash) => this.#sendMoments.get(hash) ?? []);
       this.#moments.push({ ...moment, evidence });
     } else this.#moments.push(moment);
     if (notice.kind !== "received") return;
-    const receiverKey = `${place(device)} ${notice.role}`;
+    const receiverKey = `${sendKey(device)} ${notice.role}`;
     const turn = this.#receiveCounts.get(receiverKey) ?? 0;
     this.#receiveCounts.set(receiverKey, turn + 1);
     for (const author of notice.from) {
       const from =
-        this.#sendMoments.get(`${place(author)} ${turn}`) ?? this.#sendMoments.get(place(author));
+        this.#sendMoments.get(`${sendKey(author)} ${turn}`) ??
+        this.#sendMoments.get(sendKey(author));
       if (from !== undefined) this.#arrows.push({ from, to: at });
     }
   }

@@ -22,17 +22,21 @@ import { partyName, withNames } from "./signed-lanes.ts";
 
 /** The facts about a session that are needed to describe any of its events. */
 export interface SignedScene {
+  /** The diagram's columns. A lane is appended for each author that has none. */
   readonly lanes: Lane[];
   /** All steps, including those inside calls. */
   readonly steps: readonly ShownStep[];
+  /** The sessions of the nested calls. */
   readonly calls: readonly ReceiptCall[];
   /** The decoded record of each event, by the event's hash. */
   readonly records: ReadonlyMap<string, SessionRecord>;
   /** The epoch of the first event. */
   readonly start: number;
+  /** The length of an epoch in milliseconds. */
   readonly epochMs: number;
 }
 
+/** The fields of a moment that depend on the kind of event. `momentOf` supplies the rest. */
 type MomentParts = Pick<Moment, "text"> & Partial<Moment>;
 
 /**

@@ -20,7 +20,7 @@ const MAX_REPLAY_BYTES = 2 ** 24;
 
 const count = v.pipe(v.number(), v.safeInteger(), v.minValue(1));
 const epoch = v.pipe(v.number(), v.safeInteger(), v.minValue(0), v.maxValue(MAX_EPOCH));
-const chance = v.pipe(v.number(), v.minValue(0), v.maxValue(1));
+const probability = v.pipe(v.number(), v.minValue(0), v.maxValue(1));
 const devices = v.pipe(
   v.array(
     v.pipe(
@@ -41,14 +41,16 @@ const range = v.pipe(
 
 const network = v.strictObject({
   latency: v.exactOptional(range),
-  loss: v.exactOptional(chance),
-  duplicates: v.exactOptional(chance),
+  loss: v.exactOptional(probability),
+  duplicates: v.exactOptional(probability),
   capacity: v.exactOptional(count),
 });
 
 /**
- * The schema of an injected fault. `at` and `until` are epochs. `aim` ties the fault to a protocol
- * step instead.
+ * The schema of an injected fault. It lasts from epoch `at` to `until`, and by default forever.
+ * `by` is the offset of a `clock` fault, in epochs. `step` starts a `mute` or `corrupt` fault when
+ * that step is sent. `aim` starts any fault at a step, given by label or index, and can keep it
+ * active until a number of `deadlines` have passed.
  */
 const fault = v.pipe(
   v.strictObject({
@@ -83,7 +85,11 @@ const fault = v.pipe(
   ),
 );
 
-/** The schemas of a scenario's fields. Fields that have a default are optional. */
+/**
+ * The schemas of a scenario's fields. Fields that have a default are optional. `healed` is the
+ * epoch from which the network has no faults. `schedule` lists recorded scheduling decisions, which
+ * override `strategy`.
+ */
 const fields = {
   seed: v.optional(v.union([v.string(), v.number()]), 1),
   devices,
@@ -97,7 +103,7 @@ const fields = {
 
 const scenarioShape = v.strictObject(fields);
 
-const file = v.strictObject({
+const fileShape = v.strictObject({
   ...fields,
   name: v.string(),
   /** The protocol's path as `loadTrial` takes it, relative to the scenario file's folder. */
@@ -112,7 +118,7 @@ const file = v.strictObject({
   }),
 });
 
-export type ScenarioFile = v.InferOutput<typeof file>;
+export type ScenarioFile = v.InferOutput<typeof fileShape>;
 
 /** Describes an inconsistency between a scenario's fields, or returns "" if there is none. */
 function inconsistencyIn(scenario: Scenario, blamed: readonly string[] = []): string {
@@ -131,7 +137,7 @@ function inconsistencyIn(scenario: Scenario, blamed: readonly string[] = []): st
 export function readScenario(path: string, cwd: string): ScenarioFile {
   if (lookUp(path, cwd) === undefined) throw malformed(`${path} does not exist`, "Name a scenario");
   const text = requireText(path, cwd);
-  const read = parsed(file, parseToml(text, path), path);
+  const read = parseOrThrow(fileShape, parseToml(text, path), path);
   const inconsistency = inconsistencyIn(read, read.expect.blamed);
   if (inconsistency !== "") throw malformed(`${path}: ${inconsistency}`);
   const protocol = read.protocol.replaceAll("\\", "/");
@@ -216,17 +222,17 @@ export function encodeScenario(scenario: Scenario): string {
  * Decodes a scenario from its replay code.
  * @throws ProtocolError `InvalidInput` if {@link encodeScenario} did not produce the code
  */
-export function decodeScenario(word: string): Scenario {
-  const scenario = parsed(scenarioShape, jsonIn(word), "--replay");
+export function decodeScenario(replayCode: string): Scenario {
+  const scenario = parseOrThrow(scenarioShape, jsonIn(replayCode), "--replay");
   const inconsistency = inconsistencyIn(scenario);
   if (inconsistency !== "") throw malformed(`--replay: ${inconsistency}`);
   return scenario;
 }
 
-function jsonIn(word: string): unknown {
+function jsonIn(replayCode: string): unknown {
   try {
     return JSON.parse(
-      inflateRawSync(Buffer.from(word, "base64url"), {
+      inflateRawSync(Buffer.from(replayCode, "base64url"), {
         dictionary,
         maxOutputLength: MAX_REPLAY_BYTES,
       }).toString(),
@@ -239,7 +245,7 @@ function jsonIn(word: string): unknown {
   }
 }
 
-function parsed<const Schema extends v.GenericSchema>(
+function parseOrThrow<const Schema extends v.GenericSchema>(
   schema: Schema,
   input: unknown,
   source: string,

@@ -30,6 +30,7 @@ export interface SymbolicProtocol {
 
 export class SymbolicScripts {
   readonly #project: Project;
+  /** The facts that `meaning` returns, by protocol name and step label. */
   readonly #meanings = new Map<string, ReadonlyMap<string, StepMeaning>>();
 
   constructor(project: Project) {
@@ -55,7 +56,10 @@ export class SymbolicScripts {
     };
   }
 
-  /** Returns the facts about a step that the choreography states but its projected scripts omit. */
+  /**
+   * Returns the facts about a step that the choreography states but its projected scripts omit,
+   * such as the lock that it takes. It knows the choreographies that `protocolOf` has built.
+   */
   readonly meaning = (protocol: string, label: string): StepMeaning | undefined =>
     this.#meanings.get(protocol)?.get(label);
 
@@ -153,8 +157,11 @@ export class SymbolicScripts {
     role: string,
     folder: string,
   ): Script {
-    const at = scripts === undefined ? folder : posix.dirname(posix.join(folder, scripts.folder));
-    const files = this.#project.getSourceFiles().filter((file) => file.getDirectoryPath() === at);
+    const calleeFolder =
+      scripts === undefined ? folder : posix.dirname(posix.join(folder, scripts.folder));
+    const files = this.#project
+      .getSourceFiles()
+      .filter((file) => file.getDirectoryPath() === calleeFolder);
     for (const file of files) {
       const { choreographies, locals } = compile(file);
       const callee = choreographies.find(({ global }) => global.name === scripts?.name);

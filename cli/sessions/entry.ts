@@ -21,7 +21,12 @@ export interface Player {
   readonly role: string;
   /** The id of the party that plays the role. Absent until an invited client connects. */
   readonly party?: string | undefined;
+  /**
+   * The user's id: the user value itself if it is a string or number, or else the first of its
+   * `ID_FIELDS`.
+   */
   readonly user?: string | undefined;
+  /** The user's display name, from the first of its `NAME_FIELDS`. */
   readonly name?: string | undefined;
 }
 
@@ -116,10 +121,10 @@ export function playersOf({ start, seats }: Manifest): readonly Player[] {
   const seated = seats.flatMap(({ id, roles, user, owner }) =>
     roles.map((role) => ({ role, party: id, user, owner })),
   );
-  const others = (start?.users ?? []).filter(
+  const notConnected = (start?.users ?? []).filter(
     ({ role, owner }) => !seated.some((seat) => seat.role === role && seat.owner === owner),
   );
-  return [...others, ...seated].map(({ role, party, user }) => {
+  return [...notConnected, ...seated].map(({ role, party, user }) => {
     const value = user === undefined ? undefined : restore(user);
     const firstField = (fields: readonly string[]): string | undefined =>
       fields.map((field) => textOf(fieldOf(value, field))).find(Boolean);
@@ -151,6 +156,7 @@ function waitingOf(
     return awaited.length > 0 ? awaited : { role };
   });
   const deadline = wait.deadline.getTime() < NEVER * 1000 ? wait.deadline : undefined;
+  // A wait has no step while the session waits for clients to connect.
   if (step === undefined) return { kind: "connection", step, from, deadline };
   if (parties.length === 0) return { kind: "timer", step, from, deadline };
   const isPrompt = openPrompts(manifest).some(

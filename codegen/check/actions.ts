@@ -40,7 +40,7 @@ const commonFields = [
  */
 const perDeviceFields = ["self", "device", "entropy", "signal", "account", "epoch"];
 
-const todo = "Let one role compute it, and broadcast it";
+const sharedFunctionAdvice = "Let one role compute it, and broadcast it";
 const timeZoneAdvice = "Use the getUTC and setUTC methods";
 const exemption =
   "if it cannot affect the result, as with a cache or a logger, mark its declaration /** @deterministic */";
@@ -68,24 +68,27 @@ export function checkActions(
       ...commonCode(step).map((code) => ({
         code,
         given: isDated(step) && code === step.until ? fieldsForDate(given) : given,
-        todo,
+        todo: sharedFunctionAdvice,
       })),
       ...amountFunctions(step).map((code) => ({ code, given: amountFields, todo: amountAdvice })),
     ];
     return all.flatMap(({ code, given: known, todo: defaultAdvice }): readonly SourceProblem[] => {
-      const fault = findDivergence(code, known, file, exportName);
-      if (fault === undefined) return [];
-      const place = placeOfNode(fault.node);
+      const divergence = findDivergence(code, known, file, exportName);
+      if (divergence === undefined) return [];
+      const place = placeOfNode(divergence.node);
       const stepPlace = places.get(step);
       const isInOtherFile = stepPlace !== undefined && stepPlace.file !== place.file;
-      const what = `this function must give the same result on every device, but ${fault.what}`;
+      const what = `this function must give the same result on every device, but ${divergence.what}`;
+      // `failover` is suggested only for a function that may read all of the step's names, so not
+      // for a timeout, count or date.
       const remedy =
-        (known === given ? failoverAdvice(fault.read, global.steps) : undefined) ??
-        (localTimeAt(fault.node.parent) === undefined ? defaultAdvice : timeZoneAdvice);
+        (known === given ? failoverAdvice(divergence.read, global.steps) : undefined) ??
+        (localTimeAt(divergence.node.parent) === undefined ? defaultAdvice : timeZoneAdvice);
       return [
         {
           ...({ code: "AURA1807", protocol: global.name, step: step.label, what } as const),
-          todo: isInOtherFile && fault.isExemptible === true ? `${remedy}; ${exemption}` : remedy,
+          todo:
+            isInOtherFile && divergence.isExemptible === true ? `${remedy}; ${exemption}` : remedy,
           places: [place, ...(isInOtherFile ? [stepPlace] : [])],
         },
       ];
@@ -115,7 +118,10 @@ function amountFunctions(step: GlobalStep<SourceCode>): readonly SourceCode[] {
   );
 }
 
-/** Returns the functions of a step that every device runs, and whose results must agree. */
+/**
+ * Returns the functions of a step that every device runs, and whose results must agree: its
+ * `sharedFunctions` and its `until`, but not its timeouts and counts.
+ */
 export function commonCode(step: GlobalStep<SourceCode>): readonly SourceCode[] {
   return [...sharedFunctions(step), ...(isDated(step) ? [step.until] : [])];
 }
@@ -131,6 +137,10 @@ function fieldsForDate(given: ReadonlySet<string>): ReadonlySet<string> {
   );
 }
 
+/**
+ * Returns a step's member selectors (`only`, `toOnly`), a call's `params`, or the action or
+ * decision that everyone computes.
+ */
 function sharedFunctions(step: GlobalStep<SourceCode>): readonly SourceCode[] {
   switch (step.verb) {
     case "broadcast":
@@ -173,8 +183,9 @@ function readableNames(
 
 /**
  * Returns the first reason why `code` could give different results on two devices: it reads a name
- * outside `given`, or reaches nondeterministic code. `isExemptible` means that a "deterministic"
- * comment can waive it.
+ * outside `given`, which is returned as `read`, or it reaches nondeterministic code. `isExemptible`
+ * means that a "deterministic" comment can waive it.
+ * @param exportName the name of the choreography's own declaration, which the message calls "it"
  */
 function findDivergence(
   code: SourceCode,
@@ -189,9 +200,9 @@ function findDivergence(
   | undefined {
   const expression = expressionOf(code);
   if (expression === undefined) return undefined;
-  const unknown = [...readsOf(code).names].find(([name]) => !given.has(name));
-  if (unknown !== undefined) {
-    const [name, node] = unknown;
+  const forbiddenRead = [...readsOf(code).names].find(([name]) => !given.has(name));
+  if (forbiddenRead !== undefined) {
+    const [name, node] = forbiddenRead;
     const isPerDevice = perDeviceFields.includes(name);
     const why = isPerDevice ? "differs between devices" : "is not an Agreed value here";
     return { node, read: name, what: `'${name}' ${why}` };

@@ -21,9 +21,11 @@ import { readText } from "../files/text-file.ts";
 
 /** An import that leads from a role's protocol to a file with other roles' code. */
 interface Leak {
+  /** The role whose protocol module has the leak. */
   readonly role: Role;
   /** The import declaration, in a generated module, at which the import chain starts. */
   readonly first: ts.Node;
+  /** The loaded file that holds the other roles' code. */
   readonly file: string;
   /** The other roles whose code is in `file`. */
   readonly owners: readonly string[];
@@ -38,13 +40,14 @@ interface Leak {
  * Returns a warning for each leak that is serious (see `Leak.isSerious`), or whose role's protocol
  * module the project actually imports. Other leaks are common and harmless: one file holds
  * functions of several roles, and every device loads all roles anyway.
+ * @param locals the projection of each role of each choreography
  * @param generated the text of generated files, by path
- * @param named shortens a file's path
+ * @param shortPath shortens a file's path
  */
 export function leakWarnings(
   locals: readonly Role[],
   generated: ReadonlyMap<string, string>,
-  named: (path: string) => string,
+  shortPath: (path: string) => string,
 ): readonly string[] {
   const imports = new ImportGraph(generated);
   return groupsNeedingRoleModules(locals).flatMap((roles) => {
@@ -54,11 +57,14 @@ export function leakWarnings(
       .filter(({ isSerious, role }) => isSerious || imports.isImported(roleProtocolPath(role)));
     // Warn once per import, however many roles it affects.
     const leakByImport = new Map(leaks.toReversed().map((leak) => [specifierOf(leak.first), leak]));
-    return [...leakByImport.values()].toReversed().map((leak) => warningOf(leak, named));
+    return [...leakByImport.values()].toReversed().map((leak) => warningOf(leak, shortPath));
   });
 }
 
-function warningOf({ role, first, file, owners }: Leak, named: (path: string) => string): string {
+function warningOf(
+  { role, first, file, owners }: Leak,
+  shortPath: (path: string) => string,
+): string {
   const clause = ts.isImportDeclaration(first) ? first.importClause : undefined;
   const names = clause
     ?.getText()
@@ -66,8 +72,8 @@ function warningOf({ role, first, file, owners }: Leak, named: (path: string) =>
     .replaceAll(/\s+/g, " ")
     .trim();
   return (
-    `${named(roleProtocolPath(role))} is not free of other roles' code: it needs ${names} from "${specifierOf(first)}", ` +
-    `and so loads ${named(file)}, which holds code of ${owners.join(" and ")}. ` +
+    `${shortPath(roleProtocolPath(role))} is not free of other roles' code: it needs ${names} from "${specifierOf(first)}", ` +
+    `and so loads ${shortPath(file)}, which holds code of ${owners.join(" and ")}. ` +
     `Move ${names} to a module that neither holds nor imports that code, or pass those actions at run time.`
   );
 }

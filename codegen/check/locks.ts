@@ -22,6 +22,7 @@ type AcquireStep = Acquire<unknown>;
 const TAKE_LOCK = "take-lock";
 const GIVE_LOCK = "give-lock";
 
+/** Returns all lock warnings for the choreography `global`. */
 export function lockRisks(global: Callee): readonly Risk[] {
   return [
     releasesThatAcquire,
@@ -153,8 +154,8 @@ function releasedEarly({ steps }: Callee): readonly Risk[] {
       if (step.verb !== "call") return false;
       if (!releasingProtocols.has(step.callee.name))
         return allSteps(step.callee.steps).some(mayRelease);
-      const given = operationIn(step.params);
-      return held === undefined || given === undefined || given === held;
+      const calledOperation = operationIn(step.params);
+      return held === undefined || calledOperation === undefined || calledOperation === held;
     };
     return stepsWhileHeld(stepsAfter(acquire, steps) ?? [], lock)
       .filter(mayRelease)
@@ -239,18 +240,22 @@ function stepsAfter(target: Step, steps: Steps<unknown>): Steps<unknown> | undef
  * release becomes an abort, which ends its path, and constant timeouts and counts become numbers.
  */
 function untilRelease(steps: Steps<unknown>, lock: string): Steps<unknown> {
-  const cut = <Part extends { readonly steps: Steps<unknown> }>(part: Part): Part => ({
+  const withReleasesAsAborts = <Part extends { readonly steps: Steps<unknown> }>(
+    part: Part,
+  ): Part => ({
     ...part,
     steps: untilRelease(part.steps, lock),
   });
   return steps.map((step): Step => {
     if (step.verb === "release" && step.lock === lock)
       return { verb: "abort", label: "abort", by: "", reason: "", within: 0 };
-    if (step.verb === "choice") return { ...step, branches: step.branches.map(cut) };
-    if (step.verb === "parallel") return { ...step, blocks: step.blocks.map(cut) };
-    if (step.verb === "rec") return { ...cut(step), atMost: constantOrCode(step.atMost) };
+    if (step.verb === "choice")
+      return { ...step, branches: step.branches.map(withReleasesAsAborts) };
+    if (step.verb === "parallel") return { ...step, blocks: step.blocks.map(withReleasesAsAborts) };
+    if (step.verb === "rec")
+      return { ...withReleasesAsAborts(step), atMost: constantOrCode(step.atMost) };
     if (step.verb === "wait") return { ...step, epochs: constantOrCode(step.epochs) };
-    if ("callee" in step) return { ...step, callee: cut(step.callee) };
+    if ("callee" in step) return { ...step, callee: withReleasesAsAborts(step.callee) };
     return "within" in step ? { ...step, within: constantOrCode(step.within) } : step;
   });
 }

@@ -26,40 +26,38 @@ interface Digests {
   readonly legacy: string | undefined;
 }
 
-/**
- * The legacy digest to write into new scripts, or `undefined` if they must not accept format 1
- * sessions.
- */
-interface Carried {
+/** The legacy data to write into a choreography's new scripts. */
+interface LegacyDigestOutput {
+  /** The legacy digest, or `undefined` if the scripts must not accept format 1 sessions. */
   readonly legacy: string | undefined;
   /**
-   * A comment line for the script, set while an import does not resolve. It saves both digests of
-   * the last complete build, so that a later complete build can restore the legacy digest.
+   * A comment line for the script, set during an *incomplete* build: one in which the digest cannot
+   * cover some import, as when a package is not installed. The line saves both digests of the last
+   * complete build, so that a later complete build can restore the legacy digest.
    */
   readonly remembered?: string | undefined;
 }
 
 /** Starts the comment in a script that keeps its earlier digests while an import does not resolve. */
 export const rememberedMark = "// Before an import stopped resolving:";
-const carriedCache = new WeakMap<SourceChoreography, Carried>();
+const outputCache = new WeakMap<SourceChoreography, LegacyDigestOutput>();
 
 /**
- * Returns the legacy digest to write into scripts. A recomputed one would change with formatting,
- * and miss changes to helper functions. So the existing scripts' value is kept while the current
- * digest is unchanged, and dropped after a change that only the current digest detects.
- *
- * An unresolved import changes the current digest too, although the protocol is the same. The
- * earlier digests are then saved in a comment, and used again once a complete build matches them.
+ * Returns the legacy digest to write into scripts. It is normally carried over from the existing
+ * scripts, because the legacy hash is unreliable: it can change with mere formatting, and it misses
+ * changes to helper functions. So the recorded value is kept while the current digest is unchanged,
+ * and dropped after a change that only the current digest detects. Built-in protocols and instances
+ * of fragments get none.
  */
-export function carriedLegacyDigest(choreography: SourceChoreography): Carried {
+export function carriedLegacyDigest(choreography: SourceChoreography): LegacyDigestOutput {
   if (
     isBuiltIn(choreography.file) ||
     choreography.instance ||
     usesFeatureAfterFormat1(choreography.global)
   )
     return { legacy: undefined };
-  const next = carriedCache.get(choreography) ?? computeCarriedDigest(choreography);
-  carriedCache.set(choreography, next);
+  const next = outputCache.get(choreography) ?? computeLegacyOutput(choreography);
+  outputCache.set(choreography, next);
   return next;
 }
 
@@ -77,17 +75,25 @@ function usesFeatureAfterFormat1(global: GlobalType<SourceCode>): boolean {
   );
 }
 
-function computeCarriedDigest(choreography: SourceChoreography): Carried {
+/**
+ * Applies `nextLegacyDigest` to the existing scripts. An unreadable import changes the current
+ * digest although the protocol is the same, which would drop the legacy digest for good. Such a
+ * build therefore also saves the earlier digests in a comment.
+ */
+function computeLegacyOutput(choreography: SourceChoreography): LegacyDigestOutput {
   const { digest, unread } = digestOf(choreography);
-  const { complete, ...before } = generatedDigests(choreography);
+  const { complete, ...before } = digestsInExistingScript(choreography);
   const computedLegacy = legacyDigestOf(choreography.global);
   if (unread.length === 0) {
+    // All imports were read. If the source is the one whose digests were saved, compare with those,
+    // as if the incomplete builds had not happened.
     const matchesSavedDigests = complete?.digest === digest || complete?.digest === computedLegacy;
     return {
       legacy: nextLegacyDigest(matchesSavedDigests ? complete : before, digest, computedLegacy),
     };
   }
   const lastCompleteBuild = complete ?? before;
+  // A format 1 script records the legacy hash as its only digest.
   const legacy =
     lastCompleteBuild.digest === computedLegacy ? computedLegacy : lastCompleteBuild.legacy;
   const mustSaveDigests = legacy !== undefined && lastCompleteBuild.digest !== digest;
@@ -100,12 +106,13 @@ function computeCarriedDigest(choreography: SourceChoreography): Carried {
 }
 
 /**
- * Chooses the legacy digest to write, given the digests in the existing scripts (`before`) and the
- * two just computed:
+ * Chooses the legacy digest to write. `before` holds the digests in the existing scripts, and
+ * `digest` and `legacy` were just computed from the source. The first case that applies decides:
  * - The current digest is unchanged: keep the recorded legacy digest.
  * - There are no scripts, or they are format 1 scripts of this source: use `legacy`.
- * - Only the current digest changed, or none was recorded as legacy: use none, since format 1
- *   devices may run different code.
+ * - The scripts have no legacy digest: write none.
+ * - Only the current digest changed: write none, since format 1 devices may run different code
+ *   under the same legacy digest.
  * - Both digests changed: use `legacy`.
  */
 function nextLegacyDigest(before: Digests, digest: string, legacy: string): string | undefined {
@@ -119,14 +126,14 @@ function nextLegacyDigest(before: Digests, digest: string, legacy: string): stri
  * choreography.
  */
 export function hasLegacyScripts(choreography: SourceChoreography): boolean {
-  return generatedDigests(choreography).digest === legacyDigestOf(choreography.global);
+  return digestsInExistingScript(choreography).digest === legacyDigestOf(choreography.global);
 }
 
 /**
  * Reads the digests from the first role's existing script. `complete` holds the digests of the last
  * build in which all imports resolved, if the script has saved them in a comment.
  */
-function generatedDigests({
+function digestsInExistingScript({
   file,
   global,
 }: SourceChoreography): Digests & { readonly complete: Digests | undefined } {
@@ -145,8 +152,8 @@ function generatedDigests({
 export function legacyDigestOf(global: GlobalType<SourceCode>): string {
   return hashOf(
     structureOf(global, {
-      event: (event) => [event.text, ...eventSource(event)],
-      action: functionSource,
+      event: (event) => [event.text, ...eventTokens(event)],
+      action: functionTokens,
       option: sourceOf,
       callee: (name) => name,
     }),
@@ -157,7 +164,7 @@ export function legacyDigestOf(global: GlobalType<SourceCode>): string {
  * Returns the tokens of a function, without the code that it uses, or `""` if it is declared
  * outside the folder.
  */
-function functionSource(code: SourceCode): string {
+function functionTokens(code: SourceCode): string {
   const found = functionAt(expressionOf(code), posix.dirname(code.place.file));
   return found === undefined ? "" : tokensOf(found);
 }
@@ -166,7 +173,7 @@ function functionSource(code: SourceCode): string {
  * Returns the tokens of an event's declaration, and of the declarations in the folder that it
  * refers to. A function that a schema names is included without the code that it uses.
  */
-function eventSource(code: SourceCode): readonly string[] {
+function eventTokens(code: SourceCode): readonly string[] {
   const folder = posix.dirname(code.place.file);
   const expression = expressionOf(code);
   const found = new Set<Node>(expression === undefined ? [] : [expression]);

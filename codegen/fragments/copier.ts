@@ -29,11 +29,9 @@ export interface TopLevelName {
   readonly uses: Uses;
 }
 
-/**
- * The fragment call whose arguments apply to the code being copied. `frame` is `undefined` for
- * module-level code.
- */
+/** The setting in which a piece of code is copied. */
 export interface Context {
+  /** The fragment call whose arguments the code sees, or `undefined` for module-level code. */
   readonly frame: Frame | undefined;
   /** Collects the names that the copied code uses. */
   readonly uses: Uses;
@@ -51,7 +49,12 @@ export class Copier {
   readonly names: TopLevelName[] = [];
   readonly #evaluator: Evaluator;
   readonly #topLevel: TopLevelNames;
+  /** The identifiers that are in use at the instance's top level. */
   readonly #taken: Set<string>;
+  /**
+   * The names created so far, keyed by the two parts of their origin and then by their preferred
+   * identifier.
+   */
   readonly #namesByOrigin = new Map<unknown, Map<unknown, Map<string, TopLevelName>>>();
 
   /** @param reserved names that the instance declares itself */
@@ -77,11 +80,12 @@ export class Copier {
       void pieces.push({ text: file.text.slice(start, end), file, start });
     const visit = (node: ts.Node): void => {
       const isName = isUse(node) && replace?.(node) === undefined;
-      const found = isName ? this.#renamed(node, context) : undefined;
+      const found = isName ? this.#replacementFor(node, context) : undefined;
       const [replaced, text] = found ?? [node, isName ? undefined : replace?.(node)];
       if (text === undefined) return node.forEachChild(visit);
       copyUntil(replaced.getStart());
       const isShorthand = node !== root && ts.isShorthandPropertyAssignment(node.parent);
+      // A renamed shorthand property must keep its key: `{ a }` becomes `{ a: a_2 }`.
       if (isShorthand && text[0]?.text !== node.getText())
         pieces.push(pieceFor(node, `${node.getText()}: `));
       pieces.push(...text);
@@ -101,10 +105,12 @@ export class Copier {
   }
 
   /**
-   * Returns the node to replace for the identifier `use`, and its name in the instance, or
-   * `undefined` if it stays unchanged.
+   * Gives the identifier `use` a top-level name in the instance, if it refers to a declaration of
+   * its module or of the fragment. Returns the node to replace (`use`, or an access such as
+   * `use.key`) and the new text. Returns `undefined` for a global, or a variable that is local to
+   * the copied code.
    */
-  #renamed(
+  #replacementFor(
     use: ts.Identifier,
     { frame, uses }: Context,
   ): readonly [ts.Node, SourcePieces] | undefined {
@@ -122,6 +128,8 @@ export class Copier {
     if (ts.isTypeParameterDeclaration(declaration))
       return renameTo(this.#typeArgument(declaration, frame));
     const local = ts.isTypeAliasDeclaration(declaration) ? undefined : fragmentLocalOf(use, frame);
+    // The fragment's types and functions are copied as written. Its parameters and constants are
+    // declared with their values in this call.
     if (local === undefined || ts.isFunctionDeclaration(local))
       return renameTo(
         this.#getOrDeclareName(
@@ -130,7 +138,7 @@ export class Copier {
           this.#declarationWriter([declaration], frame),
         ),
       );
-    const [node, keys] = this.#membersRead(use, local, frame);
+    const [node, keys] = this.#followMembers(use, local, frame);
     const name = this.#getOrDeclareName([local, frame], [use.text, ...keys].join("_"), (own) =>
       this.#declareConstant(local, keys, own, frame),
     );
@@ -143,9 +151,10 @@ export class Copier {
    * name, so that a script need not import the other members. Throws if the fragment assigns to the
    * member.
    */
-  #membersRead(use: ts.Identifier, local: ts.Node, frame: Frame): readonly [ts.Node, string[]] {
+  #followMembers(use: ts.Identifier, local: ts.Node, frame: Frame): readonly [ts.Node, string[]] {
     const keys: string[] = [];
     let node: ts.Node = use;
+    // Only parameters, destructured names and objects with a spread are split into members.
     const isCopiedWhole = ts.isVariableDeclaration(local) && !hasSpread(local.initializer);
     if (isCopiedWhole) return [node, keys];
     let value = this.#evaluator.declared(local, frame);
@@ -208,11 +217,13 @@ export class Copier {
     const literal = this.#evaluator.literal(value);
     const isContextual = value.kind === "term" && needsContextualType(unwrapped(value.node));
     const isWholeConstant = root === local && ts.isVariableDeclaration(root) && keys.length === 0;
+    // Without a written type, widen a literal argument, which `const` would give its literal type.
     if (declared === undefined) {
       if (literal === undefined || isWholeConstant) return [];
       return [text(literal.is === undefined ? "any" : typeof literal.is)];
     }
     if (literal === undefined && !isContextual && !isWholeConstant) return [];
+    // A member's type is indexed from the declared one, as in `NonNullable<Options>["price"]`.
     const member = [
       text("NonNullable<".repeat(path.length)),
       ...this.copy(declared, context),
@@ -222,7 +233,12 @@ export class Copier {
     return isWholeConstant || isUndefined ? member : [text("NonNullable<"), ...member, text(">")];
   }
 
-  /** Returns source text that evaluates to the symbolic `value`. */
+  /**
+   * Returns source text that evaluates to the symbolic `value`. A default is applied by calling an
+   * arrow function with that default parameter, and a method is read from an object literal that
+   * wraps it.
+   * @param at the node in the user's code that the added text maps back to
+   */
   #printValue(value: Value, at: ts.Node, uses: Uses): SourcePieces {
     const text = (words: string): Piece => pieceFor(at, words);
     const inner = (each: Value): SourcePieces => this.#printValue(each, at, uses);
@@ -278,7 +294,11 @@ export class Copier {
     );
   }
 
-  /** Returns a function that writes exported copies of `declarations` under a given name. */
+  /**
+   * Returns a function that writes exported copies of `declarations` under a given name. Each copy
+   * keeps its `@deterministic` tag, and loses its own `export` or `default` keyword and the blank
+   * pieces that this leaves at its start.
+   */
   #declarationWriter(
     declarations: readonly ts.Node[],
     frame: Frame | undefined,
@@ -305,18 +325,20 @@ export class Copier {
   }
 
   /**
-   * Returns the top-level name for a value, and declares or imports it on first use. The first
-   * argument identifies the value: a declaration and its frame, or a module and its export.
-   * `wanted` is the preferred identifier.
+   * Returns the top-level name for a value, and declares or imports it on first use. `origin` and
+   * `qualifier` identify the value: a declaration and its frame, or a module and its export.
+   * @param wanted the preferred identifier
+   * @param source the import that provides the value, or a function that writes its declaration
    */
   #getOrDeclareName(
-    [first, second]: readonly [unknown, unknown],
+    [origin, qualifier]: readonly [unknown, unknown],
     wanted: string,
     source: Imported | ((name: TopLevelName) => SourcePieces),
   ): TopLevelName {
-    const ofFirst = this.#namesByOrigin.get(first) ?? new Map<unknown, Map<string, TopLevelName>>();
-    const known = ofFirst.get(second) ?? new Map<string, TopLevelName>();
-    this.#namesByOrigin.set(first, ofFirst.set(second, known));
+    const ofOrigin =
+      this.#namesByOrigin.get(origin) ?? new Map<unknown, Map<string, TopLevelName>>();
+    const known = ofOrigin.get(qualifier) ?? new Map<string, TopLevelName>();
+    this.#namesByOrigin.set(origin, ofOrigin.set(qualifier, known));
     const found = known.get(wanted);
     if (found !== undefined) return found;
     let local = wanted;

@@ -108,16 +108,16 @@ export function unexportedInstance(option: Term, site: Site): Frame | undefined 
 }
 
 /**
- * Expands the fragment call `first` into a chain and the top-level names that it needs.
+ * Expands the fragment call `outermostCall` into a chain and the top-level names that it needs.
  * @throws ProtocolError `NotProjectable` if expanding it would require running user code
  */
-export function expand(first: Frame, naming: InstanceNaming, site: Site): Expansion {
+export function expand(outermostCall: Frame, naming: InstanceNaming, site: Site): Expansion {
   // A fragment may return an instance of another.
-  for (let frame: Frame | undefined = first; frame !== undefined;) {
+  for (let frame: Frame | undefined = outermostCall; frame !== undefined;) {
     const result = resultOf(frame.fragment);
-    requireValidArguments(frame, first, new Evaluator(site.graph));
+    requireValidArguments(frame, outermostCall, new Evaluator(site.graph));
     const links = chainCalls(result, frame.fragment.code, site.graph);
-    if (links !== undefined) return new Expander(frame, naming, site).run(links, first);
+    if (links !== undefined) return new Expander(frame, naming, site).run(links, outermostCall);
     frame = frameOf(termOf(result, frame), site);
   }
   throw new TypeError("a fragment returns no choreography");
@@ -145,17 +145,18 @@ class Expander {
   }
 
   /**
-   * Copies the chain's calls, from `choreography(…)` to `returns(…)`. `first` is the outermost
-   * fragment call, which the author wrote.
+   * Copies the chain's calls, from `choreography(…)` to `returns(…)`. `outermostCall` is the
+   * fragment call that the author wrote, which differs from this frame if one fragment returns an
+   * instance of another.
    */
-  run([opening, ...steps]: readonly ts.CallExpression[], first: Frame): Expansion {
+  run([opening, ...steps]: readonly ts.CallExpression[], outermostCall: Frame): Expansion {
     const nameArgument = opening?.arguments[0];
     const declaredName =
       nameArgument && this.#evaluator.literal(termOf(nameArgument, this.#frame))?.is;
     if (opening === undefined || nameArgument === undefined || typeof declaredName !== "string") {
       const what = "the name of the fragment's choreography is not known without running your code";
       throw unexpandable(
-        nameArgument ?? first.call,
+        nameArgument ?? outermostCall.call,
         what,
         "Write it, or pass it, as a string literal",
       );
@@ -181,7 +182,7 @@ class Expander {
       shared,
       callees: this.#callees,
       names: this.#copier.names,
-      ...(this.#naming.isExported ? {} : { type: this.#instanceType(first) }),
+      ...(this.#naming.isExported ? {} : { type: this.#instanceType(outermostCall) }),
       isUntyped: this.#isUntyped,
     };
   }
@@ -287,6 +288,8 @@ class Expander {
     if (holdsNestedOptions && ts.isObjectLiteralExpression(value))
       return this.#copyOptions(value, key);
     const isSingleRoleCode = singleRoleOptions.has(parentOption || key);
+    // The names that only one role's code uses must stay out of `shared`, so they are collected in
+    // a map that is discarded.
     const uses: Uses = isSingleRoleCode ? new Map() : this.#sharedUses;
     return (
       this.#foldConstant(value) ??

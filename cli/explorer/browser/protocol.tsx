@@ -11,9 +11,13 @@ import type { Status } from "./status.ts";
 import { StepDiagram } from "./step-diagram.tsx";
 
 interface ProtocolProps {
+  /** The choreography to display. */
   readonly shown: Explored;
+  /** The run's participants: one lane for each device in each of its roles. */
   readonly lanes: readonly Lane[];
+  /** For each lane, its last action and current wait at the selected moment. */
   readonly status: readonly Status[];
+  /** The action that is selected in the run. */
   readonly now: Moment | undefined;
 }
 
@@ -226,14 +230,14 @@ function markersByStep(
   roles: readonly ShownRole[],
   steps: readonly ShownStep[],
 ): ReadonlyMap<string, readonly DeviceMarker[]> {
-  const tokens = new Map<string, DeviceMarker[]>();
+  const markers = new Map<string, DeviceMarker[]>();
   lanes.forEach(({ device, role, name: shown = device }, lane) => {
     const { last, wait } = status[lane] ?? {};
     const label = stepAt(steps, wait?.at ?? last?.step ?? "")?.label;
     if (label === undefined) return;
     const colour = roles.findIndex(({ name }) => name === role);
-    const token = { device: shown, role: colour, isWaiting: wait !== undefined };
-    tokens.set(label, [...(tokens.get(label) ?? []), token]);
+    const marker = { device: shown, role: colour, isWaiting: wait !== undefined };
+    markers.set(label, [...(markers.get(label) ?? []), marker]);
   });
-  return tokens;
+  return markers;
 }
