@@ -49,8 +49,8 @@ interface GuardianRecord {
 export interface GuardianPackage extends PublicPackage, GuardianRecord {
   readonly hash: Uint8Array;
   /**
-   * Identifies the dealing that produced this package. The hash cannot, since all 1-of-1 packages
-   * of the same key and holder are equal.
+   * Identifies the dealing that produced this package. The hash cannot: dealing a key twice to one
+   * guardian with threshold 1 (1-of-1) gives the same package.
    */
   readonly id: Uint8Array;
   /** Maps each member that has recorded this package to the serial that it recorded. */
@@ -204,7 +204,10 @@ export class Packages {
     );
   }
 
-  /** Returns true if the guardians have been dealt a newer package than the one with this hash. */
+  /**
+   * Returns true if the guardians have been dealt a newer package than the one with this hash. The
+   * key itself may be the same, unlike in `AccountKeys.isReplaced`.
+   */
   isReplaced(hash: Uint8Array): boolean {
     const old = this.#allOfGuardians().find((one) => equalBytes(one.hash, hash));
     const current = old && this.ofGuardians(old.keyset);
@@ -442,6 +445,8 @@ export class Packages {
       )
         continue;
       if (old.threshold === 1 && this.#isReceivingAlone()) continue;
+      // Erasing is final, so every member that has recorded the new package must rank it above the
+      // serial that this guardian recorded for the old one.
       const isSuperseded =
         this.isOfCurrentKey(old) &&
         Math.min(...current.recordedBy.values()) > (old.recordedBy.get(device.id) ?? Infinity);

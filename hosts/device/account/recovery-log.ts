@@ -108,6 +108,8 @@ export class RecoveryLog {
     if (base === undefined || constitution === undefined) return undefined;
     const { add, remove, nextThreshold: threshold } = attempt.params;
     const guardians = idsOf(base.members.filter(({ kind }) => kind === "guardian"));
+    // Another change may have produced the constitution at that height, so check that it adds and
+    // removes this attempt's devices, and that the dealers were guardians.
     const isResultOfAttempt =
       this.dealersOf(attempt).every((id) => guardians.includes(id)) &&
       add.every(({ device, votingKey }) =>
@@ -123,7 +125,10 @@ export class RecoveryLog {
     return this.#adopted.get(attempt.id);
   }
 
-  /** Returns all recovery attempts, oldest first and in the same order on every member. */
+  /**
+   * Returns all recovery attempts, oldest first and in the same order on every member: by the
+   * constitution height at which their new devices would start voting, then by their start.
+   */
   chronological(): readonly Attempt[] {
     const height = ({ params }: Attempt): number => params.add[0]?.votingKey.from ?? 0;
     // An attempt expires a fixed time after its start plus its cooldown, so this difference orders
@@ -148,6 +153,8 @@ export class RecoveryLog {
   awaitingKey(keyset: string): AdoptedRecovery | undefined {
     const recovery = this.latest();
     const entry = this.#context.keys.entryOf(keyset);
+    // A resharing gives the key's entry a new fencing token, so the same token means that there has
+    // been none.
     const isUnchanged =
       entry &&
       recovery?.base.keys.some((key) => key.keyset === keyset && key.token === entry.token);
@@ -169,16 +176,19 @@ export class RecoveryLog {
   }
 
   /**
-   * Returns the constitution from just before this device admitted the attempt's new devices
-   * without a vote, or `undefined` if it has not admitted them.
+   * Returns the attempt's *base*: the constitution from just before this device admitted the
+   * attempt's new devices as non-voters. Returns `undefined` if it has not admitted them.
    */
   baseOf({ params: { add } }: Attempt): Constitution | undefined {
-    const first = this.#lineage().findLast(({ devices }) =>
+    const admitting = this.#lineage().findLast(({ devices }) =>
       add.every(({ device }) => idsOf(devices).includes(device)),
     );
-    if (first === undefined || add.some(({ device }) => idsOf(first.voters).includes(device)))
+    if (
+      admitting === undefined ||
+      add.some(({ device }) => idsOf(admitting.voters).includes(device))
+    )
       return undefined;
-    return this.#context.ledger.state.past(first.previous ?? "");
+    return this.#context.ledger.state.past(admitting.previous ?? "");
   }
 
   /**
@@ -192,6 +202,8 @@ export class RecoveryLog {
       constitution: base,
       earlier: earlier.filter(({ height }) => height < base.height),
     };
+    // The attempt names the last events that stay valid for each removed device, so that every
+    // member computes the same roster.
     const ends = (id: string): readonly string[] =>
       params.remove.find(({ device }) => device === id)?.last ?? [];
     const add = params.add.map(({ device: id, ...keys }) => ({

@@ -102,7 +102,7 @@ export class Consent {
     const known =
       proposal.added.length === 0
         ? await this.#lookUpAfterSync(proposal.from, { signal }, () =>
-            this.#knownVote(proposal),
+            this.#voteWithoutAsking(proposal),
           ).catch((error: unknown) => {
             if (signal.aborted) return false;
             throw error;
@@ -142,22 +142,31 @@ export class Consent {
   }
 
   /**
-   * Returns this device's vote if no new question is needed, and otherwise `undefined`. The vote is
-   * yes for a proposal that only adopts a resharing that this device expects, such as the automatic
-   * one after a removal. Otherwise it is the user's answer to the matching plan, which this waits
-   * for.
+   * Returns this device's vote on a proposal that adds no member, or `undefined` if the user must
+   * be asked. The vote is yes if the proposal only adopts a resharing that is harmless (it gave
+   * this device a share and lowers no threshold) or automatic (due after a removal or recovery).
+   * Otherwise it is the user's answer to the matching plan, which this waits for. A proposal that
+   * changes several keys, or whose key cannot be verified, always needs a question.
    */
-  async #knownVote({ from, keys: proposed, removed }: Proposal): Promise<boolean | undefined> {
+  async #voteWithoutAsking({
+    from,
+    keys: proposed,
+    removed,
+  }: Proposal): Promise<boolean | undefined> {
     const { keys, policy, device } = this.#context;
-    const [key, ...more] = proposed;
-    if (more.length > 0) return undefined;
-    const isKeyOnly = key !== undefined && removed.length === 0;
-    if (isKeyOnly && (await keys.isExpected(key, from))) return true;
+    const [key, ...otherKeys] = proposed;
+    if (otherKeys.length > 0) return undefined;
+    const changesOnlyKey = key !== undefined && removed.length === 0;
+    if (changesOnlyKey && (await keys.isExpected(key, from))) return true;
     const request = key && (await this.#verifiedSharing(key, from));
     if (key !== undefined && request === undefined) return undefined;
     const isNewKey =
       key !== undefined && show(keys.entryOf(key.keyset)?.groupKey) !== show(key.groupKey);
-    if (isKeyOnly && !isNewKey && isSameSharing(request, dueSharing(this.#context, key.keyset)))
+    if (
+      changesOnlyKey &&
+      !isNewKey &&
+      isSameSharing(request, dueSharing(this.#context, key.keyset))
+    )
       return true;
     // Without `policy.keyChange`, another device's new key goes to `policy.change`, which is shown
     // the public key. That key did not exist when the plan was answered.
@@ -165,20 +174,22 @@ export class Consent {
     const plan = this.#openPlans(from).findLast(
       ({ params }) =>
         params.operation !== "entrust" &&
-        (isKeyOnly || isSameSet(params.remove, idsOf(removed))) &&
+        (changesOnlyKey || isSameSet(params.remove, idsOf(removed))) &&
         (request === undefined ? !generatesKey(params) : this.#covers(params, request, isNewKey)),
     );
     return plan && ((await this.#awaitOwnAnswer(plan))?.votes ?? false);
   }
 
   /**
-   * Returns the holders and threshold of a proposed key. Returns `undefined` unless the proposal
-   * matches the key's public package, carries the fencing token of the proposer's `resharing` lock
-   * (0 for a first key), and this device has its share if it is a holder.
+   * Returns the holders and threshold of a proposed key, or `undefined` unless all of these hold:
+   * - The proposal matches the key's public package (its holders and commitments).
+   * - It carries the fencing token of the proposer's `resharing` lock, or 0 if the account has no
+   *   key of that name yet.
+   * - This device has its share, if it is a holder.
    */
   async #verifiedSharing(key: GroupKey, proposer: string): Promise<Resharing | undefined> {
     const { packages, shares, keys, ledger, device, reconciler, time } = this.#context;
-    const own = (await shares.of(key.packageHash))?.publicPackage;
+    const ownPackage = (await shares.of(key.packageHash))?.publicPackage;
     const hasToken = (): boolean => {
       const lock = ledger.state.lock("resharing");
       if (keys.entryOf(key.keyset) === undefined) return key.token === 0;
@@ -191,14 +202,18 @@ export class Consent {
       dueSharing(this.#context, key.keyset) !== undefined
     ) {
       const hasArrived = (): boolean =>
-        hasToken() && (own ?? packages.find(key.packageHash)) !== undefined;
+        hasToken() && (ownPackage ?? packages.find(key.packageHash)) !== undefined;
       await reconciler.until(hasArrived, { deadline: time.epoch() + ROUND_TRIP });
     }
-    const shared = own ?? packages.find(key.packageHash);
-    if (shared === undefined || !hasToken() || show(key) !== show(groupKeyOf(shared, key.token)))
+    const publicPackage = ownPackage ?? packages.find(key.packageHash);
+    if (
+      publicPackage === undefined ||
+      !hasToken() ||
+      show(key) !== show(groupKeyOf(publicPackage, key.token))
+    )
       return undefined;
-    if (own === undefined && shared.members.includes(device.id)) return undefined;
-    return { ...sharingOf(shared), keyset: key.keyset, proposer };
+    if (ownPackage === undefined && publicPackage.members.includes(device.id)) return undefined;
+    return { ...sharingOf(publicPackage), keyset: key.keyset, proposer };
   }
 
   /**
@@ -230,7 +245,8 @@ export class Consent {
 
   /**
    * Returns the unfinished plans that ask for this device's consent, optionally only those of one
-   * proposer.
+   * proposer (the plan's `leader`). Plans opened by a guardian, or nested in another session, are
+   * ignored.
    */
   #openPlans(proposer?: string): readonly Plan[] {
     const { plans, time, device, ledger } = this.#context;

@@ -38,8 +38,9 @@ export class PlanQuestion {
   }
 
   /**
-   * Returns this device's answer. It sets `isUnable` if the plan does not fit the account, or this
-   * device has lost a share that it would have to deal.
+   * Returns this device's answer. It sets `isUnable`, which marks a refusal that is not the user's
+   * choice, if the plan does not fit the account or this device has lost a share that it would have
+   * to contribute.
    */
   async ask(plan: Plan, asking: Asking): Promise<Answer> {
     const { policy, device, keys } = this.#context;
@@ -53,7 +54,8 @@ export class PlanQuestion {
         ) === true,
     );
     let answer = YES;
-    if (!this.#isImplied(params)) {
+    if (!this.#isConsentImplied(params)) {
+      // `policy.keyChange` is not asked about a change that this device's own user has requested.
       if (policy?.keyChange === undefined)
         answer = await this.#askSeparately(plan, keysToDeal, asking);
       else if (leader !== device.id || params.automatic)
@@ -75,8 +77,9 @@ export class PlanQuestion {
   }
 
   /**
-   * Checks that the plan's `operation`, which the user is shown, matches the keys and members that
-   * the plan changes.
+   * Checks that the plan's `operation`, which the user is shown, matches what the plan changes.
+   * Removed members must exist, new holders must be guardians for `entrust` and devices otherwise,
+   * and only `make` may name a key without a previous state (`before`).
    */
   #matchesOperation({ operation, keys, remove }: KeyPlan): boolean {
     const { state } = this.#context.ledger;
@@ -94,10 +97,11 @@ export class PlanQuestion {
   }
 
   /**
-   * Asks a policy that has no `keyChange` function. Calls `reshare` for each key to which this
-   * device contributes; a refusal there withholds its shares but not its vote. For another device's
-   * resharing or removal, it then calls `change` if the plan removes a member, lowers a threshold
-   * or leaves this device without a share.
+   * Asks a policy that has no `keyChange` function, with up to two kinds of question:
+   * - `policy.reshare`, for each key to which this device contributes, except one that it proposes
+   *   to generate. A refusal withholds its shares but not its vote.
+   * - `policy.change`, if another device's resharing or removal removes a member, lowers a
+   *   threshold or leaves this device without a share. A refusal withholds both.
    */
   async #askSeparately(
     { params, leader: proposer }: Plan,
@@ -147,11 +151,12 @@ export class PlanQuestion {
   }
 
   /**
-   * Returns true if the plan needs no question. That holds only for an automatic plan to give
-   * guardians shares, and only if each key goes to the guardians that already hold it, or to
-   * guardians that the user approved through `policy.keyChange` when the key was generated.
+   * Returns true if the plan needs no question. That holds only for a plan that background work has
+   * proposed (`automatic`) to give guardians shares, and only if each key goes to the guardians
+   * that already hold it, or to guardians that the user approved through `policy.keyChange` when
+   * the key was generated.
    */
-  #isImplied({ operation, automatic, keys }: KeyPlan): boolean {
+  #isConsentImplied({ operation, automatic, keys }: KeyPlan): boolean {
     const { packages, plans, ledger, policy } = this.#context;
     if (operation !== "entrust" || !automatic) return false;
     return keys.every((key) => {
@@ -159,19 +164,19 @@ export class PlanQuestion {
       const guardiansHoldKey = current !== undefined && packages.isOfCurrentKey(current);
       if (guardiansHoldKey && isSameSharing(key, withoutFormer(ledger, current))) return true;
       if (guardiansHoldKey && !this.#onlyAddsGuardians(key, current)) return false;
-      const approved = plans
+      const approvedKeygens = plans
         .all()
         .filter(
           (plan) => generatesKey(plan.params) && ownAnswer(this.#context, plan)?.deals === true,
         );
-      const latest = approved
+      const lastApprovedKey = approvedKeygens
         .toSorted((a, b) => a.params.height - b.params.height)
         .flatMap(({ params }) => params.keys)
         .findLast(({ keyset }) => keyset === key.keyset);
       return (
         policy?.keyChange !== undefined &&
-        key.threshold === latest?.guardians?.threshold &&
-        key.members.every((id) => latest.guardians?.members.includes(id) === true)
+        key.threshold === lastApprovedKey?.guardians?.threshold &&
+        key.members.every((id) => lastApprovedKey.guardians?.members.includes(id) === true)
       );
     });
   }

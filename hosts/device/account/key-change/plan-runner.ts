@@ -41,7 +41,11 @@ export interface ProposalOptions extends Pick<KeyChangeOptions, "signal" | "pace
 /** The arguments of one attempt to execute a plan. */
 export interface Execution {
   readonly plan: Plan;
-  /** Returns true for a device that has consented and is online. */
+  /**
+   * Returns true for a device that has consented to this duty (contributing its share, voting, or
+   * receiving a share) and is online. With a `pace` above 1, which multiplies the timeouts, consent
+   * is enough.
+   */
   readonly isReady: DutyTest;
   readonly signal: AbortSignal;
 }
@@ -70,8 +74,8 @@ export class PlanRunner {
   }
 
   /**
-   * Runs a drafted plan to its end, and returns true, also if there is no draft. Returns false if
-   * it must be proposed again, this time also asking the device being removed.
+   * Runs a drafted plan to its end. Returns true once it is done, or if there is no draft. Returns
+   * false if it must be proposed again with `asksLeaver`.
    */
   async tryPlan(draft: Draft | undefined, options: ProposalOptions): Promise<boolean> {
     if (draft === undefined) return true;
@@ -119,7 +123,7 @@ export class PlanRunner {
     const plan = { ...draft, asked: [], height, deadline, pace, automatic };
     this.#requireKeysUnchanged(plan);
     const quorums = requiredQuorums(this.#context, plan);
-    const receivers = new Set(draft.keys.flatMap(({ members }) => members));
+    const newHolders = new Set(draft.keys.flatMap(({ members }) => members));
     const available = idsOf(devices).filter(
       (id) => id === device.id || (listed?.includes(id) ?? true),
     );
@@ -135,7 +139,7 @@ export class PlanRunner {
       asksLeaver ||
       blockers(quorums, (id) => staying.includes(id) && online.includes(id)).length > 0;
     const asked = idsOf(devices)
-      .filter((id) => (needsLeaver ? available : staying).includes(id) || receivers.has(id))
+      .filter((id) => (needsLeaver ? available : staying).includes(id) || newHolders.has(id))
       .filter((id) => quorums.some((quorum) => quorum.devices.includes(id)));
     return { ...plan, asked };
   }
@@ -144,7 +148,7 @@ export class PlanRunner {
    * Returns the actions of the proposer's role in the key change protocol.
    * @param call the caller's options; absent for a plan that resumed after a restart
    */
-  steps(call?: ProposalOptions): KeyChangeDevice {
+  steps(callOptions?: ProposalOptions): KeyChangeDevice {
     const planOf = (session: string): Plan => {
       const plan = this.#context.plans.get(session);
       if (plan === undefined) throw new TypeError("a running plan is not on the ledger");
@@ -152,18 +156,24 @@ export class PlanRunner {
     };
     return {
       awaitConsent: async (session, signal) => {
-        if (call !== undefined) await this.#requireReachable(planOf(session), signal, call);
-        await this.#awaitReady(planOf(session), signal, call);
+        if (callOptions !== undefined)
+          await this.#requireReachable(planOf(session), signal, callOptions);
+        await this.#awaitReady(planOf(session), signal, callOptions);
       },
-      apply: (session, signal) => this.#apply(planOf(session), signal, call),
+      apply: (session, signal) => this.#apply(planOf(session), signal, callOptions),
     };
   }
 
   /**
    * Throws `Timeout` early if too few devices acknowledge the plan, instead of waiting a week for
-   * users who never saw it.
+   * users who never saw it. A device on version 0.1 acknowledges nothing, so it only has to be
+   * online.
    */
-  async #requireReachable(plan: Plan, signal: AbortSignal, call: ProposalOptions): Promise<void> {
+  async #requireReachable(
+    plan: Plan,
+    signal: AbortSignal,
+    callOptions: ProposalOptions,
+  ): Promise<void> {
     const { reconciler, time } = this.#context;
     const silent = (): readonly string[] => {
       const answers = answersTo(this.#context, plan);
@@ -176,11 +186,11 @@ export class PlanRunner {
     };
     const deadline = time.epoch() + ROUND_TRIP * plan.params.pace;
     const haveEnoughAcknowledged = (): boolean => {
-      this.#abortIfLeaverNeeded(plan, call);
+      this.#abortIfLeaverNeeded(plan, callOptions);
       return silent().length === 0;
     };
     if (await reconciler.until(haveEnoughAcknowledged, { deadline, signal })) return;
-    this.#abortIfLeaverNeeded(plan, call, silent());
+    this.#abortIfLeaverNeeded(plan, callOptions, silent());
     throw this.#unavailableError(
       "Timeout",
       `${describePlan(plan.params)} cannot reach ${silent().join(", ")}`,
@@ -192,14 +202,14 @@ export class PlanRunner {
    * Waits until enough devices have consented and are online, or the change has already happened.
    * Throws if the plan is refused, expires or no longer fits the account.
    */
-  async #awaitReady(plan: Plan, signal: AbortSignal, call?: ProposalOptions): Promise<void> {
+  async #awaitReady(plan: Plan, signal: AbortSignal, callOptions?: ProposalOptions): Promise<void> {
     const { reconciler, device } = this.#context;
     const waitingFor = (): readonly string[] =>
       planBlockers(this.#context, plan, readinessTest(this.#context, plan));
     const isReady = (): boolean => {
       if (this.#isDone(plan.params)) return true;
       this.#requireKeysUnchanged(plan.params);
-      if (call !== undefined) this.#abortIfLeaverNeeded(plan, call);
+      if (callOptions !== undefined) this.#abortIfLeaverNeeded(plan, callOptions);
       this.#throwIfRefused(plan);
       return waitingFor().length === 0;
     };
@@ -218,14 +228,14 @@ export class PlanRunner {
    * Executes a plan that has consent. Retries after failures that may pass: a lost lock, a timeout,
    * a device that went offline, or a concurrent membership change.
    */
-  async #apply(plan: Plan, signal: AbortSignal, call?: ProposalOptions): Promise<void> {
+  async #apply(plan: Plan, signal: AbortSignal, callOptions?: ProposalOptions): Promise<void> {
     const { ledger, reconciler, time, device } = this.#context;
     const { state } = ledger;
     const usesLock = takesLock(plan.params);
     if (usesLock) await this.#awaitFormats(signal);
     for (let attempt = 1; ; attempt++) {
       if (usesLock) await this.#awaitLockFree(signal);
-      await this.#awaitReady(plan, signal, call);
+      await this.#awaitReady(plan, signal, callOptions);
       if (this.#isDone(plan.params)) return;
       const { height } = state.constitution;
       const token = state.nextToken("resharing");
@@ -244,6 +254,7 @@ export class PlanRunner {
         const isTransient =
           missedLock || wentOffline || timedOut || state.constitution.height > height;
         if (!isTransient || time.epoch() >= plan.params.deadline) throw error;
+        // Back off for `attempt` epochs.
         await reconciler.until(() => false, { deadline: time.epoch() + attempt, signal });
       }
     }
@@ -277,17 +288,18 @@ export class PlanRunner {
   }
 
   /**
-   * Aborts the plan, so that it is proposed again, if the devices that were asked are offline or
-   * silent and a device being removed could complete the quorums.
+   * Aborts the plan, so that it is proposed again, if the devices that were asked cannot form the
+   * quorums and a device being removed could complete them.
+   * @param silent devices that have not acknowledged the plan, which count as offline
    */
   #abortIfLeaverNeeded(
     { id: session, params }: Plan,
-    call: ProposalOptions,
+    callOptions: ProposalOptions,
     silent: readonly string[] = [],
   ): void {
     const online = new Set(onlineMembers(this.#context).filter((id) => !silent.includes(id)));
     const leavers = params.remove.filter(
-      (id) => !params.asked.includes(id) && (call.devices?.includes(id) ?? true),
+      (id) => !params.asked.includes(id) && (callOptions.devices?.includes(id) ?? true),
     );
     const suffice = (devices: readonly string[]): boolean =>
       blockers(
@@ -295,7 +307,7 @@ export class PlanRunner {
         (id) => devices.includes(id) && online.has(id),
       ).length === 0;
     if (
-      call.asksLeaver === true ||
+      callOptions.asksLeaver === true ||
       suffice(params.asked) ||
       !suffice([...params.asked, ...leavers])
     )
@@ -310,9 +322,9 @@ export class PlanRunner {
   }
 
   /**
-   * Returns true if this device was removed as its own plan intended. A plain removal counts even
+   * Returns true if this device was removed as its own plan intended. A `remove` plan counts even
    * if its keys are not reshared yet: another device may have removed this one first, and the
-   * others then reshare them.
+   * others then reshare them. Any other plan must be done.
    */
   #hasLeft(plan: KeyPlan): boolean {
     const { ledger, device } = this.#context;

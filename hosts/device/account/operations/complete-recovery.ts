@@ -80,9 +80,10 @@ export class RecoveryCompletion {
   }
 
   /**
-   * Lists the keys of which the remaining devices hold too few shares, and that the guardians must
-   * therefore reshare to the new devices. Only the first new device starts such a resharing. The
-   * other members just report which guardians it waits for.
+   * Returns the work of fetching each key of which the remaining devices hold too few shares: the
+   * guardians reshare it to the new devices. Only the first new device starts such a resharing,
+   * unless it has its share already. The other members just report which guardians it waits for,
+   * except for the key that the recovery session itself handed over.
    */
   async #dueKeyFetches(): Promise<readonly DueWork[]> {
     const { ledger, recoveries, packages, shares, device, time } = this.#context;
@@ -112,18 +113,20 @@ export class RecoveryCompletion {
             equalBytes(params.packageHash, guardianPackage.hash),
         );
       const holders = packages.holdersOf(guardianPackage);
-      const dealers = holders.filter((id) => isUpgraded(this.#context, id));
-      const hasEnoughDealers = dealers.length >= guardianPackage.threshold;
-      const ready = hasEnoughDealers
+      const upgradedHolders = holders.filter((id) => isUpgraded(this.#context, id));
+      const hasEnoughDealers = upgradedHolders.length >= guardianPackage.threshold;
+      // The work waits for the guardians that have not dealt their share yet or, if too few have
+      // upgraded, for those that must upgrade.
+      const notAwaited = hasEnoughDealers
         ? session && authorsOf(ledger, session, "dealer", "DistributeSubShare")
-        : dealers;
+        : upgradedHolders;
       const run =
         isFirstNewDevice && hasEnoughDealers && session === undefined
-          ? () => this.#fetchKey(guardianPackage, dealers, newDevices)
+          ? () => this.#fetchKey(guardianPackage, upgradedHolders, newDevices)
           : undefined;
       work.push({
         subject: keyset,
-        waitingFor: holders.filter((id) => ready?.includes(id) === false),
+        waitingFor: holders.filter((id) => notAwaited?.includes(id) === false),
         run,
       });
     }
@@ -173,6 +176,7 @@ export class RecoveryCompletion {
     const votesBeforeRecovery = votes.filter(
       (vote) => vote.height < recovery.constitution.height && vote.to <= sessionEpoch,
     );
+    // The target is one above the highest value that was reached by votes from before the recovery.
     const to = Math.max(0, ...votesBeforeRecovery.map((vote) => vote.to)) + 1;
     if (sessionEpoch >= to) return [];
     const waitingFor = idsOf(constitution.voters).filter(

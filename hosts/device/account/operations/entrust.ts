@@ -44,11 +44,9 @@ import { postpone, postponedGuardians } from "../key-change/postponed.ts";
 import { openedStep } from "../../../../runtime/event/record.ts";
 import { waitUntil } from "../../../../runtime/time/wait-until.ts";
 
-/**
- * Epochs without progress after which an automatic dealing is restarted by the device that proposed
- * it, or (below) taken over by another device.
- */
+/** Epochs without progress after which a device restarts its own automatic dealing. */
 const RESTART_AFTER = 2 * WEEK;
+/** Epochs without progress after which a device takes over another device's automatic dealing. */
 const TAKE_OVER_AFTER = 3 * WEEK;
 
 export class Entrusting {
@@ -66,15 +64,16 @@ export class Entrusting {
   }
 
   /**
-   * Returns the epoch since which the account has been waiting to deal this guardian a share, or
-   * `undefined` if no dealing to it is due or open. Keys that the guardians can recover, and of
-   * which this guardian has a share, are ignored.
+   * Returns the epoch since which this guardian has been owed a share of some key, or `undefined`
+   * if it is owed none. It is owed one while a dealing to it is due or open, unless it already has
+   * its share of a recoverable key. `status()` reports this as `behindSince`.
    */
   neededSince(id: string): number | undefined {
     const { ledger, packages, plans, recoverySet, time } = this.#context;
     const epochs = ledger.state.constitution.keys.flatMap(({ keyset }) => {
-      const held = packages.recoverable(keyset);
-      if (held !== undefined && packages.holdersOf(held).includes(id)) return [];
+      const recoverable = packages.recoverable(keyset);
+      if (recoverable !== undefined && packages.holdersOf(recoverable).includes(id)) return [];
+      // Only `before` is used, which does not depend on the guardians that are passed.
       const { before } = this.#plannedKey(keyset, { members: [id], threshold: 1 });
       const isForGuardian = (key: PlannedKey): boolean =>
         key.keyset === keyset && key.members.includes(id) && show(key.before) === show(before);
@@ -119,7 +118,8 @@ export class Entrusting {
 
   /**
    * Proposes the dealing that is due for a key, unless a device earlier in `leaders` does so first.
-   * Guardians that it leaves out are recorded, to get their shares later.
+   * Guardians that it leaves out are recorded as *postponed*, to get their shares later.
+   * @param leaders the devices that could propose it, in order of precedence
    */
   async #proposeAutomaticDealing(keyset: string, leaders: readonly string[]): Promise<void> {
     const { plans, time } = this.#context;
@@ -194,11 +194,11 @@ export class Entrusting {
   #stalledAt(plan: Plan): number {
     const { ledger, device, packages } = this.#context;
     if (!plan.params.automatic) return Infinity;
-    const steps = packages.resharings
+    const dealingEvents = packages.resharings
       .all()
       .filter(({ leader, expires }) => leader === plan.leader && expires === dealingExpiry(plan))
       .flatMap(({ id }) => ledger.events({ session: id }));
-    const latest = Math.max(this.#openedAt(plan), ...steps.map(({ epoch }) => epoch));
+    const latest = Math.max(this.#openedAt(plan), ...dealingEvents.map(({ epoch }) => epoch));
     const stallAfter = plan.leader === device.id ? RESTART_AFTER : TAKE_OVER_AFTER;
     return latest + stallAfter;
   }
@@ -353,21 +353,27 @@ export class Entrusting {
    * due. One is due if the key is new, a guardian has left or lost its share, or further guardians
    * should hold it. The threshold never changes.
    *
-   * It picks the first of these groups that no user has refused: the intended guardians with those
-   * that have joined since; the intended guardians, including those postponed for being offline;
-   * only the remaining holders.
+   * It starts from the guardians' latest package or, if there is none, from the guardians named
+   * when the key was generated, and drops those that have left. It then takes the first of these
+   * groups that reaches the threshold, needs new shares, and has not been refused by a user:
+   * 1. those guardians, the postponed ones and those that have joined since, with any others needed
+   *    to reach the threshold;
+   * 2. those guardians and the postponed ones;
+   * 3. those guardians alone.
    */
   #dueGuardians(keyset: string): Sharing | undefined {
     const { packages, ledger } = this.#context;
     const current = packages.ofGuardians(keyset);
-    const intended = current ?? this.#guardiansFromKeyGeneration(keyset);
-    if (intended === undefined || isStranded(this.#context, keyset)) return undefined;
-    const remaining = withoutFormer(ledger, intended);
+    const lastChosen = current ?? this.#guardiansFromKeyGeneration(keyset);
+    if (lastChosen === undefined || isStranded(this.#context, keyset)) return undefined;
+    const remaining = withoutFormer(ledger, lastChosen);
     const { threshold } = remaining;
     const withPostponed = new Set([
       ...remaining.members,
       ...postponedGuardians(this.#context, keyset),
     ]);
+    // `excluded` lists the guardians that existed at the last dealing and got no share. Any other
+    // guardian either got one or has joined since.
     const newcomers = guardiansOf(ledger).filter((id) => current?.excluded.includes(id) === false);
     // With threshold 1, a second guardian would be given the whole key.
     const members =
@@ -376,9 +382,9 @@ export class Entrusting {
       current !== undefined &&
       packages.isOfCurrentKey(current) &&
       isSameSet(packages.holdersOf(current), current.members);
-    const all = fillToThreshold({ members, threshold }, guardiansOf(ledger));
+    const widest = fillToThreshold({ members, threshold }, guardiansOf(ledger));
     return [
-      all,
+      widest,
       ...(threshold === 1 ? [] : [{ members: [...withPostponed], threshold }]),
       remaining,
     ].find(

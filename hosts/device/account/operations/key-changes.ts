@@ -118,10 +118,12 @@ export class KeyChanges {
     const { signal, pace = 1 } = given;
     const options = { signal, pace, devices: listed ?? devicesIn(given) };
     const { ledger, device } = this.#context;
-    let changed: Draft["keys"] = [];
+    let changedKeys: Draft["keys"] = [];
     await this.#proposer.propose(async () => {
       await recordOwnPackages(this.#context);
       let drafted = await draft();
+      // A device that removes itself first runs its hook. The account can change meanwhile, so the
+      // plan is drafted again.
       if (drafted?.remove.includes(device.id) === true) {
         await this.#context.hooks.beforeLeaving?.({ isOwnCall: true, signal });
         drafted = await draft();
@@ -129,8 +131,8 @@ export class KeyChanges {
       if (drafted === undefined) return undefined;
       // Called only for validation: it throws for a removal that the account could not adopt.
       amendConstitution(ledger.state.constitution, { remove: drafted.remove }, () => []);
-      changed = ["make", "entrust"].includes(drafted.operation) ? [] : drafted.keys;
-      for (const { keyset, threshold } of changed)
+      changedKeys = ["make", "entrust"].includes(drafted.operation) ? [] : drafted.keys;
+      for (const { keyset, threshold } of changedKeys)
         if (!isThresholdChosen(keyset)) recordForcedThreshold(this.#context, keyset, threshold);
       return {
         ...drafted,
@@ -138,7 +140,7 @@ export class KeyChanges {
       };
     }, options);
     if (ledger.state.member(device.id) === undefined) return;
-    for (const { keyset } of changed)
+    for (const { keyset } of changedKeys)
       if (isThresholdChosen(keyset)) recordChosenThreshold(this.#context, keyset);
     await this.entrusting.settle();
     await this.#rewrap.settle();
@@ -154,10 +156,13 @@ export class KeyChanges {
   }
 
   async #draftResharing(keyset: string, wanted: NewSharing): Promise<Draft> {
-    const { remove = [], threshold: lowest } = wanted;
+    const { remove = [], threshold: lowestThreshold } = wanted;
     await sourceShare(this.#context, keyset);
     const key = plannedKey(this.#context, keyset, nextSharing(this.#context, keyset, wanted));
-    const others = await keysToReshareWithout(this.#context, remove, { except: keyset, lowest });
+    const others = await keysToReshareWithout(this.#context, remove, {
+      except: keyset,
+      lowest: lowestThreshold,
+    });
     return { operation: "reshare", keys: [...others, key], remove };
   }
 
@@ -166,7 +171,7 @@ export class KeyChanges {
    * `undefined` if it is already removed.
    * @param lowest the lowest threshold that the caller accepts
    */
-  async #draftRemoval(id: string, lowest?: number): Promise<Draft | undefined> {
+  async #draftRemoval(id: string, lowestThreshold?: number): Promise<Draft | undefined> {
     const { former, voters } = this.#context.ledger.state.constitution;
     if (idsOf(former).includes(id)) return undefined;
     if (voters.every((voter) => voter.id === id))
@@ -177,12 +182,16 @@ export class KeyChanges {
       });
     return {
       operation: "remove",
-      keys: await keysToReshareWithout(this.#context, [id], { lowest }),
+      keys: await keysToReshareWithout(this.#context, [id], { lowest: lowestThreshold }),
       remove: [id],
     };
   }
 }
 
+/**
+ * Returns a test for whether the caller has set a key's threshold. Only the threshold of `keyset`
+ * can have been set.
+ */
 function thresholdChosenTest(
   keyset: string,
   { threshold }: SlowSharing,

@@ -33,7 +33,10 @@ export class KeyGeneration {
     this.#locks = locks;
   }
 
-  /** Takes part in each key generation that this device has proposed or consents to. */
+  /**
+   * Takes part in each key generation that this device has proposed or consents to. If it has
+   * already written the protocol's first step (`Commit`) before a restart, it does not ask again.
+   */
   respond(consent: Consent): void {
     const context = this.#context;
     const { agent, ledger, signal, device } = context;
@@ -51,14 +54,15 @@ export class KeyGeneration {
           )
         )?.accepted;
       if (signal.aborted) return;
-      if (isApproved === true) agent.join(invitation, { inputs: genesisInputs(context) });
+      if (isApproved === true) agent.join(invitation, { inputs: keygenInputs(context) });
       else agent.decline(invitation, "this device does not approve of the key");
     });
   }
 
   /**
    * Validates a `makeKey` call, and drafts the change for the other devices' consent. Unless
-   * `entrust` is false, the guardians of the account's other keys get this one too.
+   * `entrust` is false, the new key also goes to the guardians of `dkd` (the key behind `derive`),
+   * or else of the first other key that guardians hold.
    */
   draftNew(keyset: string, { entrust = true, ...sharing }: NewKey): Draft {
     const { keys, ledger } = this.#context;
@@ -133,12 +137,12 @@ export class KeyGeneration {
       for (const key of params.keys) {
         if (isOutdated(params, key, keys.entryOf(key.keyset)))
           throw keys.concurrentKeygenError(key.keyset);
-        const made =
+        const generated =
           (await this.#keyGeneratedBeforeRestart(key, execution)) ??
           (await this.#generate(key, execution));
-        this.#context.packages.record(made);
+        this.#context.packages.record(generated);
         await keeper.change(
-          { keys: [groupKeyOf(made, lock?.token ?? 0)], remove: params.remove },
+          { keys: [groupKeyOf(generated, lock?.token ?? 0)], remove: params.remove },
           { signal, resumable: true },
         );
       }
@@ -175,17 +179,23 @@ export class KeyGeneration {
         deadline: plan.params.deadline,
         signal,
       });
-      const made = (await shares.latest(key.keyset))?.publicPackage;
-      if (made === undefined || !isComplete() || !isSameSharing(made, key)) continue;
+      const generated = (await shares.latest(key.keyset))?.publicPackage;
+      if (generated === undefined || !isComplete() || !isSameSharing(generated, key)) continue;
+      // The stored share may be from another session, so check that this device confirmed its
+      // package in this one.
       if (
         show(ownEvent("Confirm")?.payload) ===
-        show({ packageHash: packageHash(made), complaints: [] })
+        show({ packageHash: packageHash(generated), complaints: [] })
       )
-        return made;
+        return generated;
     }
     return undefined;
   }
 
+  /**
+   * Runs a key generation session, and returns the new key's public package (its holders and
+   * commitments).
+   */
   async #generate(
     { keyset, members, threshold }: PlannedKey,
     { plan, signal }: Execution,
@@ -194,15 +204,15 @@ export class KeyGeneration {
     const [confirmed] = await agent.start(genesisProtocol, {
       params: { keyset, threshold },
       participants: { member: members },
-      inputs: genesisInputs(this.#context),
+      inputs: keygenInputs(this.#context),
       pace: plan.params.pace,
       ...present({ expires: plan.expires }),
       signal,
     }).result;
-    const made = confirmed && (await shares.of(confirmed.payload.packageHash));
-    if (made === undefined) throw keys.concurrentKeygenError(keyset);
+    const generated = confirmed && (await shares.of(confirmed.payload.packageHash));
+    if (generated === undefined) throw keys.concurrentKeygenError(keyset);
 
-    return made.publicPackage;
+    return generated.publicPackage;
   }
 
   /**
@@ -229,6 +239,6 @@ export class KeyGeneration {
   }
 }
 
-function genesisInputs({ ledger, shares }: KeyContext): GenesisDevice {
+function keygenInputs({ ledger, shares }: KeyContext): GenesisDevice {
   return { account: ledger.account, save: (share) => shares.save(share) };
 }

@@ -122,21 +122,23 @@ export class Recoveries {
   supervise(run: SessionRun<unknown>, attempt: Attempt): AbortSignal {
     const { reconciler, ledger, device, recoveries } = this.#context;
     const ended = new AbortController();
-    const stops = [attempt.id, ledger.account, lossReports.session, PACKAGES_SESSION].map(
+    const unsubscribes = [attempt.id, ledger.account, lossReports.session, PACKAGES_SESSION].map(
       (session) =>
         ledger.subscribe(
-          ({ author }) => author !== device.id && void Promise.resolve().then(check),
+          ({ author }) => author !== device.id && void Promise.resolve().then(cancelIfHopeless),
           {
             session,
           },
         ),
     );
-    const check = (): void => {
+    const cancelIfHopeless = (): void => {
       if (recoveries.isCommitted(attempt)) return;
       const availableGuardians = new Set([
         ...remainingGuardians(this.#context, attempt),
         ...recoveries.dealersOf(attempt),
       ]);
+      // A guardian's refusal ends the attempt only if too few guardians remain. A new device's
+      // refusal always does.
       const role = availableGuardians.size < attempt.params.threshold ? "guardian" : "seeker";
       const refusers = abortedBy(ledger, attempt, role);
       if (
@@ -157,12 +159,12 @@ export class Recoveries {
       else if (this.#isSuperseded(attempt)) cancelRun(run, "Conflict", SUPERSEDED);
     };
     const end = (): void => {
-      for (const stop of stops) stop();
+      for (const stop of unsubscribes) stop();
       ended.abort();
       reconciler.wake();
     };
     run.result.then(end, end);
-    check();
+    cancelIfHopeless();
     return ended.signal;
   }
 
@@ -216,9 +218,13 @@ export class Recoveries {
     if (signal.aborted) return;
     // An owner's device can veto only during its own cooldown, so that cooldown starts when the
     // device sees the approvals, and not when they were written.
-    const sleepsSince = (): number | undefined =>
+    const cooldownStartedAt = (): number | undefined =>
       roles.includes("owner") ? undefined : cooldownStart(this.#context, attempt);
-    const run = agent.join(invitation, { inputs, untilExpiry: true, sleepsSince });
+    const run = agent.join(invitation, {
+      inputs,
+      untilExpiry: true,
+      sleepsSince: cooldownStartedAt,
+    });
     const wake = (): void => reconciler.wake();
     if (attempt.leader === device.id && !recoveries.isCommitted(attempt))
       this.supervise(run, attempt);
@@ -236,8 +242,8 @@ export class Recoveries {
   /**
    * Asks this device's user whether the recovery should go ahead. Resolves with `undefined` if the
    * answer is not needed any more.
-   * @param isSurvivor true for a device that stays in the account, which must answer even after the
-   * commit
+   * @param isSurvivor true for a device that stays in the account. Its question stays open after
+   * the commit, since it adopts the recovery only with its user's consent.
    */
   #ask(
     { session, roles }: RecoveryInvitation,
@@ -260,16 +266,17 @@ export class Recoveries {
   }
 
   /**
-   * Asks this guardian's user to compare the confirmation code with the new device's, and then adds
-   * the new devices to its roster. Returns true if the guardian should join the session. It
-   * declines if the user refuses or the guardian supports another attempt.
+   * Asks this guardian's user to compare the confirmation code with the new device's, and then
+   * *admits* the new devices: it adds them to its roster as non-voters. Returns true if the
+   * guardian should join the session. It declines if the user refuses or the guardian supports
+   * another attempt.
    */
   async #admit(invitation: RecoveryInvitation, attempt: Attempt): Promise<boolean> {
     const { agent, ledger, onRoster, reconciler, recoveries, signal, time } = this.#context;
     const { params } = attempt;
-    // The confirmation code depends on the constitution, so first catch up with the one that the
-    // attempt starts from, two heights below the new voting keys, and let an earlier attempt roll
-    // back.
+    // The confirmation code depends on the constitution that the attempt starts from, so catch up
+    // with that one, and let an earlier attempt roll back. A recovery adds two constitutions, and
+    // the new voting keys start at the second.
     const baseHeight = Math.min(...params.add.map(({ votingKey }) => votingKey.from)) - 2;
     const hasCaughtUp = async (): Promise<boolean> =>
       ledger.state.constitution.height >= baseHeight &&

@@ -28,6 +28,7 @@ import { guardiansOf } from "../sharing.ts";
  * keys would be safe, but waste space.
  */
 const ROTATION_DELAY = 3;
+/** The most epochs that `settle` waits. */
 const SETTLE_WAIT = 10;
 
 export class Rewrap {
@@ -67,8 +68,9 @@ export class Rewrap {
 
   /**
    * Returns the data key to encrypt with, generating one if needed. A key is wrapped for the other
-   * devices and escrowed before it is used. A new device that has not read the relay yet, and so
-   * may have missed the account's key, generates an `interim` one.
+   * devices and escrowed before it is used. A new device that has not read the relay yet may have
+   * missed the account's key. It generates an `interim` key, which the other devices store but move
+   * no documents to.
    */
   async currentKey(): Promise<DataKey> {
     return this.#serialized(async () => {
@@ -120,9 +122,9 @@ export class Rewrap {
     if ((await this.#nextStep()) !== undefined)
       add("data keys", () => this.#serialized(() => this.#runPendingSteps()));
     else if (await this.#needsRotation()) add("new data key", () => this.#rotate());
-    const outdated = this.keys.rotationBlockers();
-    if (outdated.length > 0)
-      work.push({ subject: "upgrade for a new data key", waitingFor: outdated });
+    const mustUpgrade = this.keys.rotationBlockers();
+    if (mustUpgrade.length > 0)
+      work.push({ subject: "upgrade for a new data key", waitingFor: mustUpgrade });
     const recipients = recipientKeys(this.#context);
     const waitingFor = voters.filter((id) => !recipients.has(id));
     return waitingFor.length === 0 ? work : [...work, { subject: "recipient keys", waitingFor }];
@@ -130,8 +132,9 @@ export class Rewrap {
 
   /**
    * Returns true if a new data key must be generated, because the account has no current one. A new
-   * device may merely not have received that key, so it first reads the relay, unless it is the
-   * account's only device.
+   * device may merely not have received that key, so it first reads the relay. It need not if it is
+   * the account's only device, or if it has a regular key and the ledger announces every key that
+   * it holds.
    */
   async #needsRotation(): Promise<boolean> {
     const context = this.#context;
@@ -157,9 +160,9 @@ export class Rewrap {
    */
   async #rotate(): Promise<void> {
     const recipients = recipientKeys(this.#context);
-    const first = onlineMembers(this.#context).find((id) => recipients.has(id));
+    const firstOnline = onlineMembers(this.#context).find((id) => recipients.has(id));
     const isNewDevice = (await this.keys.all()).length === 0 && voterIds(this.#context).length > 1;
-    const delay = first === this.#context.device.id && !isNewDevice ? 0 : ROTATION_DELAY;
+    const delay = firstOnline === this.#context.device.id && !isNewDevice ? 0 : ROTATION_DELAY;
     const isRotated = (): boolean => this.keys.currentIds().length > 0;
     if (!(await new Call(this.#context, "key rotation").waitFor(isRotated, delay)))
       await this.currentKey();

@@ -40,7 +40,10 @@ import type { Encryption } from "./encrypt.ts";
 
 /** Options of `Home.sign`. @tier everyday */
 export interface SignOptions extends ApprovalOptions, DeviceChoice {
-  /** The devices to ask. By default, all share holders: the first to approve sign. */
+  /**
+   * The devices to ask. By default, all share holders are asked, and the signature is made by those
+   * that approve first.
+   */
   readonly devices?: readonly string[];
 }
 
@@ -48,7 +51,7 @@ export interface SignOptions extends ApprovalOptions, DeviceChoice {
  * Session parameters that mark `message` as an encrypted statement. A device that reads them as a
  * plain statement sees an expired one.
  */
-const SEALED = { purpose: "aura/sealed/v2", until: 0 };
+const SEALED_MARKER = { purpose: "aura/sealed/v2", until: 0 };
 
 /**
  * The schema of a decrypted statement. `mask` is a random value that hides the signature on the
@@ -85,7 +88,9 @@ export class Signing {
       if (declineIfImpersonated(context, invitation, participants.coordinator)) return;
       const key = await keys.shareOf(params);
       const isSealed =
-        "purpose" in params && params.purpose === SEALED.purpose && params.until === SEALED.until;
+        "purpose" in params &&
+        params.purpose === SEALED_MARKER.purpose &&
+        params.until === SEALED_MARKER.until;
       const unsealed = isSealed ? await this.#unseal(params.message) : undefined;
       if (signal.aborted) return;
       // A device that was offline does not ask its user about a statement that is already signed.
@@ -152,17 +157,17 @@ export class Signing {
         `needs ${publicPackage.threshold} share holders, and devices lists ${asked.length}`,
         `List enough of ${holders.join(", ")}`,
       );
-    const sealedTo = await this.#sealableSigners(call, asked, publicPackage.threshold);
-    const signer = sealedTo ?? asked;
+    const decryptingSigners = await this.#sealableSigners(call, asked, publicPackage.threshold);
+    const signer = decryptingSigners ?? asked;
     const params = {
       ...aboutKey(publicPackage),
       attempts: attemptsOf(publicPackage, signer),
       ...statement,
     };
     requireParams(signingProtocol, params);
-    const unsealed = sealedTo && { ...statement, mask: device.random(32) };
+    const unsealed = decryptingSigners && { ...statement, mask: device.random(32) };
     const sealed = unsealed && {
-      ...SEALED,
+      ...SEALED_MARKER,
       message: await this.#encryption.encrypt(encode(unsealed)),
     };
     const inputs = { key, nonces: this.#nonces, approve: () => accepted, ...present({ unsealed }) };
@@ -174,12 +179,15 @@ export class Signing {
       ...present({ pace }),
     });
     forgetNonces(this.#nonces, run);
+    // For an encrypted statement, the ledger has the signature XORed with a pad. Masking it again
+    // removes the pad.
     return maskSignature({ session: run.session.id, device: inputs }, (await run.result).signature);
   }
 
   /**
-   * Returns the signers that can read an encrypted statement, or `undefined` if the signature needs
-   * a device that has not upgraded, so that the statement must be sent in the clear.
+   * Returns the signers to ask with an encrypted statement: those that have published an encryption
+   * key. Returns `undefined`, so that the statement is sent in the clear, if the signature needs
+   * another signer because too few of these exist or come online within 3 epochs.
    */
   async #sealableSigners(
     call: Call,

@@ -1,12 +1,17 @@
 /**
  * Keeps counter values and lock tokens from repeating when the devices that voted on them are lost
- * or restored from a backup.
+ * or restored from a backup. This file decides when to write the notes that
+ * `protocols/ballot/high-marks.ts` defines.
  *
- * Only values above a counter's or lock's *floor* are issued. The floor is its *high mark*, a
- * recent value that devices record so that it survives a recovery, plus all *skips*. When votes may
- * have been forgotten, devices skip: they raise every floor by a fixed amount, enough to pass any
- * value issued since the mark. A counter or lock is identified by the ledger `step` that holds its
- * votes.
+ * Only values above a counter's or lock's *floor* are issued. Two kinds of note raise floors, and
+ * both survive a recovery:
+ * - A *high mark* raises one floor to the last issued value. Devices write one once half of
+ *   `SKIP_SIZE` is used, so that no issued value is more than `SKIP_SIZE` above its floor.
+ * - A *skip* raises the floors of all counters, or all locks, by `SKIP_SIZE`, and so past every
+ *   issued value. Devices write one when votes may have been forgotten.
+ *
+ * A counter or lock is identified by the ledger `step` that holds its votes. A vote's `iteration`
+ * is the value voted for.
  */
 import {
   MAX_AGE,
@@ -44,6 +49,7 @@ import { secretNotes } from "../secret-records.ts";
 import { idsOf } from "../sharing.ts";
 import { votedConstitutions } from "../../../../runtime/membership/voted.ts";
 
+/** The device that writes a note, with its ledger and clock. */
 type Author = Pick<AccountContext, "ledger" | "device" | "time">;
 
 /**
@@ -63,19 +69,19 @@ const restoreNotes = noteType(
 
 const KINDS: readonly SkipKind[] = ["counters", "locks"];
 /** The fewest votes that can issue a counter value or grant a lock. */
-const DECIDED_BY: Readonly<Record<SkipKind, VotesNeeded>> = {
+const VOTES_NEEDED: Readonly<Record<SkipKind, VotesNeeded>> = {
   counters: byQuorum,
   locks: byMajority,
 };
-const VOTES = ["IncrementCounter", "ReserveCounterRange", "GrantOperationLock"];
+const VOTE_TYPES = ["IncrementCounter", "ReserveCounterRange", "GrantOperationLock"];
 
 export function counterAndLockVotes(ledger: Ledger): readonly SignedEvent[] {
-  return recentEvents(ledger, { session: ledger.account, type: VOTES });
+  return recentEvents(ledger, { session: ledger.account, type: VOTE_TYPES });
 }
 
 /**
- * Starts the background work that raises a high mark once votes have gone far above it, and that
- * skips ahead once too many voters have been restored.
+ * Starts the background work that writes a high mark once a counter or lock is far above its floor,
+ * and a skip once too many voters have been restored from backups.
  */
 export function startHighMarks(context: AccountContext): void {
   const { ledger, device, reconciler, signal } = context;
@@ -86,7 +92,7 @@ export function startHighMarks(context: AccountContext): void {
   const unchecked = new Map<string, number>();
   const trackVote = ({ type, step, iteration }: SignedEvent): void => {
     const known = unchecked.get(step) ?? SKIP_SIZE[kindOf(step)] / 2;
-    if (VOTES.includes(type) && iteration > known) unchecked.set(step, iteration);
+    if (VOTE_TYPES.includes(type) && iteration > known) unchecked.set(step, iteration);
   };
   counterAndLockVotes(ledger).forEach(trackVote);
   onClose(signal, ledger.subscribe(trackVote, { session: ledger.account }));
@@ -96,13 +102,15 @@ export function startHighMarks(context: AccountContext): void {
   );
   const due = (): readonly DueWork[] => {
     if (!voterIds(context).includes(device.id)) return [];
+    // Keep a step only if both its highest vote and its last issued value are far above the floor.
+    // One device's vote alone issues nothing.
     for (const [step, value] of unchecked)
-      if (!isFarAboveMark(ledger, step, value) || !isFarAboveMark(ledger, step))
+      if (!isFarAboveFloor(ledger, step, value) || !isFarAboveFloor(ledger, step))
         unchecked.delete(step);
     if (unchecked.size === 0 && kindsToSkip(ledger).length === 0) return [];
     const run = async (): Promise<void> => {
-      raiseMarks(context, [...unchecked.keys()]);
-      for (const kind of kindsToSkip(ledger)) skip(context, kind);
+      writeHighMarks(context, [...unchecked.keys()]);
+      for (const kind of kindsToSkip(ledger)) writeSkip(context, kind);
     };
     // The subject changes with the work, so that new work does not inherit a backoff.
     const subject = [...unchecked.values()].join() || `restore ${restoreNotes.read(ledger).length}`;
@@ -113,9 +121,9 @@ export function startHighMarks(context: AccountContext): void {
 
 /**
  * Call this before this device adopts a constitution that no quorum has voted for, as in a
- * recovery. Adopting it can retract the removed devices' votes, and the values that they decided
- * would then be issued again. So this skips ahead if needed, and raises the high mark wherever this
- * device did not vote for the last value itself.
+ * recovery. Adopting it can drop the removed devices' votes from the ledger, and the values that
+ * they decided would then be issued again. So this writes a skip if needed, and a high mark
+ * wherever no vote of this device's own would preserve the last value.
  */
 export function beforeAdopting(author: Author, next: Constitution): void {
   const { ledger, device } = author;
@@ -128,12 +136,12 @@ export function beforeAdopting(author: Author, next: Constitution): void {
       .map(({ payload }) => payload.kind),
   );
   for (const kind of kindsToSkip(ledger, next))
-    if (!alreadySkipped.has(kind)) skip(author, kind, next);
+    if (!alreadySkipped.has(kind)) writeSkip(author, kind, next);
   const didNotVoteForLast = (step: string): boolean =>
     votesOf(ledger, voteSequenceAt(ledger, step), device.id).every(
       ({ iteration }) => iteration < lastValue(ledger, step),
     );
-  raiseMarks(author, counterAndLockSteps(ledger).filter(didNotVoteForLast));
+  writeHighMarks(author, counterAndLockSteps(ledger).filter(didNotVoteForLast));
 }
 
 /**
@@ -148,21 +156,23 @@ export function afterRestoring(author: Author): void {
     locks: skipsIn(ledger, "locks").count,
     height: ledger.state.constitution.height,
   });
-  for (const kind of kindsToSkip(ledger)) skip(author, kind);
+  for (const kind of kindsToSkip(ledger)) writeSkip(author, kind);
 }
 
 /**
- * Returns the kinds (counters, locks) that must skip ahead. Normally any two quorums share a voter,
- * who refuses to repeat a value. A skip is needed if so many voters have forgotten that `next`
- * could form a quorum without one who remembers.
+ * Returns the kinds (counters, locks) that need a skip. Normally any two quorums share a voter, who
+ * refuses to repeat a value. A skip is needed if so many voters have forgotten their votes that the
+ * voters of `next` could form a quorum without one who remembers.
  */
 function kindsToSkip(
   ledger: Ledger,
   next: Constitution = ledger.state.constitution,
 ): readonly SkipKind[] {
   return KINDS.filter((kind) => {
-    const needed = DECIDED_BY[kind];
+    const needed = VOTES_NEEDED[kind];
     const forgetful = forgetfulVoters(ledger, kind, next).length;
+    // In the worst case, all forgetful voters were in the quorum that issued a value. The rest of
+    // that quorum prevents a repeat only if a new quorum cannot leave them all out.
     const remembering = needed(ledger.state.constitution) - forgetful;
     return forgetful > 0 && remembering <= next.voters.length - needed(next);
   });
@@ -209,21 +219,22 @@ function votersAddedByRecovery(ledger: Ledger): readonly string[] {
 }
 
 /**
- * Writes the note that makes all counters, or all locks, skip ahead. It first raises the high marks
- * that lag too far behind for one skip to cover.
+ * Writes a skip for all counters or all locks. It first writes high marks for those that are too
+ * far above their floors for one skip to cover.
+ * @param next the constitution about to be adopted; absent after a restore from a backup
  */
-function skip(author: Author, kind: SkipKind, next?: Constitution): void {
+function writeSkip(author: Author, kind: SkipKind, next?: Constitution): void {
   const { ledger, device } = author;
   const forgetful = forgetfulVoters(ledger, kind, next ?? ledger.state.constitution);
-  raiseMarks(
+  writeHighMarks(
     author,
-    counterAndLockSteps(ledger).filter((step) => isFarAboveMark(ledger, step)),
+    counterAndLockSteps(ledger).filter((step) => isFarAboveFloor(ledger, step)),
   );
   skipNotes.write(author, {
     kind,
     count: Math.min(skipsIn(ledger, kind, device.id).count + 1, MAX_SKIPS),
-    // If every voter may have forgotten earlier skips, also skip by the account's age, to get above
-    // those. Otherwise some voter remembers them.
+    // If every voter may have forgotten earlier skips, this one could just repeat a floor. The
+    // account's age, which only grows, is then added to the floors too.
     age: forgetful.length === voterIds(author).length ? accountAge(author) : 0,
     constitution: next?.hash ?? "",
   });
@@ -247,10 +258,10 @@ function accountAge({ ledger, time }: Author): number {
 }
 
 /**
- * Records the last issued value of each of these counters and locks as its high mark, if that value
- * is above its floor.
+ * Writes high marks that raise the floors of these counters and locks to their last issued values.
+ * A mark's `offset` leaves out the skips, which `floorOf` adds back.
  */
-function raiseMarks(author: Author, steps: readonly string[]): void {
+function writeHighMarks(author: Author, steps: readonly string[]): void {
   const { ledger } = author;
   const marks: readonly HighMark[] = steps
     .filter((step) => lastValue(ledger, step) > floorOf(ledger, step))
@@ -265,15 +276,19 @@ function counterAndLockSteps(ledger: Ledger): readonly string[] {
   return [...new Set(counterAndLockVotes(ledger).map(({ step }) => step))];
 }
 
+/**
+ * Returns the highest value of a counter or lock that cannot be issued any more. It is at least the
+ * floor.
+ */
 function lastValue(ledger: Ledger, step: string): number {
   return nextOpenNumber(ledger, voteSequenceAt(ledger, step)) - 1;
 }
 
 /**
- * Returns true if a counter's or lock's value is more than half a skip above its floor, so that its
- * high mark must be raised.
+ * Returns true if a counter's or lock's value is more than half of `SKIP_SIZE` above its floor, so
+ * that a high mark is due.
  */
-function isFarAboveMark(
+function isFarAboveFloor(
   ledger: Ledger,
   step: string,
   value: number = lastValue(ledger, step),
@@ -281,7 +296,10 @@ function isFarAboveMark(
   return Math.min(value, MAX_OFFSET) > floorOf(ledger, step) + SKIP_SIZE[kindOf(step)] / 2;
 }
 
-/** Returns true if this device has been restored and has seen no later event from another voter. */
+/**
+ * Returns true if this device was restored from a backup and has seen no event that another voter
+ * wrote since, allowing for clock skew. The other devices may then have moved to another relay.
+ */
 export function isUnheardSinceRestore({
   ledger,
   device,
