@@ -1,8 +1,12 @@
 /**
  * A journal of the relay's credentials in a file beside its SQLite database. Without it, restoring
  * the database from a backup while no relay runs would bring back revoked tokens and purged
- * (deleted) messages. The relay and the commands append one line per change. Of an account's lines,
- * the one with the highest sequence number counts, so writers need no lock.
+ * (deleted) messages.
+ *
+ * An *account* here is one credential with its messages. Its sequence number, `last_seq`, rises
+ * with each stored message, and by at least `CHANGE_STEP` with each change of the credential. The
+ * relay and the `aura relay` commands append one line per change. Of an account's lines, the one
+ * with the highest sequence number counts, so writers need no lock.
  */
 import { closeSync, existsSync, fsyncSync, openSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -41,8 +45,8 @@ const line = v.object({
 });
 type Line = v.InferOutput<typeof line>;
 /**
- * The name on a special line that belongs to no account. It holds the hash of the token in the file
- * `token`, as the relay last applied it.
+ * The name on a special line that belongs to no account. It holds the hash of the default account's
+ * token, as the relay last took it from the file `token` in its folder.
  */
 const TOKEN_FILE = "/token";
 
@@ -88,16 +92,16 @@ export class CredentialJournal {
    */
   async reconcile(): Promise<void> {
     this.#databaseId = (await databaseId(this.#database)) ?? "";
-    const known = this.#read();
-    if (known === undefined) return;
-    const stored = await readCredentials(this.#database);
-    const tokenLines = await this.#reconcileToken(known, stored);
-    const purges = this.#use === "serve" ? known.purges : new Map<string, number>();
-    const repeated = await repeatChanges(this.#database, { ...known, purges }, stored);
+    const inJournal = this.#read();
+    if (inJournal === undefined) return;
+    const inDatabase = await readCredentials(this.#database);
+    const tokenLines = await this.#reconcileToken(inJournal, inDatabase);
+    const purges = this.#use === "serve" ? inJournal.purges : new Map<string, number>();
+    const repeated = await repeatChanges(this.#database, { ...inJournal, purges }, inDatabase);
     if (repeated > 0) this.#onError(restoredDatabaseError(this.#path, repeated));
-    const missing = [...stored.accounts.values()]
-      .map((row) => this.#toLine(row, stored.purges.get(row.name)))
-      .filter((each) => isUnrecorded(each, known));
+    const missing = [...inDatabase.accounts.values()]
+      .map((row) => this.#toLine(row, inDatabase.purges.get(row.name)))
+      .filter((each) => isUnrecorded(each, inJournal));
     if (this.#append([...missing, ...tokenLines])) this.#isBehind = false;
   }
 
@@ -114,9 +118,9 @@ export class CredentialJournal {
    * database is older than the journal, the journal's hash is written to the database. Returns a
    * line to append if the two hashes then differ.
    */
-  async #reconcileToken(known: Credentials, stored: Credentials): Promise<readonly Line[]> {
+  async #reconcileToken(inJournal: Credentials, inDatabase: Credentials): Promise<readonly Line[]> {
     const { token_hash: recorded, last_seq = 0 } = this.#tokenFileLine ?? {};
-    const [journalSeq = 0, databaseSeq = 0] = [known, stored].map(
+    const [journalSeq = 0, databaseSeq = 0] = [inJournal, inDatabase].map(
       ({ accounts }) => accounts.get(DEFAULT_ACCOUNT)?.last_seq,
     );
     if (typeof recorded === "string" && databaseSeq < journalSeq)
@@ -229,14 +233,15 @@ function parseLine(text: string): readonly unknown[] {
  * Returns true if the database's row has a change that the journal lacks. Storing messages also
  * raises the sequence number, but by less than `CHANGE_STEP`.
  */
-function isUnrecorded(stored: Line, { accounts, purges }: Credentials): boolean {
-  const known = accounts.get(stored.name);
-  if (known === undefined || stored.purged > (purges.get(stored.name) ?? 0)) return true;
-  if (stored.last_seq < known.last_seq) return false;
+function isUnrecorded(inDatabase: Line, { accounts, purges }: Credentials): boolean {
+  const inJournal = accounts.get(inDatabase.name);
+  if (inJournal === undefined || inDatabase.purged > (purges.get(inDatabase.name) ?? 0))
+    return true;
+  if (inDatabase.last_seq < inJournal.last_seq) return false;
   return (
-    stored.last_seq >= known.last_seq + CHANGE_STEP ||
-    stored.token_hash !== known.token_hash ||
-    stored.quota !== known.quota
+    inDatabase.last_seq >= inJournal.last_seq + CHANGE_STEP ||
+    inDatabase.token_hash !== inJournal.token_hash ||
+    inDatabase.quota !== inJournal.quota
   );
 }
 

@@ -1,6 +1,8 @@
 /**
  * Issues, revokes and authenticates relay credentials. A credential is a token in the relay URL,
- * with its own channels and quota. Issued tokens are stored as hashes.
+ * with its own channels and quota. It is one row of `aura_accounts`, which stores the token's hash,
+ * or null once it is revoked. Each change raises the row's `last_seq`, which also numbers its
+ * messages, so a row restored from a backup is recognizably older.
  */
 import { createHash } from "node:crypto";
 import { ProtocolError } from "../../dsl/errors/errors.ts";
@@ -21,7 +23,10 @@ import type { AccountRow } from "./store/accounts.ts";
 import type { Database } from "./store/database.ts";
 import { purge } from "./store/messages.ts";
 
-/** @tier advanced */
+/**
+ * One credential of a relay, as `RelayCredentials.list` reports it.
+ * @tier advanced
+ */
 export interface RelayCredential {
   readonly name: string;
   readonly revoked: boolean;
@@ -30,7 +35,10 @@ export interface RelayCredential {
   readonly quotaBytes: number;
 }
 
-/** @tier advanced */
+/**
+ * Manages the tokens with which clients connect to a relay.
+ * @tier advanced
+ */
 export interface RelayCredentials {
   /**
    * Returns a new token, to be used as the path of the relay's URL. The quota defaults to 1 GB. A revoked name can be
@@ -57,6 +65,11 @@ export interface RelayCredentials {
 const DEFAULT_QUOTA_BYTES = 1e9;
 const RETRY_MS = 100;
 const FIND = "SELECT * FROM aura_accounts WHERE name = $1";
+/**
+ * Creates a credential or reissues a revoked one, and returns no row if the name is in use. The
+ * parameters are the name, the token's hash, the quota, 1 if that quota replaces an existing one,
+ * and the timestamp of the change.
+ */
 const ISSUE = `
   INSERT INTO aura_accounts (name, token_hash, quota, last_seq) VALUES ($1, $2, $3, $5)
   ON CONFLICT (name) DO UPDATE SET token_hash = $2, quota = CASE WHEN $4 = 1 THEN $3 ELSE aura_accounts.quota END,
@@ -74,6 +87,7 @@ interface ChangeListener {
    * that it lacks.
    */
   readonly beforeChange?: () => Promise<unknown>;
+  /** Called with the changed row, once the change is committed. */
   readonly onChange: (row: AccountRow) => unknown;
   /** Called just before the account's messages below this sequence number are deleted. */
   readonly onPurge: (row: AccountRow, below: number) => unknown;

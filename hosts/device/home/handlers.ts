@@ -1,6 +1,7 @@
 /**
  * Implements `Home.handle`: passes invitations to the application's handlers, and joins or declines
- * as they answer.
+ * as they answer. A session is among this account's members, or with *contacts*, which are devices
+ * of other accounts.
  */
 import type { Awaitable } from "../../../dsl/model/action.ts";
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
@@ -60,12 +61,14 @@ export type Handler<Params, Who extends Participants, Inputs, Result, Actions = 
 ) => Awaitable<HandlerAnswer<Inputs, Result, Actions>>;
 
 interface AnswerContext {
+  /** Fires when the handler is removed or the device closes. */
   readonly signal: AbortSignal;
   /**
    * Runs the function that joins the session. `runHandlerWithRetries` supplies it, so that it can retry a
    * run whose step has failed.
    */
   readonly join: Join;
+  /** Called once this device has joined. Only a session with contacts supplies it. */
   readonly onJoined: (() => void) | undefined;
 }
 
@@ -161,6 +164,7 @@ export class Handlers {
     { signal, join, onJoined }: AnswerContext,
   ): Promise<void> {
     const { session, from, outdated, resumed } = invitation;
+    // The session has already failed on this device, and only its abort remains to be stored.
     if (this.#starts.hasFailed(session.id)) return;
     let run:
       | PromptingRun<Result, PromptsIn<Actions>, ValuesIn<Actions>, HistoryIn<Actions>>
@@ -176,6 +180,7 @@ export class Handlers {
           where: { device: this.#open.device.id },
         });
       }
+      // An `outline` script lists a role's steps without its code, so this device cannot play it.
       const roleWithoutCode = invitation.roles.find(
         (role) => invitation.protocol.scripts[role]?.outline,
       );
@@ -205,13 +210,14 @@ export class Handlers {
       if (listed.length > 0 && unlisted !== undefined && resumed !== true)
         return agent.decline(invitation, `it has no actions for the role ${unlisted}`);
       const { onOrphan = this.#open.options.onOrphan } = answer;
+      // Without `onRun`, nobody could answer a step that prompts the user.
       if (answer.onRun === undefined) refusePrompts(invitation, answer);
       const joining = { ...answer, onOrphan };
       run = join(() =>
         agent.join(invitation, withContact<Inputs, Result, Actions>(joining, invitation)),
       );
-      // Make sure that this role's end gets written, since a peer with steps to undo waits for it
-      // without a deadline.
+      // Make sure that the ledger records how this role ended, even after a storage failure. A peer
+      // that may have to undo side effects waits for that record without a deadline.
       const { scripts } = invitation.protocol;
       if (Object.values(scripts).some(mayUndo)) this.#starts.follow({ agent, scripts, run });
       onJoined?.();
@@ -229,7 +235,10 @@ export class Handlers {
   }
 }
 
-/** Wraps `onOrphan`, so that each orphan that it receives also names the session's contacts. */
+/**
+ * Wraps `onOrphan`, so that each orphan (a side effect that no session's result accounts for) also
+ * names the session's contacts.
+ */
 function withContact<Inputs, Result, Actions>(
   joining: Joining<Inputs, Result, FromContact, Actions>,
   { contact, contacts }: FromContact,

@@ -1,6 +1,8 @@
 /**
- * `Home`, the main class for applications: one device of an account, with its folder and its
- * connections.
+ * `Home`, the main class for applications: one device of an account, with its storage folder and
+ * its connections. An account's members are *devices*, which vote on changes, and *guardians*,
+ * which only hold key shares for a recovery. A *roster* is the account's id with the membership
+ * configuration that a member trusts.
  */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { Complete, Generated, RequiredIn } from "../../../dsl/application/arguments-type.ts";
@@ -130,14 +132,16 @@ export class Home {
     let home: Home | undefined;
     let takeOverError: ProtocolError | undefined;
     let folderLoss: Error | undefined;
+    // If another tab asks for the device while it opens, the opening fails. Later, it is handed
+    // over.
     let onTakeOverRequest = (): void => void (takeOverError = takenOver());
     try {
       // Download the encryption code now, since a browser may be offline by the time that it first
       // decrypts.
       await downloadEncryption(signal);
       throwIfCancelled(signal);
-      // Waiting for another tab can take as long as using the device, so it counts as using the
-      // folder.
+      // With `ifOpen`, this call may wait indefinitely for another tab. Mark the folder as in use,
+      // so that other calls in this process do not wait behind it without a limit.
       folderLock.setInUse(options.ifOpen !== undefined);
       const open = await openWhenFree(options, {
         onAsked: () => onTakeOverRequest(),
@@ -162,6 +166,7 @@ export class Home {
     } catch (error) {
       await (home?.close() ?? folderLock.end());
       throwIfCancelled(signal);
+      // Another tab has interrupted the opening, so wait for the folder again.
       if (error === takeOverError && options.ifOpen === "wait") return Home.open(options);
       throw error;
     }
@@ -201,9 +206,11 @@ export class Home {
   snapshot = (): HomeStatus => this.#status.snapshot();
 
   /**
-   * Calls the listener after each change of members, keys, connections, losses, forks or restore state. It also reports
-   * each new status once `snapshot` has been called, or `status` if the listener has no parameter. Returns a function
-   * that unsubscribes.
+   * Calls the listener after each change of members, keys, connections, losses, forks or restore
+   * state. Returns a function that unsubscribes.
+   *
+   * Changes of the kind `status` are sent only after `snapshot` has been called. For a listener
+   * that declares no parameter, as React's, a call of `status` is enough.
    */
   subscribe = (listener: (change: HomeChange) => void): (() => void) =>
     this.#status.subscribe(listener);
@@ -288,9 +295,9 @@ export class Home {
   }
 
   /**
-   * Removes a member that cannot take part, and reshares its keys. Of three devices, the other survivor confirms it in
-   * `policy.change`. On a guardian, follows a removal that both survivors have signed without the usual delay.
-   *
+   * Removes a member that cannot take part, and reshares its keys. In an account of three devices,
+   * the other survivor must confirm the loss in `policy.change`. On a guardian, this adopts at once
+   * a removal that both survivors have signed, instead of after the cooldown.
    * @throws ProtocolError `Aborted` if it is refused; `InvalidState` for one device of two, or if a key would be
    * left with too few shares: both take a recovery
    */
@@ -308,7 +315,10 @@ export class Home {
     return this.#invitations.recover(lost, options);
   }
 
-  /** On a guardian: withdraws from any recovery that is not committed. The sponsor's withdrawal ends it for all. */
+  /**
+   * On a guardian: withdraws from any recovery that is not committed. If this guardian started the
+   * recovery, that ends it for all.
+   */
   async cancelRecovery(): Promise<void> {
     return this.#callWhenReady(this.#open.ready(), (account) => account.cancelRecovery());
   }
@@ -322,8 +332,8 @@ export class Home {
   async adopt(roster: AccountRoster): Promise<void> {
     this.#open.requireOpen();
     requireAdoptable(this.#open, roster);
-    // Keep counters and lock tokens from repeating. A restored device does this later, once it has
-    // caught up.
+    // The roster may omit the latest counter values and fencing tokens, so keep them from being
+    // issued twice. A restored device does this later, once it has caught up.
     if (this.#open.catchUp === undefined) beforeAdopting(this.#open, roster.constitution);
     await this.#open.mayComplete(this.#open.adopt(roster));
   }

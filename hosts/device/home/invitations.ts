@@ -1,6 +1,8 @@
 /**
- * Implements `Home.invite` and `Home.recover`: invites devices, guardians, and the new device of a
- * recovery.
+ * Implements `Home.invite` and `Home.recover`. Both hand out an invitation code, and ask this
+ * member's user to approve the device that presents it. With `invite`, the account's devices then
+ * vote to add it. With `recover`, a guardian adds it to its own roster without a vote, and asks the
+ * other guardians to recover the account for it.
  */
 import type { Duration } from "../../../dsl/model/duration.ts";
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
@@ -49,6 +51,10 @@ export class DeviceInvitations {
     this.#open = open;
   }
 
+  /**
+   * Invites a device or guardian. Once this device's user has approved the joining member, it
+   * proposes the addition to the account's voters.
+   */
   async invite(kind: Member["kind"], options: InviteOptions): Promise<DeviceInvitation> {
     const open = this.#open;
     if (!["device", "guardian"].includes(kind))
@@ -113,13 +119,16 @@ export class DeviceInvitations {
         `the account has no device '${unknown}'`,
         `Name the lost ones among ${voters.map(({ id }) => id).join(", ")}`,
       );
+    /** The new device's voting key by its id, filled in when the device joins. */
     const add: Record<string, VotingKey> = {};
     const invitation = await this.#createInvitation(options, async (member, pending) => {
       await requireRelayRead(open);
       await this.#approve(member, pending);
+      // Withdraw from any earlier attempt, which also drops its new device from this roster.
       await open.account.cancelRecovery();
       this.#requireNoMissedChange(lost);
       add[member.id] = member.votingKey;
+      // Add the new device to this guardian's own roster, as a member without a vote.
       while (ledger.state.member(member.id) === undefined) {
         open.requireOpen();
         const roster = recoveringRoster(ledger, [member]);
@@ -135,6 +144,7 @@ export class DeviceInvitations {
       await invitation.joined.finally(partsOf(open.account).reconciler.show(() => pending));
       const { signal } = options;
       const remove = lost ?? ledger.state.constitution.voters.map(({ id }) => id);
+      // `threshold` applies among the new devices, of which there is only one.
       await open.account.recover({ add, remove, threshold: 1, signal });
       await open.account.recovered({ signal });
     };
@@ -143,20 +153,22 @@ export class DeviceInvitations {
     return { ...invitation, recovered };
   }
 
+  /** Withdraws every invitation that this device has made. */
   async close(): Promise<void> {
     await Promise.all([...this.#invitations].map(({ withdraw }) => withdraw()));
   }
 
   /**
-   * Throws if the account has a membership change that this guardian has not adopted, since a
-   * recovery from before a removal misses every later key and secret. The change is ignored if
+   * Throws if the account has a membership change that this guardian has not adopted. A recovery
+   * from the older membership would lack every key and secret made since. The change is ignored if
    * `lost` names the devices that made it, as when they were stolen.
    */
   #requireNoMissedChange(lost: readonly string[] | undefined): void {
-    // Surviving devices that have made a manual override could not follow a recovery that starts
-    // before it.
+    // Refuse if a device that is not lost has announced a removal unknown here, such as a manual
+    // override. That device could not adopt a recovery based on the older membership.
     const ahead = devicesAhead(this.#open).filter((id) => lost?.includes(id) === false);
     if (ahead.length > 0) throw leftBehindError(this.#open, ahead);
+    // Also look for a removal of a lost device that both survivors have signed.
     const loss = lossesIn(this.#open.ledger).find(({ outcome }) => outcome !== undefined);
     if (loss === undefined) return;
     const survivors = [loss.reporter, loss.witness];
@@ -174,6 +186,7 @@ export class DeviceInvitations {
    */
   async #approve(member: Member, { signal }: Asking): Promise<void> {
     const { ledger, device, options } = this.#open;
+    // Compute the resulting constitution only to show it to the policy. Nothing is adopted here.
     const next = changedByHand(ledger, { add: [member] }).constitution;
     const proposal = { from: device.id, next, added: [member], removed: [], keys: [] };
     const wanted = { ledger, signal, isLate: (): boolean => signal.aborted };

@@ -1,9 +1,11 @@
 /**
- * Handles a member that has missed a change of membership. After each removal, the remaining
- * devices move to a relay channel with a new key, and post an *announcement* (a `ChannelNotice`) of
- * that key, from which the member learns that it is behind. It looks in the latest channel for the
- * change's *proof*, such as the votes, and tells its user what it is waiting for. A manual override
- * has no proof, so only the member's own user can make it adopt one.
+ * Detects that this member has missed a removal, and tells its user how to catch up.
+ *
+ * After each removal, the remaining devices rotate the relay channel's key and post an
+ * *announcement* (`ChannelNotice`) with the number of members removed so far. If this member's
+ * ledger shows fewer, either it is behind, or a removed device has forged the announcement. The
+ * member then reads the new channel, in search of the votes or signatures that prove the removal. A
+ * manual override has no such proof, so the user must pass the new roster to `Home.adopt`.
  */
 import type { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { lossesIn } from "../../../runtime/membership/loss.ts";
@@ -17,7 +19,7 @@ import { isUnheardSinceRestore } from "../account/recovery-set/lost-history.ts";
 import { voterIds } from "../account/calls.ts";
 
 /** Epochs to wait for the votes or proof of a removal after its announcement. */
-const GRACE = 10;
+const PROOF_WAIT = 10;
 /**
  * Epochs to wait for an online device to send the latest channel key, and to post the account's
  * events to that channel.
@@ -27,13 +29,18 @@ const ADOPT_ADVICE =
   "pass the roster of a current member (home.account.agent.ledger.state.roster) to adopt here (in aura device: roster there, and adopt here)";
 
 /**
- * Returns the voters that have announced a removal that nothing in this device's ledger explains.
+ * Returns the voters that have announced a removal unknown to this device. The list is empty while
+ * the device may still learn of that removal by itself.
  */
 export function devicesAhead(open: OpenDevice): readonly string[] {
   const ahead = open.relay?.accountChannel.board.aheadOfDevice() ?? [];
-  return ahead.length > 0 && isUnexplained(open) ? ahead : [];
+  return ahead.length > 0 && cannotCatchUp(open) ? ahead : [];
 }
 
+/**
+ * Builds the error which says that the devices `ahead` have adopted a change that this device
+ * cannot verify.
+ */
 export function leftBehindError(open: OpenDevice, ahead: readonly string[]): ProtocolError {
   return open.error(
     "InvalidState",
@@ -56,17 +63,20 @@ export function pendingMembership(open: OpenDevice): readonly PendingWork[] {
 }
 
 /**
- * Returns a pending entry if this device lacks the relay channel's latest key. Its advice mentions
- * a move of the relay, since that would be announced under the missing key.
+ * Returns a pending entry if this device lacks the relay channel's latest key. The entry suggests
+ * that the account may have moved to another relay, since a move is announced under that key and
+ * this device would not see it.
  */
 function pendingChannelKey(open: OpenDevice): readonly PendingWork[] {
   const accountChannel = open.relay?.accountChannel;
   if (accountChannel === undefined) return [];
   const { board, kept } = accountChannel;
-  // A restored voter replaces a channel key that it cannot decrypt. If no other device has answered
-  // since, they may have left this relay.
-  const isUnanswered = board.hasReplacedKey(kept) && isAlone(open) && isUnheardSinceRestore(open);
+  // A restored voter that cannot decrypt the channel key announces a new one, and so seems to be up
+  // to date. If no other voter has been heard since, they may have left this relay.
+  const isUnanswered =
+    board.hasReplacedKey(kept) && seesNoOtherVoter(open) && isUnheardSinceRestore(open);
   if (!board.awaitsKey(kept) && !isUnanswered) return [];
+  // The new device of a recovery gets the key from a guardian, and any other member from a voter.
   const waitingFor = isNewcomer(open.ledger, open.device.id)
     ? guardiansOf(open.ledger)
     : voterIds(open).filter((id) => id !== open.device.id);
@@ -82,12 +92,12 @@ function pendingChannelKey(open: OpenDevice): readonly PendingWork[] {
 export function watchMembership(open: OpenDevice): void {
   const isStuck = (): boolean =>
     missedChangeError(open) !== undefined ||
-    (isAlone(open) && unadoptedAnnouncement(open) !== undefined && isUnexplained(open));
-  whenConditionPersists(open, GRACE, isStuck, () => open.relay?.accountChannel.readAhead());
+    (seesNoOtherVoter(open) && unadoptedAnnouncement(open) !== undefined && cannotCatchUp(open));
+  whenConditionPersists(open, PROOF_WAIT, isStuck, () => open.relay?.accountChannel.readAhead());
   // Report to `onError` on a restored device, whose user may have adopted the change once already
   // and does not expect to do so again.
   const mustReport = (): boolean => open.wasRestored && missedChangeError(open) !== undefined;
-  whenConditionPersists(open, GRACE + ANSWER_WAIT, mustReport, () =>
+  whenConditionPersists(open, PROOF_WAIT + ANSWER_WAIT, mustReport, () =>
     open.options.onError(missedChangeError(open)),
   );
 }
@@ -126,17 +136,19 @@ function unadoptedAnnouncement({ relay }: OpenDevice): ChannelNotice | undefined
 }
 
 /**
- * Returns the error to show if this device cannot explain an announcement, and either a known voter
- * made it or the device is cut off from the account. Anything else may be junk from a removed
- * device. The advice depends on whether the announcement still lists this device.
+ * Returns the error to show if this device has missed a removal. Since a removed device can forge
+ * an announcement, it is believed only if a known voter signed it or this device is cut off from
+ * the account. The advice depends on whether the announcement lists this device as a recipient.
  */
 function missedChangeError(open: OpenDevice): ProtocolError | undefined {
   const notice = unadoptedAnnouncement(open);
-  if (notice === undefined || !isUnexplained(open)) return undefined;
+  if (notice === undefined || !cannotCatchUp(open)) return undefined;
   const { relay, device, ledger } = open;
   const ahead = devicesAhead(open);
   const isCutOff =
-    relay?.state() === "locked-out" || !reachesVoter(open) || (open.wasRestored && isAlone(open));
+    relay?.state() === "locked-out" ||
+    !reachesVoter(open) ||
+    (open.wasRestored && seesNoOtherVoter(open));
   if (ahead.length === 0 && !isCutOff) return undefined;
   const { what, todo } = leftBehindError(
     open,
@@ -149,6 +161,7 @@ function missedChangeError(open: OpenDevice): ProtocolError | undefined {
       `${what}, and the latest key-rotation announcement no longer lists this device`,
       `If it was removed, join again from a new folder under a new name. If it is still a member, ${ADOPT_ADVICE}`,
     );
+  // The listed devices can post the proof in the new channel, if the relay has the log protocol.
   const helpers = [...members].filter((id) => !guardiansOf(ledger).includes(id));
   if (helpers.length === 0 || relay?.client.logs?.() === undefined)
     return open.error("InvalidState", what, todo);
@@ -157,24 +170,24 @@ function missedChangeError(open: OpenDevice): ProtocolError | undefined {
 }
 
 /** Returns true if the account has other voters and none of them is connected. */
-function isAlone(open: OpenDevice): boolean {
+function seesNoOtherVoter(open: OpenDevice): boolean {
   const others = voterIds(open).filter((id) => id !== open.device.id);
   return others.length > 0 && others.every((id) => !open.network.connected.includes(id));
 }
 
 /**
- * Returns true if this device is a voter or is connected to one. An unverifiable announcement is
- * then junk from a removed device, or its proof is about to arrive.
+ * Returns true if this device is a voter or is connected to one, and so would normally receive the
+ * proof of a real removal.
  */
 function reachesVoter({ ledger, device, network }: OpenDevice): boolean {
   return voterIds({ ledger }).some((id) => id === device.id || network.connected.includes(id));
 }
 
 /**
- * Returns true if this device has read the relay, and knows of no confirmed loss or recovery that
- * would account for an announcement.
+ * Returns true if nothing under way would bring this device up to date with an announcement: it is
+ * not still reading the relay, and knows of no confirmed loss or recovery that it has yet to adopt.
  */
-function isUnexplained(open: OpenDevice): boolean {
+function cannotCatchUp(open: OpenDevice): boolean {
   const { relay, ledger, account } = open;
   return (
     relay?.state() !== "loading" &&

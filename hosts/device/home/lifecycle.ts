@@ -1,8 +1,8 @@
 /**
  * `OpenDevice`, the internal state behind a `Home`. It starts the storage, network and account,
  * adopts rosters, and closes. A device that was restored from a backup is read-only until it has
- * *caught up*, by reading back the events that it signed since. The folder's *stamp* is the record
- * by which a restored copy is detected.
+ * *caught up*, by reading back the events that it signed after the backup. The folder's *stamp*
+ * records a marker file's change time, which no copy preserves, and so reveals a restore.
  */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { AccountRoster, SignedEvent, TimeSource } from "../../../runtime/index.ts";
@@ -60,6 +60,7 @@ export class OpenDevice {
    * replaced afterwards.
    */
   account: AccountDevice;
+  /** The connection to the account's relay, or `undefined` if the account has none. */
   relay: RelayConnection | undefined;
   /** Present while this restored device is catching up, and so may not write. */
   catchUp: CatchUp | undefined;
@@ -115,6 +116,7 @@ export class OpenDevice {
     const { files } = storage.disk;
     this.#openedAt = this.time.epoch();
     const isRestored = options.restored ?? isCopy(options, files);
+    // `place` holds the relay's URL and channel key, and is absent if the account has no relay.
     if (isRestored && storage.saved().place !== undefined) this.#startCatchUp();
     else {
       // Without a relay, a restored device has nothing to catch up with, so it finishes the restore
@@ -139,6 +141,7 @@ export class OpenDevice {
       open?.notify();
     };
     const onRefusal = (error: unknown): void => {
+      // Another copy of this device is running, so a restored device must stay read-only for now.
       if (error instanceof ProtocolError && error.reason === "DuplicateDevice")
         open?.catchUp?.sawCopy();
       options.onRefusal?.(error);
@@ -235,8 +238,8 @@ export class OpenDevice {
   }
 
   /**
-   * Returns the account for a call that may need no write. It waits for a restored device only
-   * while that is reading events.
+   * Returns the account for a call that may need no write. It waits while a restored device is
+   * reading its missed events, but does not throw if the device stays read-only.
    */
   async readyToRead(): Promise<AccountDevice> {
     await this.until(() => this.catchUp?.need !== "events", CATCH_UP_WAIT);
@@ -246,8 +249,8 @@ export class OpenDevice {
 
   /**
    * Like `ready`, but first reads the account's events from the relay. A guardian then knows the
-   * current membership, and a restored disk image its own later votes. An unreachable relay delays
-   * the call only just after opening.
+   * current membership, and a device whose restore went undetected finds its own later votes. An
+   * unreachable relay delays the call only just after opening.
    */
   async readyAfterReading(): Promise<AccountDevice> {
     const state = (): ChannelState | undefined => this.relay?.state();
@@ -384,8 +387,9 @@ export class OpenDevice {
   }
 
   /**
-   * Publishes a fresh sealing key. The new event wakes all subscribers to the account, and makes
-   * any older copy of this device stop writing.
+   * Publishes a new sealing key, the public key to which peers encrypt for this device. The event
+   * also wakes the account's subscribers, and makes any other copy of this device read-only once it
+   * receives an event that it did not sign itself.
    */
   async #publishSealingKey(): Promise<void> {
     if (this.catchUp !== undefined || this.ledger.state.member(this.device.id) === undefined)
@@ -397,8 +401,8 @@ export class OpenDevice {
     const { options, device, ledger, storage } = this;
     const onError = (error: unknown): void => {
       if (this.catchUp === undefined && !this.isClosed) options.onError(error);
-      // Notify the watchers, since document sync waits to learn that this device will not follow a
-      // recovery, and no event marks that.
+      // `NotAdmitted` can mean that this device will not adopt a recovery. Document sync waits to
+      // learn that, and no ledger event marks it, so notify the watchers.
       if (error instanceof ProtocolError && error.code === "NotAdmitted") this.notify();
     };
     const account = new AccountDevice({
@@ -461,9 +465,9 @@ export class OpenDevice {
   }
 
   /**
-   * Returns true if this restored device's backup predates a recovery, after which the other
-   * members left its relay channel. The device cannot read their new channel, so it must finish
-   * catching up without it in order to follow that recovery.
+   * Returns true if this restored device's backup predates a recovery: a guardian has endorsed one
+   * for this constitution, and a later channel key is announced. The device cannot read the new
+   * channel, so it must finish catching up without it in order to adopt the recovery.
    */
   isBeforeRecovery(): boolean {
     const { ledger, relay, catchUp } = this;

@@ -49,6 +49,10 @@ export interface LostOptions extends CallOptions {
   readonly abandonKeys?: boolean;
 }
 
+/**
+ * Epochs after which an unconfirmed loss report, or an unanswered proposal to remove the device,
+ * expires.
+ */
 const REPORT_LIFETIME = 14 * DAY;
 
 export class Losses {
@@ -89,7 +93,10 @@ export class Losses {
     });
   }
 
-  /** Returns a pending entry for each loss report that a survivor has yet to sign. */
+  /**
+   * Returns a pending entry for each loss report that a survivor has yet to sign. The witness signs
+   * first, and then the reporter.
+   */
   pending(): readonly PendingWork[] {
     return this.#pendingOrConfirmed()
       .filter(({ outcome }) => outcome === undefined)
@@ -128,6 +135,10 @@ export class Losses {
     if (state.member(open.device.id)?.kind === "device") await open.account.reshared({ signal });
   }
 
+  /**
+   * Returns the loss reports that are still open, and those that both survivors have signed, which
+   * have an `outcome`: the roster to adopt.
+   */
   #pendingOrConfirmed(): readonly Loss[] {
     return lossesIn(this.#open.ledger).filter(
       (loss) => loss.outcome !== undefined || this.#isPending(loss),
@@ -202,7 +213,9 @@ export class Losses {
 
   /**
    * Signs the constitution without the lost device, unless the report has ended, a loss is already
-   * confirmed, or this device has witnessed a report that still stands.
+   * confirmed, or this device has witnessed a report that still stands. The reporter signs last and
+   * then erases its voting key for this height, so that it cannot also vote for a competing
+   * constitution.
    */
   #sign(loss: Loss, next: Constitution): void {
     const open = this.#open;
@@ -242,10 +255,11 @@ export class Losses {
         "Join again under a new name. If they were stolen, have a guardian start a recovery at once",
       );
     }
-    const due = [reporter, witness].includes(device.id) ? 0 : this.#followsAt(loss);
-    if (due === undefined) {
+    const adoptAt = [reporter, witness].includes(device.id) ? 0 : this.#followsAt(loss);
+    // A guardian starts its cooldown by noting on the ledger that it has seen the confirmation.
+    if (adoptAt === undefined) {
       if (open.catchUp === undefined) lossNotices.write(open, { report });
-    } else if (due > time.epoch()) this.#cancelTimer = time.at(due, () => open.notify());
+    } else if (adoptAt > time.epoch()) this.#cancelTimer = time.at(adoptAt, () => open.notify());
     else open.adopt(outcome).catch(options.onError);
   }
 
@@ -335,6 +349,7 @@ export class Losses {
         "one device of two cannot remove the other, since a thief could do the same",
         this.#withRecoveryAdvice(OVERRIDE, [id]),
       );
+    // Loss reports need ledger format 2, so give the other survivor time to advertise it.
     await open.until(() => supportsFormat(open.ledger, survivors, 2), PEER_WAIT, signal);
     open.requireOpen();
     requireFormat(open.ledger, survivors, 2, "removing a lost device");

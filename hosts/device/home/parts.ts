@@ -1,4 +1,10 @@
-/** Opens the storage, peer network and relay connection of a device. */
+/**
+ * Opens the three components of a device for `OpenDevice`: its storage, its peer network and its
+ * relay connection. Each function adds its cleanup to `closers`.
+ *
+ * A device changes relays in two ways. In a *move* (`Home.moveRelay`), the documents are copied and
+ * the account is told. In a *switch*, the device is just opened with another `relay` URL.
+ */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { present } from "../../../dsl/support/defined-fields.ts";
 import type { Channel, Device, MemoryLedger } from "../../../runtime/index.ts";
@@ -61,17 +67,24 @@ export interface Storage {
   readonly store: KeyStore;
   readonly device: Device;
   readonly ledger: MemoryLedger;
-  /** False if the ledger was damaged or missing when the device was opened. */
+  /**
+   * False if the ledger had lost events, or was newly created, when the device was opened. The
+   * saved read positions of the relay's recovery sets are then ignored, so that they are read in
+   * full.
+   */
   readonly isWhole: boolean;
   /** The record of used signing nonces, which must never be used again. */
   readonly marks: BurnFolder;
   /** The relays that the device has left, kept until it has read their documents. */
   readonly formerRelays: FormerRelayList;
   /**
-   * The relays that this device has left by being opened with another `relay` URL (a *switch*).
-   * Each is kept until the members there have been notified.
+   * The relays that this device has left by a switch. Each is kept until the members there have
+   * been told the new URL.
    */
   readonly switches: FormerRelayList;
+  /**
+   * Encrypts the key store and ledger under a new passphrase, or removes the passphrase for `null`.
+   */
   readonly setPassphrase: (passphrase: string | null) => void;
   /**
    * Returns the stored account record: the device's id, its roster, and its `place` (relay URL and
@@ -103,6 +116,7 @@ export async function openStorage(
 ): Promise<Storage> {
   const { folder, onError, ifOpen, signal } = options;
   checkPolicy(options);
+  // These two calls only validate their options, before any file is touched.
   retentionOf(options);
   closeTimeoutMs(options);
   const { openDisk, random } = platformOf(options);
@@ -146,10 +160,12 @@ export async function openStorage(
   const switches = new FormerRelayList(store, onError, "relay-switches");
   const setPassphrase = (passphrase: string | null): void =>
     changePassphrase(options, store, rekey, passphrase);
+  // `incarnation` counts the openings of this ledger, so 1 means that it was just created.
   const isWhole = report.lost === 0 && report.incarnation > 1;
   const saved = (): AccountRecord => account;
   const parts = { disk, store, device, ledger, marks, formerRelays, switches };
   const { place } = account;
+  // Switch relays, without copying documents. An account's first relay gets a new channel key.
   if (url !== undefined && url !== place?.url) {
     if (place !== undefined) addSwitch(parts, place.url, options.time.epoch());
     save({ place: { ...(place ?? { roomKey: random(CHANNEL_KEY_BYTES), left: 0 }), url } }, false);
@@ -180,9 +196,9 @@ function changePassphrase(
 }
 
 /**
- * Stores a switch away from the relay at `url`. A switch is identified by its epoch, which is
- * raised above those of this device's earlier switches and moves. Otherwise a member's
- * acknowledgement of an earlier one would count for this one too.
+ * Stores a switch away from the relay at `url`. Members acknowledge a switch by its epoch, so that
+ * epoch is raised above those of this device's earlier switches and moves. Otherwise an old
+ * acknowledgement would count for this switch too.
  */
 export function addSwitch(
   { switches, ledger, device }: Pick<Storage, "switches" | "ledger" | "device">,
@@ -208,7 +224,10 @@ export function unrecordedSwitch({ switches, ledger, device }: Storage): number 
   return switches.all.find(({ leftAt }) => !isRecorded(leftAt))?.leftAt;
 }
 
-/** Returns, for each key file, whether the ledger shows that the device once had it. */
+/**
+ * Returns, for each key file, whether it should exist: a voter needs its voting key, and a device
+ * that has published a wrapped data key must have had data keys.
+ */
 function expectedKeyFiles(ledger: MemoryLedger, id: string): Readonly<Record<string, boolean>> {
   return {
     "voting-key": ledger.state.constitution.voters.some((voter) => voter.id === id),
@@ -227,21 +246,25 @@ export async function openNetwork(
   closers: Closers,
 ): Promise<DeviceNetwork> {
   const direct = (channel: Channel): void => network.add(channel, "direct");
-  const listening = options.listen && (await listenForDevices(options.listen, direct));
+  const server = options.listen && (await listenForDevices(options.listen, direct));
   const findLine =
     "RTCPeerConnection" in globalThis
       ? (signals: Signals, calls: boolean) => openDataChannel(signals, calls, options)
       : undefined;
-  const transports = { ...present({ address: listening?.address, findLine }), dial: dialDevice };
+  const transports = { ...present({ address: server?.address, findLine }), dial: dialDevice };
   const network = new DeviceNetwork({ ...options, ...transports, device, ledger, afterWriting });
   closers.unshift(
     () => network.close(),
-    () => listening?.close(),
+    () => server?.close(),
   );
   return network;
 }
 
-/** Connects to the account's relay. Returns `undefined` if the account has none. */
+/**
+ * Connects to the account's relay. Returns `undefined` if the account has none. `onProgress` is
+ * called when more has been read, `onPiece` for each page of a backlog that has more to come, and
+ * `onConnect` for each new connection.
+ */
 export async function openRelay(
   options: HomeOptions & {
     readonly network: DeviceNetwork;
@@ -278,8 +301,9 @@ export async function openRelay(
 }
 
 /**
- * Describes the two sets of events that the relay keeps without expiry for a recovery: the
- * membership votes, and the other records.
+ * Describes the two sets of events that the relay keeps without expiry for a recovery. The
+ * membership votes are permanent: nobody can delete them. The other records can be compacted by the
+ * devices. `delayAfter` gives the epochs within which an event is to be uploaded.
  */
 function recoveryContents({ ledger, store, isWhole }: Storage): RecoveryContents {
   return {

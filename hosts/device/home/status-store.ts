@@ -26,6 +26,10 @@ export class StatusStore {
   readonly #open: OpenDevice;
   readonly #losses: Losses;
   readonly #subscribers = new Set<Subscriber>();
+  /**
+   * The promise that `promise` hands out. Its `value` is the cached status, and awaiting it waits
+   * for the computation in its `latest`.
+   */
   #current: StatusPromise;
   /**
    * The current status as JSON, taken when it was published, since a caller may have mutated the
@@ -34,6 +38,10 @@ export class StatusStore {
   #publishedJson = "";
   /** True if the status may have changed since the current promise was handed out. */
   #isStale = false;
+  /**
+   * True once the application has called `snapshot`, from when on every listener receives `status`
+   * changes.
+   */
   #hasUsedSnapshot = false;
   /**
    * True once the application has read the status. Computing one is expensive, so it is kept
@@ -49,8 +57,14 @@ export class StatusStore {
   constructor(open: OpenDevice, losses: Losses) {
     this.#open = open;
     this.#losses = losses;
-    const unknown = { keys: [], recoverable: false, guardians: [], recoveries: [], pending: [] };
-    this.#current = new StatusPromise(statusOf(open, losses, unknown));
+    const emptyStatus = {
+      keys: [],
+      recoverable: false,
+      guardians: [],
+      recoveries: [],
+      pending: [],
+    };
+    this.#current = new StatusPromise(statusOf(open, losses, emptyStatus));
     open.watch(() => this.#noteChanges());
     open.activity.watch(() => this.#invalidate());
     // Session steps can change only the `waitingFor` of pending entries, so refresh only if there
@@ -80,6 +94,7 @@ export class StatusStore {
     return this.#current;
   }
 
+  /** Adds a listener for later changes, and returns a function that removes it. */
   subscribe(listener: (change: HomeChange) => void): () => void {
     const subscriber: Subscriber = { listener, seen: new Map(), queue: [] };
     this.#enqueue(subscriber);
@@ -140,6 +155,7 @@ export class StatusStore {
     if (this.#open.isClosed) return this.#setTimer();
     for (const subscriber of this.#subscribers) this.#enqueue(subscriber);
     this.#invalidate();
+    // No computation will run to deliver the changes, since nobody reads the status.
     if (!this.#hasBeenRead) this.#deliver();
   }
 
@@ -199,6 +215,10 @@ export class StatusStore {
   }
 }
 
+/**
+ * Returns true if no caller has mutated the status since it was serialized as `text`. A mutation
+ * can also make serializing throw.
+ */
 function isUnmodified(status: HomeStatus, text: string): boolean {
   try {
     return JSON.stringify(status) === text;

@@ -27,6 +27,10 @@ export interface BacklogSource {
  * How long an answer from the relay counts as current. All times in this file are in milliseconds.
  */
 export const FRESH_MS = 1000;
+/**
+ * The timer interval during a wait, and (below) after the device has stopped waiting, when the
+ * timer only detects a suspension.
+ */
 const TICK_MS = 250;
 const OFFLINE_TICK_MS = 5000;
 /** A timer that fires this many milliseconds late shows that the process was suspended. */
@@ -36,6 +40,7 @@ const SUSPENDED_IF_LATE_MS = 2000;
  * can answer in its place.
  */
 const STALLED_AFTER_MS = 500;
+/** The silence after which the connection is replaced. */
 const REVIVE_AFTER_MS = 3000;
 /**
  * Milliseconds of silence after which the device stops waiting: without a connection, with one, and
@@ -54,9 +59,10 @@ interface Waiting {
   readonly since: number;
   total: number;
   silence: number;
+  /** True once a piece has arrived during this wait, which extends the permitted silence. */
   hasPieces: boolean;
   isStalled: boolean;
-  /** True if the relay was asked during this wait. */
+  /** True if a read was sent for this wait, so that its end shows the relay's current contents. */
   isChecked: boolean;
   /**
    * Whether the connection may still be replaced, and the wait restarted after a suspension. Each
@@ -66,6 +72,7 @@ interface Waiting {
   mayRestart: boolean;
 }
 
+/** `read` means that the device has applied the relay's last answer and is not waiting. */
 type State =
   | Waiting
   | { readonly kind: "read" | "closed" }
@@ -81,6 +88,7 @@ export class RelayBacklog {
   readonly #onRead: () => void;
   readonly #group: Set<RelayBacklog>;
   #state: State = { kind: "read" };
+  /** The time at which the device last knew that it had read everything at the relay. */
   #answeredAt = -Infinity;
   #timer = { setAt: 0, dueAt: 0, cancel: (): void => undefined };
 
@@ -217,6 +225,10 @@ export class RelayBacklog {
     this.#setTimer(TICK_MS, () => this.#tick(state));
   }
 
+  /**
+   * Leaves the `gave-up` state if the relay has answered or reconnected since, or the process was
+   * suspended.
+   */
   #retryIfRelayIsBack(wasConnected: boolean): void {
     const isBack = !this.#source.isBehind() || (!wasConnected && this.#source.isConnected());
     if (isBack || this.#wasSuspended()) this.noteConnection();

@@ -25,6 +25,7 @@ export interface WatchedChannel extends Channel {
  * `LEDGER` carries ledger synchronization.
  */
 export const LEDGER = 0;
+/** A message of the application, sent through `DeviceNetwork.connect`. */
 export const APPLICATION = 1;
 /** A message with the URL at which the sender accepts direct connections. */
 export const ADDRESS = 2;
@@ -43,6 +44,7 @@ export const SAME = 7;
 export const FLUSHED = 9;
 const PING = 4;
 const PONG = 5;
+/** One part of a message that is longer than `PIECE_BYTES`. */
 const PIECE = 8;
 /** The request and reply of a round trip. Unlike a `PONG`, an `ECHOED` is never sent unasked. */
 const ECHO = 10;
@@ -95,6 +97,10 @@ export class DeviceConnection {
   readonly #options: DeviceConnectionOptions;
   readonly #assembler = new Assembler();
   #heardAt: number;
+  /**
+   * True if a message other than a reply has been sent since the peer was last heard. Pings
+   * continue while it is set.
+   */
   #awaitsAnswer = false;
   #unansweredPings = 0;
   #onEchoed: (() => void) | undefined;
@@ -115,6 +121,7 @@ export class DeviceConnection {
 
   send(kind: number, content: Uint8Array = new Uint8Array()): void {
     if (kind !== PONG && kind !== SAME && kind !== ECHOED) this.#awaitsAnswer = true;
+    // If the connection is stale, find out whether it is still alive.
     if (kind !== PING) this.probe(2);
     if (kind === APPLICATION && this.supportsExtensions && this.#isStale())
       return void this.held.push(content.slice());
@@ -138,7 +145,10 @@ export class DeviceConnection {
     this.send(ECHO);
   }
 
-  /** Starts pinging a stale connection, and closes it if this many pings go unanswered. */
+  /**
+   * Starts pinging a stale connection, and closes it if `pings` pings go unanswered. Does nothing
+   * if it is not stale, or a ping is already unanswered.
+   */
   probe(pings: number): void {
     if (!this.#isStale() || this.#unansweredPings > 0) return;
     this.#cancelTimer?.();

@@ -38,6 +38,10 @@ interface Welcome {
   readonly key: Uint8Array;
 }
 
+/**
+ * The joining device's id and public keys, called its `card` in this file. It is unrelated to
+ * `Home.card`.
+ */
 type JoinerKeys = Required<Omit<DeviceMember, "kind">>;
 
 /** The new device's request to join. */
@@ -131,12 +135,12 @@ export interface DeviceInvitation {
  * Creates an invitation, and serves join requests until it is withdrawn or expires. At most one
  * device is admitted.
  */
-export async function invite(inviting: InviteContext): Promise<DeviceInvitation> {
-  const { device, time, access, relay, expires, onError } = inviting;
+export async function invite(context: InviteContext): Promise<DeviceInvitation> {
+  const { device, time, access, relay, expires, onError } = context;
   const { random } = device;
   const oneTimeSecret = random(32);
   const key = await sealingKeyOf(oneTimeSecret);
-  const meeting = { url: relay.place().url, roomKey: channelKeyOf(key) };
+  const rendezvous = { url: relay.place().url, roomKey: channelKeyOf(key) };
   const { promise: joined, resolve, reject } = withResolver<string>();
   joined.catch(() => undefined);
   const closing = new AbortController();
@@ -145,11 +149,11 @@ export async function invite(inviting: InviteContext): Promise<DeviceInvitation>
   let admitted: string | undefined;
   const take = async (card: JoinerKeys, gone: Asking): Promise<void> => {
     closing.signal.throwIfAborted();
-    if (!isAlreadyAdmitted(card, inviting.roster())) {
+    if (!isAlreadyAdmitted(card, context.roster())) {
       if (admission !== undefined) throw alreadyUsedError();
-      requireFreeName(card, inviting.roster());
+      requireFreeName(card, context.roster());
       const signal = anySignal([gone.signal, closing.signal]);
-      admission = inviting.admit({ ...card, kind: "device" }, { signal, expires });
+      admission = context.admit({ ...card, kind: "device" }, { signal, expires });
       try {
         await admission;
       } catch (error) {
@@ -163,11 +167,12 @@ export async function invite(inviting: InviteContext): Promise<DeviceInvitation>
         throw error;
       }
     }
+    // A device that was admitted earlier also uses the invitation up.
     admission ??= Promise.resolve();
     admitted = card.id;
   };
   const found = (channel: Channel): void => {
-    serveJoinRequest(channel, { ...inviting, key, opening: oneTimeSecret, take }).then(
+    serveJoinRequest(channel, { ...context, key, opening: oneTimeSecret, take }).then(
       resolve,
       (error: unknown) => {
         if (!closing.signal.aborted) onError(error);
@@ -175,17 +180,19 @@ export async function invite(inviting: InviteContext): Promise<DeviceInvitation>
       },
     );
   };
+  // Share the account's own connection, if it speaks the log protocol.
   const lent = relay.client.logs?.() && relay.lend();
-  const leave = await meetAtRelay(meeting, { time, random, found, ...access, onError, lent });
+  const leave = await meetAtRelay(rendezvous, { time, random, found, ...access, onError, lent });
   const close = async (reason: "withdrawn" | "expired"): Promise<void> => {
     cancelTimer();
     closing.abort(closedInvitationError(reason));
     // Wait for an admission in progress, so that the joining device is sent its outcome.
     await Promise.allSettled([admission]);
     if (admitted === undefined) reject(closing.signal.reason);
+    // Leave the reason at the relay, for a device that tries the code later.
     markClosed(
       relay.client,
-      new RelayChannel(meeting.roomKey, random),
+      new RelayChannel(rendezvous.roomKey, random),
       admitted === undefined ? reason : "used",
     );
     await leave();
@@ -194,7 +201,7 @@ export async function invite(inviting: InviteContext): Promise<DeviceInvitation>
   let ended: Promise<void> | undefined;
   const cancelTimer = time.at(expires, () => void (ended ??= close("expired")).catch(onError));
   return {
-    code: invitationCode(meeting),
+    code: invitationCode(rendezvous),
     expires,
     joined,
     withdraw: () => (ended ??= close("withdrawn")),
@@ -343,7 +350,7 @@ export async function join(
   access: RelayAccess = {},
   signal?: AbortSignal,
 ): Promise<Joined> {
-  const meeting = readInvitationCode(code);
+  const rendezvous = readInvitationCode(code);
   const { random } = device;
   const { promise: met, resolve, reject } = withResolver<FirstContact>();
   const found = (channel: Channel): void => {
@@ -355,7 +362,7 @@ export async function join(
   };
   const onClosed = (reason: string): void => reject(closedInvitationError(reason));
   met.catch(() => undefined);
-  const leave = await meetAtRelay(meeting, {
+  const leave = await meetAtRelay(rendezvous, {
     time,
     random,
     found,
@@ -376,10 +383,10 @@ export async function join(
   try {
     const { roster, dataKeys, ...secret } = await requestAdmission(
       { ...(await met), time },
-      meeting.roomKey,
+      rendezvous.roomKey,
       device,
     );
-    return { roster: readRoster(roster), place: { url: meeting.url, ...secret }, dataKeys };
+    return { roster: readRoster(roster), place: { url: rendezvous.url, ...secret }, dataKeys };
   } catch (error) {
     throw error instanceof ProtocolError && error.code === "Aborted"
       ? interruptedError(signal)
@@ -430,11 +437,11 @@ async function sendUntilAnswered(
  */
 async function requestAdmission(
   { first, ...end }: FirstContact & Connection,
-  name: Uint8Array,
+  channelKey: Uint8Array,
   device: Device,
 ) {
   const { height, key } = parseMessage(first, welcome);
-  if (!equalBytes(channelKeyOf(key), name))
+  if (!equalBytes(channelKeyOf(key), channelKey))
     throw refusedError("the inviter's key does not match the code");
   const { random, signing } = device;
   const { id, signingKey, votingKey } = await memberAgain(device, height);

@@ -78,6 +78,10 @@ export class LogSocket {
   readonly #options: LogSocketOptions;
   readonly #listener: Listener;
   #socket: ReconnectingSocket;
+  /**
+   * The times of the last sign of life from the relay, and (below) of the last sign that a long
+   * transfer is moving.
+   */
   #heardAt = -Infinity;
   #progressAt = -Infinity;
   #pingedAt = -Infinity;
@@ -99,8 +103,9 @@ export class LogSocket {
   #isClosed = false;
   #silenceTimeout = MIN_SILENCE_TIMEOUT;
   /**
-   * The time at which the current outage is to be reported, `Infinity` once it has been, or
-   * `undefined` without an outage.
+   * The time from which the current outage is to be reported, `Infinity` once it has been, or
+   * `undefined` without an outage. It starts at 0, so that a failed first attempt is reported at
+   * once.
    */
   #reportAt: number | undefined = 0;
 
@@ -145,6 +150,8 @@ export class LogSocket {
       settings: OPTIONS,
       time: clock,
       pingInterval: INTERVAL_MS,
+      // The silent intervals after which the socket is replaced. A ping always gets time for its
+      // answer.
       patience: () =>
         this.state === "open"
           ? Math.max(this.#silenceTimeout, this.#firstPingInterval + ANSWER_WITHIN)
@@ -235,6 +242,10 @@ export class LogSocket {
     return frame !== undefined;
   }
 
+  /**
+   * Handles a valid frame. The first answers the greeting: `welcome` comes from a relay with the
+   * log protocol, and `peer` from an Automerge sync server.
+   */
   #receive(frame: ServerFrame): void {
     this.#heardAt = this.#options.clock.epoch();
     this.#awaitsReply = false;
@@ -243,6 +254,7 @@ export class LogSocket {
       // after its greeting.
       if (frame.type === "pong" || frame.type === "result") this.#socket.failures = 0;
       if (frame.type !== "pong") return this.#listener.onFrame(frame);
+      // An unasked pong is the relay's heartbeat during an upload, and answers no ping.
       if (frame.isUnasked === true) return this.#noteProgress();
       this.#unansweredPings = Math.max(0, this.#unansweredPings - 1);
       this.#silenceTimeout = Math.max(
@@ -272,6 +284,8 @@ export class LogSocket {
       this.#silenceTimeout = Math.min(2 * this.#silenceTimeout, MAX_SILENCE_TIMEOUT);
     }
     const isRefused = closed?.code === CLOSE.revoked || closed?.code === CLOSE.subscriptions;
+    // Report at once if the relay has closed the connection over a revoked token or too many
+    // subscriptions.
     if (isRefused) this.#reportAt ??= 0;
     this.#fail(relayUnreachable(this.#options.url, isRefused ? closed.reason : cause));
   }

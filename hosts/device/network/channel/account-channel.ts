@@ -46,7 +46,10 @@ export interface AccountChannelOptions {
   readonly device: Device;
   readonly ledger: MemoryLedger;
   readonly time: TimeSource;
-  /** The channel secret that this device has stored. */
+  /**
+   * The channel secret that this device has stored: the channel's key (`roomKey`), and the number
+   * of members that had been removed when it was introduced (`left`).
+   */
   readonly kept: ChannelSecret;
   /** Stores the new channel secret after a rotation. */
   readonly keep: (secret: ChannelSecret) => void;
@@ -94,12 +97,17 @@ const ANSWERS_AFTER = 1;
 /** The components that depend on the current channel key, and are recreated after a rotation. */
 interface Parts {
   readonly discovery: Pick<PeerDiscovery, "close">;
+  /** The announcements that the account has moved to another relay. */
   readonly moves: Moves;
+  /**
+   * The channel's mailbox, as a relay log, as Automerge documents for older clients, or as both.
+   */
   readonly mailboxes: Mailboxes;
 }
 
 export class AccountChannel {
   readonly board: Board;
+  /** The relay's copies of the events that a recovery needs, which never expire. */
   readonly storedSets: StoredSets;
   readonly #options: AccountChannelOptions;
   readonly #unsubscribe: () => void;
@@ -283,6 +291,7 @@ export class AccountChannel {
     const members = ledger.state.constitution.members.map(({ id }) => id);
     const { usesAutomerge } = this.mailboxes;
     this.#parts = this.#openKeyedParts();
+    // A member of format 1 reads only the Automerge mailbox, so keep filling it under the new key.
     if (usesAutomerge && !supportsFormat(ledger, members, 2)) this.mailboxes.expectAutomerge();
     this.refresh();
   }
@@ -293,15 +302,15 @@ export class AccountChannel {
    */
   #scheduleAnnouncement(): void {
     const { time, relay, ledger, device } = this.#options;
-    // A member without a sealing key could not be sent the new key, so it leaves the announcement
-    // to the others.
-    const place = ledger.state.constitution.members
+    // A member that has published no sealing (public encryption) key could not be sent the new
+    // channel key, so it leaves the announcement to the others.
+    const rank = ledger.state.constitution.members
       .filter(({ id }) => offeredBy(ledger, id).length > 0)
       .findIndex(({ id }) => id === device.id);
-    if (place < 0 || this.#isClosed) return;
+    if (rank < 0 || this.#isClosed) return;
     const hasOpenRequest = this.board.owesKey(this.#secret);
     const delay = this.board.lacksNotice(this.#secret) ? REPEATS_AFTER : ROTATES_AFTER;
-    const epoch = time.epoch() + (hasOpenRequest ? ANSWERS_AFTER : delay) + place * NEXT_AFTER;
+    const epoch = time.epoch() + (hasOpenRequest ? ANSWERS_AFTER : delay) + rank * NEXT_AFTER;
     if (this.#timer !== undefined && !(hasOpenRequest && epoch < this.#timer.epoch)) return;
     this.#timer?.cancel();
     const cancel = time.at(epoch, () => {

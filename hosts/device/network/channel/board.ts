@@ -1,11 +1,15 @@
 /**
  * The *board*, a relay log on which an account's devices announce each rotation of their relay
- * channel's key. An announcement (`ChannelNotice`) has the new key sealed to each remaining member,
- * and is numbered by `left`, the count of members removed so far. `kept` is the channel key that
- * this device has.
+ * channel's key. An announcement (`ChannelNotice`) has the new key encrypted to each remaining
+ * member's *sealing key*, a public key that the member publishes. It is numbered by `left`, the
+ * count of members removed so far.
+ *
  * The board's own key never changes, so a member finds it however long it was offline. Removed
  * members can read and write it too, so announcements are signed, and the board also holds the
  * membership votes that show who may sign.
+ *
+ * A `ChannelSecret` parameter (`kept` or `from`) is always the channel key that this device has
+ * stored, with its `left`.
  */
 import { equalBytes, labelled } from "../../../../runtime/crypto/hash.ts";
 import { sealingKeyOf } from "../../../../runtime/crypto/hpke.ts";
@@ -49,6 +53,10 @@ const MAX_REPEATS = 64;
 
 export class Board {
   readonly #reader: NoticeReader & Pick<BoardOptions, "ledger">;
+  /**
+   * The board's own key. It is derived from the account's first channel key, and carried along as
+   * `boardKey` after a rotation.
+   */
   readonly #key: Uint8Array;
   /** The relay channel of the board itself, whose key never changes. */
   readonly relayChannel: RelayChannel;
@@ -65,6 +73,7 @@ export class Board {
    * former members.
    */
   readonly #ownRequests = new Map<number, { readonly name: string; readonly secret: Uint8Array }>();
+  /** Caches the result of each signature check. */
   readonly #isSigned = new Map<ChannelNotice, boolean>();
   /** Hashes of the ledger events that are on the board. */
   readonly #posted = new Set<string>();
@@ -217,9 +226,9 @@ export class Board {
   }
 
   /**
-   * Returns true if no announcement is needed. That is so if no member was ever removed. Otherwise
-   * `kept` must be the announced key for the latest removal, and be sealed to every member that has
-   * posted a sealing key or a request on the board.
+   * Returns true if no announcement needs to be written: no member was ever removed, or the
+   * announcement for the latest removal names the key `kept` and is encrypted to every member that
+   * has posted a sealing key or a request on the board.
    */
   isSettled(kept: ChannelSecret): boolean {
     const { ledger } = this.#reader;
@@ -326,6 +335,7 @@ export class Board {
     );
   }
 
+  /** Stores the announcement in `lastNotice`, unless it is there already. */
   #save(announcement: ChannelNotice): void {
     if (announcement === this.#savedAnnouncement) return;
     const encoded = encode(announcement);
@@ -380,8 +390,8 @@ export class Board {
   }
 
   /**
-   * Returns true if a voter signed the announcement. If any member could, the requester of a
-   * recovery could lead the guardians away from the devices that can veto it.
+   * Returns true if a voter signed the announcement. If any member could announce, the new device
+   * of a recovery could move the guardians to a channel where they would not hear the owner's veto.
    */
   #isByVoter(announcement: ChannelNotice): boolean {
     return this.#isSignedByOneOf(this.#reader.ledger.state.constitution.voters, announcement);

@@ -54,8 +54,9 @@ const SAVE_EVERY = 10;
 const REQUEST_EVERY = 30;
 
 /**
- * Reads the events of a mailbox whose key is not trusted into the ledger, and posts only a refill
- * request. Returns a function that stops reading.
+ * Reads a mailbox into the ledger, for a device that has missed a removal and cannot verify who
+ * chose the channel's key. It therefore posts no events, only a refill request. Returns a function
+ * that stops reading.
  */
 export function readMailbox(
   logs: LogClient,
@@ -103,6 +104,10 @@ export class LogMailbox {
   readonly #options: LogMailboxOptions;
   readonly #channel: string;
   readonly #refillRequest: Uint8Array;
+  /**
+   * The events to post (`due`), and those that the relay has acknowledged but that have not been
+   * read back (`unread`).
+   */
   readonly #outbox: MailboxOutbox;
   readonly #reportNewer: (bytes: Uint8Array | undefined) => void;
   readonly #unsubscribe: () => void;
@@ -141,6 +146,7 @@ export class LogMailbox {
     const position = positions?.load();
     const unposted = position && unpostedSince(ledger, position);
     this.#safeCursor = this.#cursor = (unposted && position.cursor) ?? "";
+    // No position was saved, or it does not match the ledger, so read the log from its start.
     if (unposted === undefined) this.#startOver();
     for (const hash of unposted ?? [])
       this.#queueForPosting(hash, ledger.find(hash)?.author === device);
@@ -271,6 +277,7 @@ export class LogMailbox {
    */
   #receive({ messages, cursor, isGap, isCurrent }: LogPage): void {
     const { ledger } = this.#options;
+    // The relay has lost the message at the cursor, so others may be missing too.
     if (isGap) this.#startOver();
     const events = messages.flatMap((message) => this.#decodeMessage(message));
     // Mark the events as known to all members, who read the mailbox themselves, so that they are
@@ -358,6 +365,10 @@ export class LogMailbox {
       this.#wake();
   }
 
+  /**
+   * Saves the cursor with the events that the log may still lack. Nothing is saved while a refill
+   * is needed or those events are too many.
+   */
   #save(): void {
     const { ledger, time, positions } = this.#options;
     const unposted = [...this.#outbox.due.keys(), ...this.#outbox.unread];

@@ -1,6 +1,7 @@
 /**
- * Peer discovery and presence over a relay topic. Devices that are online together find each other
- * here, and each pair gets a channel that the relay carries.
+ * Peer discovery and presence over a relay topic (an unstored broadcast channel). Devices that are
+ * online together find each other by *greetings*, messages without a payload, and each pair gets a
+ * channel that the relay carries.
  *
  * A relay that *watches* its connections publishes a notice when one ends or goes silent, so its
  * devices send nothing while idle. Otherwise, each device broadcasts a periodic greeting as a
@@ -91,7 +92,8 @@ interface Peer {
   /** Closes the channel and notifies the peer. */
   readonly close: () => void;
   /**
-   * The number of rounds since the peer was heard, or was last known to be watched by the relay.
+   * The number of rounds begun since the peer was heard. It stays at 1 while the relay watches both
+   * devices. Above 2, this device greets again, and above `GONE_AFTER_ROUNDS` it drops the peer.
    */
   unheard: number;
   /** True if the relay would publish a notice when this peer disconnects. */
@@ -126,11 +128,12 @@ export class PeerDiscovery {
       onMessage: this.#receive,
       onConnect: this.#onConnect,
       notices: this.#notices(),
+      // The relay itself has gone silent, so no notice about a peer can arrive.
       onSilence: (ms) => {
-        const left =
+        const epochsUntilDrop =
           GONE_AFTER_ROUNDS * ROUND_EPOCHS - Math.ceil(ms / (options.time.epochMs ?? 1000));
         for (const peer of this.#peers.values())
-          this.#suspect(peer, Math.max(0, left) + GRACE_EPOCHS);
+          this.#suspect(peer, Math.max(0, epochsUntilDrop) + GRACE_EPOCHS);
         // Greet now, so that the peers' answers arrive as soon as the stalled connection recovers.
         this.#greet();
       },
@@ -145,8 +148,9 @@ export class PeerDiscovery {
   }
 
   /**
-   * Returns the notices for the relay to publish on this device's behalf. There are none with
-   * epochs under a second, where greetings detect a lost peer sooner than the relay.
+   * Returns the notices for the relay to publish on this device's behalf. `busy` is a greeting, for
+   * when the device's own are queued behind an upload. There are none with epochs under a second,
+   * where greetings detect a lost peer sooner than the relay.
    */
   #notices(): Notices | undefined {
     if ((this.#options.time.epochMs ?? 1000) < 1000) return undefined;
@@ -231,6 +235,7 @@ export class PeerDiscovery {
       return this.#reportNewer(opened);
     const { from, to, message, isOver, lost } = reading.value;
     const own = toHex(this.#ownAddress);
+    // The relay has reported this device as lost, so the peers may have dropped it.
     if (toHex(from) === own && lost !== undefined) return this.#recheckPeers();
     if (toHex(from) === own || (to !== undefined && toHex(to) !== own)) return;
     const known = this.#peers.get(toHex(from));
