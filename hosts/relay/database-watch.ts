@@ -1,7 +1,8 @@
 /**
- * Detects outside changes to the database: changed credentials, and a restore or failover. After a
- * restore, it reapplies the credential changes and purges that the restored copy lacks. It also
- * makes devices reconnect, and they resend the lost messages.
+ * Detects outside changes to the relay's database: changed credentials, and a restore or failover.
+ * A restored copy may lack recent revocations and *purges* (deletions of a revoked account's
+ * messages), so these are applied again. Devices are then made to reconnect, and they resend the
+ * lost messages.
  */
 import type { CredentialJournal } from "./credential-journal.ts";
 import {
@@ -18,19 +19,30 @@ import { databaseId, initSetting, readSetting, writeSetting } from "./store/sett
 export interface WatchListener {
   /** Called after the credentials have changed, or the database was restored. */
   readonly onChange: () => Promise<void>;
+  /**
+   * Called after `onChange` if the database was restored or replaced, and so may have lost
+   * messages.
+   */
   readonly onRestore: () => void;
   /** Reports a database failure. */
   readonly report: (error: unknown) => undefined;
 }
 
-/** A cheap query whose single row changes with any credential change or purge. */
+/**
+ * A cheap query whose single row changes with any credential change or purge. Each message raises
+ * an account's `last_seq` by one, and each credential change by at least `CHANGE_STEP`, so the
+ * division hides most ordinary traffic.
+ */
 const SUMMARY = `
   SELECT count(*) AS accounts, count(token_hash) AS active, sum(last_seq / ${CHANGE_STEP}) AS changes,
     (SELECT sum(CAST(value AS BIGINT) / ${CHANGE_STEP}) FROM aura_settings WHERE name LIKE 'purged %') AS purges
   FROM aura_accounts`;
 
+/** The database's accounts, recorded purges and identity, as last read. */
 interface Snapshot extends Credentials<AccountRow> {
+  /** The result of `SUMMARY`, as JSON. */
   readonly summary: string;
+  /** An id that the database shares only with its backups. */
   readonly id: string | undefined;
   /** An identifier of the database instance, which changes with a restore or failover. */
   readonly incarnation: string;
@@ -39,6 +51,10 @@ interface Snapshot extends Credentials<AccountRow> {
 
 export class DatabaseWatch {
   readonly #database: Database;
+  /**
+   * The file that keeps credential changes across a restore while no relay runs. Only SQLite has
+   * one.
+   */
   readonly #journal: CredentialJournal | undefined;
   readonly #listener: WatchListener;
   #lastSnapshot: Snapshot | undefined;
@@ -50,8 +66,10 @@ export class DatabaseWatch {
    */
   readonly #purgesDue = new Map<string, number>();
   #isPurging = false;
-  #running: Promise<unknown> = Promise.resolve();
-  #next: Promise<boolean> | undefined;
+  /** The latest check, after which the next one begins. */
+  #latestCheck: Promise<unknown> = Promise.resolve();
+  /** The check that is queued but has not begun. Callers share it until it does. */
+  #queuedCheck: Promise<boolean> | undefined;
 
   constructor(database: Database, journal: CredentialJournal | undefined, listener: WatchListener) {
     this.#database = database;
@@ -90,23 +108,23 @@ export class DatabaseWatch {
    * with false if the database does not answer.
    */
   check(): Promise<boolean> {
-    this.#next ??= this.#running.then(async () => {
-      this.#next = undefined;
+    this.#queuedCheck ??= this.#latestCheck.then(async () => {
+      this.#queuedCheck = undefined;
       return (await this.#check().then(() => true, this.#listener.report)) === true;
     });
-    this.#running = this.#next;
-    return this.#next;
+    this.#latestCheck = this.#queuedCheck;
+    return this.#queuedCheck;
   }
 
   async #check(): Promise<void> {
     if (this.#lastSnapshot === undefined) return this.start();
     const seen = this.#lastSnapshot;
-    const noted = [...this.#ownChanges];
+    const ownChanges = [...this.#ownChanges];
     const summary = await this.#summary();
     const incarnation = await this.#database.incarnation();
     if (summary !== seen.summary || incarnation !== seen.incarnation) {
-      await this.#compare({ ...seen, accounts: new Map([...seen.accounts, ...noted]) });
-      for (const [name, row] of noted)
+      await this.#compare({ ...seen, accounts: new Map([...seen.accounts, ...ownChanges]) });
+      for (const [name, row] of ownChanges)
         if (this.#ownChanges.get(name) === row) this.#ownChanges.delete(name);
     } else if (this.#journal?.isBehind === true) await this.#journal.reconcile();
     // Run purges in the background, since they may take long and nothing depends on them.
@@ -121,10 +139,12 @@ export class DatabaseWatch {
     const now = await this.#readSnapshot();
     const isRestored =
       now.incarnation !== before.incarnation ||
-      [...now.accounts].some(([name, row]) => isEarlier(row, before.accounts.get(name)));
+      [...now.accounts].some(([name, row]) => isRolledBack(row, before.accounts.get(name)));
     const isDifferentDatabase = (now.id ?? before.id) !== before.id;
     if (isRestored && !isDifferentDatabase) await this.#reapply(before, now);
     await this.#journal?.reconcile();
+    // After a restore, read the reapplied changes back. Keep the incarnation that was handled, so
+    // that the next check notices a second restore.
     this.#lastSnapshot = isRestored
       ? { ...(await this.#readSnapshot()), incarnation: now.incarnation }
       : now;
@@ -144,8 +164,8 @@ export class DatabaseWatch {
   }
 
   /**
-   * Queues the purges that were interrupted, or only recorded, and whose accounts still have
-   * messages.
+   * Queues the purges that the database records but has not finished: those whose account is still
+   * revoked and still has messages.
    */
   #resumePurges({ accounts, purges }: Snapshot): void {
     for (const [name, below] of purges) {
@@ -186,6 +206,10 @@ export class DatabaseWatch {
   }
 }
 
-function isEarlier(row: AccountRow, other: AccountRow | undefined): boolean {
+/**
+ * Returns true if an account's sequence number is lower than in its previously seen row, `other`.
+ * Only a restore lowers it.
+ */
+function isRolledBack(row: AccountRow, other: AccountRow | undefined): boolean {
   return other !== undefined && row.last_seq < other.last_seq;
 }

@@ -31,8 +31,12 @@ import { Topics } from "./topics.ts";
 
 /** A running relay, as returned by `startRelay`. @tier everyday */
 export interface RelayServer {
-  /** The URL for devices. Its path is the default token, or empty if that has been revoked. */
+  /**
+   * The URL for devices. Its path is the token of the default credential, which the relay creates
+   * for itself. The path is empty if that credential has been revoked.
+   */
   readonly url: string;
+  /** Issues and revokes the tokens with which devices connect. */
   readonly credentials: RelayCredentials;
   /** Finishes the writes in progress, and closes the connections and the database. It takes at most eight seconds. */
   readonly close: () => Promise<void>;
@@ -65,6 +69,8 @@ export async function startRelay(options: RelayServerOptions = {}): Promise<Rela
   try {
     database.warnings?.forEach(onError);
     const context = contextOf(database, time, (error) => isClosed || onError(error));
+    // With SQLite, record credential changes in a separate file too, so that restoring a backup
+    // cannot bring back revoked tokens.
     const journal = database.isShared
       ? undefined
       : new CredentialJournal(database, folder, "serve", onError);
@@ -97,6 +103,7 @@ export async function startRelay(options: RelayServerOptions = {}): Promise<Rela
     const close = async (): Promise<void> => {
       http.close();
       stopMaintenance();
+      // Close the database at the deadline even if writes are still pending.
       const cancel = clock.at(clock.epoch() + DEADLINE_MS, () => void closeDatabase());
       // Check for a restore once more. A restore undoes credential changes, and this process may be
       // the only one that still knows them.
@@ -157,6 +164,10 @@ function contextOf(
   return { database, metrics, time, report };
 }
 
+/**
+ * Passes the appends and broadcasts of other relay processes on the same database to this process's
+ * clients.
+ */
 function listenToOtherProcesses(
   database: Database,
   { readers }: Logs,
@@ -178,6 +189,10 @@ function listenToOtherProcesses(
   });
 }
 
+/**
+ * Imports the Automerge documents that an earlier release kept as files, unless the database
+ * records that they have been imported.
+ */
 async function importOldDocumentsOnce(
   documents: string,
   context: RelayContext,

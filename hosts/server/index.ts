@@ -147,6 +147,16 @@ export function serve<
   GivenParams<Params, Input>,
   HistoryIn<Actions>
 >;
+/**
+ * Implements the signature above, whose type parameters are all inferred:
+ * - From the protocol: `Params`, `Input` (the params before parsing), `Who` (the participants),
+ *   `Inputs` (private inputs), `Result`, `Actions`, and `Own` (the roles that it was generated
+ *   for).
+ * - From the options: `Role` (the server's roles), `User` (the result of `authenticate`), `Written`
+ *   (the type of `actions`) and `Http` (the type of `server`).
+ * - For compiler messages: `Given` and `Needed` are the names of the passed and the required
+ *   options, and `Digest` detects a choreography passed instead of its protocol.
+ */
 export function serve(protocol: AnyProtocol, settings: Settings): SessionService {
   return new ProtocolService(contextOf(protocol, settings));
 }
@@ -320,8 +330,10 @@ class ProtocolService implements WorkflowService {
   }
 
   /**
-   * Shuts the service down. The HTTP route stays while sessions drain, so that their clients can
-   * reconnect.
+   * Shuts the service down in three phases. Sessions first get `closeTimeout` to finish or be
+   * handed over, and the HTTP route stays so that their clients can reconnect. The service then
+   * stops waiting for their actions (`abandon`), and allows `REPORT_SECONDS` to report that.
+   * Finally it unloads the remaining stored sessions without another write (`drop`).
    */
   async #close(): Promise<void> {
     const { resident, store } = this.#sessions;

@@ -1,6 +1,8 @@
 /**
- * Queries on stored messages. A cursor names a message by sequence number and digest, so one from a restored, emptied or
- * different database is recognised as a gap and never skips anything.
+ * Reads and deletes the relay's stored messages. Each belongs to a channel of an account, and has a
+ * lifetime: the retention period, until it is truncated, or permanent.
+ * A *cursor* names a message by sequence number and digest. A cursor from a restored, emptied or
+ * different database is therefore recognised as a gap, and never skips anything.
  */
 import { createHash } from "node:crypto";
 import * as v from "valibot";
@@ -21,8 +23,9 @@ const PAGE_MESSAGES = 64;
 const BATCH_BYTES = 8 * 1024 * 1024;
 
 /**
- * Reads the cursor's message and the following page in one statement, so that both see the same
- * snapshot. Bodies beyond the page are not read.
+ * Reads the cursor's message (sequence number `$3`) and the following page in one statement, so
+ * that both see the same snapshot. `earlier` is the page's size before a message. Bodies beyond the
+ * page are not read.
  */
 const READ = `
   SELECT seq, digest, CASE WHEN seq > $3 AND earlier < ${PAGE_BYTES} THEN
@@ -33,13 +36,16 @@ const READ = `
       WHERE account = $1 AND channel = $2 AND seq >= $3 ORDER BY seq LIMIT ${PAGE_MESSAGES}) candidates
   ) sized ORDER BY seq`;
 /**
- * Selects the messages up to a cursor, if it is valid. The cursor's own message is deleted last, so
- * every batch can still check it.
+ * Selects the messages up to a cursor (sequence number `$4`, digest `$5`), if it is valid. The
+ * cursor's own message is deleted last, so every batch can still check it.
  */
 const UP_TO_CURSOR = `account = $2 AND channel = $3
   AND seq <= (SELECT seq FROM aura_messages WHERE digest = $5 AND seq = $4 AND account = $2 AND channel = $3)`;
-const TRUNCATE = deleteBatch(`${UP_TO_CURSOR} AND lifetime <> 'permanent'`, "seq");
-const ERASE = deleteBatch(`${UP_TO_CURSOR} AND lifetime = 'until-truncated' AND seq > $6`, "seq");
+const DELETE_UP_TO_CURSOR = deleteBatch(`${UP_TO_CURSOR} AND lifetime <> 'permanent'`, "seq");
+const DELETE_RANGE = deleteBatch(
+  `${UP_TO_CURSOR} AND lifetime = 'until-truncated' AND seq > $6`,
+  "seq",
+);
 const PURGE = deleteBatch("account = $2 AND seq < $3 AND stored_at < $4", "channel, seq");
 const EXPIRED = "lifetime = 'retention' AND stored_at < $2";
 const EXPIRE = deleteBatch(EXPIRED, "stored_at");
@@ -53,7 +59,7 @@ const EXPIRE_ONE_ACCOUNT = deleteBatch(
   "WHERE account = (SELECT min(account) FROM batch)",
 );
 
-const rows = v.array(
+const pageRows = v.array(
   v.object({
     seq: v.union([v.number(), v.string()]),
     digest: v.string(),
@@ -69,6 +75,10 @@ const rows = v.array(
   }),
 );
 
+/**
+ * Prepares a message for an append, by computing its digest and the multiple of the account's quota
+ * (`quotas`) that it may fill.
+ */
 export function newMessage(
   account: string,
   channel: string,
@@ -112,7 +122,7 @@ export async function readPage(
   channel: string,
   cursor: string,
 ): Promise<LogPage> {
-  const found = v.parse(rows, await database.query(READ, [account, channel, seqOf(cursor)]));
+  const found = v.parse(pageRows, await database.query(READ, [account, channel, seqOf(cursor)]));
   if (cursor !== "" && (found[0] === undefined || cursorOf(found[0]) !== cursor))
     return { ...(await readPage(database, account, channel, "")), isGap: true };
   const last = found.findLast(({ body }) => body !== null) ?? found[0];
@@ -125,8 +135,9 @@ export async function readPage(
 }
 
 /**
- * Deletes messages from a channel, except permanent ones.
- * @param extent a range, or the cursor up to which to delete
+ * Deletes messages from a channel. Permanent messages always stay.
+ * @param extent the cursor up to which to delete, or a range, in which only `until-truncated`
+ * messages are deleted
  */
 export async function truncate(
   database: Database,
@@ -136,11 +147,15 @@ export async function truncate(
 ): Promise<void> {
   const cursor = typeof extent === "string" ? extent : extent.upTo;
   const upTo = [account, channel, seqOf(cursor), cursor.split(":")[1] ?? ""];
-  if (typeof extent === "string") await deleteAll(database, TRUNCATE, upTo);
-  else await deleteAll(database, ERASE, [...upTo, seqOf(extent.after)]);
+  if (typeof extent === "string") await deleteAll(database, DELETE_UP_TO_CURSOR, upTo);
+  else await deleteAll(database, DELETE_RANGE, [...upTo, seqOf(extent.after)]);
 }
 
-/** Deletes an account's messages below a sequence number, and gives their space back. */
+/**
+ * Deletes an account's messages below a sequence number, permanent ones included, and gives their
+ * space back.
+ * @param storedBefore a time in seconds. Messages stored at or after it stay
+ */
 export async function purge(
   database: Database,
   account: string,
@@ -175,7 +190,11 @@ async function deleteAll(
   }
 }
 
-/** Builds a statement that deletes up to `$1` messages, and about `BATCH_BYTES` at most. */
+/**
+ * Builds a statement that deletes up to `$1` messages that meet `condition`, and about
+ * `BATCH_BYTES` at most.
+ * @param filter a `WHERE` clause that narrows the selected batch further
+ */
 function deleteBatch(condition: string, order: string, filter = ""): string {
   return `
     WITH batch AS (SELECT account, channel, seq, stored_at, size, digest FROM aura_messages

@@ -15,33 +15,40 @@ import { NOT_DURABLE } from "../../database/postgres-settings.ts";
 
 /**
  * The most characters in one piece of a broadcast, since a `NOTIFY` payload must be shorter than
- * 8,000 bytes.
+ * 8,000 bytes. A piece has the form `PROCESS moreN TEXT`, or `PROCESS lastN TEXT` if it ends its
+ * broadcast.
  */
 const PIECE_LENGTH = 7900;
 const MAX_QUEUED_PIECES = 4096;
 /**
- * The most pieces sent, and (below) rows taken, in one statement, which keeps it well within its
- * deadline.
+ * The most pieces to send in one statement, which keeps it well within its deadline. A broadcast is
+ * never split between statements.
  */
-const SENT_PIECES = 256;
-const TAKEN_ROWS = 32;
+const PIECES_PER_SEND = 256;
+/** The most rows that a poller reads and deletes in one statement. */
+const ROWS_PER_POLL = 32;
 const RENEW_MS = 3000;
 const NOW = "extract(epoch FROM now())::bigint";
+/** The time, in seconds, at which a registration that is made or renewed now expires. */
 const EXPIRY = `(${NOW} + 10)::text`;
 
 /**
- * Builds the SQL condition for rows whose name has this prefix. Rows are named `pollerID` and
- * `postIDxNUMBER`, and a digit follows each prefix, so the range holds in any collation.
+ * Builds the SQL condition for rows whose name has this prefix. A registration is named
+ * `poller<id>` and holds its expiry time. A batch of pieces for that poller is named
+ * `post<id>x<number>`. A digit follows each prefix, so the range holds in any collation.
  */
 const hasPrefixSql = (prefix: string): string => `name > ${prefix} AND name < ${prefix} || 'z'`;
+/** Selects the ids of the pollers whose registrations have not expired. */
 const POLLERS = `
   SELECT substr(name, 7) AS id FROM aura_settings WHERE ${hasPrefixSql("'poller'")} AND value > ${NOW}::text`;
 /**
  * Wraps a write statement so that it returns one row, whose `rows` lists the rows that it changed.
+ * Its commit does not wait for the disk.
  */
 const returningRowsSql = (statement: string, returned = "name"): string => `
   WITH changed AS (${statement} RETURNING name, value)
   SELECT ${NOT_DURABLE}, coalesce(json_agg(${returned} ORDER BY name), '[]') AS rows FROM changed`;
+/** Builds a deletion that skips locked rows, so that relay processes never wait for each other. */
 const deleteUnlockedSql = (selection: string): string => `
   DELETE FROM aura_settings WHERE name = ANY (ARRAY(
     SELECT name FROM aura_settings WHERE ${selection} FOR UPDATE SKIP LOCKED))`;
@@ -51,19 +58,30 @@ const REGISTER = returningRowsSql(
 const RENEW = returningRowsSql(
   `UPDATE aura_settings SET value = ${EXPIRY} WHERE name = 'poller' || $1 AND value > ${NOW}::text`,
 );
+/**
+ * Sends the pieces `$2` to listeners on the `NOTIFY` channel `$1`, and stores them as row number
+ * `$3` for each poller except the sender, `$4`. The `HAVING` clause only serves to run `NOTIFY`
+ * within the same statement.
+ */
 const SEND = `${returningRowsSql(`
   INSERT INTO aura_settings (name, value) SELECT 'post' || id || 'x' || $3, to_json($2::text[])
   FROM (${POLLERS}) pollers WHERE id <> $4`)} HAVING (SELECT count FROM (${NOTIFY}) sent) > 0`;
+/** Deletes and returns the oldest rows addressed to the poller `$1`. */
 const TAKE = returningRowsSql(
-  deleteUnlockedSql(`${hasPrefixSql("'post' || $1 || 'x'")} ORDER BY name LIMIT ${TAKEN_ROWS}`),
+  deleteUnlockedSql(`${hasPrefixSql("'post' || $1 || 'x'")} ORDER BY name LIMIT ${ROWS_PER_POLL}`),
   "value::json",
 );
+/**
+ * Deletes the registrations and unread rows of expired pollers. The pattern matches the poller's id
+ * in a row's name.
+ */
 const DELETE_ABANDONED = returningRowsSql(
   deleteUnlockedSql(`(${hasPrefixSql("'poller'")} OR ${hasPrefixSql("'post'")})
     AND substring(name FROM '0[0-9a-f]{12}') NOT IN (${POLLERS})`),
 );
 
 export class Broadcasts implements SideChannel {
+  /** The `NOTIFY` channel that the relay processes share. */
   readonly channel: string;
   readonly #notifications: Notifications;
   readonly #clock: TimeSource;
@@ -74,12 +92,17 @@ export class Broadcasts implements SideChannel {
    */
   readonly #queue: (readonly string[])[] = [];
   #queuedPieces = 0;
+  /** Numbers this process's pieces and batches. */
   #counter = 0;
   /** The pieces received so far of an incomplete broadcast, joined. */
   #partial = "";
   #isConnected = false;
   /** This connection's id as a poller, or empty if it uses `LISTEN`. */
   #pollerId = "";
+  /**
+   * The time of the last send or receipt by polling, in milliseconds. Polls slow down as it
+   * recedes.
+   */
   #activeAt = 0;
   #pollAt = Infinity;
   #renewAt = Infinity;
@@ -122,6 +145,10 @@ export class Broadcasts implements SideChannel {
     if (this.#partial === "") this.#onBroadcast(text);
   }
 
+  /**
+   * Starts using a new database connection, and registers as a poller unless the connection can
+   * `LISTEN`.
+   */
   async connect(session: PostgresSession, isListening: boolean): Promise<void> {
     this.#pollerId = isListening ? "" : `0${toHex(systemEntropy(6))}`;
     if (!isListening) await session.query(REGISTER, [this.#pollerId]);
@@ -151,7 +178,7 @@ export class Broadcasts implements SideChannel {
 
   async #sendBatch(session: PostgresSession): Promise<void> {
     const batch: string[] = [];
-    while (batch.length < SENT_PIECES && this.#queue.length > 0)
+    while (batch.length < PIECES_PER_SEND && this.#queue.length > 0)
       batch.push(...(this.#queue.shift() ?? []));
     this.#queuedPieces -= batch.length;
     const number = `${String((this.#counter += 1)).padStart(16, "0")}x${this.#notifications.process}`;
@@ -164,7 +191,7 @@ export class Broadcasts implements SideChannel {
     const rows = await this.#queryAsPoller<string[]>(session, TAKE);
     const now = this.#clock.epoch();
     if (rows.length > 0) this.#activeAt = now;
-    this.#pollAt = rows.length === TAKEN_ROWS ? now : now + pollDelay(now - this.#activeAt);
+    this.#pollAt = rows.length === ROWS_PER_POLL ? now : now + pollDelay(now - this.#activeAt);
     for (const piece of rows.flat()) this.receive(piece);
   }
 

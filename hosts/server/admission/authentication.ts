@@ -32,6 +32,7 @@ export interface Admitted extends Entrant {
   readonly room: string | undefined;
   /** The roles that the server leaves to clients. */
   readonly clientRoles: readonly string[];
+  /** The value that the application's `authenticate` returned. */
   readonly user: unknown;
 }
 
@@ -58,18 +59,18 @@ export async function authenticate(
   const login = await logins.first(request, hello, { protocol: protocol ?? served, room, roles });
   if ("code" in login) return login;
   if (protocol === undefined) return refusals.otherVersion(served.name);
-  const fault =
+  const refusal =
     room === undefined
       ? soleClientRefusal(hello, context, clientRoles)
       : roomClientRefusal(hello, protocol, serverRoles, roles);
-  if (fault !== undefined) return fault;
+  if (refusal !== undefined) return refusal;
   if (!isPublicKey(hello.key)) return refusals.INVALID_GREETING;
   const { id, owner } = login;
   // With a store, convert the user to its stored form now, so that callbacks get the same value
   // before and after a restart.
   const user = context.settings.store === undefined ? login.user : storableUser(login.user);
-  const identity = storedUserField(user, context);
-  if ("code" in identity) return identity;
+  const userField = storedUserField(user, context);
+  if ("code" in userField) return userField;
   const key = toHex(hello.key);
   const sealingKey = hello.sealingKey && toHex(hello.sealingKey);
   const params = room === undefined ? undefined : hello.params && toHex(hello.params);
@@ -84,7 +85,7 @@ export async function authenticate(
     isDurable,
     credential: credentialHash(hello),
     ...present({ sealingKey, hasParams, owner, passedUndos: knownUndoLabels(hello, protocol) }),
-    ...identity,
+    ...userField,
   };
   return { protocol, room, clientRoles, user, seat, digest: protocol.digest, params };
 }

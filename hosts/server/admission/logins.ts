@@ -1,7 +1,8 @@
 /**
  * Calls the application's `authenticate` to identify a connection's user, and decides whether that
  * user may resume a session. A client's stored place in a session is its *seat*, and the seat's
- * *owner* is a hash of its user's id.
+ * *owner* is a hash of its user's id, or of the whole user if that has no id. An anonymous user,
+ * such as `true`, has no owner.
  */
 import type { IncomingMessage } from "node:http";
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
@@ -64,8 +65,9 @@ export class Logins {
   readonly #context: ServiceContext;
   readonly #reportSeldom: (error: unknown) => void;
   /**
-   * The latest login of each connection. It is cached because a connection may ask for several
-   * sessions with a single-use credential.
+   * The latest login of each connection, with the credential, room and roles that it is for
+   * (`question`). It is cached because a connection may ask for several sessions with a single-use
+   * credential.
    */
   readonly #lastLogins = new WeakMap<IncomingMessage, { question: string; login: Login }>();
   /** The warnings about users without an id that have been issued, so that each appears once. */
@@ -78,8 +80,9 @@ export class Logins {
   }
 
   /**
-   * Authenticates the user of a new seat. A user without an id causes a warning where users must be
-   * told apart. With `reauthenticate`, a user that cannot be compared at all is refused.
+   * Authenticates the user of a new seat. If the user has no id, it warns where users must be told
+   * apart: in a room, or under `limits.sessionsPerUser`. With `reauthenticate`, it refuses a user
+   * that has no owner. The user `true`, which admits everyone, is exempt from both.
    */
   async first(
     request: IncomingMessage,
@@ -106,11 +109,12 @@ export class Logins {
   /**
    * Returns true if a returning client must be authenticated again. Its session token is normally
    * enough. It is not if the `reauthenticate` option is set, or the client comes with another
-   * credential than its seat has recorded. If either credential is missing, the client's own
-   * statement decides.
+   * credential than its seat has recorded. If either credential is missing, the server believes the
+   * client about whether its login has changed.
    */
   isNeeded(frame: Greeting, { credential }: SeatClaim): boolean {
     if (this.#context.settings.reauthenticate === true) return true;
+    // A client of version 0.2 sends no `login` field, and resumes by its token alone.
     if (frame.type === "resume" && frame.login === undefined) return false;
     if (credential === credentialHash(frame)) return false;
     const hasBothCredentials = credential !== undefined && frame.credential !== undefined;
@@ -130,15 +134,17 @@ export class Logins {
     if (login === refusals.UNKNOWN_USER) return refusals.LOGIN_ENDED;
     if ("code" in login) return { ...login, isTemporary: true };
     if (!login.hasId) this.#warnOfMissingId(login);
-    const isOwnerless = claim.tag === ownerTag(claim.token) && hadNoOwner(login.user);
-    const owner = isOwnerless ? undefined : login.owner;
+    // Version 0.3 stored no owner for an id that is a class instance, so accept such a user for a
+    // seat without one.
+    const isLegacyOwnerless = claim.tag === ownerTag(claim.token) && hadNoOwner(login.user);
+    const owner = isLegacyOwnerless ? undefined : login.owner;
     const isOwner = ownerTag(claim.token, owner) === claim.tag;
     // A seat from version 0.2 has no recorded credential to compare.
-    const isUnrecorded =
+    const isLegacySeat =
       claim.credential === undefined && frame.type === "resume" && frame.login?.user === undefined;
     // Anonymous users can be told apart only by their credentials.
     const hasSameCredential =
-      isUnrecorded || claimsSameLogin(frame) || claim.credential === credentialHash(frame);
+      isLegacySeat || claimsSameLogin(frame) || claim.credential === credentialHash(frame);
     return isOwner && (owner !== undefined || hasSameCredential) ? undefined : refusals.OTHER_USER;
   }
 
@@ -156,20 +162,22 @@ export class Logins {
     // An existing seat keeps its roles, even if the server has since been configured to play them.
     const serverRoles = configuredRoles.filter((role) => !roles.includes(role));
     const clientRoles = Object.keys(protocol.roles).filter((role) => !serverRoles.includes(role));
-    const played = clientRoles.filter((role) => room === undefined || roles.includes(role));
-    // In a room the client chooses its roles, so call `authenticate` for each of them.
-    const asked = room !== undefined && played.length > 0 ? played : clientRoles.slice(0, 1);
-    const question = JSON.stringify([credential, room, played]);
+    const seatRoles = clientRoles.filter((role) => room === undefined || roles.includes(role));
+    // In a room the client chooses its roles, so call `authenticate` for each of them. Otherwise
+    // one call, with the first role, covers them all.
+    const rolesToAuthenticate =
+      room !== undefined && seatRoles.length > 0 ? seatRoles : clientRoles.slice(0, 1);
+    const question = JSON.stringify([credential, room, seatRoles]);
     const earlier = this.#lastLogins.get(request);
     if (earlier?.question === question) return earlier.login;
     const id = `client-${toHex(random(12))}`;
     const participants = castOf(protocol, [
       { id: SERVER, roles: serverRoles },
-      { id, roles: played },
+      { id, roles: seatRoles },
     ]);
     const users: unknown[] = [];
     try {
-      for (const role of asked)
+      for (const role of rolesToAuthenticate)
         if (users.every(Boolean))
           users.push(
             await settings.authenticate?.(
@@ -214,8 +222,9 @@ function withCause(problem: string, { user }: Login): string {
 }
 
 /**
- * Returns true if a resuming client says that it has no new login: it was admitted before in this
- * run or with this credential, or relies on its token.
+ * Returns true if a resuming client says that its login is unchanged. It says so if it is only
+ * reconnecting, if the server has accepted its credential for this session before, or if it has no
+ * credential and relies on its session token.
  */
 function claimsSameLogin(frame: Greeting): boolean {
   return frame.type === "resume" && frame.login?.isKnown === true;

@@ -56,16 +56,15 @@ export class Reception {
     this.#logins = new Logins(context, (error) => sessions.reportSeldom(error));
   }
 
-  /**
-   * Stops admitting new clients. Without a store, the clients of open sessions can still reconnect.
-   */
+  /** Stops admitting new clients. A client can still reconnect to a session that is in memory. */
   close(): void {
     this.#isClosing = true;
   }
 
   /**
-   * Handles a client's greeting. Resolves with true if the client may send another on the same
-   * connection.
+   * Handles a client's greeting: `hello` from a new client, or `resume`. Resolves with true if the
+   * client may send another on the same connection. It may if the session was another user's, since
+   * it then tries the next session that it has stored.
    */
   async greet(
     socket: WebSocket,
@@ -193,10 +192,14 @@ export class Reception {
       const tag = ownerTag(token, seat.owner);
       const claim = { ...seat, protocol: protocol ?? served, room: room?.name, tag };
       if (!isAuthenticated && this.#logins.isNeeded(frame, claim)) return claim;
+      // Take the seat back if another client of the same user has borrowed it. `undefined` means
+      // that the write was not stored, and makes `use` try again.
       const isSeated = seats.includes(seat) || (await session.reclaim(token));
       if (isSeated !== true) return isSeated === false ? refusals.SEAT_TAKEN_OVER : undefined;
       if (isAuthenticated && !(await session.keepCredential(seat, credentialHash(frame))))
         return undefined;
+      // This process lacks the session's protocol version, so tell the client to try again after
+      // the next deployment.
       if (protocol === undefined && awaitsVersion(session.manifest, frame, time.epoch()))
         return refusals.versionGone(served.name);
       session.attach(socket, token, frame.type === "resume" ? frame.have : 0, true);
@@ -222,6 +225,8 @@ export class Reception {
         ? this.#create(socket, admitted)
         : this.#enter(id, socket, { ...admitted, isAtLimit }));
       if (outcome !== undefined) return outcome;
+      // Without a room, the session's id is the token's hash, so a retry would meet the same
+      // conflict.
       if (room === undefined) socket.terminate();
     }
     return "seated";

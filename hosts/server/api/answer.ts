@@ -1,10 +1,11 @@
 /**
  * `service.answer`: checks a person's answer to a prompt, and stores it in the session's inbox,
  * from which the role takes it in whichever process runs it.
- *
  * A *slot* is one step of one party's role, and a *ticket* identifies an answer so that a repeat
  * counts once. An answer with an idempotency key may be *early*, and wait for its prompt, or
  * *late*, and be stored only to be undone or reported.
+ * An answer may also name the first step of a branch, and so decide the choice before it. The
+ * choice's prompt stores a *route* to each such step.
  */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { ErrorPlace } from "../../../dsl/errors/errors.ts";
@@ -58,6 +59,7 @@ import { ownershipOf } from "../state/owner.ts";
 import { firstOwnerAt } from "../state/reassignments.ts";
 import { TICKET_BYTES } from "../state/tickets.ts";
 
+/** The validated arguments of `service.answer`. */
 interface Request extends Omit<Reply, "slots" | "ticket"> {
   readonly value: unknown;
   /** Random bytes that serve as the answer's ticket if the request has no key. */
@@ -131,6 +133,8 @@ export async function answerPrompt(
       "the option turn is invalid",
       "Pass the number in an action's context.turn",
     );
+  // Hash the user's id. A user without an identity gets `""`, which matches no role. Only a call
+  // without `user` may answer for a role that has no user.
   const owner = "user" in fields ? (ownershipOf(fields["user"]).owner ?? "") : undefined;
   const nonce = random(TICKET_BYTES.random);
   const request = { step, value: mutableCopy(given.value), owner, nonce, key, promptId, turn };
@@ -191,6 +195,8 @@ async function tryAnswer(
   // or to close with an expired timer.
   if (session.isOverdue || firstTarget === "closed" || firstTarget === "late")
     await session.awaitPrompts();
+  // Version 0.3 stored a choice's prompt without routes, so run the role to get them. Only an open
+  // prompt has the field `call`.
   if (typeof firstTarget === "object" && "call" in firstTarget && lacksRoutes(firstTarget))
     await session.wake();
   if (!session.isResident) return undefined;
@@ -239,12 +245,12 @@ function computeTicket({ manifest, context }: ServerSession, request: Request): 
   if (key === undefined) return toHex(nonce);
   const { protocol = context.served, askedOf } = context;
   const { start, reassignments = [] } = manifest;
-  const tenure = [...(start?.users ?? []), ...reassignments.toReversed()].find(
+  const assignment = [...(start?.users ?? []), ...reassignments.toReversed()].find(
     (each) =>
       each.owner === owner &&
       askedOf(protocol, each.role).some((asked) => [asked, ...branchSteps(asked)].includes(step)),
   );
-  const first = tenure === undefined ? owner : firstOwnerAt(manifest, tenure);
+  const first = assignment === undefined ? owner : firstOwnerAt(manifest, assignment);
   return toHex(labelled("aura/web/answer/v1", first, step, key).subarray(0, TICKET_BYTES.keyed));
 }
 
@@ -359,8 +365,9 @@ async function validateAnswer(
 }
 
 /**
- * Validates an answer against its prompt's schema. An early answer must fit one of the schemas that
- * its step may have.
+ * Validates an answer against its prompt's schema. Several steps can share a label, and an open
+ * prompt's `form` is its index among them. An early answer has no prompt yet, so it must fit the
+ * schema of any one.
  */
 async function validateAgainstSchema(
   { name, scripts }: AnyProtocol,

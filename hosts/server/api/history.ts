@@ -36,10 +36,10 @@ import { readSession, storedLedger, unsealer } from "./stored-messages.ts";
 export async function historyOf(
   { served, time }: ServiceContext,
   sessions: ServedSessions,
-  given: unknown,
+  givenId: unknown,
   filter: unknown,
 ): Promise<readonly ServedEntry[]> {
-  const id = requireText("session's id", given);
+  const id = requireText("session's id", givenId);
   const fields = requireOptions("history", filter, ["user", "role"]);
   // Reject a `user` that is present but empty, so that a request without a login cannot get every
   // message.
@@ -70,8 +70,10 @@ export async function historyOf(
 }
 
 /**
- * Reads the history entries of the messages on the session's ledger.
- * @param isShown selects whose view is shown. Without it, every message is
+ * Reads the history entries of the messages on the session's ledger. There are none until the
+ * ledger has the session's opening event (`isOpened`).
+ * @param isShown selects the parties and roles whose messages are returned. Without it, all
+ * messages are returned
  */
 async function sentMessages(
   stored: StoredSession,

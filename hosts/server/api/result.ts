@@ -20,6 +20,7 @@ import type { ServedSessions } from "../registry/served-sessions.ts";
 import type { Manifest } from "../state/manifest.ts";
 import { isDecided, outcomeOf } from "../state/outcome.ts";
 
+/** The delay before reading the session again after a store failure. */
 const RETRY_SECONDS = 2;
 
 /** Waits for the session's outcome, and resolves with its result or rejects with its error. */
@@ -59,6 +60,8 @@ async function awaitFinalManifest(
   signal: AbortSignal | undefined,
 ): Promise<Manifest | undefined> {
   const changes = new Notifier();
+  // Track the newest known version (0 until the session is found), whether the store must be read
+  // again, and in `last` the manifest with the outcome.
   const seen: { version: number; isStale: boolean; last?: Manifest } = {
     version: 0,
     isStale: false,

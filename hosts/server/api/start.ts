@@ -35,6 +35,7 @@ import { memberKey } from "../store/server-keys.ts";
 import type { ServerKey } from "../store/server-keys.ts";
 import { startedId } from "../store/session-row.ts";
 
+/** The arguments of `service.start`, with the params not yet validated or encoded. */
 interface Request extends Omit<Start, "params"> {
   readonly params: unknown;
 }
@@ -91,6 +92,8 @@ async function tryCreate(
   const start = { ...request, params: await encodeStartParams(context, request.params) };
   const room = await newRoom(context, start);
   requireFeasible(context, start, room);
+  // After a failed attempt, check whether a client's session holds the room's name, since retrying
+  // would then never succeed.
   if (room !== undefined && isRetry && ((await sessions.find("room", room.name)) ?? id) !== id)
     throw roomTaken(room.name);
   const outcome = await sessions.create(id, context.served, {
@@ -200,6 +203,8 @@ async function newRoom(
   const clientRoles = Object.keys(served.roles).filter((role) => !roles.includes(role));
   const given =
     typeof families === "function" && clientRoles.length > 0 ? await families(name) : families;
+  // If `users` names a role's clients, their number replaces the size from `families`. Only a
+  // smaller `min` still applies.
   const sizeOf = (role: string): unknown => {
     const max = users.filter((user) => user.role === role).length;
     const size = fieldOf(given, role);
@@ -272,12 +277,12 @@ async function encodeStartParams({ served }: ServiceContext, params: unknown): P
  * passed, since a default can be random or change with a deployment.
  */
 async function requireSame(context: ServiceContext, start: Start, request: Request): Promise<void> {
-  const cast = ({ users }: Request): readonly string[] =>
+  const assignments = ({ users }: Request): readonly string[] =>
     users.map(({ role, owner }) => `${role} ${owner}`).toSorted();
   const hasSameParams =
     start.fingerprint === request.fingerprint ||
     start.params === (await encodeStartParams(context, request.params));
-  if (hasSameParams && sameValue(cast(start), cast(request))) return;
+  if (hasSameParams && sameValue(assignments(start), assignments(request))) return;
   throw new ProtocolError({
     code: "InvalidInput",
     what: `session ${quoted(start.id)} was started with other ${hasSameParams ? "users" : "params"}`,

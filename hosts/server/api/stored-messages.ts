@@ -24,8 +24,8 @@ export async function readSession(
   { resident, store }: ServedSessions,
   rowId: string,
 ): Promise<StoredSession | undefined> {
-  const own = await resident.get(rowId)?.stored();
-  if (own !== undefined) return own;
+  const inMemory = await resident.get(rowId)?.stored();
+  if (inMemory !== undefined) return inMemory;
   const loaded = await store.load(rowId);
   if (loaded === undefined) return undefined;
   const { manifest, events, secrets: edits } = loaded.revision;
@@ -40,6 +40,7 @@ export async function readSession(
  */
 export function storedLedger({ record, manifest, events }: StoredSession): Ledger {
   const { ledger } = new PartyLedger(partiesOf(manifest, record.key.signing.publicKey), SERVER);
+  // Allow gaps in the authors' hash chains if compaction has removed old stream segments.
   ledger.hasGaps = manifest.dropped !== undefined;
   for (const event of events) {
     assumeSigned(event, ledger.state.member(event.author)?.signingKey);

@@ -1,10 +1,10 @@
 /**
  * Intercepts some of an HTTP server's upgrade requests, and can hide them from its other listeners.
- *
  * Node calls every `upgrade` listener, and frameworks' WebSocket plugins answer every call, with a
- * 404 if need be. To hide an upgrade, each listener is wrapped as `once` does, so that `off` and
- * `listeners` still find it. Wrapping the server's `emit` would not work, because Fastify binds it
- * early to forward the upgrades of its second address.
+ * 404 if need be. To hide an upgrade, each listener is replaced with a wrapper. Like a wrapper from
+ * `EventEmitter.once`, it has the original as its `listener` property, so that `off` and
+ * `listeners` still find that. Wrapping the server's `emit` would not work, because Fastify binds
+ * it early to forward the upgrades of its second address.
  */
 import type { EventEmitter } from "node:events";
 import type { IncomingMessage } from "node:http";
@@ -33,9 +33,9 @@ export class UpgradeListeners {
   #isAttached = false;
   #mayHide = false;
 
-  constructor(server: EventEmitter, taker: UpgradeHandler) {
+  constructor(server: EventEmitter, handler: UpgradeHandler) {
     this.#server = server;
-    this.#handler = taker;
+    this.#handler = handler;
   }
 
   /**
@@ -85,6 +85,7 @@ export class UpgradeListeners {
     const others = server
       .rawListeners("upgrade")
       .filter((each): each is Upgrade => each !== this.#ownListener);
+    // Skip a listener that is a wrapper already, whether from `#wrap` or from `once`.
     const wrapped = others.map((each) =>
       "listener" in each || !this.#mayHide ? each : this.#wrap(each),
     );
@@ -108,8 +109,8 @@ export class UpgradeListeners {
    * Offers an upgrade to the handler once, however many wrappers see it, and returns the outcome.
    */
   #take(...upgrade: Parameters<Upgrade>): UpgradeOutcome {
-    const taking = this.#outcomes.get(upgrade[0]) ?? this.#handler.take(...upgrade);
-    this.#outcomes.set(upgrade[0], taking);
-    return taking;
+    const outcome = this.#outcomes.get(upgrade[0]) ?? this.#handler.take(...upgrade);
+    this.#outcomes.set(upgrade[0], outcome);
+    return outcome;
   }
 }

@@ -44,12 +44,13 @@ const KEY_DESCRIPTION = 'a Uint8Array of 32 secret bytes, such as Buffer.from(he
 export function contextOf(served: AnyProtocol, given: Settings): ServiceContext {
   const settings = isRoleless(given) ? withoutRole(given) : given;
   const roles = [settings.role].flat();
-  const bound = new Map<AnyProtocol, readonly Script[]>();
+  const boundScripts = new Map<AnyProtocol, readonly Script[]>();
   for (const version of versionsOf(served)) {
     requireAccountless(version);
+    // Call `otherRoles` only for its check, which throws if `role` is not a role of this version.
     if (!isRoleless(given)) otherRoles(version, settings.role, true);
-    bound.set(version, servedScripts({ ...served, scripts: version.scripts }, settings));
-    bound.get(version)?.forEach(requireCode);
+    boundScripts.set(version, servedScripts({ ...served, scripts: version.scripts }, settings));
+    boundScripts.get(version)?.forEach(requireCode);
   }
   const clientRoles = Object.keys(served.roles).filter((role) => !roles.includes(role));
   requireClientOptions(settings, clientRoles);
@@ -83,8 +84,10 @@ export function contextOf(served: AnyProtocol, given: Settings): ServiceContext 
       getOrMake(effects, version, () =>
         mayHaveEffects({ ...served, scripts: version.scripts }, settings),
       ),
+    // With an `actions` object, the bound script shows exactly which steps are prompts. A function
+    // supplies the actions per session, so list every step that may be one.
     askedOf: (version, role) => {
-      const own = bound.get(version)?.find((each) => each.role === role);
+      const own = boundScripts.get(version)?.find((each) => each.role === role);
       if (own !== undefined && typeof settings.actions !== "function") return promptedSteps(own);
       const script = version.scripts[role];
       return script === undefined ? [] : [...askedSteps(script).keys()];

@@ -1,6 +1,9 @@
 /**
  * The public types of `serve`: its options, the arguments of its callbacks, and the service that it
- * returns.
+ * returns. Throughout, `Who` maps the protocol's roles to their players, `Inputs` is the type of
+ * the server's private inputs, and `User` is the type that `authenticate` returns.
+ * A *single role* has one player, and a *family* has several members. A *stalled* session is one
+ * that the server cannot run for now.
  */
 import type { IncomingMessage } from "node:http";
 import type { Awaitable } from "../../../dsl/model/action.ts";
@@ -363,8 +366,8 @@ export type RoleSettings<Params, Who, Inputs, Result, User, Actions, Listed> = S
   /** The server's private inputs, or a function that returns them for each session. */
   readonly inputs?: Inputs | ((client: ServedSession<Params, NoInfer<User>>) => Awaitable<Inputs>);
   /**
-   * The actions that a contract leaves to its roles, by role and label, or a function that returns
-   * them for each session.
+   * The functions for the steps whose code the choreography leaves out, by role and label, or a
+   * function that returns them for each session.
    */
   readonly actions?:
     | Listed
@@ -487,9 +490,9 @@ export interface WorkflowService<
   /**
    * Returns the session's messages so far, including those of its calls. Each entry's `user` is its
    * sender.
-   *
-   * With `user` or `role`, it returns only the messages that those roles have sent or counted.
-   * Passing either as `undefined` is an error, so a request without a login sees nothing.
+   * With `user` or `role`, it returns only the messages that those roles have sent, or have
+   * received and continued with. Passing either as `undefined` is an error, so a request without a
+   * login sees nothing.
    * @throws ProtocolError `InvalidInput` with the reason `UnknownSession` if there is no such session
    */
   history(

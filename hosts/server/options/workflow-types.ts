@@ -35,7 +35,7 @@ export interface ServedPrompt<
    */
   readonly branches?: readonly Branch[];
   /**
-   * The time at which the first peer may stop waiting for the answer, in milliseconds like
+   * The earliest time at which another role may stop waiting for the answer, in milliseconds like
    * `Date.now()`.
    */
   readonly deadline: number | undefined;
@@ -71,6 +71,7 @@ type StepsOf<Asked> = Asked extends { readonly step: infer Step } ? Step : never
  */
 type Answerable<Asked> = Asked | BarePrompt<Exclude<BranchSteps<Asked>, StepsOf<Asked>>>;
 
+/** A stand-in prompt for a step that takes no value. `Ignored` accepts any answer. */
 type BarePrompt<Step> = Step extends string ? Prompt<Step, unknown, Ignored> : never;
 
 /**
@@ -87,6 +88,7 @@ type BranchSteps<Asked> = Asked extends {
 /** The prefix of a step that names its enclosing calls: `"Pay."` for `"Pay.Bill"`. */
 type CallsOf<Step> = Step extends `${infer Call}.${infer Rest}` ? `${Call}.${CallsOf<Rest>}` : "";
 
+/** The steps that can be answered without a value. */
 type StepsWithoutValue<Asked> =
   Asked extends Prompt<infer Step, unknown, infer Value>
     ? undefined extends Value
@@ -116,13 +118,13 @@ type CheckedValue<Asked, Step, Value> = unknown extends Value
 
 /** The answer type of a step. For a union of steps, it is the type that fits all of them. */
 type AnswerAt<Asked, Step> =
-  TakerAt<Asked, Step> extends (value: infer Value) => void ? Value : never;
+  AnswerConsumers<Asked, Step> extends (value: infer Value) => void ? Value : never;
 
 /**
  * A union of functions that each take one step's answer. Inferring their parameter intersects the
  * answer types.
  */
-type TakerAt<Asked, Step> =
+type AnswerConsumers<Asked, Step> =
   Asked extends Prompt<Step & string, unknown, infer Value> ? (value: Value) => void : never;
 
 /** The user of each role, or a list of users for a family. */
@@ -130,6 +132,10 @@ type UsersByRole<Who, User> = {
   readonly [Role in keyof Who]?: Who[Role] extends string ? User : Members<Who[Role], User>;
 };
 
+/**
+ * A family's list of users. If the role's type does not show whether it is a family, a single user
+ * is allowed too.
+ */
 type Members<Players, User> = string extends Players ? User | readonly User[] : readonly User[];
 
 /** The argument of `service.start`. */

@@ -1,7 +1,8 @@
 /**
  * The registry of a service's sessions. It tracks those in memory, and finds, loads and creates
- * those in its store. Its `id` is a session's row id in the store, to which `lookUp` translates the
- * ids that the application uses.
+ * those in its store. A session's stored state is its *manifest*, and each write gives it a new
+ * version. An `id` here is a session's row id in the store, to which `lookUp` translates the ids
+ * that the application uses.
  */
 import { isError } from "../../../dsl/support/built-ins.ts";
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
@@ -31,6 +32,7 @@ import { SessionCache } from "./session-cache.ts";
 import { KeyedQueue } from "./keyed-queue.ts";
 import { SessionWatchers } from "./watchers.ts";
 
+/** The callbacks with which a caller of `create` defines and writes a session. */
 interface NewSession<Result> {
   /** Returns the new session's initial fields, or `undefined` if it is not wanted any more. */
   readonly manifest: (
@@ -58,17 +60,25 @@ export class ServedSessions {
    * still running.
    */
   readonly resident = new Map<string, ServerSession>();
+  /**
+   * The idle sessions that are kept for a short time, so that the next call needs no replay. They
+   * are not in `resident`.
+   */
   readonly cache: SessionCache;
   /** Notifies when a session leaves memory, so that a shutdown can check whether any is left. */
   readonly changes = new Notifier();
+  /** The callbacks that wait for writes to a session, by this process or another. */
   readonly watchers = new SessionWatchers();
   readonly store: SessionStore;
   readonly #context: ServiceContext;
+  /** Serializes the loads of each session. */
   readonly #loads = new KeyedQueue();
   /** The time until which each error message is not reported again. */
   readonly #mutedUntil = new Map<string, number>();
-  /** The new sessions that have not been written yet. */
-  readonly #unstored = new Set<ServerSession>();
+  /**
+   * The new sessions that have not been written yet. They already count towards `limits.sessions`.
+   */
+  readonly #unwritten = new Set<ServerSession>();
   #isClosing = false;
 
   /** @param databaseOrKey the database, or for an in-memory service its server key */
@@ -109,7 +119,10 @@ export class ServedSessions {
     return this.store.countOf(owner);
   }
 
-  /** Finds a session's id like `SessionStore.find`, including a session that is not stored yet. */
+  /**
+   * Finds a session's id by a client's token hash, a room's name or a ledger session id. A session
+   * without a room has its client's token hash as its id, and so is found even before it is stored.
+   */
   async find(by: "token" | "room" | "session", value: string): Promise<string | undefined> {
     return by === "token" && this.resident.has(value) ? value : this.store.find(by, value);
   }
@@ -188,18 +201,20 @@ export class ServedSessions {
     const needsSealingKey = roles.length > 0 && isSealed(Object.values(protocol.scripts));
     const secret = needsSealingKey ? random(32) : undefined;
     const sealingKey = secret && toHex(await sealingKeyOf(secret));
-    const isFull = (): boolean => this.store.count + this.#unstored.size >= limits.sessions;
+    const isFull = (): boolean => this.store.count + this.#unwritten.size >= limits.sessions;
     // Recount before refusing, since other processes may have ended sessions.
     if (isFull()) await this.store.recount();
     const record = await this.store.create(id);
     const own = record && newSession.manifest(record.key);
     const existing = this.resident.get(id);
     if (record === undefined || own === undefined || existing !== undefined)
+      // Wait until a rival session with this id is stored, so that the caller's retry finds it.
       return existing?.refreshed().then(() => undefined);
     if (isFull()) return "full";
     if (this.store.isDurable || own.start !== undefined) this.#requireRunning();
     const { digest } = protocol;
     const since = time.epoch();
+    // A server without roles writes no events, so its part is done from the start.
     const isDone = roles.length === 0;
     const manifest = {
       digest,
@@ -212,7 +227,7 @@ export class ServedSessions {
       ...own,
     };
     const session = this.#add(record, manifest);
-    this.#unstored.add(session);
+    this.#unwritten.add(session);
     return session.use(() => newSession.store(session, secret), true);
   }
 
@@ -287,7 +302,7 @@ export class ServedSessions {
       context: this.#contextOf(record, "manifest" in first ? first.manifest : first),
       record,
       onWritten: (version, manifest) => {
-        this.#unstored.delete(session);
+        this.#unwritten.delete(session);
         this.watchers.tell(id, version, manifest);
       },
       onStoreError: (error) => {
@@ -301,10 +316,12 @@ export class ServedSessions {
         this.resident.delete(id);
         this.cache.add(id, session);
       },
-      // Ignore a failure here: the sweeper will wake the session and report the error.
+      // Load the session again to deliver an answer that was stored while this process released the
+      // lease. Ignore a failure, since the periodic sweep will wake the session and report the
+      // error.
       onOvertaken: () => void this.#wake(id).catch(() => undefined),
       onGone: () => {
-        this.#unstored.delete(session);
+        this.#unwritten.delete(session);
         this.resident.delete(id);
         this.cache.remove(id);
         this.changes.notify();
