@@ -157,9 +157,11 @@ function earliestEnd(
 /**
  * Lists the steps that take time (messages, sleeps and calls), following the branches and
  * iterations that the run took, up to the first undecided choice or race.
- * The taken branch is the one with the earliest send. In a race, only the winning block is walked,
- * and the iteration numbers of the other blocks' steps advance by the race's `stride`, as they do
- * at run time.
+ * - At a choice, the taken branch is the one with the earliest send.
+ * - A loop is followed up to its first iteration without sends, which is as far as the run got.
+ * - In a race, only the winning block is walked, and the record of the winner is listed as a
+ *   message. The iteration numbers of the other blocks' steps advance by the race's `stride`, as
+ *   they do at run time.
  */
 function visitedSteps({ moments }: RecordedRun, all: readonly ShownStep[]): readonly StepVisit[] {
   const slots = writesBySlot(moments);
@@ -194,7 +196,6 @@ function visitedSteps({ moments }: RecordedRun, all: readonly ShownStep[]): read
     for (const { label, steps } of step.parts)
       if (label === winner) walk(steps);
       else for (const each of distinctSteps(steps)) advanceIteration(each, stride);
-    // The record of the race's winner is awaited like a message.
     path.push({ ...step, kind: "message", writes });
     advanceIteration(step, 1);
     return winner === undefined ? step : undefined;
@@ -203,7 +204,6 @@ function visitedSteps({ moments }: RecordedRun, all: readonly ShownStep[]): read
     for (;;) {
       const hasNoSends = firstSendIn(inside) === Infinity;
       const exit = walk(inside);
-      // An iteration without sends is as far as the run got, so it is the last to visit.
       if (hasNoSends || exit?.kind !== "again" || exit.label !== label) return exit;
     }
   };

@@ -126,13 +126,13 @@ export function playersOf({ start, seats }: Manifest): readonly Player[] {
   );
   return [...notConnected, ...seated].map(({ role, party, user }) => {
     const value = user === undefined ? undefined : restore(user);
-    const firstField = (fields: readonly string[]): string | undefined =>
+    const firstFound = (fields: readonly string[]): string | undefined =>
       fields.map((field) => textOf(fieldOf(value, field))).find(Boolean);
     return {
       role,
       party,
-      user: textOf(value) ?? firstField(ID_FIELDS),
-      name: firstField(NAME_FIELDS),
+      user: textOf(value) ?? firstFound(ID_FIELDS),
+      name: firstFound(NAME_FIELDS),
     };
   });
 }
@@ -173,11 +173,11 @@ function mergeWaits(waits: readonly Waiting[]): readonly Waiting[] {
   const all = new Map<string, Waiting>();
   for (const wait of waits) {
     const key = `${wait.kind} ${wait.step}`;
-    const firstField = all.get(key) ?? wait;
+    const firstFound = all.get(key) ?? wait;
     const players = new Map(
-      [...firstField.from, ...wait.from].map((each) => [JSON.stringify(each), each]),
+      [...firstFound.from, ...wait.from].map((each) => [JSON.stringify(each), each]),
     );
-    all.set(key, { ...firstField, from: [...players.values()] });
+    all.set(key, { ...firstFound, from: [...players.values()] });
   }
   return [...all.values()];
 }

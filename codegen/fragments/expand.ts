@@ -224,6 +224,7 @@ class Expander {
     const verb = ts.isPropertyAccessExpression(call.expression) ? call.expression.name.text : "";
     if (ts.isArrowFunction(node)) return this.#copyPart(node);
     if (!ts.isObjectLiteralExpression(node)) return this.#foldConstant(node);
+    // The second argument of `parallel` maps labels to callbacks, as a choice's `branches` does.
     return this.#copyOptions(
       node,
       verb === "parallel" && node === call.arguments[1] ? "branches" : "",
