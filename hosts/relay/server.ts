@@ -69,8 +69,6 @@ export async function startRelay(options: RelayServerOptions = {}): Promise<Rela
   try {
     database.warnings?.forEach(onError);
     const context = contextOf(database, time, (error) => isClosed || onError(error));
-    // With SQLite, record credential changes in a separate file too, so that restoring a backup
-    // cannot bring back revoked tokens.
     const journal = database.isShared
       ? undefined
       : new CredentialJournal(database, folder, "serve", onError);
