@@ -154,8 +154,16 @@ export class Handlers {
   }
 
   /**
-   * Asks the handler about one invitation, and joins or declines as it answers. A new session is
-   * also declined if the handler throws, or the starter runs another version of the protocol.
+   * Asks the handler about one invitation, and joins or declines as it answers. A session that has
+   * already failed on this device is skipped.
+   *
+   * A new session is also declined if the handler throws, the starter runs another version of the
+   * protocol, or this device has only an `outline` of its role: the steps without their code. A
+   * resumed or interrupted session is not declined for a failure, so that it stays open for the
+   * next attempt or a corrected program.
+   *
+   * If the protocol can undo side effects, `Starts.follow` makes sure that the ledger records how
+   * this role ended, since a peer waits for that record without a deadline.
    */
   async #answer<Params, Who extends Participants, Inputs, Result, Actions = unknown>(
     agent: DeviceAgent,
@@ -164,7 +172,6 @@ export class Handlers {
     { signal, join, onJoined }: AnswerContext,
   ): Promise<void> {
     const { session, from, outdated, resumed } = invitation;
-    // The session has already failed on this device, and only its abort remains to be stored.
     if (this.#starts.hasFailed(session.id)) return;
     let run:
       | PromptingRun<Result, PromptsIn<Actions>, ValuesIn<Actions>, HistoryIn<Actions>>
@@ -180,7 +187,6 @@ export class Handlers {
           where: { device: this.#open.device.id },
         });
       }
-      // An `outline` script lists a role's steps without its code, so this device cannot play it.
       const roleWithoutCode = invitation.roles.find(
         (role) => invitation.protocol.scripts[role]?.outline,
       );
@@ -210,21 +216,16 @@ export class Handlers {
       if (listed.length > 0 && unlisted !== undefined && resumed !== true)
         return agent.decline(invitation, `it has no actions for the role ${unlisted}`);
       const { onOrphan = this.#open.options.onOrphan } = answer;
-      // Without `onRun`, nobody could answer a step that prompts the user.
       if (answer.onRun === undefined) refusePrompts(invitation, answer);
       const joining = { ...answer, onOrphan };
       run = join(() =>
         agent.join(invitation, withContact<Inputs, Result, Actions>(joining, invitation)),
       );
-      // Make sure that the ledger records how this role ended, even after a storage failure. A peer
-      // that may have to undo side effects waits for that record without a deadline.
       const { scripts } = invitation.protocol;
       if (Object.values(scripts).some(mayUndo)) this.#starts.follow({ agent, scripts, run });
       onJoined?.();
       await (answer.onRun === undefined ? run.result : answer.onRun(run));
     } catch (error) {
-      // Do not decline a resumed or interrupted session. It stays open for the next attempt or a
-      // corrected program.
       if (run === undefined && resumed !== true && !signal.aborted)
         agent.decline(
           invitation,

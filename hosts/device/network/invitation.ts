@@ -133,7 +133,8 @@ export interface DeviceInvitation {
 
 /**
  * Creates an invitation, and serves join requests until it is withdrawn or expires. At most one
- * device is admitted.
+ * device is admitted. The account's own relay connection is borrowed if it speaks the log protocol.
+ * When the invitation ends, the reason is left at the relay for a device that tries the code later.
  */
 export async function invite(context: InviteContext): Promise<DeviceInvitation> {
   const { device, time, access, relay, expires, onError } = context;
@@ -180,7 +181,6 @@ export async function invite(context: InviteContext): Promise<DeviceInvitation> 
       },
     );
   };
-  // Share the account's own connection, if it speaks the log protocol.
   const lent = relay.client.logs?.() && relay.lend();
   const leave = await meetAtRelay(rendezvous, { time, random, found, ...access, onError, lent });
   const close = async (reason: "withdrawn" | "expired"): Promise<void> => {
@@ -189,7 +189,6 @@ export async function invite(context: InviteContext): Promise<DeviceInvitation> 
     // Wait for an admission in progress, so that the joining device is sent its outcome.
     await Promise.allSettled([admission]);
     if (admitted === undefined) reject(closing.signal.reason);
-    // Leave the reason at the relay, for a device that tries the code later.
     markClosed(
       relay.client,
       new RelayChannel(rendezvous.roomKey, random),
