@@ -84,19 +84,10 @@ function drawStep<Code>(step: GlobalStep<Code>, kinds: RoleKinds): readonly stri
     case "call":
       return drawCall(step, roles);
     case "acquire":
-      return [
-        noteOver(
-          rolesInCall(step, roles),
-          `${step.label} = acquire ${step.lock} by ${callText(step)}`,
-        ),
-      ];
-    case "release":
-      return [
-        noteOver(
-          rolesInCall(step, roles),
-          `${step.label} = release ${step.lock} by ${callText(step)}`,
-        ),
-      ];
+    case "release": {
+      const text = `${step.label} = ${step.verb} ${step.lock} by ${callText(step)}`;
+      return [noteOver(rolesInCall(step, roles), text)];
+    }
     case "abort":
       return arrows(step.by, roles, `abort, ${step.reason}`, undefined, "-x");
   }
