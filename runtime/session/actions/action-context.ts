@@ -22,12 +22,15 @@ interface Call extends Knowledge {
    * every replay.
    */
   readonly call: string;
+  /** Called whenever the function reads `device`, the private inputs. */
   readonly onDeviceRead?: () => void;
 }
 
 /**
  * Builds the context of a role's own function: the fields of `ActionContext`, and the role's values
  * by label.
+ * @param signal returns the abort signal, and is called only if the function reads that field
+ * @param extra fields that only some steps have, such as `to`
  */
 export function actionContext(
   env: RoleEnv,
@@ -114,13 +117,14 @@ function addSharedFields(
   context["params"] = detached(params);
   context["session"] = session.id;
   context["participants"] = participants;
+  // `cast` is the deprecated name of `participants`.
   context["cast"] = participants;
   return Object.assign(context, iterationContext(turns));
 }
 
 /**
- * Encodes the enclosing loops' iterations as text. It is unambiguous, because loop labels contain
- * neither spaces nor slashes.
+ * Encodes the enclosing loops' iterations as text, without the loops in which the role repeats no
+ * step (`isOnce`). The text is unambiguous, because loop labels contain neither spaces nor slashes.
  */
 function iterationPath(turns: Knowledge["turns"]): string {
   const repeated = turns.filter(({ isOnce }) => isOnce === undefined);

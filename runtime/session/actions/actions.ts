@@ -2,14 +2,24 @@
  * Calls the user's actions for a role, and journals their answers (return values), so that a replay
  * after a restart continues with the same values. A `once` action has a side effect, so its intent
  * is journalled before it starts. A failed action may be retried, or stall the session until an
- * operator retries it. An unencrypted payload is not journalled, because the ledger holds it. A
- * payload that never reached the ledger is computed again, which FROST relies on: a commitment must
- * not outlive its nonces, and those stay in memory.
+ * operator retries it.
  *
- * `step.open` is set for a step that can end without this device's message, such as an optional
- * message or a quorum's `collect`. A step is "over" once no role can use its answer. A step is
- * "derived" if its answer may depend on a value that every role computes. A watch describes a wait:
- * the condition that ends it, and its deadline.
+ * An unencrypted payload is not journalled, because the ledger holds it. A payload that never
+ * reached the ledger is computed again, which FROST relies on: a commitment must not outlive its
+ * nonces, and those stay in memory.
+ *
+ * Terms:
+ * - `step.open` is set for a step that can end without this device's message, such as an optional
+ *   message or a quorum's `collect`.
+ * - A step is *over* once no role can use its answer.
+ * - A *shared computation* (`isCommon`) is a function that every device runs, without its private
+ *   inputs.
+ * - A step is *derived* if its answer may depend on a value that every role computes. If devices
+ *   disagree on that value, the answer can differ too.
+ * - A *watch* describes a wait: the condition that ends it, and its deadline.
+ * - A *block* is one of the competing sequences of steps in a race.
+ * - The *timeline* queues a host's work during a replay, or while it catches up with overdue
+ *   timers, so that the work runs in the order in which it was due.
  */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { present } from "../../../dsl/support/defined-fields.ts";
@@ -83,6 +93,7 @@ interface ActionsHooks {
   readonly sessions: readonly string[];
   /** Waits until an action may start. Throws if the session has ended. */
   readonly mayAct: (label: string, once: boolean) => Task<void>;
+  /** Returns the options that all waits at this step share. */
   readonly waitAt: (label: string) => SessionWait;
   /** Returns the error that the role has aborted with, if any. */
   readonly failure: () => ProtocolError | undefined;
@@ -293,12 +304,14 @@ export class Actions {
   /**
    * Gets a call's answer from the journal, a prompt or the action. Returns `undefined` if the step
    * ended without this device's part.
+   * @param at the interpreter's state at the step
    */
   *#getAnswer(step: Compute, call: string, at?: InterpreterState): Task<Answer | undefined> {
     const { secret } = this.#env;
     const { label, open, once, writes, purpose, isCommon, action } = step;
     const state = open === undefined ? "open" : contributionState(this.#env, open);
     const key = this.#journalKey(call);
+    // Before a restart, the role skipped this message and wrote later ones.
     if (state === "passed") {
       this.#env.effects.skipped(key);
       return undefined;
@@ -315,6 +328,8 @@ export class Actions {
     // Mark a replayed `once` step as derived from computed values, because its action is not called
     // again to show which values it read.
     if (earlier !== undefined && once === true) this.#env.computed.derived.add(label);
+    // A side effect or a choice is never repeated. Other actions may run again, to rebuild their
+    // state on `device`, but the role keeps the earlier answer.
     if (earlier !== undefined && (once === true || purpose === "branch")) return earlier;
     const replay = earlier && replayOf(secret);
     if (replay !== undefined) {
@@ -330,6 +345,7 @@ export class Actions {
     if (answer === undefined) return undefined;
     const value = isForEmptyMessage(action) ? {} : answer.value;
     if (entry?.startsWith(OPAQUE) === true) warnOfRepeat(this.#env, step, "opaque");
+    // An agreed value with `retry` or `commits` is journalled too, to spare a replay the call.
     if (!isJournalled(step) && !(step.isAgreed === true && isSingleCall(step))) return { value };
     if (writes === undefined)
       return yield* this.#journalAnswer(step, key, value, once === true && isCommon !== true);
@@ -427,7 +443,7 @@ export class Actions {
 
   /**
    * Makes one attempt at an action. Returns `undefined` if the step is over, or if `attempts` has
-   * scheduled a retry.
+   * scheduled a retry. In a race, the block's time then advances to the end of the attempt.
    */
   *#attempt(pending: PendingCall, attempts?: Attempts): Task<Answer | undefined> {
     const { step, call } = pending;
@@ -454,7 +470,8 @@ export class Actions {
 
   /**
    * Delays a new call until the host's replay has ended. In a race, it also waits for the timers
-   * that expired before the call was due.
+   * that expired before the call was due. An attempt that a restart interrupted waits for all
+   * overdue timers.
    */
   *#awaitTimeline(step: Compute, call: string, attempt = 1): Task<void> {
     const {
@@ -559,8 +576,11 @@ export class Actions {
   }
 
   /**
-   * Checks whether an action may be skipped once its step is over. Inline code without `once` may
-   * not, because it can keep state on `device`, as the built-in protocols do.
+   * Checks whether an action may be skipped once its step is over. A `once` action or a prompt may,
+   * unless its message is already on the ledger. Another action may keep state on `device`, as the
+   * inline code of the built-in protocols does. It is therefore skipped only if it could read a
+   * skipped `local` value, or at an `open` step whose message is empty or whose choreography has
+   * `rerun: false` or takes its actions from the application.
    */
   #isSkippable({ once, action, open }: Compute): boolean {
     if (open !== undefined && contributionState(this.#env, open) === "written") return false;
@@ -738,6 +758,7 @@ export class Actions {
   /**
    * Journals an answer and flushes the journal. An answer that is not plain data is stored only as
    * a hash, which shows after a restart whether the action answered differently.
+   * @param mayDefer true to leave the disk sync to the next flush
    */
   *#journalAnswer(
     { label, once, writes, to }: Compute,

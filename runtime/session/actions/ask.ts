@@ -53,8 +53,8 @@ export function questionOf(prompt: Prompt): Question | undefined {
 }
 
 /**
- * Shows a prompt, waits for a valid answer and makes it durable. Returns `undefined` if the step
- * ends without an answer.
+ * Shows a prompt by adding it to `progress`, the run's list of open prompts. Then waits for a valid
+ * answer and makes it durable. Returns `undefined` if the step ends without an answer.
  */
 function* askPerson(question: Question): Task<{ readonly value: unknown } | undefined> {
   const { env, progress, keep } = question;
@@ -226,6 +226,7 @@ class OpenPrompt {
     this.#question = question;
   }
 
+  /** Builds the public `Prompt` object that the application sees. */
   prompt(progress: Progress): Prompt {
     const { env, step, context } = this.#question;
     const { path: [role = env.script.role, ...calls] = [], params } = step.action;
@@ -266,8 +267,8 @@ class OpenPrompt {
   }
 
   /**
-   * Implements `prompt.answer`. Resolves once this answer is stored, and rejects if it is invalid
-   * or the prompt closes without it.
+   * Implements `prompt.answer`. Resolves once this answer is stored and, on a client, the resulting
+   * events are sent or cannot be. Rejects if the answer is invalid or the prompt closes without it.
    */
   async #answer(given: unknown): Promise<void> {
     // Copy the answer, because a form may mutate it while an asynchronous schema runs.

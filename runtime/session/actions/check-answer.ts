@@ -62,6 +62,7 @@ export interface CheckedAnswer {
   readonly reading?: string | undefined;
 }
 
+/** A deserialised `CheckedAnswer.reading`. `entry` encodes the schema's output for `wire`. */
 const readingShape = v.object({ wire: v.unknown(), entry: v.string() });
 
 /**
@@ -289,11 +290,12 @@ function invalidAnswerError(
   return new ProtocolError({ code: "InvalidInput", what, todo, where, issues, cause });
 }
 
+/** A Standard Schema, with the extra method that it has if it is a Zod schema. */
 interface MaybeZod extends PayloadSchema<unknown> {
-  readonly safeParseAsync?: (value: unknown) => Awaitable<{ readonly error?: Refused }>;
+  readonly safeParseAsync?: (value: unknown) => Awaitable<{ readonly error?: ValidationFailure }>;
 }
 
-interface Refused {
+interface ValidationFailure {
   readonly issues?: readonly SchemaIssue[] | undefined;
 }
 
@@ -309,7 +311,7 @@ export async function issuesOf(
   try {
     // Prefer Zod's `safeParseAsync`, because its `validate` can leave a rejected promise unhandled
     // (see `parse.ts`).
-    const refused: Refused | undefined =
+    const refused: ValidationFailure | undefined =
       schema?.safeParseAsync === undefined
         ? await schema?.["~standard"].validate(value)
         : (await schema.safeParseAsync(value)).error;

@@ -32,6 +32,7 @@ export function laterDeadlines(
   unsent: readonly string[],
 ): readonly number[] {
   const { session, scripts, call, time } = env;
+  // The waits for the prompt's own message are left to `peersDeadline`.
   const isBeyondNextMessage = ({ node, calls }: Stop): boolean =>
     !unsent.some((path) => path.split(" ")[0] === (calls[0] ?? node).label);
   const ends = [...stopsWithout(unsent, scripts)].flatMap(([role, stops]) => {
@@ -106,10 +107,10 @@ function hasUnknownEnd({ node, calls }: Place, isEvaluated: boolean): boolean {
  * to the ledger. Otherwise the start of its wait is unknown.
  */
 function hasReachedStop(env: RoleEnv, { node, calls, choice }: Stop, before: ScriptBody): boolean {
-  const raced = new Set(
+  const nodesInRaces = new Set(
     before.filter(isRaceNode).flatMap((race) => allNodes<ScriptNode>([race]).slice(1)),
   );
-  const passed = [...before.filter((each) => !raced.has(each)), ...calls];
+  const passed = [...before.filter((each) => !nodesInRaces.has(each)), ...calls];
   const events = [
     ...env.ledger.events({ session: env.session.id }),
     ...passed.flatMap((each) => ("script" in each ? messagesIn(env, each) : [])),
@@ -117,20 +118,21 @@ function hasReachedStop(env: RoleEnv, { node, calls, choice }: Stop, before: Scr
   const labels = new Set(events.map(({ step }) => messageLabel(step)));
   const steps = passed.flatMap((each) => ("script" in each ? allNodes(each.script.steps) : each));
   const taken = withoutOtherBranches(steps, events);
-  const last = taken.findLastIndex((each) =>
+  const lastRecorded = taken.findLastIndex((each) =>
     isRaceNode(each) ? labels.has(wonStep(each.label)) : "event" in each && labels.has(each.label),
   );
   const takesTime = (each: ScriptNode): boolean =>
     "epochs" in each
       ? !before.includes(each)
       : "event" in each || isRaceNode(each) || ["Compute", "Branch"].includes(each.instruction);
-  const next = taken.slice(last + 1).find(takesTime);
+  // Find the first step that takes time after the last one that the ledger shows.
+  const next = taken.slice(lastRecorded + 1).find(takesTime);
   return next === undefined || next === node || (next === choice && "from" in next);
 }
 
 /**
- * Returns the epochs that a role waits at a blocking step. Each enclosing call can add a delay,
- * because its roles enter it at different times.
+ * Returns the length, in epochs, of a role's wait at a blocking step. Each enclosing call can add a
+ * delay, because its roles enter it at different times. At a race, the slowest block counts.
  */
 function waitLengthAt(env: RoleEnv, turn: number, { node, calls }: Place, role: string): number {
   const { session, call } = env;

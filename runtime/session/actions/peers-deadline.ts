@@ -1,12 +1,15 @@
 /**
- * Estimates when the peers stop waiting for a role's next message, which gives a prompt its
- * `deadline` and bounds a replay. Peers do not announce their deadlines. But a peer begins to wait
- * after the last event that it wrote or received, so its deadline follows from its script and the
- * ledger, and is the same after a restart. A peer that was busy or offline began later, and waits
- * longer than the estimate.
- * A date (`until`) is an absolute deadline. A delay is extra time that a wait inside a call gets
- * from its caller. An outage is a period in which a server did not run its roles, and extends
- * waits.
+ * Estimates when the peers stop waiting for a role's next message. The estimate gives a prompt its
+ * `deadline`, and limits how long a replay may take.
+ *
+ * Peers do not announce their deadlines. But a peer begins to wait after the last event that it
+ * wrote or received, so its deadline follows from its script and the ledger, and is the same after
+ * a restart. A peer that was busy or offline began later, and waits longer than the estimate.
+ *
+ * Terms:
+ * - A *date* (`until`) is an absolute deadline.
+ * - A *delay* is extra time that a wait inside a call gets from its caller.
+ * - An *outage* is a period in which a server did not run its roles. It extends waits.
  */
 import { allNodes, bodiesIn, isEventWait, isEventWrite } from "../../../dsl/projection/script.ts";
 import type { CallingNode, ScriptBody, ScriptNode } from "../../../dsl/projection/script.ts";
@@ -44,7 +47,10 @@ interface SenderPosition extends Pick<Question, "env"> {
   readonly turn: number;
   /** The role's interpreter state. Absent during a replay, when the role knows no dates yet. */
   readonly state?: InterpreterState | undefined;
-  /** Returns true if the peer still waits for this iteration of the step. */
+  /**
+   * Returns true if the peer still waits for this iteration of the step. Such an event does not
+   * mark the start of the peer's wait.
+   */
   readonly isAwaited: (label: string, iteration: number) => boolean;
 }
 
@@ -132,6 +138,9 @@ function firstWrites(body: ScriptBody): readonly string[] {
   });
 }
 
+/**
+ * Returns a test for the nodes at which a peer waits, with a timeout, for one of these messages.
+ */
 function isWaitFor(labels: readonly string[]): (node: ScriptNode) => boolean {
   return (node) =>
     labels.includes(node.label ?? "") && "within" in node && node.instruction !== "WriteToLedger";
@@ -226,12 +235,15 @@ export function endOfWait(
     withoutOtherBranches(earlier, events),
   );
   const own = totalWaitEpochs([wait], env, turn);
+  // The wait ends at the latest of: its start plus its length, the end that the dates in its own
+  // `delay` give, and its length after any date that its author first waits for in a caller.
   const deadline = Math.max(
     afterWaits({ env, turn, state }, start, sleeps) + (span ?? delay + own),
     ((state && timesOf(wait, state, own).notBefore?.()) ?? 0) + delay,
     (call?.afterDatesAt?.(wait.label ?? "", peer) ?? 0) + own,
   );
   const author = "from" in wait ? (wait.from ?? peer) : peer;
+  // Describe the wait and its start, so that `endOf` can add the stalls and outages since then.
   const awaited = awaitedOnServer(
     env,
     [peer, author],
@@ -271,8 +283,8 @@ interface PeerProgress extends Pick<SenderPosition, "env" | "turn" | "state"> {
   /** The labels of the events at the epoch `heard`. */
   readonly sent: readonly string[];
   /**
-   * The races and calls before the wait whose end the ledger shows. They count like messages for
-   * finding the start of the wait.
+   * The earlier races, with their steps, and the earlier calls whose events are known. Like a
+   * message, each has ended by `heard`, so the sleeps before it must not be added again.
    */
   readonly dated: ScriptBody;
 }

@@ -24,7 +24,8 @@ type Compute = Extract<Instruction, { readonly kind: "Compute" }>;
 
 /**
  * Checks whether no role can use the action's answer any more.
- * @param hasQuorum true if this device's own wait for the step already has its contributions
+ * @param hasQuorum true if this device also waits in the step's `collect`, and already has enough
+ * contributions
  */
 export function isStepOver(
   env: RoleEnv,
@@ -38,7 +39,7 @@ export function isStepOver(
     return (
       purpose === "value" &&
       isAgreed !== true &&
-      !isReplicaWrite(env, step) &&
+      !mayStoreReplica(env, step) &&
       isUselessLocalStep(env, state)
     );
   const node = nodeOf(state.frames);
@@ -52,9 +53,11 @@ export function isStepOver(
 /**
  * Checks whether a prompt must ask its receivers for tallies, their records of which messages they
  * counted. With tallies, a family member's prompt closes as soon as a quorum is reached without it.
- * The receivers' next events might show that only days later. Only sessions on a server ask,
- * because among peers the others would wait for a member that has asked before they end the
- * session.
+ * The receivers' next events might show that only days later. A member that itself waits for the
+ * quorum (`open.wait`) needs none.
+ *
+ * Only sessions on a server ask. Without a server, the other devices would wait for a member that
+ * has asked before they end the session.
  */
 export function needsTallies(env: RoleEnv, { label, open }: Compute): boolean {
   const { hosting, session, script } = env;
@@ -66,7 +69,8 @@ export function needsTallies(env: RoleEnv, { label, open }: Compute): boolean {
 
 /**
  * Checks whether this session is an optional call that all other roles have aborted. The usual
- * abort check misses this if they are families, whose aborts alone end no session.
+ * abort check misses this if those roles are families, because a member's abort does not end a
+ * session.
  */
 export function isCallOver(env: RoleEnv): boolean {
   if (env.call?.isOptional !== true) return false;
@@ -82,6 +86,8 @@ export function callOverError(where: ErrorPlace): ProtocolError {
 /**
  * Checks that a receiver of the optional message has continued without it, and that none still
  * waits for it.
+ * @param to the only devices to consider, if the message goes to each member of a family separately
+ * @param readsTallies true if a receiver's tally for this wait also shows that it has continued
  */
 function receiversHavePassed(
   env: RoleEnv,
@@ -101,7 +107,8 @@ function receiversHavePassed(
     recordedEnd(env, each).hasReturned ||
     (readsTallies && hasTally(env, each, label, iteration)) ||
     monitor.hasWaited(each, { label, iteration }, heads);
-  // A `failover` vote has one outcome for all, so one receiver that has passed is enough.
+  // With `failover`, the sender's family votes on whether the message counts. The vote has one
+  // outcome for all, so one receiver that has passed is enough.
   const isAwaited =
     receivers !== "vote" &&
     others.some((each) => !hasMovedOn(each) && !recordedEnd(env, each).hasEnded);
@@ -109,24 +116,25 @@ function receiversHavePassed(
 }
 
 /**
- * Whether a `local` action is taken to store a replica, and so must run even if the quorum is
- * reached without this device. That is assumed of every family member's action, except a prompt or
- * an action with `undo`.
+ * Checks whether a `local` action must run even if the quorum is reached without this device,
+ * because it may store this member's copy of replicated data. Every action of a family member is
+ * assumed to do so, except a prompt or an action with `undo`.
  */
-function isReplicaWrite({ session, script }: RoleEnv, { action }: Compute): boolean {
+function mayStoreReplica({ session, script }: RoleEnv, { action }: Compute): boolean {
   return (
     typeof session.participants[script.role] !== "string" && !isAsk(action) && !("undo" in action)
   );
 }
 
 /**
- * Checks whether nobody can use a `local` step's value. Only other `local` steps may lie between it
- * and a message whose receivers have finished. No later step may read or return the value, except
- * more such messages.
+ * Checks whether nobody can use a `local` step's value. That requires both:
+ * - The role's next step, after any further `local` steps of its own, is a message whose receivers
+ *   have continued without it.
+ * - No later step can read or return the value, except more such messages.
  */
 function isUselessLocalStep(env: RoleEnv, { frames, outer }: InterpreterState): boolean {
   const { body = [], index = 0 } = frames.at(-1) ?? {};
-  const end = body.findIndex(
+  const nextMessageIndex = body.findIndex(
     (node, at) => at > index && (node.instruction !== "Compute" || node.given !== undefined),
   );
   const isUnneededMessage = (node: ScriptNode | undefined): boolean =>
@@ -134,17 +142,20 @@ function isUselessLocalStep(env: RoleEnv, { frames, outer }: InterpreterState): 
     isEventWrite(node) &&
     node.only === undefined &&
     receiversHavePassed(env, node.label, Infinity);
-  if (outer.length > 0 || !isUnneededMessage(body[end])) return false;
-  const locals = body.slice(index, end);
+  if (outer.length > 0 || !isUnneededMessage(body[nextMessageIndex])) return false;
+  const locals = body.slice(index, nextMessageIndex);
   return allNodes(reachable(frames, [])).every((node) => {
     if (isEventWrite(node)) return isUnneededMessage(node);
     if (node.instruction === "Return") return !locals.some((each) => each.label === node.label);
     const hasCode = "action" in node || "accept" in node || "decide" in node;
+    // A function with `given` receives only the listed values, which all devices share. Any other
+    // function, including a call's `inputs`, can read the `local` value.
     const isShared = Array.isArray(Reflect.get(node, "given"));
     return locals.includes(node) || (!("inputs" in node) && (!hasCode || isShared));
   });
 }
 
+/** Returns every pair of a role and a device that plays it. */
 function playersOf({ session: { participants } }: RoleEnv): readonly Receiver[] {
   return Object.keys(participants).flatMap((role) =>
     membersOf(participants, role).map((device) => ({ role, device })),

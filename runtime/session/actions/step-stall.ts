@@ -60,6 +60,7 @@ export function isRefusal(thrown: unknown): boolean {
   return reason === "Declined" || reason === "Rejected";
 }
 
+/** The stall state of one call, kept in the journal and mirrored in `timeline.stalls`. */
 export class StepStall {
   readonly #env: RoleEnv;
   readonly #key: string;
@@ -124,8 +125,9 @@ export class StepStall {
     const { timeline, backlog, secret, time } = this.#env;
     const isRetried = (): boolean => timeline.stalls.retries > waiting.retries;
     const failure = { step: this.#step, attempts, cause: waiting.cause };
+    // A server treats the stall as an outage, which extends the waits that depend on this step.
     const endOutage = backlog?.lateness?.begin(waiting.since);
-    const addPeriod = (): void =>
+    const recordStallPeriod = (): void =>
       timeline.stalls.addPeriod([Math.floor(waiting.since), waiting.at, time.epoch()]);
     try {
       timeline.stalls.set(this.#work, { status: "stalled", failure, retries: waiting.retries });
@@ -142,13 +144,13 @@ export class StepStall {
       if (end !== RETRIED) return false;
       // Add the stall's period before clearing its journal entry, so that the host stores both
       // together. Once the entry is cleared, a replay could not recover the period.
-      addPeriod();
+      recordStallPeriod();
       this.#record({ attempts });
       yield* secret.journal.flush();
       return true;
     } finally {
       endOutage?.();
-      addPeriod();
+      recordStallPeriod();
       this.watchDeadlines();
     }
   }

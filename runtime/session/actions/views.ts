@@ -23,7 +23,10 @@ export interface ExplainedVerdict extends Uncounted {
 export class Views {
   readonly labels = new Set<string>();
 
-  /** Records whether a step's value is a View. Call it after each instruction. */
+  /**
+   * Records whether a step's value is a View. Call it after each instruction. A message with
+   * `failover` is never a View, because a vote decides for all devices whether it counts.
+   */
   record(step: Step): void {
     const node = nodeOf(step.state.frames);
     if (node?.label !== undefined && !("failover" in node) && producesView(step))
@@ -51,7 +54,8 @@ export class Views {
         return answer;
       });
     };
-    // Keep the properties of a passed action, such as the name of its `undo`.
+    // Keep the properties of an action that the application passed in, such as the name of its
+    // `undo`.
     return Object.assign(tracked, action);
   }
 

@@ -28,6 +28,7 @@ export interface CallPlan
   readonly onOpen?: (callee: OpenCallee) => void;
 }
 
+/** A nested session that has been opened, with a function that aborts this device's role in it. */
 export interface OpenCallee {
   readonly env: RoleEnv;
   abort(error: ProtocolError): unknown;
@@ -85,6 +86,8 @@ export class Calls {
       params: WITHHELD_PARAMS,
     });
     const withheld = Object.freeze({ ...published, id, origin });
+    // In an older session format, the other participants may use either id, so `pickCallee` finds
+    // out which.
     const { pickCallee } = env.rules;
     if (pickCallee === undefined) return { session: withheld, call };
     const wait = this.#waitAt(label);

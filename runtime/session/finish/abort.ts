@@ -58,11 +58,14 @@ export class RoleAbort {
 
   /**
    * Checks whether the abort record must ask the other devices to write their own end records, even
-   * if they are not running the session. Normally they would write none, because a device does not
-   * resume an aborted session. But roles with side effects read those records to decide on their
-   * `undo`, so the abort asks if there is an `undo` or a commit point. Among peers, a role that the
-   * session can do without also asks after a timeout, if any role may have side effects: nothing
-   * else would show that the awaited message is missing.
+   * if they are not running the session. Normally they write none, because a device does not resume
+   * an aborted session. But roles with side effects read those records to decide on their `undo`.
+   * The abort therefore asks in two cases:
+   * - There is an `undo`, or a commit point (a message after which earlier side effects are never
+   *   undone).
+   * - In an outermost session that no server decides, a single-device role that every step can do
+   *   without has timed out, and some role may have side effects. Nothing else would show that the
+   *   awaited message is missing.
    */
   #asksForEnds({ code }: ProtocolError): boolean {
     const { effects, hosting, session, device, script } = this.env;
@@ -112,7 +115,10 @@ export class RoleAbort {
     return error;
   }
 
-  /** Returns the error as the abort record states it, without private text. */
+  /**
+   * Returns the error as the abort record states it. Its text is concealed if the ledger is shared
+   * between parties, and not by one account's devices, or if it may quote a sealed value.
+   */
   #forPeers(error: ProtocolError): ProtocolError {
     const { env, caller } = this;
     // A crash interrupted the server's `save`, which may have succeeded. With any reason but

@@ -18,6 +18,7 @@ import type { Task } from "../../task.ts";
 import type { RoleEnv } from "../role/role-env.ts";
 import { openOwn, sealToEach } from "../sealing/hashes.ts";
 
+/** The event type under which the hash is encrypted to each participant. */
 const SealedHash = event(
   SessionConfirmed.name,
   v.custom<Uint8Array<ArrayBuffer>>(isBytes, "not bytes"),
@@ -77,8 +78,8 @@ function mayDependOnSecrets({ steps, recursions = [] }: Script): boolean {
 }
 
 /**
- * Returns the labels of the values that a node feeds into the result, a step at everyone, a call or
- * a choice by everyone.
+ * Returns the labels of the values that a node reads, if its outcome is compared between devices:
+ * the script's result, a computation or choice that every role makes, or a call's params.
  */
 function labelsRead(node: ScriptNode): readonly string[] {
   if (node.instruction === "Return") return [node.label ?? ""];

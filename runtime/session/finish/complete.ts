@@ -1,8 +1,10 @@
 /**
- * Completes a role whose script has returned. In order, the role hashes its result and the values
- * that all devices compute (its *commitment*), publishes that in a *confirmation* record, and waits
- * for its peers' confirmations. It then stays while it can still veto or may have to undo, waits
- * for its host's other roles, saves the result, and writes the completion record.
+ * Completes a role whose script has returned. In order, the role:
+ * 1. hashes its result and the values that all devices compute (its *commitment*),
+ * 2. publishes that in a *confirmation* record, and waits for its peers' confirmations,
+ * 3. remains in the session while it can still veto another role's cooldown (a `wait` step with
+ *    `vetoedBy`), or may have to undo a side effect,
+ * 4. waits for its host's other roles, saves the result, and writes the completion record.
  *
  * A nested session publishes its commitment, but does not wait for its peers'. The outermost role
  * compares for all of its calls, so that a call does not delay the steps after it.
@@ -86,8 +88,8 @@ export interface CompleteOptions {
   /** Stores the result. It is called before the completion record is written. */
   readonly save?: (result: unknown) => Awaitable<void>;
   /**
-   * The most epochs to stay for an overdue `wait` step that this role may veto, in a session
-   * without `expires`.
+   * The most epochs to remain in the session for another role's overdue cooldown, which this role
+   * may veto. Applies to a session without `expires`.
    */
   readonly maxVetoStay?: number;
   /** The most epochs to wait for the peers' confirmations. */
@@ -126,6 +128,7 @@ export function* complete(
   caller?.callees.push(role);
   if (commitment !== undefined && !ownEnd(env).isCompleted) writeConfirmed(role, commitment);
   notices.tellBlame(step);
+  // A peer has asked which messages this role counted (its tallies). Record that no more follow.
   if (areTalliesRequested(env)) writeNote(role, tallyStep(name));
   recordCalls(role);
   // Skip encoding, because plain text within the schema's limits is its own wire form.
@@ -222,17 +225,22 @@ function* confirm(
   if (early !== undefined) return early;
   if (needsRecord || confirmation.isDue || commitment !== undefined)
     writeConfirmed(role, commitment);
-  const compareBy = env.keepDeadline(
+  const commitmentDeadline = env.keepDeadline(
     "compare",
     env.time.epoch() + Math.min(within, COMPARE_WITHIN),
   );
-  const confirmBy = Math.max(...all.map((each) => each.confirmation.deadline));
+  const confirmationDeadline = Math.max(...all.map((each) => each.confirmation.deadline));
+  // A session that a server decides skips this wait, which detects equivocation. The second wait
+  // compares the commitments.
   const error = endsWithSteps(env)
     ? undefined
     : yield* awaitPeers(role, label, {
         judge: () => judgeRemaining(all),
         missing: () => all.flatMap(unconfirmedDevices),
-        deadline: env.keepDeadline("confirm", Math.min(confirmBy, nowOf(env.time) + within)),
+        deadline: env.keepDeadline(
+          "confirm",
+          Math.min(confirmationDeadline, nowOf(env.time) + within),
+        ),
       });
   if (error !== undefined) return error;
   const checks = all.map(({ results }) => results);
@@ -246,7 +254,7 @@ function* confirm(
             .filter((device) => !endsWithSteps(env) || awaitsCommitment(env, device)),
     // Stop before the expiry, so that an offline peer cannot turn a finished session into an
     // expired one.
-    deadline: Math.min(compareBy, (env.session.expires ?? Infinity) - 1),
+    deadline: Math.min(commitmentDeadline, (env.session.expires ?? Infinity) - 1),
   });
   return late ?? checks.flatMap((check) => check.verdict(placeOf(env, label)) ?? [])[0];
 }

@@ -33,7 +33,10 @@ export class EndRecords {
     this.#players = new Set(Object.values(participants).flat());
   }
 
-  /** Invalidates the cache if necessary. Call it for each admitted event of the session. */
+  /**
+   * Drops the cached aborts if this event can change them. Call it for each event of the session
+   * that the ledger admits.
+   */
   take({ type, step }: SignedEvent): void {
     const isAbort = type === this.#env.script.abort.name || recordStep(step)?.kind === "aborted";
     // On a server, any event can show that a recorded cancellation came after the last step.
@@ -69,13 +72,17 @@ export class EndRecords {
         (this.#isFromSingleDeviceRole(event) && !toleratedAborts.includes(event)),
     );
     const ending = deciding ?? (outer.decided ? undefined : (ofRole[0] ?? events[0]));
-    const last = ending === undefined ? outer.cause : abortCauseOf(ending);
+    const endingCause = ending === undefined ? outer.cause : abortCauseOf(ending);
     const causes = events.flatMap((event) => abortCauseOf(event) ?? []);
+    // If the abort only forwards another device's, report the first one with that reason and
+    // detail.
     const cause =
       causes.find(
         ({ reason, detail }) =>
-          last?.isPassedOn === true && reason === last.reason && detail === last.detail,
-      ) ?? last;
+          endingCause?.isPassedOn === true &&
+          reason === endingCause.reason &&
+          detail === endingCause.detail,
+      ) ?? endingCause;
     const decided = outer.decided || deciding !== undefined;
     const aborts = { by, left: authorsOf(ofRole), decided, cause };
     const [first] = causes;
@@ -120,7 +127,10 @@ export class EndRecords {
     return { by: [end.author], left: [], decided: true, cause: abortCauseOf(end) };
   }
 
-  /** Checks whether the abort came too late to end the session. */
+  /**
+   * Checks whether the abort is a client's that came after the last step of a session on a server,
+   * and so does not end it.
+   */
   isLate(abort: SignedEvent): boolean {
     return endsWithSteps(this.#env) && isLateCancellation(this.#env, abort);
   }

@@ -1,6 +1,7 @@
 /**
- * Finds the clients' *idle* steps in a served session: `local` steps without `once` or `undo`. They
- * have no side effect, so the server neither waits for them nor undoes its own steps if they fail.
+ * Finds the clients' *idle* steps in a session between a server and its clients: `local` steps
+ * without `once` or `undo`. They have no side effect, so the server neither waits for them nor
+ * undoes its own steps if they fail.
  *
  * A client can also pass an `undo` in its `actions`, which the server's scripts do not show. The
  * client therefore lists those steps when it connects.
@@ -12,7 +13,9 @@ import type { RoleEnv } from "../role/role-env.ts";
 import type { ProgressReader } from "./ledger-view.ts";
 
 /**
- * Returns the labels of the steps that are side effects only because an `undo` was passed for them.
+ * Returns the labels of the steps that the choreography does not declare as `once`, but for which
+ * the application passed an `undo`.
+ * @param bound a client's scripts, with its `actions` filled in
  */
 export function passedUndosIn(bound: readonly Script[]): string[] {
   return nodesWithin(bound).flatMap((node) =>
@@ -20,20 +23,23 @@ export function passedUndosIn(bound: readonly Script[]): string[] {
   );
 }
 
+/** Checks whether any client has told the server that it passes an `undo`. */
 export function hasClientPassedUndo(env: RoleEnv): boolean {
   return clientsOf(env).some((client) => (passedUndosOf(env, client) ?? []).length > 0);
 }
 
 /**
- * Returns a view of the session that ignores its clients' idle steps, unless another party must
- * reach the same decision.
+ * Returns the input for deciding whether a session has work left. It has an `isIdle` test, by which
+ * the clients' idle steps are ignored. Returns `env` unchanged if the server plays no role, or if
+ * another party must reach the same decision.
  */
 export function withoutIdleSteps(env: RoleEnv): ProgressReader {
   const { ledger, session, scripts, past, choices, hosting } = env;
   const { server = "" } = hosting.rule;
   if (rolesPlayedBy(session.participants, server).length === 0) return env;
   // In a nested session where clients may have side effects, each party decides the outcome from
-  // the ledger, by the rule for peers. All must reach the same decision, so no step is ignored.
+  // the ledger, as in a session without a server. All must reach the same decision, and only the
+  // server knows which steps are idle, so no step is ignored.
   if (session.origin.kind !== "opened" && (env.device.id !== server || mayClientsAct(env)))
     return env;
   const isIdle: ProgressReader["isIdle"] = (device, step) =>
@@ -66,8 +72,8 @@ function clientsOf({ session, hosting }: RoleEnv): readonly string[] {
 
 /**
  * Returns the steps for which a client passes an `undo`, or `undefined` if the client has not
- * listed them. Only the server keeps these lists. Any other host returns an empty one, because the
- * server's end decides the outcome for it.
+ * listed them. Only the server keeps these lists. Any other host returns an empty one, because it
+ * follows the outcome of the server's roles.
  */
 function passedUndosOf(
   { hosting: { rule } }: RoleEnv,
