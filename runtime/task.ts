@@ -11,8 +11,8 @@ export interface Pause {
   /** Arranges for `resume` to be called once, asynchronously, when the task can continue. */
   readonly until: (resume: () => void) => void;
   /**
-   * Returns the events or epochs that the task waits for. Absent while the device is busy with
-   * local work.
+   * Returns the conditions that would wake the task: the events or epochs that it waits for. Absent
+   * while the device is busy with local work.
    */
   readonly wake?: () => readonly WakeCondition[];
   /**
@@ -77,8 +77,11 @@ export function isLocal({ epoch, from }: WakeCondition): boolean {
 /** A computation that yields a `Pause` whenever it has to wait, and returns a `Result`. */
 export type Task<Result> = Generator<Pause, Result, void>;
 
-/** Awaits the value. The task pauses only for a promise. */
-export function* settled<T>(value: Awaitable<T>, kind?: Pick<Pause, "isWriting">): Task<T> {
+/**
+ * Awaits the value. The task pauses only for a promise.
+ * @param flags further fields for that pause
+ */
+export function* settled<T>(value: Awaitable<T>, flags?: Pick<Pause, "isWriting">): Task<T> {
   if (!isPromise(value)) return value;
   let take = (): T => {
     throw new TypeError("a task resumed before its promise settled");
@@ -92,7 +95,7 @@ export function* settled<T>(value: Awaitable<T>, kind?: Pick<Pause, "isWriting">
     };
     void Promise.resolve(value).then(succeed, fail).then(resume);
   };
-  yield { until, ...kind };
+  yield { until, ...flags };
   return take();
 }
 
@@ -154,6 +157,7 @@ export async function flushMicrotasks(): Promise<void> {
  * Runs the task to its end. It starts asynchronously.
  * @param dropSignal once it has fired, the task is closed at the end of its current pause instead
  * of continuing
+ * @param onPause called with each pause, when it begins
  * @param onWake called when a pause ends, before the task continues
  * @throws ProtocolError `Aborted` if it is dropped
  */

@@ -31,7 +31,10 @@ export interface Description {
    * hold a device's settings or caches.
    */
   readonly detail: string;
-  /** True if `canonicalText` covers the whole value, and nothing can mutate it. */
+  /**
+   * True if `canonicalText` covers the whole value, which then has no Map, Set, class instance,
+   * function, symbol or negative zero.
+   */
   readonly isPlain: boolean;
   /** True if the value holds no function, private field or other state that the texts omit. */
   readonly isComplete: boolean;
@@ -280,9 +283,9 @@ function inspectClass(instance: object): { getters: readonly string[]; hasHidden
  */
 function invoke(instance: object, name: string): unknown {
   const method: unknown = Reflect.get(instance, name);
-  const isOwn =
+  const isOverridden =
     typeof method === "function" && method !== Reflect.get(objectPrototypeOf(instance), name);
-  return isOwn ? Reflect.apply(method, instance, []) : undefined;
+  return isOverridden ? Reflect.apply(method, instance, []) : undefined;
 }
 
 /** The `Object.prototype` of the value's realm. */

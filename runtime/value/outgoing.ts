@@ -1,10 +1,10 @@
 /**
- * Chooses the wire form of a payload or of params. Every device, the sender included, parses the
- * wire form with the schema, and all must get the same value, or a receiver could blame an honest
- * sender. That is hard because a schema can transform its input, fill in defaults such as the time,
- * and strip fields. So the sender tries the schema's output first, and then its input with the
- * defaults written in and the stripped fields removed. It sends only a form that parses back to the
- * same output.
+ * Chooses the wire form of a message's payload or of a session's params. Every device, the sender
+ * included, parses the wire form with the schema, and all must get the same value, or a receiver
+ * could blame an honest sender. That is hard because a schema can transform its input, fill in
+ * defaults such as the time, and strip fields. So the sender tries the schema's output first, and
+ * then its input with the defaults written in and the stripped fields removed. It sends only a form
+ * that parses back to the same output.
  */
 import type { PayloadSchema } from "../../dsl/model/event.ts";
 import { byWireOrder } from "./cbor-writer.ts";
@@ -120,6 +120,7 @@ export function exposedSecretIssue(path: Path): Unparsed {
 /**
  * Finds a wire form that receivers parse to `parsed`, with defaults filled in and stripped fields
  * removed.
+ * @param value the schema's input, with its secrets revealed
  * @param plain the schema's output `parsed`, with its secrets revealed
  */
 function* findWireForm(
@@ -148,6 +149,7 @@ function* findWireForm(
   const ordered = yield* parseTask(schema, mutableCopy(inputWithDefaults));
   if ("issue" in ordered) return ordered;
   const output = ordered.value;
+  // Also write into the input the defaults that only the output reveals, such as a random id.
   yield* addDefaults(
     schema,
     { input: inputWithDefaults, output: mutableCopy(output, undefined, true) },
@@ -174,7 +176,10 @@ function* findWireForm(
   return result === UNSTABLE_SCHEMA ? yield* tryWithoutStripped(lacksNoDefault) : result;
 }
 
-/** Returns the wire form of `value` if receivers would parse it to `output`, or else the issue. */
+/**
+ * Returns the wire form of `value` if receivers would parse it to `output`, or else the issue. It
+ * first omits `undefined` fields, and then keeps them, for a schema that requires their keys.
+ */
 function* tryWireForm(value: unknown, output: unknown, sending: Sending): Task<Outgoing> {
   let refusal = UNSTABLE_SCHEMA;
   for (const keepUndefined of [false, true]) {
@@ -189,7 +194,8 @@ function* tryWireForm(value: unknown, output: unknown, sending: Sending): Task<O
     }
     refusal = UNSTABLE_SCHEMA;
     if (sameValue(read.value, output)) return result;
-    // Format 1 turns small bigints into numbers, for all devices alike.
+    // Format 1, the wire format of version 0.1, turns small bigints into numbers, for all devices
+    // alike.
     if (sending.format1 === true && value === output && sameValue(read.value, result.wire))
       return result;
   }

@@ -25,6 +25,10 @@ export const MAX_SINGLE_TRIES = 32;
 /** A probe value that passes no type check or coercion. */
 const INVALID: unknown = Object.setPrototypeOf(() => undefined, null);
 
+/**
+ * Checks whether an input is still acceptable after fields that the validator read were removed
+ * from it.
+ */
 type MayOmit = (input: unknown) => Task<boolean>;
 
 /** A field of the input that the schema may strip. */
@@ -51,6 +55,7 @@ export function* removeStripped(
   mayOmit: MayOmit,
 ): Task<Path | undefined> {
   const experiments = new Experiments(schema, input, output, mayOmit);
+  // If even the unchanged input gives another output, no experiment can show anything.
   if (!(yield* experiments.isSame())) return undefined;
   const { groups, arrays } = candidatesIn(input, output, yield* fieldReads(schema, input));
   for (const items of arrays) yield* experiments.truncate(items);
@@ -72,6 +77,10 @@ interface Candidates {
   readonly arrays: readonly unknown[][];
 }
 
+/**
+ * Compares the input `root` with the schema's output `result`, and lists the parts that may have
+ * been stripped.
+ */
 function candidatesIn(root: unknown, result: unknown, reads: FieldReads | undefined): Candidates {
   const byOwner = new Map<string, Map<string, Field[]>>();
   const arrays: unknown[][] = [];
@@ -84,9 +93,15 @@ function candidatesIn(root: unknown, result: unknown, reads: FieldReads | undefi
     if (!isPlainObject(input)) return;
     const keys = Object.keys(input);
     const read = new Set(reads?.get(input));
+    // An object with no reads and no plain counterpart in the output may have been passed on whole,
+    // so its fields do not count as unread.
     const isReadByField = reads !== undefined && (read.size > 0 || isPlainObject(output));
-    const kind = [above, reads?.get(input), isPlainObject(output) && Object.keys(output)];
-    const byKey = getOrMake(byOwner, JSON.stringify(kind), () => new Map<string, Field[]>());
+    const ownerSignature = [above, reads?.get(input), isPlainObject(output) && Object.keys(output)];
+    const byKey = getOrMake(
+      byOwner,
+      JSON.stringify(ownerSignature),
+      () => new Map<string, Field[]>(),
+    );
     for (const key of keys) {
       const part = partOf(output, key);
       const isUnread = isReadByField && !read.has(key);

@@ -1,6 +1,7 @@
 /**
  * Models a device as a finite automaton for the model checker. A state is the device's position in
- * its scripts, plus the slots that it has written, where a slot names one event. Each move is
+ * its scripts, plus the slots that it has written. A slot is a string that names one event, or
+ * marks a held lock or a shared decision (one that all devices must make alike). Each move is
  * guarded by conditions on other devices' slots. States and moves are computed on demand, by
  * running the interpreter.
  */
@@ -160,6 +161,8 @@ export class Automaton {
       for (const read of readsOf(when)) runner.written.add(read);
     const count = runner.written.size;
     let next = plan.go(runner, place);
+    // A selection of a family member that this device has made before has only one outcome, so it
+    // needs no move of its own.
     const repeated = this.#options.isFused
       ? new Planner(this.#setting, name).repeatedSelection(next, runner.written)
       : undefined;

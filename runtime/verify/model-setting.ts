@@ -29,8 +29,9 @@ export interface StepMeaning {
    */
   readonly selector?: string;
   /**
-   * For a choice in which all devices agree on one contributor to the collect in `from`: the branch
-   * that this contributor takes. The other devices take the other branch.
+   * Set for a choice in which all devices select the same contributor to the collect in `from`,
+   * such as the winner of a lock. It names the branch that this contributor takes. All other
+   * devices take the choice's other branch.
    */
   readonly picks?: string;
   /**
@@ -64,6 +65,10 @@ export interface Player {
   readonly script: Script;
 }
 
+/**
+ * The players of a model and its assumptions about their steps, derived from the scripts and
+ * `ModelOptions`.
+ */
 export class ModelSetting {
   readonly participants: Participants;
   readonly players: readonly Player[];

@@ -226,9 +226,13 @@ export class MoveRunner {
   #localAnswer({ state, instruction }: Step, session: string): InstructionResult | undefined {
     switch (instruction.kind) {
       case "Compute": {
+        // A pin, a broadcast of the contributions that count, is skipped or fails if it has too
+        // few.
         const refusal = shortPin({ state, instruction });
         if (refusal !== undefined) return refusal;
         const { firsts, open, names } = instruction;
+        // `Planner` enumerates the outcomes of a choice of branch (`firsts`), a step that can end
+        // without this device (`open`), and a selection of a member (`names`).
         const needsOwnMove = [firsts, open, names].some((each) => each !== undefined);
         if (needsOwnMove || !this.#options.isFused) return undefined;
         return this.computed(instruction, state.script.protocol, session);
@@ -376,6 +380,8 @@ export class MoveRunner {
   /** Writes an abort for an unfinished nested session, and for all sessions nested in it. */
   #abandon({ session, inner, state }: Place): void {
     if (state.pending?.kind === "Return") return;
+    // A parallel block, which has `outer` frames, shares its script's session and has none to
+    // abort.
     if (state.outer.length === 0 && session !== "") this.written.add(abortSlot(session));
     inner.forEach((each) => this.#abandon(each));
   }

@@ -50,6 +50,7 @@ export interface PlannedMove {
 
 type Waiting = Pending<"AwaitEvent" | "AwaitThreshold">;
 
+/** Lists the moves of the device named `self`. */
 export class Planner {
   readonly #setting: ModelSetting;
   readonly #self: string;
@@ -228,8 +229,9 @@ export class Planner {
   }
 
   /**
-   * Returns the moves in which a `collect` ends before this device has computed its own
-   * contribution.
+   * Returns the moves in which a step ends before this device has computed its own event: the
+   * others reach the quorum of a `collect`, or the deadline of an optional step passes. `open` is
+   * set only for such steps.
    */
   #missedCollectMoves(
     { path, place }: Standing,
@@ -263,9 +265,10 @@ export class Planner {
   }
 
   /**
-   * Returns the moves of a computation: one for each branch or family member that it can choose, or
-   * else a single one. A decision that all devices derive from the same facts writes a slot, which
-   * prevents the others from deciding differently.
+   * Returns the moves of a computation: one for each family member that it can select (`names` is
+   * set), one for each branch that it can choose (`firsts` is set), or else a single one. A
+   * decision that all devices derive from the same facts, the values of earlier steps, writes a
+   * slot, which prevents the others from deciding differently.
    */
   #computeMoves(located: Standing, pending: Pending<"Compute">): readonly PlannedMove[] {
     const { path, place } = located;
@@ -324,6 +327,8 @@ export class Planner {
         "Name a branch",
       );
     }
+    // With `picks`, the shared decision selects a contributor, and each device's branch follows
+    // from whether it was selected.
     const candidates = (from ?? []).flatMap((each) => contributorsTo(pending.facts[each]));
     return plans(candidates, (picked) => (picked === this.#self ? picks : other));
   }
@@ -365,26 +370,30 @@ export class Planner {
       const met = needsQuorumSize ? answer(Array.from({ length: need }, () => "")) : go;
       const enough = { when: [{ slots: [slot], among: members, least: need }], act, go: met };
       if (!isOptional) return [enough];
-      const short = shortConditions(quorum, slots).map((each) => ({ when: [each], act, go }));
-      return [enough, ...short, ...this.#atDeadline([{ when: [], act, go }])];
+      const belowQuorum = shortConditions(quorum, slots).map((each) => ({ when: [each], act, go }));
+      return [enough, ...belowQuorum, ...this.#atDeadline([{ when: [], act, go }])];
     }
     const sets = subsets(members).filter((set) => !hasContributed || set.includes(this.#self));
     return sets.flatMap((set) => {
       const go = answer(set);
       const rest = members.filter((member) => !set.includes(member));
       const act = { ...reads, heard: { slot, among: set } };
-      const here = { slots: [slot], among: set, least: set.length };
-      if (set.length >= need) return [{ when: [here], act, go }];
+      const allWritten = { slots: [slot], among: set, least: set.length };
+      if (set.length >= need) return [{ when: [allWritten], act, go }];
       if (!isOptional) return [];
-      const short = shortConditions(quorum, slots, set).map((each) => ({
-        when: [here, each],
+      const belowQuorum = shortConditions(quorum, slots, set).map((each) => ({
+        when: [allWritten, each],
         act,
         go,
       }));
-      const silent = { slots: [slot], among: rest, least: 0, most: 0 };
-      const isExact = this.#setting.timeouts === "late";
-      const late = this.#atDeadline([{ when: isExact ? [here, silent] : [here], act, go }]);
-      return [...short, ...late];
+      const othersSilent = { slots: [slot], among: rest, least: 0, most: 0 };
+      // A last-resort timeout comes after all deliveries, so it sees every written event. Any other
+      // timeout may miss some.
+      const mustIncludeAllWritten = this.#setting.timeouts === "late";
+      const late = this.#atDeadline([
+        { when: mustIncludeAllWritten ? [allWritten, othersSilent] : [allWritten], act, go },
+      ]);
+      return [...belowQuorum, ...late];
     });
   }
 
@@ -424,7 +433,7 @@ export class Planner {
       },
     });
     const step = { slot, left: abortSlot(place.session), isChecked: wanted.accept !== undefined };
-    const tooFew =
+    const whenNoMajority =
       this.#setting.timeouts === "late" ? [{ ...voters, least: 0, most: need - 1 }] : [];
     // Aborts after the decision do not count as missing voters, because their votes remain on the
     // ledger.
@@ -436,7 +445,7 @@ export class Planner {
       ...shortConditions(quorumOf(pending, participants), step).map((each) => outcome(false, each)),
       ...this.#atDeadline([
         outcome(false),
-        this.#failingMove(located, tooFew, "Timeout", "times out"),
+        this.#failingMove(located, whenNoMajority, "Timeout", "times out"),
       ]),
       ...this.#abortMoves(located, pending),
       this.#failingMove(located, [gone], "Aborted", "sees that too many members aborted"),
@@ -597,10 +606,10 @@ export class Planner {
     if (pending === undefined || waited === undefined || isOptional) return [over];
     // The model assumes that an event counts if a required wait needs it.
     const step = { slot: waited.slot, left: abortSlot(place.session), isChecked: false };
-    const short = shortConditions(quorumOf(pending, participants), step).map((gone) =>
+    const belowQuorum = shortConditions(quorumOf(pending, participants), step).map((gone) =>
       this.#failingMove(located, [gone], "Aborted", "sees that too many members aborted"),
     );
-    return [over, ...short];
+    return [over, ...belowQuorum];
   }
 
   /** Returns a move that fails the current instruction under the given conditions. */

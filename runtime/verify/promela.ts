@@ -13,6 +13,10 @@ import type { ModelSetting } from "./model-setting.ts";
 /** Extracts a value on which no two devices may differ: the result, or the holder of a lock. */
 type AgreedValue = (state: DeviceState) => string | undefined;
 
+/**
+ * A device's position among the players, the id of its initial state, and all states that it can
+ * reach.
+ */
 interface Device {
   readonly index: number;
   readonly first: number;
@@ -20,8 +24,9 @@ interface Device {
 }
 
 /**
- * Returns the model's Promela source. A violated property fails an assertion: `stuck`, or two
- * values that differ.
+ * Returns the model's Promela source. A violated property fails an assertion: that two devices'
+ * values are equal or, in a deadlock, `assert(stuck)`. That variable is always false, and only
+ * names the failure in SPIN's output.
  *
  * For each device, `s` holds its state id, `over` whether it has ended, `has` its traits (which
  * events it has written), and `says` its result and the lock holders that it knows, as numbers.
@@ -86,7 +91,7 @@ class PromelaModel {
         .filter(({ move }) => move.kind === kind)
         .map(({ device, state, move }) => `(${this.#guard(device, state, move)})`);
     const isOver = this.#names.map((_, index) => `over[${index}]`).join(" && ");
-    const options = moves.map(({ device, state, move }) => this.#option(device, state, move));
+    const options = moves.map(({ device, state, move }) => this.#loopOption(device, state, move));
     return [
       `/* ${this.#names.map((name, index) => `${index}: ${name}`).join(", ")} */`,
       `#define BUSY (${guards("step").join(" || ") || "false"})`,
@@ -107,7 +112,7 @@ class PromelaModel {
     ].join("\n");
   }
 
-  #option(device: Device, state: DeviceState, move: Move): string {
+  #loopOption(device: Device, state: DeviceState, move: Move): string {
     const { index } = device;
     const next = this.#automaton.stateOf(move.to);
     const late = move.kind === "late" ? " && !BUSY" : "";

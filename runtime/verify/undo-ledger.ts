@@ -21,8 +21,8 @@ export type EntryKind = "message" | "confirmation" | "completion" | "timeout" | 
 export interface Entry extends ModelEvent {
   readonly kind: EntryKind;
   /**
-   * The name of the player that wrote the entry. Unlike `author`, it differs between the roles of a
-   * server.
+   * The name of the player that wrote the entry. `author` is the device, which all roles of a
+   * server share.
    */
   readonly name: string;
   /**

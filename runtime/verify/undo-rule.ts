@@ -1,9 +1,9 @@
 /**
  * Lets the model checker ask the runtime's own rules whether a role keeps or undoes its side
  * effects, by giving them a stub role over a model ledger. A role that has aborted is in doubt
- * until the ledger decides that. A role with side effects also holds: it delays its completion
- * until the others have confirmed that their steps are finished. A commit point is a message after
- * which earlier steps are never undone.
+ * until the ledger decides that. A role with side effects also delays its completion until the
+ * others have confirmed that their steps are finished, which is called a hold. A commit point is a
+ * message after which earlier steps are never undone.
  */
 import { labelOf } from "../event/addressed.ts";
 import type { SignedEvent } from "../event/envelope.ts";
@@ -44,7 +44,10 @@ const SERVER = "the server";
 export class UndoRule {
   /** The device id under which the role writes its events. */
   readonly device: string;
-  /** True if the role waits before completing even when it has nothing to undo. */
+  /**
+   * True if the role delays its completion even when it has nothing to undo. That needs a server,
+   * and a `once` step in the role's script or, for a server's role, in any script.
+   */
   readonly alwaysHolds: boolean;
   /**
    * True if the latest `decisionAt` read this role's own script or device. Otherwise its answer
@@ -126,6 +129,7 @@ export class UndoRule {
     const { env } = this.#role;
     const abort = serverAbort(env);
     const { length: serverRoleCount } = serverRoles(env);
+    // Ask as a device other than the server, for which `isBinding` would accept every commit point.
     const client = { ...env, device: { ...env.device, id: "" } };
     return env.ledger.events({ session: "" }).filter((event) => {
       if (!this.isCommit(event)) return false;

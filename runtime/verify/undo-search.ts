@@ -1,9 +1,14 @@
 /**
- * Model-checks compensation: that all roles keep their side effects or all undo them, that none
- * undoes a step that a commit point (a message that makes earlier steps final) covers, and that
- * none waits for ever to find out (stays in doubt). The deciders are the roles whose records settle
- * this. A decider writes its messages, usually a confirmation that its steps are finished, and an
- * end record: a completion or an abort.
+ * Model-checks compensation, which has three properties:
+ *
+ * - `atomic`: all roles keep their side effects, or all undo them.
+ * - `final`: no role undoes a step that a commit point, a message that makes earlier steps final,
+ *   covers.
+ * - `doubt`: no role waits for ever to learn whether to keep or undo.
+ *
+ * The deciders are the roles whose records settle this. A decider writes its messages, usually a
+ * confirmation that its steps are finished, and an end record: a completion or an abort. The other
+ * roles, the followers, only read those records.
  *
  * For each run of the scripts, the search builds every causally closed ledger of the deciders'
  * entries, one entry at a time, while any role may be cancelled or time out at any point. Those
@@ -27,6 +32,7 @@ import { undoRunsOf } from "./undo-runs.ts";
 import type { UndoRun } from "./undo-runs.ts";
 import type { Player, ModelSetting } from "./model-setting.ts";
 
+/** A player of the model, with the runtime's rules for keeping or undoing its steps. */
 interface ModelRole {
   readonly player: Player;
   readonly rule: UndoRule;
@@ -55,8 +61,9 @@ interface Ledger {
    */
   undone?: Undone | undefined;
   /**
-   * For each decider with something to undo, the minimal causal pasts at which it may stop waiting
-   * and complete.
+   * For each decider that waits after its confirmation, the smallest views of this ledger, as
+   * vector clocks, in which its rule lets it complete. Its completion has one of them in its causal
+   * past.
    */
   releases: readonly (readonly Clock[])[];
 }
@@ -80,7 +87,7 @@ export class UndoSearch {
    * order.
    */
   readonly #assumedConfirmations: readonly ModelEvent[];
-  readonly #hasRequired: boolean;
+  readonly #hasRequiredRole: boolean;
   /** The rules' cached answers, by ledger key. */
   readonly #answers = new Map<string, Map<string, string>>();
   /**
@@ -98,7 +105,9 @@ export class UndoSearch {
   #scriptStates = 0;
 
   /**
-   * Determines which roles decide.
+   * Determines the deciders: the required roles (single-device roles that the session cannot do
+   * without), the authors of commit points and, with a server, `servedRoles`. If no role is
+   * required, all roles decide, as in the runtime.
    * @param setting a model in which any wait can time out at any moment
    */
   constructor(setting: ModelSetting, options: SearchOptions) {
@@ -109,12 +118,12 @@ export class UndoSearch {
       rule: new UndoRule(setting, player),
     }));
     const required = this.#roles[0]?.rule.requiredRoles ?? [];
-    this.#hasRequired = required.length > 0;
+    this.#hasRequiredRole = required.length > 0;
     const served = setting.server && this.#roles[0]?.rule.servedRoles;
     const committers = this.#roles[0]?.rule.commitPoints.map(({ role }) => role) ?? [];
     const deciding = new Set([...required, ...committers, ...(served ?? [])]);
     this.#deciders = this.#roles.filter(
-      ({ player }) => !this.#hasRequired || deciding.has(player.script.role),
+      ({ player }) => !this.#hasRequiredRole || deciding.has(player.script.role),
     );
     this.#assumedConfirmations = this.#roles
       .filter((modelRole) => served === undefined && !this.#deciders.includes(modelRole))
@@ -129,13 +138,14 @@ export class UndoSearch {
   }
 
   /**
-   * True if roles wait for the others' confirmations before they complete. They do not if there is
-   * no server and no required role, a single-device role that the session cannot do without.
+   * True if roles wait for the others' confirmations before they complete, as they do with a server
+   * or a required role. Otherwise the model has only end records, and no messages or confirmations.
    */
   get #waitsBeforeCompleting(): boolean {
-    return this.#hasRequired || this.#setting.server !== undefined;
+    return this.#hasRequiredRole || this.#setting.server !== undefined;
   }
 
+  /** The number of states explored: those of the scripts, plus the distinct ledgers. */
   get size(): number {
     return this.#scriptStates + this.#answers.size;
   }
@@ -167,6 +177,7 @@ export class UndoSearch {
   /**
    * Explores a run's ledgers in order of size, so that each has inherited the conclusions of all
    * its parts before it is checked.
+   * @returns false if it stopped at the state limit
    */
   #explore(run: UndoRun): boolean {
     const none = run.deciders.map(() => []);
@@ -218,7 +229,11 @@ export class UndoSearch {
     return getOrMake(this.#answers, key, () => new Map<string, string>());
   }
 
-  /** Records each role's decision for the case that it has seen exactly this ledger. */
+  /**
+   * Records each role's decision for the case that it has seen exactly this ledger. A role keeps
+   * its steps by completing, and an aborted role asks its rule. A waiting decider that may complete
+   * only gains an entry in `releases`, because it can still abort before it writes its completion.
+   */
   #recordDecisions(ledger: Ledger, run: UndoRun): void {
     const { entries } = ledger;
     const whole = entries.map(({ length }) => length);
@@ -229,6 +244,8 @@ export class UndoSearch {
       ledger.outcomes = { ...ledger.outcomes, [decision]: step };
     };
     for (const [at, modelRole] of this.#deciders.entries()) {
+      // A decider with nothing to undo keeps nothing by completing, so its completion counts only
+      // once all deciders have completed.
       const completionMeansKeep = run.deciders[at]?.hasUndo === true || entries.every(hasCompleted);
       if (completionMeansKeep && hasCompleted(entries[at] ?? [])) note("keep", modelRole, "");
     }
@@ -389,10 +406,10 @@ export class UndoSearch {
     const { sent, returned } = history;
     if (own.at(-1)?.kind === "confirmation") {
       const siblings = this.#decidersOnDevice(modelRole);
-      const isDecided = siblings.some((at) => hasCompleted(entries[at] ?? []));
+      const hasDeviceCompleted = siblings.some((at) => hasCompleted(entries[at] ?? []));
       const pasts = this.#completionPasts(ledger, run, siblings);
       return [
-        ...(isDecided ? [] : aborts),
+        ...(hasDeviceCompleted ? [] : aborts),
         ...pasts.flatMap((past) => records("completion", past)),
       ];
     }

@@ -33,7 +33,10 @@ export interface Aborts {
    * this is the original.
    */
   readonly cause?: AbortCause | undefined;
-  /** True if the aborts end the session for the waiting role. */
+  /**
+   * True if the aborts end the whole session for the waiting role. False if there are none, or the
+   * session can continue without their authors.
+   */
   readonly decided: boolean;
 }
 
@@ -60,8 +63,11 @@ export const repeatWithoutBlamed: string = `${checkBeforeRepeat} without the dev
 /** Advice after a timeout. */
 export const reachDevices: string = `Make sure that these devices are reachable. ${checkBeforeRepeat}`;
 
-/** Advice after a `Disagreement`. */
-export const computeAlike =
+/**
+ * Advice after a `Disagreement`, in which devices computed different values for a step that all of
+ * them run.
+ */
+export const disagreementAdvice =
   "Check that schemas and steps at everyone do not depend on a library version, locale, clock or mutable state; or let one role compute the value and broadcast it";
 
 /**

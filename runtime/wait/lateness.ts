@@ -1,16 +1,23 @@
 /**
  * Keeps a server's own downtime from timing its sessions out. If the server plays both the sender
  * and the receiver of a message and is down for an hour, the receiver's wait must not expire before
- * the sender has had its time. So an outage, in which the roles could have acted but were not run,
- * extends the deadlines between those roles. This extension is called lateness. Sleeps, waits for
- * clients and the deadlines of open prompts (questions to a person) keep running.
+ * the sender has had its time. So each outage extends the deadlines of the waits between the
+ * server's own roles. This extension is called lateness.
+ *
+ * An outage is any period in which those roles had work but could not do it, for example because
+ * the process was stopped or was waiting for its store. Outages do not extend sleeps, waits for
+ * clients, or the deadline of a prompt (a question to a person) that is already open.
  */
 import { Notifier } from "../time/notifier.ts";
 import type { TimeSource } from "../time/time-source.ts";
 import { withOutage } from "./outages.ts";
 import type { Outage } from "./outages.ts";
 
-/** Identifies the messages that a wait is for, or that are sent once a prompt is answered. */
+/**
+ * Identifies the messages that a wait is for. A prompt is described in the same form, by the
+ * messages that its answer leads to. A wait depends on a prompt if the two share a session and a
+ * label.
+ */
 export interface Awaited {
   readonly session: string;
   readonly labels: readonly string[];
@@ -22,8 +29,8 @@ export interface Awaited {
    */
   readonly ignoresLateness?: true;
   /**
-   * Set if the deadline is a calendar date rather than a duration. If the message depends on a
-   * prompt, nothing extends such a deadline.
+   * Set if the deadline is a calendar date rather than a duration. Stalls and outages extend such a
+   * deadline only if the wait depends on no prompt, because a person must answer by the date.
    */
   readonly isDated?: true;
   /**
@@ -56,8 +63,8 @@ export class Lateness {
   /** Calls back when a deadline may have moved closer. */
   readonly watch: Notifier["watch"] = this.#changes.watch;
   /**
-   * Returns the epoch at which the host stored a prompt, or `Infinity` until it has. Set only by a
-   * host that stores prompts.
+   * Returns the epoch at which the host stored a prompt, or `Infinity` until it has. A host that
+   * stores prompts sets this, and roles read it to get a prompt's `since`.
    */
   openingOf: ((idempotencyKey: string) => number) | undefined;
   readonly #time: TimeSource;
@@ -75,7 +82,7 @@ export class Lateness {
 
   /**
    * Starts from the stored `earlier` outages.
-   * @param parties the ids of the server's parties
+   * @param parties the participant ids under which the server plays its roles
    */
   constructor(time: TimeSource, parties: readonly string[], earlier: readonly Outage[] = []) {
     this.#time = time;
@@ -133,23 +140,29 @@ export class Lateness {
   }
 
   /**
-   * Registers an open prompt, and returns a function that closes it. A withdrawn prompt is
-   * forgotten. An expired one is remembered if it had a date or overlapped an outage, so that the
-   * waits for its answer get no further extension.
+   * Registers an open prompt, and returns a function that closes it. If the prompt has a date or
+   * overlaps an outage, it limits the extension of the waits that depend on it. Watchers are then
+   * notified, and the limit remains after the prompt has expired. A withdrawn prompt is forgotten.
    */
   addPrompt(prompt: Awaited): (end: "expired" | "withdrawn") => void {
-    const spansOutage = (): boolean =>
+    const limitsExtension = (): boolean =>
       prompt.isDated === true || this.outages.some(([, to]) => to > prompt.since);
     this.#prompts.set(prompt, Infinity);
-    if (spansOutage()) this.#changes.notify();
+    if (limitsExtension()) this.#changes.notify();
     return (end) => {
       this.#prompts.delete(prompt);
       // Keep a copy, which preserves the opening time after the host has removed the prompt.
-      if (end === "expired" && spansOutage()) this.#prompts.set({ ...prompt }, this.#time.epoch());
+      if (end === "expired" && limitsExtension())
+        this.#prompts.set({ ...prompt }, this.#time.epoch());
     };
   }
 
-  /** Registers a wait whose deadline `end` returns. Returns a function that removes it. */
+  /**
+   * Registers a running wait, and returns a function that removes it.
+   * @param end returns the wait's current deadline
+   * @param awaited `undefined` if outages do not extend this wait, which then only helps to detect
+   * them
+   */
   addTimer(end: () => number, awaited: Awaited | undefined): () => void {
     this.#timers.set(end, awaited);
     return () => void this.#timers.delete(end);

@@ -1,7 +1,8 @@
 /**
- * Extends deadlines after a stall, in which a server's failed step waits for an operator to retry
- * it. The time from the step's first attempt to the end of the stall counts against no deadline of
- * the session, so that no other role times out while waiting for the stalled one.
+ * Extends deadlines after a stall. A step on a server stalls when its action has failed or is
+ * overdue, and then waits for an operator to retry it. The time from the step's first attempt to
+ * the end of the stall counts against no deadline of the session, so that no other role times out
+ * while waiting for the stalled one.
  */
 import { extendedBy, withOutage } from "./outages.ts";
 import type { Outage } from "./outages.ts";
@@ -16,7 +17,8 @@ export type StallPeriod = readonly [from: number, stalledAt: number, to: number]
 const MAX_PERIODS = 16;
 
 /**
- * Appends the most recent stall period. Steps that were stalled at the same time share one period.
+ * Appends the most recent stall period. Earlier periods that had not ended when its stall began are
+ * merged into it. It starts no earlier than the preceding period's end, so no time counts twice.
  */
 export function withStallPeriod(
   periods: readonly StallPeriod[],

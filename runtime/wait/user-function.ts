@@ -19,14 +19,15 @@ type Settled<Value> =
 /**
  * Calls a user's function, and waits until it settles or its answer is not needed any more. Its
  * signal fires in both cases.
- * @param needed a watch that ends when the answer is not needed any more
+ * @param cutoff a wait that ends, with a value of type `Over`, when the answer is not needed any
+ * more
  * @param onLate receives the function's outcome if that comes later, or after the task was dropped
  * @param onPending called if the function does not answer at once
- * @returns the function's outcome, or the result of `needed`
+ * @returns the function's outcome, or the result of `cutoff` under the status `over`
  */
 export function* awaitUserFunction<Value, Over>(
   run: Run<Value>,
-  needed: Watch<Over, Over>,
+  cutoff: Watch<Over, Over>,
   onLate?: (end: Settled<Value>) => void,
   onPending?: () => void,
 ): Task<Settled<Value> | { readonly status: "over"; readonly over: Over }> {
@@ -38,6 +39,7 @@ export function* awaitUserFunction<Value, Over>(
     returned = run(() => {
       if (controller === undefined) {
         controller = new AbortController();
+        // The wait may have ended already. If not, wake it, because `isBusy` has just changed.
         if (isAbortDue) controller.abort();
         else onChange();
       }
@@ -57,17 +59,17 @@ export function* awaitUserFunction<Value, Over>(
     (error: unknown) => (result = { status: "threw", error }),
   );
   try {
-    // Let an already settled promise deliver its answer, which is used even if `needed` has ended.
+    // Let an already settled promise deliver its answer, which is used even if `cutoff` has ended.
     yield* settled(Promise.race([done, flushMicrotasks()]));
     if (result === undefined) onPending?.();
     const end = yield* waitFor({
-      ...needed,
+      ...cutoff,
       check: () => {
         if (result !== undefined) return result;
-        const over = needed.check();
+        const over = cutoff.check();
         return over === undefined ? undefined : ({ status: "over", over } as const);
       },
-      atDeadline: () => ({ status: "over", over: needed.atDeadline() }) as const,
+      atDeadline: () => ({ status: "over", over: cutoff.atDeadline() }) as const,
       listen: (wake) => {
         onChange = wake;
         void done.then(wake);
@@ -82,7 +84,7 @@ export function* awaitUserFunction<Value, Over>(
   } finally {
     // A simulated crash drops the task while it waits. Do not fire the signal then, because its
     // listeners are user code.
-    isAbortDue = status !== "waiting" || needed.signals.some(({ aborted }) => aborted);
+    isAbortDue = status !== "waiting" || cutoff.signals.some(({ aborted }) => aborted);
     if (isAbortDue) controller?.abort();
     if (status !== "taken") void done.then(onLate);
   }

@@ -25,13 +25,22 @@ export interface WaitScope {
   readonly onWaiting: (condition: () => WakeCondition) => void;
   /** The protocol, role and step of the wait, for errors and observers. */
   readonly place: ErrorPlace;
-  /** Tells whether the host has unread events or another reason to delay a timeout. */
+  /**
+   * The host's reasons to delay a timeout: events that it has yet to read, stalls (a server's
+   * failed step waits for an operator's retry) and a server's outages.
+   */
   readonly backlog?: Backlog | undefined;
 }
 
-/** The description of one wait: its check, its deadline, and how observers see it. */
-export interface Watch<Answer, Late> extends WaitScope {
-  /** Runs before each check, to validate the events that have arrived. */
+/**
+ * The description of one wait: its check, its deadline, and how observers see it. `Answer` is the
+ * wait's result if the check succeeds, and `TimedOut` its result at the deadline.
+ */
+export interface Watch<Answer, TimedOut> extends WaitScope {
+  /**
+   * Runs before each check, to decide which of the newly arrived events count. It may pause, for
+   * example for an asynchronous schema.
+   */
   readonly judge?: () => Task<unknown>;
   /** Returns the wait's result, or `undefined` to keep waiting. */
   readonly check: () => Answer | undefined;
@@ -46,7 +55,7 @@ export interface Watch<Answer, Late> extends WaitScope {
    */
   readonly awaited?: Awaited | undefined;
   /** Returns the wait's result if it times out. */
-  readonly atDeadline: () => Late;
+  readonly atDeadline: () => TimedOut;
   /**
    * Orders the deadline's timer within its epoch. Defaults to `"deadline"`, which runs after
    * ordinary work.
@@ -78,31 +87,38 @@ export interface Watch<Answer, Late> extends WaitScope {
 }
 
 /**
- * Waits until `check` gives an answer. It checks after each event that is admitted or retracted,
- * and once more at the deadline.
+ * Waits until `check` gives an answer, or else returns `atDeadline()`. It checks after each event
+ * that is admitted or retracted, and once more at the deadline.
+ *
+ * `judge`, `check` and `isDue` can themselves cause a change, and `judge` can pause. No wake-up is
+ * armed meanwhile, so the loop counts changes, and checks again before it times out or pauses. On a
+ * server, a wait with a deadline also registers with `Lateness`, which detects an outage by an
+ * overdue timer.
  */
-export function* waitFor<Answer, Late>(watch: Watch<Answer, Late>): Task<Answer | Late> {
+export function* waitFor<Answer, TimedOut>(
+  watch: Watch<Answer, TimedOut>,
+): Task<Answer | TimedOut> {
   const { time, deadline, judge, check, atDeadline, onWaiting, order, isBusy } = watch;
   const lateness = deadline === Infinity ? undefined : watch.backlog?.lateness;
   let removeTimer: (() => void) | undefined;
   let changes = 0;
-  let isHeld = false;
+  let isTimeoutHeld = false;
   let wakeUp = (): void => undefined;
   let disarm = (): void => undefined;
   // Observers are not notified of a change in the backlog alone, unless a stall has moved the
   // deadline.
   let mustNotify = true;
-  let toldStalled = 0;
+  let reportedStallTime = 0;
   const wake = (): void => {
     changes += 1;
     wakeUp();
   };
-  const unwatch = watch.backlog?.watch(wake);
+  const unwatchBacklog = watch.backlog?.watch(wake);
   const stops = subscribe(watch, () => {
     mustNotify = true;
     wake();
   });
-  const unfollow = latenessOf(watch) && lateness?.watch(wake);
+  const unwatchOutages = latenessOf(watch) && lateness?.watch(wake);
   const since = time.epoch();
   const condition = (): WakeCondition => conditionOf(watch, since);
   const until = (resume: () => void): void => {
@@ -110,10 +126,15 @@ export function* waitFor<Answer, Late>(watch: Watch<Answer, Late>): Task<Answer 
       disarm();
       resume();
     };
-    const isTimed = deadline !== Infinity && !isHeld;
+    const isTimed = deadline !== Infinity && !isTimeoutHeld;
     if (isTimed)
-      removeTimer ??= lateness?.addTimer(() => endOf(watch), latenessOf(watch) && watch.awaited);
-    const cancel = isTimed ? time.at(endOf(watch), wakeUp, order ?? "deadline") : () => undefined;
+      removeTimer ??= lateness?.addTimer(
+        () => extendedDeadline(watch),
+        latenessOf(watch) && watch.awaited,
+      );
+    const cancel = isTimed
+      ? time.at(extendedDeadline(watch), wakeUp, order ?? "deadline")
+      : () => undefined;
     disarm = () => {
       wakeUp = () => undefined;
       cancel();
@@ -131,12 +152,12 @@ export function* waitFor<Answer, Late>(watch: Watch<Answer, Late>): Task<Answer 
       if (changes !== seen) continue;
       // A wait whose timeout is held back sets no timer, because the backlog wakes it when that
       // ends.
-      isHeld = watch.backlog?.isStalled?.() === true || (isPast(watch) && isHeldBack(watch));
+      isTimeoutHeld = watch.backlog?.isStalled?.() === true || (isPast(watch) && isHeldBack(watch));
       const stalled = stalledTime(watch.backlog?.stallPeriods?.() ?? []);
-      const mustTell = mustNotify || stalled !== toldStalled;
-      toldStalled = stalled;
+      const shouldReport = mustNotify || stalled !== reportedStallTime;
+      reportedStallTime = stalled;
       mustNotify = false;
-      if (mustTell) onWaiting(condition);
+      if (shouldReport) onWaiting(condition);
       const calls = watch.call && [watch.call];
       const asking = isBusy === undefined ? {} : ({ isAsking: true } as const);
       yield isBusy?.() === true
@@ -146,8 +167,8 @@ export function* waitFor<Answer, Late>(watch: Watch<Answer, Late>): Task<Answer 
   } finally {
     disarm();
     removeTimer?.();
-    unfollow?.();
-    unwatch?.();
+    unwatchOutages?.();
+    unwatchBacklog?.();
     for (const stop of stops) stop();
   }
 }
@@ -168,14 +189,14 @@ export function isDue(watch: Timing): boolean {
 function isPast(watch: Timing): boolean {
   if (watch.deadline === Infinity) return false;
   const now = nowOf(watch.time);
-  return now >= watch.deadline && now >= endOf(watch);
+  return now >= watch.deadline && now >= extendedDeadline(watch);
 }
 
 /**
  * Returns the deadline, extended by stalls and by the server's outages. A calendar date for a
  * person's answer is not extended.
  */
-export function endOf(timing: Omit<Timing, "time">): number {
+export function extendedDeadline(timing: Omit<Timing, "time">): number {
   const { deadline, awaited, backlog } = timing;
   if (awaited === undefined) return deadline;
   if (awaited.isDated && backlog?.lateness?.hasPromptFor(awaited) === true) return deadline;
@@ -193,6 +214,7 @@ export function latenessOf({
   return awaited === undefined || awaited.ignoresLateness ? undefined : backlog?.lateness;
 }
 
+/** The fields of a `Watch` that determine when it times out. */
 type Timing = Pick<Watch<unknown, unknown>, "time" | "deadline" | "awaited" | "backlog">;
 
 /**
@@ -202,7 +224,7 @@ type Timing = Pick<Watch<unknown, unknown>, "time" | "deadline" | "awaited" | "b
 function isHeldBack(watch: Timing): boolean {
   const { backlog } = watch;
   if (backlog?.isStalled?.() === true) return true;
-  return backlog?.isUnread() === true || backlog?.holds?.(endOf(watch)) === true;
+  return backlog?.isUnread() === true || backlog?.holds?.(extendedDeadline(watch)) === true;
 }
 
 function subscribe(
@@ -222,7 +244,7 @@ function subscribe(
 function conditionOf(watch: Watch<unknown, unknown>, since: number): WakeCondition {
   const { kind, place, need, missing, have = () => 0 } = watch;
   const { step = "" } = place;
-  const epoch = Math.floor(endOf(watch));
+  const epoch = Math.floor(extendedDeadline(watch));
   const condition = { kind, step, epoch, from: missing(), have: have(), need, since };
   return watch.isExternal ? { ...condition, isExternal: true } : condition;
 }

@@ -35,7 +35,7 @@ import type { Description } from "../../value/exact.ts";
 import { isPlainObject } from "../../value/plain.ts";
 import { secretsIn } from "../../value/secret.ts";
 import { fromWire } from "../../value/wire.ts";
-import { computeAlike } from "../../wait/aborts.ts";
+import { disagreementAdvice } from "../../wait/aborts.ts";
 import type { Notices } from "../observe/notices.ts";
 import { isRequiredToAgree } from "../role/required-roles.ts";
 import { placeOf } from "../role/role-env.ts";
@@ -344,7 +344,7 @@ export function disagreement(
   return new ProtocolError({
     code: "Disagreement",
     what: `${device} computed other agreed values than ${others.join(", ")}`,
-    todo: computeAlike,
+    todo: disagreementAdvice,
     where,
   });
 }

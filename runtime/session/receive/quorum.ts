@@ -9,14 +9,14 @@ import type { Quorum, Tally } from "../../interpreter/wait-rule.ts";
 import type { Task } from "../../task.ts";
 import {
   abortedError,
-  computeAlike,
+  disagreementAdvice,
   checkBeforeRepeat,
   repeatWithoutBlamed,
   reachDevices,
 } from "../../wait/aborts.ts";
 import type { SessionWait } from "../../wait/aborts.ts";
 import type { Awaited } from "../../wait/lateness.ts";
-import { endOf, isDue } from "../../wait/watch.ts";
+import { extendedDeadline, isDue } from "../../wait/watch.ts";
 import type { Watch } from "../../wait/watch.ts";
 import type { StepCollector } from "./step-collector.ts";
 
@@ -163,7 +163,7 @@ function tooFewError(wait: QuorumWait, tally: Tally): ProtocolError {
     uncounted.size === 0 ? refused : authors.length === 1 ? declined : `${few}: ${declined}`;
   const blamed = collector.blamed();
   const withoutBlame = differs
-    ? (["Disagreement", "Disagreement", computeAlike] as const)
+    ? (["Disagreement", "Disagreement", disagreementAdvice] as const)
     : (["Aborted", "NoQuorum", checkBeforeRepeat] as const);
   const [code, reason, todo] =
     blamed.length === 0 || onlyLosesBlock(wait, tally)
@@ -173,7 +173,7 @@ function tooFewError(wait: QuorumWait, tally: Tally): ProtocolError {
 }
 
 function timeoutError(wait: QuorumWait): ProtocolError {
-  const end = endOf({ ...wait, backlog: wait.scope.backlog });
+  const end = extendedDeadline({ ...wait, backlog: wait.scope.backlog });
   const missing = wait.silent(missingFrom(wait));
   return new ProtocolError({
     code: "Timeout",

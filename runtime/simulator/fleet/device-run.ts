@@ -35,7 +35,7 @@ import type { Outage } from "../../wait/outages.ts";
 import type { Begun } from "../world/begin-trial.ts";
 import type { SimulatedDevice } from "../world/device.ts";
 import type { SimulatedGroup } from "../world/group.ts";
-import { hostingIn, placeIn } from "../world/host.ts";
+import { hostingIn, deviceContextIn } from "../world/host.ts";
 
 /**
  * A run as in production, plus the errors that its device would pass to `onError`, and the orphans
@@ -173,7 +173,7 @@ export class DeviceRun {
     const { rule, settings } = hostingIn(this.device, begun);
     const host = new SessionHost(
       {
-        ...placeIn(this.device, begun),
+        ...deviceContextIn(this.device, begun),
         off,
         backlog: rule.server === this.device.id ? this.#serverBacklog() : this.#options.backlog,
         // Discard reports from a process that has stopped.

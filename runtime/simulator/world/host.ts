@@ -126,7 +126,7 @@ export class SimulatedHost {
     const { notice: observe, roleOptions } = this.#hooks;
     const { session, scripts } = this.part;
     const options = {
-      ...placeIn(this.#device, this.part),
+      ...deviceContextIn(this.#device, this.part),
       session,
       script,
       scripts,
@@ -159,6 +159,8 @@ export class SimulatedHost {
         { rule, settings: { ...settings, maxDoubt: MAX_DOUBT } },
         { renewKey },
       );
+      // No ended session is joined again to run its `undo`, so settling one reports its steps as
+      // orphans.
       host.settlement.endJoining();
       onHost?.(host);
       return host;
@@ -167,7 +169,7 @@ export class SimulatedHost {
 
   /**
    * Once the device's roles have ended, records their abort in the nested calls that they never
-   * entered.
+   * entered. Only aborts of other sessions than the host's own are followed.
    */
   #propagateAbortsToCalls(host: SessionHost): void {
     if (!this.#hasUndo) return;
@@ -181,8 +183,12 @@ export class SimulatedHost {
   }
 }
 
-/** Returns the keys, ledger and clock that the device's current process uses for the session. */
-export function placeIn(
+/**
+ * Returns the keys, ledger and clock that the device's current process uses for the session. If the
+ * participants share no account, `between` is the roster of their private ledger, and the device
+ * gets the secret for its sealing key in that roster.
+ */
+export function deviceContextIn(
   { keys, time, ledgers, ledger }: SimulatedDevice,
   { session, between }: Begun,
 ): Pick<HostOptions, "device" | "ledger" | "time"> {
@@ -192,7 +198,8 @@ export function placeIn(
 
 /**
  * Returns who decides whether a session's steps are undone (all peers, or the server), and the
- * device's host settings. A simulated server has a store, and its clients have folders.
+ * device's host settings. A simulated server acts like `serve` with a store, and its clients like
+ * `connect` with a folder on disk.
  */
 export function hostingIn({ id }: SimulatedDevice, { server, scripts, session }: Begun): Hosting {
   if (server === undefined) return { rule: PEERS, settings: PRESETS.agent };

@@ -58,20 +58,22 @@ export interface SimulationOptions extends HostHooks {
    */
   readonly tags?: boolean;
   /**
-   * Starts a real-time timeout for an action, and returns a function that cancels it. Calling
-   * `isOver` ends the run with an error. Without this option, the simulation waits until the action
-   * answers.
+   * Starts a real-time timeout for an action, and returns a function that cancels it. The timeout
+   * calls `onTimeout`, which ends the run with an error. Without this option, the simulation waits
+   * until the action answers.
    */
-  readonly patience?: (isOver: () => void) => () => void;
+  readonly patience?: (onTimeout: () => void) => () => void;
   /**
-   * @internal The real time for which simulated time waits for an action that has read its signal.
+   * @internal The real time for which simulated time waits for an action that has read its abort
+   * signal. Such an action is taken to be waiting for input, so simulated time then moves on
+   * without it.
    */
   readonly signalPatience?: Patience;
   /** Called with all random bytes that a device draws, so that they can be tracked as secrets. */
   readonly drawn?: (device: string, secret: Uint8Array) => void;
   /**
-   * Lets time pass while any user function runs, and not only one that has read its signal. The
-   * functions must then wait only on their device's clock.
+   * Lets time pass while any user function runs, and not only one that has read its abort signal.
+   * The functions must then wait only on their device's clock.
    */
   readonly slowFunctions?: boolean;
   /**
@@ -238,6 +240,8 @@ export class Simulation {
   async open(trial: Trial, threshold?: number): Promise<Begun & { readonly threshold: number }> {
     this.#sessions += 1;
     const devices = this.devices.map(({ keys }) => keys);
+    // An account's devices need each other's sealing keys for encrypted steps. A private ledger
+    // lists the keys in its roster instead.
     if (trial.parties !== true && isSealed(Object.values(trial.scripts))) await this.#offerKeys();
     const setting = {
       devices,
@@ -246,6 +250,8 @@ export class Simulation {
       random: seededEntropy(this.seed, "session", String(this.#sessions)),
     };
     const begun = await beginTrial(trial, setting, this.devices[0]?.ledger);
+    // The participants share no account, so they open and replicate a private ledger for this
+    // session.
     if (begun.between !== undefined) {
       const ids = new Set(Object.values(begun.session.participants).flat());
       const players = new Set([...this.devices, ...this.#twins].filter(({ id }) => ids.has(id)));
@@ -347,6 +353,7 @@ export class Simulation {
    */
   async #runWhile(shouldContinue: () => boolean, until?: number): Promise<void> {
     for (;;) {
+      // The previous step may have made a pending action answer, so let that answer arrive.
       if (this.#asking.size > 0) await flushMicrotasks();
       // A function's result may still be passing through the runtime's promises, so let it arrive
       // before time moves.
