@@ -56,6 +56,7 @@ export type End<Scripts extends ScriptsByRole = ScriptsByRole> = {
     readonly device: string;
     readonly role: Role;
     readonly result?: ResultOf<Scripts[Role]>;
+    /** The values of the steps that the role knows, by label. */
     readonly facts?: FactsOf<Scripts[Role]>;
     /** The accusations of a role that returned. A role that aborted has them in its `error`. */
     readonly blamed?: readonly Blame[];
@@ -105,8 +106,8 @@ export type Trial = TrialFor<ScriptsByRole> & {
 };
 
 /**
- * Defines a trial, and type-checks its params and inputs against the actions of its scripts. A
- * contract's trial also passes `actions` for its roles.
+ * Defines a trial, and type-checks its params and inputs against the actions of its scripts. For a
+ * contract, a choreography that leaves its roles' actions open, also pass `actions`.
  * @tier everyday
  */
 export function trialOf<const Scripts extends ScriptsByRole>(
@@ -138,7 +139,8 @@ export function withActions(scripts: ScriptsByRole, actions: unknown): ScriptsBy
 
 /**
  * Returns the default assignment of devices to roles. Each single-device role gets its own device
- * while there are enough. Every family gets the remaining devices, or all devices if none remain.
+ * while there are enough. Every family (a role played by several devices) gets the remaining
+ * devices, or all devices if none remain.
  * @tier advanced
  */
 export function participantsOf(

@@ -1,7 +1,8 @@
 /**
- * Decides from a session's records whether any receiver has counted (continued with) an optional
- * message of this device. If none has, the side effect of the message's action is undone. Receivers
- * list the messages that they counted in records called tallies.
+ * Decides whether to keep the side effect of an action that computed an optional message, one that
+ * the session can continue without. The effect is kept if a receiver has *counted* the message,
+ * that is, continued with it, and otherwise undone. On request, receivers list the messages that
+ * they counted in ledger records called *tallies*.
  */
 import { addressedStep } from "../../event/addressed.ts";
 import { membersOf } from "../../event/session.ts";
@@ -26,10 +27,19 @@ export interface Author extends Pick<RoleEnv, "ledger" | "device" | "past"> {
   readonly script: Pick<RoleEnv["script"], "role">;
 }
 
+/** One message of this device, in one iteration of its step. */
 export interface Message {
   readonly label: string;
+  /**
+   * The event's step name: the label, plus the addressee if each member of a family gets its own
+   * message.
+   */
   readonly step: string;
   readonly iteration: number;
+  /**
+   * The receivers that may count the message. It is `"vote"` if the author's family votes on it
+   * instead, and `undefined` if it always counts.
+   */
   readonly receivers: Receivers;
 }
 
@@ -45,8 +55,8 @@ export function messageOf(
 }
 
 /**
- * Asks the other roles for their tallies, unless a participant runs a release whose monitor would
- * report the record as a fault.
+ * Writes the record that asks the other roles for their tallies. It writes nothing if a participant
+ * runs an older release, which would report that record as a protocol violation.
  */
 export function requestTallies(role: Finishing): void {
   const { ledger, session } = role.env;
@@ -93,6 +103,7 @@ function hasCounted(
   return isCompleted && recordOf(env, device, tallyStep(role)) === undefined;
 }
 
+/** Checks whether the tally, which maps authors to event hashes, lists the event. */
 function tallyLists({ payload }: SignedEvent, { author, hash }: SignedEvent): boolean {
   return Reflect.get(Object(Reflect.get(Object(payload), "hashes")), author) === hash;
 }
@@ -117,6 +128,7 @@ function voteVerdict(env: Author, { label, iteration }: Message): Verdict {
   return { decision: missing.length === 0 ? "undo" : undefined, missing };
 }
 
+/** Returns the ledger's records of how a role ended on a device. */
 function endOf(env: Author, role: string, device: string): RoleEnd {
   return recordsIn(env.ledger, env.session.id, (versions) => soleVersion(env, versions)).endOf(
     role,
@@ -140,7 +152,10 @@ function recordOf(
   );
 }
 
-/** Returns a slot's event once its causal past has arrived, unless its author has equivocated. */
+/**
+ * Returns the only event of a slot (one author, step and iteration), once its causal past has
+ * arrived. Returns `undefined` if the author has equivocated.
+ */
 function soleVersion(
   { past }: Author,
   [event, other]: readonly SignedEvent[],

@@ -1,8 +1,13 @@
 /**
- * Reads the facts from which `fateOf` decides whether a side effect is kept or undone: commit
- * points (messages that make earlier effects final), optional calls and messages, and the session's
- * outcome. They come from the role's journal and from the ledger. The outcome is journalled when it
- * is first known, so that it never changes.
+ * Gathers the facts from which `fateOf` (`./fate.ts`) decides whether a side effect is kept or
+ * undone. They come from the role's journal and from the ledger, and answer three questions:
+ *
+ * - Has a commit point, a message that makes all earlier effects final, followed the effect?
+ * - If the effect is in an optional call or message, which the session can continue without, did
+ *   the peers use it?
+ * - If this role has failed, did the session still complete elsewhere (`keep`) or not (`undo`)?
+ *   This is the *session's decision*. It is journalled when it is first known, so that it never
+ *   changes.
  */
 import type { Finishing } from "../finish/complete.ts";
 import { isServer, serverRoles, serverState } from "../finish/server-rule.ts";
@@ -27,6 +32,7 @@ import type { Question, Records } from "./fate.ts";
 import { isSentByMember } from "./follows-server.ts";
 import type { Undoer } from "./undoer.ts";
 
+/** The journal key of the session's decision. */
 const DECISION = "undo decision";
 
 /**
@@ -38,15 +44,26 @@ export function runningServerSignal(rule: OutcomeRule): AbortSignal | undefined 
 }
 
 export class EffectRecords {
+  /**
+   * Tracks whether the peers used each effect's optional calls and message, and whether the steps
+   * after this role's end succeeded.
+   */
   readonly conditions: Conditions;
-  /** The role's commit tracking. Set if the protocol has commit points. */
+  /**
+   * Tracks which effects a commit point has made final. Absent if the protocol has no commit
+   * points.
+   */
   readonly commits: Commits | undefined;
   readonly #owner: Owner;
   readonly #table: EffectTable;
   readonly #undoer: Undoer | undefined;
-  /** The session's decision, if the role has failed. */
+  /** Whether to keep or undo the effects of a failed role. Absent until it is known. */
   #decision: Decision | undefined;
-  /** The host's knowledge of the server when the role failed. */
+  /**
+   * Whether the server's decision could still be learned when the role failed. If `connected` or
+   * `stopped`, the records decide. If `reconnecting`, the server may have saved a result whose
+   * record is yet to arrive. If `unknown`, no such record will arrive.
+   */
   #serverStateAtFailure: ServerState | "connected" | undefined;
 
   /**
@@ -69,16 +86,21 @@ export class EffectRecords {
     if (decided === "keep" || decided === "undo") this.#decision = decided;
   }
 
-  /** Returns a reader for one pass over the table. It computes the verdicts that all effects share only once. */
+  /**
+   * Returns a function that gives the facts about one effect. Use it for one pass over the role's
+   * effects only, because it caches the verdicts that they share. `isOverdue` says that the host
+   * has stopped waiting for the effect's missing records.
+   */
   reader(): (effect: Effect, isOverdue: boolean) => Records {
     const { conditions, commits } = this;
     const { role, sites } = this.#undoer ?? {};
     let session: Verdict | "unknowable" | undefined;
-    let later: Verdict | undefined;
+    let laterStepsVerdict: Verdict | undefined;
     let hasOnlyIdleSteps: boolean | undefined;
     const { options, device: host } = this.#table;
     const { ledger, device } = this.#owner;
     const env = { ledger, device, session: options.session, hosting: host.hosting };
+    // Read the commit points that have arrived since the last pass.
     commits?.catchUp();
     if (role !== undefined && this.#table.phase === "failed")
       this.#serverStateAtFailure ??= this.#serverStateFor(role);
@@ -96,7 +118,10 @@ export class EffectRecords {
             ? this.#sessionDecision(role)
             : { decision: serverDecision({ env }), missing: [] }),
         laterSteps: () =>
-          (later ??= conditions.verdictAt(LATER_STEPS) ?? { decision: "keep", missing: [] }),
+          (laterStepsVerdict ??= conditions.verdictAt(LATER_STEPS) ?? {
+            decision: "keep",
+            missing: [],
+          }),
         isEnding: () =>
           role !== undefined &&
           (role.abort.failure !== undefined || role.records.finalAborts().decided),
@@ -130,8 +155,8 @@ export class EffectRecords {
   }
 
   /**
-   * For a client that gets no decision from its server, decides to undo if its own ledger shows
-   * that the session cannot have completed. Returns true if it has decided.
+   * Decides to undo if the client's own ledger shows that the session cannot have completed. It is
+   * for a client that gets no decision from its server. Returns true if it has decided.
    */
   decideWithoutServer(): boolean {
     const role = this.#undoer?.role;
@@ -140,21 +165,26 @@ export class EffectRecords {
     return hasFailed;
   }
 
-  /** Records the application's answer to an open question about these effects. */
+  /**
+   * Records the application's manual decision on effects that are in doubt. `question` names the
+   * fact that the missing records would have shown.
+   */
   choose(question: Question, effects: readonly Effect[], decision: Decision): void {
     if (question === "session") this.#decide(decision);
     if (question !== "count") this.commits?.choose(decision);
     else for (const { call } of effects) this.conditions.settle(call.key, decision);
   }
 
+  /** Unsubscribes from the ledger. */
   close(): void {
     this.conditions.close();
     this.commits?.close();
   }
 
   /**
-   * Checks whether an action with an `undo` is still running in the effect's lost block or failed
-   * call. That action must be undone first.
+   * Checks whether the effect's undo must wait for another action with an `undo`, which is still
+   * running in the same losing block of a race, or in the same failed optional call. Steps are
+   * undone latest first.
    */
   #isBehindAction({ call: { key }, lostBlock }: Effect): boolean {
     const { conditions } = this;
@@ -167,7 +197,9 @@ export class EffectRecords {
   }
 
   /**
-   * Returns the session's decision, and journals it. It is durable after the journal's next flush.
+   * Returns the session's decision, or the devices whose records it still needs. The server decides
+   * if it plays a role, and otherwise the peers' records do. The decision is journalled, and
+   * durable after the next flush.
    */
   #sessionDecision(role: Finishing): Verdict | "unknowable" {
     if (this.#serverStateAtFailure === "unknown") return "unknowable";
@@ -182,9 +214,8 @@ export class EffectRecords {
   }
 
   /**
-   * Returns what a failed role knows of its server. The state is `connected` if the decision is
-   * already in the journal or on the ledger, because it then holds even if the server has forgotten
-   * the session.
+   * Computes `#serverStateAtFailure`. The state is `connected` if the decision is already in the
+   * journal or on the ledger, because it then holds even if the server has forgotten the session.
    */
   #serverStateFor(role: Finishing): ServerState | "connected" {
     const { env } = role;

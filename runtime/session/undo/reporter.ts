@@ -18,6 +18,7 @@ export class EffectReporter {
   /** The journal keys of the orphans that `onOrphan` has not handled yet. */
   readonly unhandled = new Set<string>();
   readonly #table: EffectTable;
+  /** The effects that have been reported while their action was still running. */
   readonly #reportedRunning = new WeakSet<Effect>();
 
   constructor(table: EffectTable) {
@@ -75,8 +76,9 @@ export class EffectReporter {
   }
 
   /**
-   * Calls `onOrphan`. The report is final unless the role `resumes`, in which case the journal
-   * keeps the effect.
+   * Calls `onOrphan`. Normally the report is final, and the journal marks the effect as settled. It
+   * does not if a later run `resumes` the effect, or if the step lacks `once`, because such a step
+   * is never journalled.
    */
   #deliver(effect: Effect, resumes: boolean): void {
     const table = this.#table;
@@ -97,7 +99,8 @@ export class EffectReporter {
    */
   #settle({ call: { key }, end }: Effect, report: () => Awaitable<boolean>): void {
     const table = this.#table;
-    // Flush first, so that nothing is reported for an end that a crash could still take back.
+    // Flush first. Otherwise a crash could lose the record of the role's end, and the role would
+    // resume with an effect that was already reported.
     const stored = table.device.hosting.flush?.();
     this.unhandled.add(key);
     table.track(() =>

@@ -16,12 +16,16 @@ import { EffectReporter } from "./reporter.ts";
 import { completedElsewhereError } from "./reports.ts";
 import type { Undoer } from "./undoer.ts";
 
+/** The variants of `Fate` with the given `kind`. */
 export type FateOf<Kind extends Fate["kind"]> = Extract<Fate, { readonly kind: Kind }>;
 
 export class EffectReview {
+  /** The role's side effects that are not settled yet. */
   readonly table: EffectTable;
+  /** The facts from the journal and the ledger on which the fates depend. */
   readonly records: EffectRecords;
   readonly reporter: EffectReporter;
+  /** Fires when the table changes, or an effect enters or leaves `due`, `doubts` or `waiting`. */
   readonly changes = new Notifier();
   /** The effects whose fate is decided, and must be durable before it is carried out. They are not reviewed again. */
   readonly due = new Map<Effect, FateOf<"undo" | "keep">>();
@@ -62,12 +66,15 @@ export class EffectReview {
     return this.#undoer?.canUndo(call) === true;
   }
 
+  /** Computes an effect's fate, without acting on it. */
   fateOf(effect: Effect, read = this.records.reader()): Fate {
     const { call, end, use, isJournalled } = effect;
     const { hosting, isLedgerFinal } = this.table.device;
     const undoIfNotCallable = call.undo === undefined ? "none" : "unavailable";
     const undo = this.canUndo(effect) ? "available" : undoIfNotCallable;
     const state: EffectState = { status: end?.status, use, isJournalled, undo };
+    // After the host's shutdown no record can arrive, so only an effect that can still be undone
+    // keeps waiting.
     const isOverdue = this.#overdue.has(effect) || (isLedgerFinal && undo !== "available");
     return fateOf(state, read(effect, isOverdue), hosting.rule);
   }
@@ -109,9 +116,9 @@ export class EffectReview {
   }
 
   /**
-   * Records that an effect's optional calls and message were used, so that they no longer require
-   * an undo. If one of those calls has failed on this device, it tells `onError` that the call
-   * completed elsewhere.
+   * Records that the peers used an effect's optional calls and message, so that these can no longer
+   * cause an undo. If one of those calls has failed on this device, it tells `onError` that the
+   * call completed elsewhere.
    */
   confirm(effect: Effect): void {
     const { conditions } = this.records;
@@ -124,6 +131,16 @@ export class EffectReview {
       );
   }
 
+  /**
+   * Carries out a fate, or lists the effect for later. A waiting effect is handled by what it waits
+   * for:
+   *
+   * - A restart: it leaves the table, and the next run recovers it from the journal.
+   * - Its role's end: only the role's failure can still undo it, so its conditions are confirmed.
+   * - The use of its answer, or its own running action: nothing, because the table reports that
+   *   change.
+   * - Peers' records, or another action: it joins `waiting`, which every review revisits.
+   */
   #apply(effect: Effect, fate: Fate): void {
     if (fate.kind === "undo") this.due.set(effect, fate);
     else if (fate.kind === "report") this.reporter.report(effect);
@@ -135,8 +152,9 @@ export class EffectReview {
   }
 
   /**
-   * Keeps an effect. If the role has stopped and could undo the effect, a decision that rests on
-   * peers' records must first be stored, so the effect goes to `due` instead.
+   * Keeps an effect. Normally it leaves the table at once, and `onError` is told if only a peer's
+   * result includes it (`elsewhere`). But if the role has stopped and could undo the effect, a
+   * decision that rests on peers' records must first be stored, so the effect goes to `due`.
    */
   #keep(effect: Effect, fate: FateOf<"keep">): void {
     const { table } = this;

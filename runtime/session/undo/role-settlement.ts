@@ -1,7 +1,8 @@
 /**
- * Settles one role's side effects, each of which ends up kept, undone or reported. It connects the
- * table of effects to their review, which decides, and to the compensation, which calls `undo`. It
- * also shows the host which work is left.
+ * Settles one role's side effects, each of which ends up kept, undone or reported to the
+ * application as an orphan. It connects three parts: `EffectTable` lists the unsettled effects,
+ * `EffectReview` decides on each, and `Compensation` calls `undo`. The host (`table.device`) reads
+ * from this object which work is left.
  */
 import { drive } from "../../task.ts";
 import type { Task } from "../../task.ts";
@@ -19,6 +20,7 @@ import type { Undoer } from "./undoer.ts";
 
 export class RoleSettlement implements TrackedRole {
   readonly options: EffectTable["options"];
+  /** Calls the role's `undo` functions. Absent if it has none, or if this run lacks its scripts. */
   readonly undoer: Undoer | undefined;
   /**
    * Undoes the role's steps. It is set if `undoer` is, and the driver runs it beside the script.
@@ -26,7 +28,7 @@ export class RoleSettlement implements TrackedRole {
   readonly compensation: Compensation | undefined;
   readonly #table: EffectTable;
   readonly #review: EffectReview;
-  /** The wait for the peers' records that decide the undecided steps without an `undo`. */
+  /** Waits for the peers' records that decide on effects without an `undo`. */
   readonly #doubts: Doubts;
   /** Set while the wait of `#doubts` runs in the background. */
   #doubting: Promise<void> | undefined;
@@ -40,11 +42,18 @@ export class RoleSettlement implements TrackedRole {
     this.#doubts = new Doubts({ owner, review });
   }
 
-  /** The role's commit tracking. Set if the protocol has commit points. */
+  /**
+   * Tracks which effects are final because a commit point, a message after which nothing is undone,
+   * has followed them. Absent if the protocol has none.
+   */
   get commits(): Commits | undefined {
     return this.#review.records.commits;
   }
 
+  /**
+   * True while an action, `save`, `undo`, report or wait for records is in progress, or a running
+   * role has an answer that is not journalled yet.
+   */
   get isBusy(): boolean {
     const table = this.#table;
     if (table.isBusy || this.compensation?.isBusy === true) return true;
@@ -65,10 +74,17 @@ export class RoleSettlement implements TrackedRole {
     return this.#review.reporter.hasFailed || this.hasUndo;
   }
 
+  /**
+   * Set if steps wait to be undone: `pending` in this run, or `unfinished` until the next start.
+   */
   get undoing(): TrackedRole["undoing"] {
     return this.compensation?.undoing;
   }
 
+  /**
+   * True while an effect that cannot be undone needs a peer's records to show whether it is an
+   * orphan.
+   */
   get awaitsRecords(): boolean {
     const review = this.#review;
     return [...review.waiting, ...review.doubts.keys()].some((each) => !review.canUndo(each));
@@ -99,18 +115,25 @@ export class RoleSettlement implements TrackedRole {
     if (this.#table.hasStopped) this.#changed();
   }
 
+  /** Unsubscribes from the ledger. */
   close(): void {
     this.#review.records.close();
   }
 
-  /** Journals the context and the conditions of a step with an `undo`. Call it before the action. */
+  /**
+   * Journals what a step's `undo` needs after a restart: the action's context, the calls around the
+   * step, and whether it is in an optional call or message. Call it before the action.
+   */
   prepareUndo(key: string, site: Site): void {
     this.undoer?.sites.add(key, site);
     this.undoer?.scopes.add(site.session);
     this.#review.records.conditions.add(key, site);
   }
 
-  /** Checks whether the action is an orphan that a later start may have to report again. */
+  /**
+   * Checks whether the action with this journal key is an orphan that `onOrphan` has not handled
+   * yet, so that its journal entries must stay.
+   */
   isUnreported(key: string): boolean {
     return this.#review.reporter.unhandled.has(key);
   }
@@ -126,7 +149,8 @@ export class RoleSettlement implements TrackedRole {
   }
 
   /**
-   * Frees the settled steps of a stream's old segments.
+   * Frees the settled steps of a stream (an unbounded loop, which runs in segments). `isOld`
+   * selects the keys of the earlier segments.
    * @returns a predicate for the journal entries that the remaining steps need for their `undo`, or
    * `undefined` if no commit point can free any
    */
@@ -168,6 +192,7 @@ export class RoleSettlement implements TrackedRole {
     this.#review.reporter.reportRunning();
   }
 
+  /** Decides again on the effects that wait for records or are in doubt. */
   review(): void {
     this.#review.run();
   }
@@ -178,6 +203,8 @@ export class RoleSettlement implements TrackedRole {
    */
   #changed(): void {
     const { device, isEndRecorded, running } = this.#table;
+    // The role has ended for good, so report the actions that have exceeded their step's time and
+    // may never return.
     if (isEndRecorded)
       this.#review.reporter.reportRunning(running.filter((each) => each.isOverdue));
     if (!this.#doubting && this.#doubts.effects.length > 0 && this.options.off?.aborted !== true)
@@ -186,6 +213,7 @@ export class RoleSettlement implements TrackedRole {
       );
     if (this.isDone) {
       this.close();
+      // A role whose end is recorded stays registered until the host erases its journal.
       if (!isEndRecorded) device.drop(this);
     }
     device.changes.notify();

@@ -17,18 +17,25 @@ import { writeRecordAlone } from "../send/write.ts";
 
 type CallMade = Pick<CallPlan, "label" | "roles" | "onAbort" | "member">;
 
+/** The key prefix of a call's journal entry. The id of the call's session follows it. */
 const CALL = "undo call ";
 
+/** The journal entry of a call, from which its scope is rebuilt. */
 interface StoredCall {
+  /** The id of the caller's session. */
   readonly caller: string;
   readonly label: string;
+  /** This device's role in the called protocol. */
   readonly role: string;
   readonly participants: Participants;
   /** True if the caller continues when the call fails. */
   readonly isOptional: boolean;
   /** True if the session is a segment of a stream, which has its caller's scripts. */
   readonly isSegment: boolean;
-  /** In a call with `each`, the callee's roles that take part in every member's session. */
+  /**
+   * In a call with `each`, which runs one session for each member of a family, the callee's roles
+   * that take part in all of those sessions and gather their results.
+   */
   readonly collectors: readonly string[];
 }
 
@@ -39,7 +46,9 @@ export interface Scope extends Role, Pick<StoredCall, "isOptional" | "collectors
 
 export class Scopes {
   readonly #root: Finishing;
+  /** The scopes by session id. A call gets one only once it has a step with an `undo`. */
   readonly #scopes = new Map<string, Scope>();
+  /** The sessions that this run has entered, whether or not they have a scope yet. */
   readonly #running = new WeakMap<Session, { role: Finishing; call?: StoredCall }>();
 
   constructor(root: Finishing) {
@@ -101,6 +110,10 @@ export class Scopes {
     return this.#scopes.has(env.session.id);
   }
 
+  /**
+   * Derives a call's scope from its caller's, and caches it. Returns `undefined` if the caller or
+   * the callee's script cannot be found.
+   */
   #buildScope(id: string, call: StoredCall): Scope | undefined {
     const { label, role, participants, isOptional, collectors } = call;
     const caller = this.get(call.caller);
@@ -123,8 +136,9 @@ export function optionalCalls(scope: Scope | undefined): readonly Scope[] {
 }
 
 /**
- * Writes the abort of a call whose caller has ended. A crash or a failed write can leave a call
- * without the end record that the decision needs.
+ * Writes this role's abort record for a call whose caller has ended, unless the call has an end
+ * record. A crash or a failed write can leave a call without one, and its steps could then be
+ * neither kept nor undone.
  */
 export function endCall({ env }: Scope): void {
   if (ownEnd(env).hasEnded) return;

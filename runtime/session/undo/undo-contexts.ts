@@ -1,7 +1,7 @@
 /**
- * Journals a role's values at each step that it may have to undo. Such a step with its values is a
- * *site*. A session that has ended is not replayed, so after a restart this is the only source of
- * an `undo`'s context.
+ * Journals the context (the values that an action receives) of each step that a role may have to
+ * undo. One execution of such a step, with its values, is a *site*. A session that has ended is not
+ * replayed, so after a restart this is the only source of an `undo`'s context.
  */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { present } from "../../../dsl/support/defined-fields.ts";
@@ -11,16 +11,31 @@ import { actionContext } from "../actions/action-context.ts";
 import type { Site } from "../journal/effect.ts";
 import type { RoleEnv } from "../role/role-env.ts";
 
+/** The key prefix of a site's journal entry. The action's journal key follows it. */
 const SITE = "undo at ";
+/** The key prefix of a journalled value, which several sites may share. */
 const VALUE = "undo value ";
 
-/** The journal keys of values, by name. A value that is not plain data has no entry. */
+/**
+ * Maps the names of values to their journal keys. If a value is not plain data, the journal has
+ * nothing under its key.
+ */
 type References = Readonly<Record<string, string>>;
 
+/** A site as the journal holds it, with references in place of values. */
 interface StoredSite extends Pick<KnownSite, "role" | "call" | "to" | "nonce"> {
+  /** The id of the step's session. */
   readonly id: string;
+  /**
+   * The `params` and `participants` of a nested session. Empty for the outermost session, whose own
+   * are known after a restart.
+   */
   readonly session: References;
+  /** The values of the earlier steps, by label. */
   readonly facts: References;
+  /**
+   * The current iteration of each loop around the step, outermost first, with the fields of `Turn`.
+   */
   readonly turns: readonly {
     readonly loop: string;
     readonly turn: number;
@@ -30,6 +45,7 @@ interface StoredSite extends Pick<KnownSite, "role" | "call" | "to" | "nonce"> {
   }[];
 }
 
+/** A site in memory, either from this run or recovered from the journal. */
 interface KnownSite extends Site {
   /** The nonce of this device's next event in the step's session, at the time the action began. */
   readonly nonce: number;
@@ -49,6 +65,7 @@ export class Sites {
   readonly #keys = new Map<unknown, string>();
   /** The stored form of the sites that this run has journalled. */
   readonly #stored = new Map<string, StoredSite>();
+  /** The highest rank given so far. */
   #count = 0;
 
   constructor(env: RoleEnv) {
@@ -94,8 +111,8 @@ export class Sites {
         loop,
         turn,
         isOnce,
-        // Store only that a limit exists, because a context needs to know only whether the role
-        // counts its iterations.
+        // Store 1 in place of the loop's limit. A context depends only on whether there is one,
+        // which shows that the role can count the iterations.
         atMost: atMost === undefined ? undefined : 1,
         last: last && journalAll(last, `last ${loop}`),
       })),
@@ -116,7 +133,9 @@ export class Sites {
   prune(isDone: (key: string) => boolean): ReadonlySet<string> {
     for (const key of this.#ranks.keys())
       if (isDone(key)) for (const map of [this.#ranks, this.#sites, this.#stored]) map.delete(key);
-    const needed = new Set([...this.#ranks.keys()].flatMap((key) => valuesOf(this.#storedAt(key))));
+    const needed = new Set(
+      [...this.#ranks.keys()].flatMap((key) => valueKeysOf(this.#storedAt(key))),
+    );
     for (const [value, key] of this.#keys) if (!needed.has(key)) this.#keys.delete(value);
     return needed;
   }
@@ -126,21 +145,26 @@ export class Sites {
   }
 
   /**
-   * Checks whether peers may know of the action, because this device has sent a message in the
-   * session since it began. It is always true for an action inside one of the session's calls.
+   * Checks whether peers may know of the action, because this device has sent a message in
+   * `session` since the action began. It is always true for an action in a call that `session`
+   * made.
    */
   isPublished(key: string, session: string): boolean {
     const { ledger, device } = this.#env;
     const site = this.at(key);
     const own = ledger.events({ session, authors: [device.id] });
-    // Count only messages, whose labels begin with a capital letter, and not records.
+    // Count only the protocol's messages, whose labels begin with a capital letter, and not the
+    // runtime's own records such as aborts.
     return (
       site.session.id !== session ||
       own.some(({ nonce, step }) => nonce >= site.nonce && /^[A-Z]/.test(step))
     );
   }
 
-  /** Rebuilds the context that the action had, with this run's private inputs. */
+  /**
+   * Rebuilds the context that the action had, with this run's private inputs and the fields of
+   * `extra`. Reading a value that a restart has lost throws.
+   */
   contextAt(key: string, signal: () => AbortSignal, extra: Facts): Facts {
     const { session, role, to, lost, ...known } = this.at(key);
     const env = { ...this.#env, session, script: { ...this.#env.script, role } };
@@ -167,15 +191,16 @@ export class Sites {
     return this.#sites.get(key) ?? this.#recover(key);
   }
 
+  /** Rebuilds the site of an earlier run from the journal. */
   #recover(key: string): KnownSite {
     const { journal } = this.#env.secret;
     const stored = this.#storedAt(key);
     const lost: string[] = [];
-    const read = (keys: References, as?: string): Facts =>
+    const read = (keys: References, contextField?: string): Facts =>
       Object.fromEntries(
         Object.entries(keys).map(([name, at]) => {
           const snapshot = journal.recovered(at);
-          if (snapshot === undefined) lost.push(as ?? name);
+          if (snapshot === undefined) lost.push(contextField ?? name);
           return [name, snapshot === undefined ? undefined : restore(snapshot)];
         }),
       );
@@ -190,7 +215,8 @@ export class Sites {
   }
 }
 
-function valuesOf({ session, facts, turns }: StoredSite): readonly string[] {
+/** Returns the journal keys of all values that a site refers to. */
+function valueKeysOf({ session, facts, turns }: StoredSite): readonly string[] {
   return [session, facts, ...turns.map(({ last }) => last ?? {})].flatMap((keys) =>
     Object.values(keys),
   );

@@ -1,6 +1,7 @@
 /**
- * Calls the `undo` functions of a role, each with the context that its action had. Only a role that
- * runs with its scripts has an `Undoer`.
+ * Calls the `undo` functions of a role, each with the context that its action had. The functions
+ * are part of the role's scripts, so a role that is recovered from its journal alone has no
+ * `Undoer`.
  */
 import { callAuthor } from "../../interpreter/instruction.ts";
 import type { Task } from "../../task.ts";
@@ -21,8 +22,11 @@ const UNDO_WITHIN = 600;
 
 export class Undoer {
   readonly role: Finishing;
+  /** The contexts of the actions that may have to be undone. */
   readonly sites: Sites;
+  /** The sessions, outermost or nested, in which those actions ran. */
   readonly scopes: Scopes;
+  /** The steps that have an `undo`, by the name in `ActionCall.undo`. */
   readonly #steps: ReadonlyMap<string, UndoableStep>;
 
   constructor(role: Finishing, steps: ReadonlyMap<string, UndoableStep>) {
@@ -74,8 +78,8 @@ export class Undoer {
   }
 
   /**
-   * Returns a watch that never ends by itself. Of the role's signals, only the device's shutdown
-   * still applies.
+   * Returns the settings for a wait at the step `label` that only the device's shutdown interrupts.
+   * The role's abort does not, because undoing continues after it.
    */
   watchAt(label: string): Watch<never, never> {
     const { off } = this.role.env.effects.options;
@@ -83,6 +87,10 @@ export class Undoer {
     return { ...watch, signals: off === undefined ? [] : [off], check: () => undefined };
   }
 
+  /**
+   * Calls the step's action or `undo` through `run`, and waits up to `UNDO_WITHIN` seconds. The
+   * status is `unknown` if it has not returned by then.
+   */
   *#call(
     call: ActionCall,
     run: (step: UndoableStep, signal: () => AbortSignal) => unknown,

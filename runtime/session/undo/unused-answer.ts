@@ -1,6 +1,7 @@
 /**
  * Decides whether to undo or report an answer that a server has stored for a prompt, but that no
- * role will take, such as a payment's webhook after its step has timed out.
+ * role will take, such as a payment's webhook after its step has timed out. A prompt is a step
+ * whose action is `ask`, so that its answer comes from outside.
  */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { Script, ScriptNode } from "../../../dsl/projection/script.ts";
@@ -24,11 +25,15 @@ export interface UnusedAnswer {
   readonly unused?: "late" | "further" | "abandoned" | undefined;
 }
 
-/** The side-effect options of an answered step, once the role has its actions. */
+/** The options of a prompt's step that say how to handle its unused answer. */
 export interface AnsweredStep {
+  /** True if the step is declared with `once`, meaning that it has a side effect. */
   readonly once: boolean;
   readonly undo?: UndoableStep["undo"] | undefined;
-  /** True if the `undo` is written in the contract, and so takes a context. */
+  /**
+   * True if the `undo` is *inline*: written in the choreography, rather than passed in `actions`.
+   * An inline `undo` takes the step's context.
+   */
   readonly isInline?: boolean;
 }
 

@@ -18,7 +18,10 @@ import { raceMutations } from "./races.ts";
 import { openWorld, runSession } from "./world.ts";
 import type { WorldOptions } from "./world.ts";
 
-/** @tier advanced */
+/**
+ * The options of `attack`.
+ * @tier advanced
+ */
 export interface AttackOptions extends WorldOptions {
   /** Selects the attack with this exact name, or else all attacks whose name contains it. */
   readonly only?: string;
@@ -163,6 +166,10 @@ function plansFor(
     });
 }
 
+/**
+ * Runs one attack in a fresh simulation, in which the attacker plays its role with the mutated
+ * script.
+ */
 async function runAttack(
   { role, attacker, change, isLater, isTwin }: Plan,
   trial: Trial,
@@ -177,11 +184,13 @@ async function runAttack(
     );
   });
   const cachedTrial = withCachedBegin(trial);
+  // A replay attack needs an earlier, honest session to take its payloads from.
   if (!isAttacking) {
     await runSession(world, cachedTrial, options);
     isAttacking = true;
   }
   const peers = [...rolesOf.keys()].filter((id) => id !== attacker);
+  // Start a second instance of the attacker, with the same keys, for half of the peers.
   if (isTwin === true) world.simulation.addTwin(attacker, secondHalf(peers));
   return runSession(world, cachedTrial, options, attacker);
 }

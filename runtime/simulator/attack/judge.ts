@@ -51,6 +51,7 @@ export interface Judgement {
   readonly failure?: string;
 }
 
+/** An attacked session, with the honest session to compare it with. */
 export interface AttackCase {
   readonly trial: Trial;
   /** The observations from the attacked session. */
@@ -68,7 +69,7 @@ export function judge(attackCase: AttackCase): Judgement {
   const { course } = attackCase;
   const blamed = [...new Set(course.ends.flatMap(blamesOfEnd).map(({ device }) => device))].sort();
   const noticed = detectionsIn(course);
-  const wrong = harmIn(attackCase, blamed) ?? possibleHarmIn(attackCase, blamed.length > 0);
+  const wrong = certainHarmIn(attackCase, blamed) ?? possibleHarmIn(attackCase, blamed.length > 0);
   const [harm, why] = wrong ?? ["none"];
   const outcome =
     why === undefined ? describeOutcome(attackCase) : `${describeOutcome(attackCase)}: ${why}`;
@@ -77,6 +78,7 @@ export function judge(attackCase: AttackCase): Judgement {
   return { noticed, blamed, outcome, harm, ...ended };
 }
 
+/** A severity, and the reason for it. */
 type Finding = readonly [Harm, string];
 
 /**
@@ -86,7 +88,7 @@ type Finding = readonly [Harm, string];
 const causedByOthers = new Set<ProtocolErrorCode>(["Timeout", "Aborted", "Infeasible"]);
 
 /** Finds a violation of the guarantees that must hold whatever the Byzantine device does. */
-function harmIn(
+function certainHarmIn(
   { trial, course, attacker }: AttackCase,
   blamed: readonly string[],
 ): Finding | undefined {
@@ -148,6 +150,10 @@ function possibleHarmIn(
     : ["unclear", `nothing checks ${lies}`];
 }
 
+/**
+ * Says in a few words how many honest roles returned, and whether with the same result as without
+ * the attack.
+ */
 function describeOutcome({ course: { ends }, honest }: AttackCase): string {
   const returned = ends.filter(({ error }) => error === undefined);
   const [first] = returned;

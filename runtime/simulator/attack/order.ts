@@ -103,6 +103,8 @@ const branch: Mutation = (script) =>
     if (node.instruction !== "Branch") return [];
     return Object.entries(node.branches).map(([name, body]) => {
       const does = `takes branch ${name} regardless of ${node.label}`;
+      // A role that does not decide runs the branch without its first step, the wait for the
+      // choice's message.
       const wrong =
         node.decide === undefined ? body.slice(1) : [{ ...node, decide: () => name } as const];
       return scriptAttack(`branch:${name}`, does, replaceNode(script, node, wrong));
@@ -124,7 +126,7 @@ const quit: Mutation = (script, baseline) =>
 
 /**
  * Builds a mutation in which the attacker withholds its events from the chosen devices, starting at
- * some step.
+ * some step. It pauses first, so that its earlier events still arrive.
  */
 const withholding =
   (name: string, whom: string, choose: (attacker: ByzantineDevice) => readonly string[]) =>

@@ -1,6 +1,6 @@
 /**
- * Mutations of a device's payloads: forged fields, copies, replays, equivocation, and sealing to
- * the wrong device.
+ * Mutations of a device's payloads: forged fields, copies, replays, equivocation, and sealing
+ * (encrypting) to the wrong device.
  */
 import type { Awaitable } from "../../../dsl/model/action.ts";
 import { allNodes, isEventWrite } from "../../../dsl/projection/script.ts";
@@ -49,7 +49,7 @@ const lie = forEachWrite((node, script, { payloads, devices }) =>
   })),
 );
 
-/** Sends a peer's contribution to a `collect` as the attacker's own. */
+/** Waits for a peer's contribution to a `collect`, and sends it as the attacker's own. */
 const copy = forEachWrite((node, script, { scripts }) => {
   const isCollected = Object.values(scripts).some(({ steps }) =>
     allNodes(steps).some(
@@ -113,8 +113,8 @@ const again = forEachWrite((node, script) => {
 });
 
 /**
- * Equivocates: half of the peers get the honest event, and the others a forged one for the same
- * slot.
+ * Equivocates: half of the peers get the honest event, and the others one for the same step and
+ * iteration, with another payload that fits the schema.
  */
 const double = forEachWrite((node, script, { payloads, devices }) => {
   const other = forgeriesOf(node.event, payloads.get(node.label), devices).find(
@@ -188,7 +188,7 @@ function rawWrite(node: EventWrite, payload: (step: string) => unknown): EventWr
 
 /**
  * Makes a write skip schema validation. If the schema accepts the payload, the author still parses
- * it as the receivers do, and commits to that value.
+ * it, so that it continues with the same value as its receivers.
  */
 function unvalidated(node: EventWrite): EventWrite {
   const { event } = node;

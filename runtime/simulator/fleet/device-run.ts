@@ -62,15 +62,24 @@ export interface DeviceRunOptions {
   readonly protocol: Protocol<unknown, Participants, unknown, unknown>;
   /** The opened session, with its server and its devices' inputs. */
   readonly begun: Begun;
+  /** Simulates the threshold signatures of the account's devices. */
   readonly group: SimulatedGroup;
+  /** The options with which the device joins the session at each start. */
   readonly joining: Pick<RunOptions<unknown>, "actions" | "save" | "confirmWithin">;
+  /**
+   * On a client, tells its roles whether the server's events may be undelivered, in which case no
+   * wait times out.
+   */
   readonly backlog: Backlog | undefined;
+  /** Runs the roles' tasks, and lets virtual time wait for their real-time work. */
   readonly drive: typeof drive;
   readonly isOffline: (device: string) => boolean;
   readonly onFailure: HostSettings["onFailure"];
   /** Runs a call from the test once the simulation is idle, and waits until it is idle again. */
   readonly command: (work: () => boolean) => Promise<boolean>;
+  /** Called when the test begins to await this run, which may let virtual time advance. */
   readonly onChange: () => void;
+  /** Called when a step of this server stalls or stops being stalled. */
   readonly onStallChange: () => void;
   /**
    * Called when a client cancels after its roles have completed, in which case no record shows that
@@ -192,9 +201,11 @@ export class DeviceRun {
     host.group = group;
     this.#hadPrompt = false;
     const { id } = begun.session;
+    // An ended role can run its `undo` functions only if the session is joined again.
     host.settlement.onAwaitingUndo(
       () => void Promise.resolve().then(() => void (host.playing.has(id) || this.#play(host))),
     );
+    // If the roles ended in an earlier process, only settle their side effects.
     if (this.#rolesResult !== undefined) void host.settlement.settleIfOver(id);
     else if (rule.decider === "peers") this.#rolesResult = this.#missedAbort(host);
     void this.#conclude(host, this.#rolesResult ?? this.#play(host), off);
@@ -260,6 +271,7 @@ export class DeviceRun {
   #serverBacklog(): Backlog {
     const { id, time } = this.device;
     const lateness = new Lateness(time, [id], this.#whileStopped?.outages);
+    // Record an outage from the epoch at which the roles were due to act until now.
     lateness.begin(this.#whileStopped?.due)();
     return { isUnread: () => false, watch: () => () => undefined, lateness };
   }
@@ -277,6 +289,7 @@ export class DeviceRun {
     return Promise.reject(abortedError(aborts, { protocol, device: this.device.id }, []));
   }
 
+  /** Runs the device's roles on the host, and returns their result. */
   #play(host: SessionHost): Promise<unknown> {
     const { protocol, begun, joining } = this.#options;
     const { keys, time, keeper } = this.device;
@@ -300,6 +313,8 @@ export class DeviceRun {
     const state = ledger.state.session(session.id);
     // A role whose `save` has failed resumes at the next start.
     if (state !== undefined && isOverFor(host.options, state)) this.#rolesResult = played;
+    // Among peers, settle the side effects of aborted sessions, except those that other runs have
+    // opened.
     if (server === undefined)
       host.settlement.followAborts(
         (id, work) =>

@@ -29,6 +29,7 @@ import type { DeviceRunOptions, FleetRun } from "./device-run.ts";
 import { FleetMailbox } from "./mailbox.ts";
 import { Timekeeper } from "./timekeeper.ts";
 
+/** The options of `Fleet.start` without their type parameters. `../testing.ts` documents each. */
 export interface AnyStart {
   readonly participants: Participants;
   readonly params?: unknown;
@@ -71,11 +72,15 @@ export class FleetWorld {
   readonly #simulation = new Simulation(1);
   /**
    * Advances virtual time. That happens by itself only while the test awaits a run, and no prompt
-   * waits for the test's answer.
+   * waits for the test's answer. The prompt of a stopped device does not count once its session has
+   * aborted.
    */
   readonly #time: Timekeeper;
   readonly #runs: DeviceRun[] = [];
-  /** The mailbox of each ledger, by the ledger's name. */
+  /**
+   * The mailbox of each ledger, which stands in for the relay or server that delivers its events.
+   * The key is the ledger's name, which for a session's private ledger is the session id.
+   */
   readonly #mailboxes = new Map<string, FleetMailbox>();
   /** The server's device id for each session, by session id. */
   readonly #servers = new Map<string, string | undefined>();
@@ -116,6 +121,8 @@ export class FleetWorld {
       const devices = [...new Set(Object.values(participants).flat())].map((id) =>
         this.#simulation.device(id),
       );
+      // With an `actionTimeout` of 0, virtual time waits for no action, but still up to 2 seconds
+      // for other asynchronous work.
       const patience = patienceOf(actionTimeout === 0 ? 2 : actionTimeout);
       const drive = this.#time.driver(actionTimeout === 0 ? undefined : patience, patience);
       const begun = await this.#simulation.open(trial);
@@ -145,6 +152,7 @@ export class FleetWorld {
             ? withStalls(this.#backlogOf(id, session.id), serverRun, stallChanges)
             : undefined,
           onLeave: () => {
+            // The server learns that its only client has left, provided that they are connected.
             if (runs.length === 2 && !isOffline(id)) serverRun()?.loseClient();
           },
           joining: { actions, ...saving, ...present({ confirmWithin }) },
@@ -228,6 +236,7 @@ export class FleetWorld {
     );
   }
 
+  /** Delivers the pending events to the connected devices. Returns true if there were any. */
   #deliver(): boolean {
     const { epoch } = this.#simulation.scheduler;
     return [...this.#mailboxes]
@@ -246,6 +255,10 @@ export class FleetWorld {
   }
 }
 
+/**
+ * Converts a date to an epoch, which is one second of virtual time. Throws if it is invalid or
+ * before the epoch `now`.
+ */
 function epochAt(date: Date, now: number): number {
   const epoch = Math.ceil(date.getTime() / 1000);
   if (epoch >= now) return epoch;

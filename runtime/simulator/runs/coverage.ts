@@ -54,6 +54,7 @@ export function pathsOf(scripts: ScriptsByRole): readonly string[] {
   return [...new Set(Object.values(scripts).flatMap(pathsIn))];
 }
 
+/** Returns the paths of one choice or wait. */
 function pathsAt(node: ScriptNode): readonly string[] {
   if (isAwaitedChoice(node)) return [timeout(node.label)];
   if (node.instruction === "Branch")
@@ -64,6 +65,7 @@ function pathsAt(node: ScriptNode): readonly string[] {
 
 const timeout = (step: string): string => `Timeout at ${step}`;
 const win = (name: string, race: string): string => `winner ${name} of ${race}`;
+/** Names the path on which a role continues without an optional message or call. */
 const absence = (step: string): string => `absent at ${step}`;
 const branch = (name: string, choice: string): string => `branch ${name} of ${choice}`;
 
@@ -142,16 +144,22 @@ export class Coverage {
     const wait = this.#waits.get(key);
     this.#waits.delete(key);
     if (wait === undefined) return;
+    // A wait that ends with too few senders shows an absence. An abort at or after its deadline
+    // shows a timeout.
     if (notice.kind === "received" ? notice.from.length < wait.need : epoch >= wait.deadline)
       this.#add(notice.kind === "received" ? absence(step) : timeout(step), protocol);
   }
 
-  /** Records an optional call as absent if its callee aborted and the caller continued. */
+  /**
+   * Records an optional call as absent if its callee aborted and the caller continued. The callee's
+   * abort is kept in `#failed` until the caller's next notice shows whether it did.
+   */
   #followCalls(notice: Notice): void {
     if (notice.kind === "blamed") return;
     const key = `${notice.session} ${notice.device}`;
     for (const { label, reason } of this.#failed.get(key) ?? []) {
-      // The caller may continue directly with an `abort` step of its own.
+      // An abort of the caller normally means that it failed with its callee. But an `abort` step
+      // with another reason shows that it continued.
       if (notice.kind !== "aborted" || (notice.step === "abort" && notice.reason !== reason))
         this.#add(absence(label), notice.protocol);
     }
@@ -171,6 +179,7 @@ export class Coverage {
 
 const callShape = v.object({ parent: v.string(), label: v.string() });
 
+/** Returns the caller's session id and the call's label, if the event opened a nested call. */
 function callOpenedBy(
   opening: SignedEvent | undefined,
 ): v.InferOutput<typeof callShape> | undefined {

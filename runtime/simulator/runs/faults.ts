@@ -91,6 +91,7 @@ const faultImplementations: Readonly<Record<FaultKind, FaultImplementation>> = {
     words: ["starts corrupting payloads", "stops corrupting payloads"],
     begin: () => () => undefined,
   },
+  // Withholds the events of the step that the fault aims at.
   delay: {
     words: ["misses the events", "can receive the events"],
     begin: ({ network }, { devices, aim }, segments) =>
@@ -113,6 +114,7 @@ function cut(
 
 /** Manages the active and pending faults of one simulation. */
 export class Faults {
+  /** Numbers a stream's iterations across its nested sessions, so that a fault can aim at one. */
   readonly segments: Segments;
   readonly #world: Simulation;
   readonly #scenario: Scenario;
@@ -258,7 +260,10 @@ export class Faults {
     end();
   }
 
-  /** Schedules the start or end of a fault. The strategy orders it among the epoch's other work. */
+  /**
+   * Schedules the start or end of a fault. The scenario's scheduling strategy orders it among the
+   * epoch's other work.
+   */
   #planAt(epoch: number, { devices: [actor = ""] }: DeviceFault, run: () => void): void {
     this.#world.scheduler.plan({ kind: "fault", actor }, run, { epoch, isIdle: true });
   }
@@ -285,19 +290,19 @@ export function faultyWorld(
     ...options,
     network,
     notice: (notice) => {
-      all.segments.take(notice);
+      injector.segments.take(notice);
       options.notice?.(notice);
-      all.take(notice);
+      injector.take(notice);
     },
     disks: faults.some(({ kind }) => kind === "crash" || kind === "disk" || kind === "full"),
-    scriptOf: (script, { id }) => all.scriptOf(id, script),
+    scriptOf: (script, { id }) => injector.scriptOf(id, script),
   });
-  const all = new Faults(world, scenario, onFault);
+  const injector = new Faults(world, scenario, onFault);
   world.addAccountWithDevices(devices);
-  all.plan();
+  injector.plan();
   const heal = (): void => {
-    all.heal();
+    injector.heal();
     world.perfect();
   };
-  return { world, faults: all, heal };
+  return { world, faults: injector, heal };
 }

@@ -115,8 +115,9 @@ export const properties = Object.freeze({
     ];
     return secrets.flatMap(({ device, bytes }) => {
       const secret = toHex(bytes);
-      const written = toHex(new TextEncoder().encode(secret));
-      const found = texts.find(({ text }) => text.includes(secret) || text.includes(written));
+      // Also look for the secret as hexadecimal text inside an event's bytes.
+      const asHexText = toHex(new TextEncoder().encode(secret));
+      const found = texts.find(({ text }) => text.includes(secret) || text.includes(asHexText));
       return found === undefined ? [] : [`a secret of ${device} appears in ${found.place}`];
     });
   },
@@ -210,6 +211,7 @@ function agreedLabelsIn({ scripts }: Trial): ReadonlySet<string> {
   const nodes = Object.values(scripts).flatMap(({ steps }) => allNodes(steps));
   const waits = nodes.filter(isEventWait);
   const perDeviceLabels = new Set(waits.filter(mayDiffer).map(({ label }) => label));
+  // A computation with `given` is a step at `everyone`, which all roles run.
   const common = nodes.filter((node) => node.instruction === "Compute" && node.given !== undefined);
   const labels = [...waits, ...common].flatMap(({ label }) => label ?? []);
   return new Set(labels.filter((label) => !perDeviceLabels.has(label)));

@@ -45,7 +45,7 @@ export class QuorumWitness {
    * latest check.
    */
   readonly #acceptChecks = new Map<string, AcceptCheck>();
-  /** The event types of collects, by label and name. */
+  /** The event types of collects, by the collect's label and the type's name. */
   readonly #types = new Map<string, AnyEvent>();
 
   /** Wraps the scripts so that each call of a combining action is recorded. */
@@ -126,6 +126,7 @@ export class QuorumWitness {
   }
 }
 
+/** Returns the keys into `#acceptChecks`: first with the iteration, then without. */
 function acceptCheckKeys(
   collect: string,
   { session, turn }: Combination["context"],

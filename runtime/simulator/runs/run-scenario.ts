@@ -31,7 +31,10 @@ export interface Broken {
   readonly what: string;
 }
 
-/** @tier advanced */
+/**
+ * The outcome of one simulated run, with the data needed to replay it.
+ * @tier advanced
+ */
 export interface Report {
   /** The scenario that was run, with each `aim.step` resolved to a label. */
   readonly scenario: Scenario;
@@ -59,7 +62,10 @@ export interface Report {
   };
 }
 
-/** @tier advanced */
+/**
+ * Runs one scenario of a fixed trial.
+ * @tier advanced
+ */
 export type RunScenario = (scenario: Scenario) => Promise<Report>;
 
 /** Callbacks that observe a run while it is in progress. @tier advanced */
@@ -138,12 +144,12 @@ export async function runScenario(
   observer.segments = faults.segments;
   const roles = await world.start(observer.watch(trial), threshold);
   const healthyIds = healthyIn(scenario);
-  const core = roles.filter(({ place }) => healthyIds.includes(place.device));
-  await world.run(core, scenario.healed);
+  const healthyRoles = roles.filter(({ place }) => healthyIds.includes(place.device));
+  await world.run(healthyRoles, scenario.healed);
   if (scenario.awaitsFaults === true)
     await world.run(roles, Math.max(0, ...scenario.faults.map(({ at }) => at)));
   heal();
-  const stuck = await runUntilEndedOrStuck(world, core, faults);
+  const stuck = await runUntilEndedOrStuck(world, healthyRoles, faults);
   const { trace, blames, secrets, honest, replays } = observer;
   const ends = roles.flatMap(({ end }) => end ?? []);
   const healthy = world.devices.filter(({ id }) => healthyIds.includes(id));
@@ -161,8 +167,8 @@ export async function runScenario(
     events,
     quorums,
     replays,
-    // Skip finality with a Byzantine device, which can omit other roles' steps from the commit
-    // clocks that it forwards.
+    // Skip finality with a Byzantine device. It can omit other roles' steps from the vector clocks
+    // that it forwards, which say which steps a commit point makes final.
     revoked: byzantineIn(scenario).size === 0 ? observer.finality.violations(events) : [],
   };
   const { epoch: epochs, steps: happenings } = world.scheduler;
@@ -208,7 +214,7 @@ async function runUntilEndedOrStuck(
       kind === "EpochReached" ||
       (faults.hasHeld && end >= epoch - STUCK_AFTER && Number.isFinite(end));
     const stuck = waiting.filter((each) => !mayLastLong(each) && each.since + STUCK_AFTER <= epoch);
-    // A contract may give a person days. Such a deadline will end its own wait, and so those of
+    // A step's deadline may be days away. It will still end its own wait, and thereby those of
     // other roles.
     const withDeadline = waiting.filter(
       ({ since, epoch: end }) => end >= epoch - STUCK_AFTER && end - since <= MAX_WAIT,
@@ -228,7 +234,7 @@ async function runUntilEndedOrStuck(
 
 /**
  * Drops the waits for the end of an unbounded loop, which are not stuck while another role can
- * still end it.
+ * still end it. Their deadline is finite, but at least `UNTIL_CANCELLED`.
  */
 function withoutStreamWaits(waiting: readonly Waiter[]): readonly Waiter[] {
   const others = waiting.filter(({ epoch }) => epoch < UNTIL_CANCELLED || epoch === Infinity);

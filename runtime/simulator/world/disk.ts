@@ -6,13 +6,14 @@
 import { concatBytes } from "../../crypto/hash.ts";
 import type { Files } from "../../platform/files.ts";
 
+/** A file's contents, which several names may share. */
 interface Node {
   bytes: Uint8Array;
   /** The contents that are guaranteed to survive a power loss. */
   synced: Uint8Array;
   /**
-   * Set after a failed `sync`. The operating system may then drop the unwritten data, and let later
-   * syncs succeed.
+   * Set after a failed `sync`. Later syncs then succeed without making anything durable, as when an
+   * operating system has dropped the unwritten data.
    */
   forgetful?: boolean;
 }
@@ -38,6 +39,7 @@ export class SimulatedDisk implements Files {
   refusals = 0;
   /** Called when the disk loses power. */
   onLoss: () => void = () => undefined;
+  /** The current directory entries, by path. */
   #names = new Map<string, Node>();
   /**
    * The directory entries as of the last `syncFolder`. After a power loss, each name has its entry
@@ -93,6 +95,7 @@ export class SimulatedDisk implements Files {
     return new Map([...this.#names].map(([name, { bytes }]) => [name, bytes.slice()]));
   }
 
+  /** Replaces all files with these, as if they were synced, and releases all locks. */
   restore(files: ReadonlyMap<string, Uint8Array>): void {
     const nodes = [...files].map(([name, bytes]) => [name, { bytes, synced: bytes }] as const);
     this.#names = new Map(nodes);
