@@ -1,9 +1,10 @@
 /**
  * Verifiable secret sharing with public complaints, used by key generation and resharing. Each
- * member generates one encryption key per dealer and session, and the dealers publish encrypted
- * shares on the ledger. A member with an invalid share reveals its decryption key for that dealer,
- * which opens that one share and nothing else. Everyone can then tell whether the dealer or the
- * member cheated, and no honest party loses a secret.
+ * *dealer* splits a secret among the *members*, the devices that will hold the key.
+ * Each member generates one encryption key per dealer and session, and the dealers publish
+ * encrypted shares on the ledger. A member with an invalid share reveals its decryption key for
+ * that dealer, which opens that one share and nothing else. Everyone can then tell whether the
+ * dealer or the member cheated, and no honest party loses a secret.
  */
 import { ProtocolError, accepted, rejected } from "../dsl/index.ts";
 import type { Awaitable } from "../dsl/model/action.ts";
@@ -39,6 +40,7 @@ export interface Dealing {
   readonly shares: readonly Uint8Array[];
 }
 
+/** The schema of a list of encoded group elements, such as a dealing's commitments. */
 export const elements = list(bytes(32), { max: MAX_MEMBERS });
 
 export const sealedShares = list(bytes({ max: 1200 }), { max: MAX_MEMBERS });
@@ -63,6 +65,10 @@ export const complaints = list(record<Complaint>({ dealer: deviceId, key: bytes(
   max: MAX_MEMBERS,
 });
 
+/**
+ * The part of an action's context that dealing needs: this device's id, the session id, and secret
+ * randomness that is the same for the same arguments, even after a restart.
+ */
 interface OwnContext {
   readonly self: string;
   readonly session: string;
@@ -95,6 +101,7 @@ export function makesKeysFor(
 /** Each member's published encryption keys, in the dealers' order. */
 type PublishedKeys = Collected<{ readonly keys: readonly Uint8Array[] }>;
 
+/** A member, with the public key to which one dealer encrypts its share. */
 interface Receiver {
   readonly id: string;
   readonly key: Uint8Array;
@@ -183,7 +190,7 @@ export async function combineShares(
 ): Promise<MadeShare> {
   const { session, self: member, device } = context;
   const number = memberNumber(publicPackage, member);
-  const taken = dealt.map(async ({ author: dealer, payload }) => {
+  const openings = dealt.map(async ({ author: dealer, payload }) => {
     const key = secretFor(dealer, context);
     return {
       dealer,
@@ -191,7 +198,7 @@ export async function combineShares(
       part: await openShare(payload, number, key, { session, dealer, member }),
     };
   });
-  const all = await Promise.all(taken);
+  const all = await Promise.all(openings);
   const against = all.flatMap(({ dealer, key, part }) =>
     part === undefined ? [{ dealer, key }] : [],
   );
@@ -204,7 +211,10 @@ export async function combineShares(
   return { ...share, complaints: [] };
 }
 
-/** The public record of a session's dealings, from which any device can judge a complaint. */
+/**
+ * The public record of a session, from which any device can judge a complaint. `made` has the
+ * members' encryption keys, and `dealt` the dealers' dealings.
+ */
 interface Transcript {
   readonly session: string;
   readonly dealers: readonly string[];

@@ -1,8 +1,9 @@
 /**
- * Stores a device's shares of its account's threshold keys. Each resharing makes a new *package*
- * (the public description of one sharing), and the account's constitution names the package in use.
- * A new share is stored beside the old one until the constitution names its package. The old share
- * is then erased, so that old shares on discarded devices cannot add up to a threshold.
+ * Stores a device's shares of its account's threshold keys. A key's name is its `keyset`. Each
+ * resharing makes a new *package* (the public description of one sharing), and the account's
+ * constitution (membership configuration) names the package in use. A new share is stored beside
+ * the old one until the constitution names its package. The old share is then erased, so that old
+ * shares on discarded devices cannot add up to a threshold.
  */
 import { equalBytes, toHex } from "../runtime/crypto/hash.ts";
 import { ProtocolError } from "../dsl/index.ts";
@@ -41,7 +42,9 @@ export class KeptShares {
    */
   #account: KeyHistory | undefined;
 
-  /** @param secrets the device's `erasable` */
+  /**
+   * @param secrets the device's store for secrets that it must be able to erase, `device.erasable`
+   */
   constructor(secrets: ErasableSecrets) {
     this.#secrets = secrets;
   }
@@ -169,6 +172,7 @@ export class KeptShares {
     return { name: `returning-${toHex(hash)}`, token: encode(named.token) };
   }
 
+  /** Whether a marker that is still valid protects this share from being erased as superseded. */
   async #isRedealt(share: KeyShare): Promise<boolean> {
     const mark = this.#redealMarker(share);
     const stored = mark && (await this.#secrets.load(mark.name));

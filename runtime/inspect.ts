@@ -1,4 +1,7 @@
-/** Reads a ledger folder of any format, without changing it. */
+/**
+ * Reads a ledger folder without changing it. It reads every storage format, including format 0 of
+ * the earliest releases, which has its own loader.
+ */
 
 import { ProtocolError } from "../dsl/errors/errors.ts";
 import { fileError } from "../dsl/errors/file-error.ts";
@@ -75,7 +78,11 @@ export function readWith(folder: string, files: Files, access: LedgerAccess) {
   return format0 === undefined ? loadFolder(folder, files, access) : replayFormat0(format0);
 }
 
-/** Reads a folder of format 1 or later, and admits its events to a new in-memory ledger. */
+/**
+ * Reads a folder of format 1 or later, and admits its events to a new in-memory ledger. The
+ * caller's roster, if it is for the same account, overrides the one in the folder. `found` reports
+ * the events that were read, recovered and lost.
+ */
 function loadFolder(folder: string, files: Files, { keys, roster: saved }: LedgerAccess) {
   return withStorageError(folder, () => {
     const codec = new RecordCodec(keys);
@@ -125,8 +132,9 @@ function withStorageError<Value>(folder: string, read: () => Value): Value {
 }
 
 /**
- * Returns the device id and roster of a ledger folder. The device comes from the state file, or
- * else the first event file, and the roster from the newest event file.
+ * Returns the device id and roster of a ledger folder, from the headers (`origin`) of its event
+ * files. The device comes from the state file, or else the first event file. The roster comes from
+ * the newest event file, by `incarnation` (how often the ledger had been opened) and then `part`.
  */
 function readIdentity(folder: string, { state, events }: FolderContents) {
   const origins = events.flatMap(({ origin }) => origin ?? []);

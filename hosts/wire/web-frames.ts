@@ -2,7 +2,7 @@
  * The messages between a client and a server: one CBOR map per WebSocket message. The client sends
  * `hello`, or `resume` on a later connection, and gets a `welcome` or a `refusal`. In a *room* (a
  * session of several clients), a `roster` of the parties follows. Both sides then exchange
- * `events`.
+ * `events`. Version numbers below are earlier releases of this package, which a peer may still run.
  */
 import * as v from "valibot";
 import { SEALING_KEY_BYTES } from "../../runtime/crypto/hpke.ts";
@@ -26,11 +26,16 @@ export const REFUSAL_CODES = ["NotAdmitted", "Outdated", "InvalidInput", "Aborte
 export const MAX_ROOM_NAME = 256;
 
 /**
- * The schema of `have`, the number of the receiver's events that the sender has. In a room, the
- * server's events include those of all other parties.
+ * The schema of `have`, an acknowledgement: the number of events that the frame's sender has
+ * received from its peer. In a room, the server's events include those of all other parties.
  */
 const have = v.pipe(v.number(), v.safeInteger(), v.minValue(0));
+/** A party's public keys: `key` verifies its events, and `sealingKey` encrypts messages to it. */
 const keys = { key: binary(32), sealingKey: v.optional(binary(SEALING_KEY_BYTES)) };
+/**
+ * The schema of the random secret that a client sends in `hello`, and repeats in `resume` to
+ * identify its session.
+ */
 const token = binary(32);
 const id = v.pipe(v.string(), v.regex(DEVICE_ID));
 const names = v.array(v.string());
@@ -41,6 +46,7 @@ const frame = v.union([
     type: v.literal("events"),
     events: v.array(binary()),
     have,
+    // True if the sender has sent all its events, and will write no more.
     isDone: v.boolean(),
     /**
      * The position of this frame's first event among all that the sender has offered. Present once
@@ -78,6 +84,7 @@ const frame = v.union([
   v.object({
     type: v.literal("hello"),
     token,
+    // The digest of the client's version of the protocol.
     digest: v.string(),
     roles: names,
     credential: v.optional(v.string()),
@@ -127,6 +134,7 @@ const frame = v.union([
   }),
   v.object({
     type: v.literal("welcome"),
+    // The device id that the server has assigned to the client.
     client: id,
     have,
     /** True if the server has side effects: a step marked `once`, or a `save` callback. */
@@ -160,6 +168,7 @@ const frame = v.union([
      * A `ProtocolErrorReason`, perhaps of a newer release. Version 0.2 neither sends nor reads it.
      */
     reason: v.optional(v.string()),
+    // The error's description, followed in `todo` by advice on how to fix it.
     what: v.string(),
     todo: v.string(),
     /**

@@ -51,13 +51,16 @@ type DkdInvitation =
 interface SessionOptions {
   /** Cancels this derivation. */
   readonly signal?: AbortSignal;
-  /** Multiplies the session's deadlines, like `Starting.pace`. */
+  /** Multiplies the session's deadlines, for devices that are slow to answer. The default is 1. */
   readonly pace?: number;
 }
 
 /** A derivation session in which this device takes part. */
 interface JoinedSession {
-  /** The session's request, or `undefined` if the session ended before this device learned it. */
+  /**
+   * The request (application and context) that the session derives a key for, or `undefined` if the
+   * session ended before this device learned it.
+   */
   readonly purpose: Promise<DkdRequest | undefined>;
   readonly result: Promise<DerivedKey>;
 }
@@ -171,11 +174,11 @@ export class Deriver {
       agent.decline(invitation, "this device has no share of the key");
       throw this.#noShareError();
     }
-    const asked: DkdDevice["approve"] = (derivation, asking) => {
+    const approveAndRecord: DkdDevice["approve"] = (derivation, asking) => {
       onRequestKnown(derivation);
       return approve(derivation, asking);
     };
-    const inputs = { key: share, approve: asked };
+    const inputs = { key: share, approve: approveAndRecord };
     return agent.join(invitation, { inputs, ...this.#signalOption() }).result;
   }
 
@@ -184,6 +187,7 @@ export class Deriver {
     return signal === undefined ? {} : { signal };
   }
 
+  /** Offers a session to every pending `derive` call, and to later calls for as long as it runs. */
   #trackSession(joined: JoinedSession): void {
     for (const candidates of [this.#running, ...this.#candidates]) candidates.add(joined);
     const forget = (): void => void this.#running.delete(joined);

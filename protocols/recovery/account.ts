@@ -2,9 +2,10 @@
  * Reads the ledger for an account recovery. A recovery changes the membership without a vote, so
  * each participant computes the new *roster* (the membership that its ledger starts from) itself.
  * This file computes the rosters during and after a recovery, and derives from the account's other
- * attempts the *cooldown* (the time in which the owner's old devices can veto) and the number of
- * vetoes needed. The *sponsor* is the guardian that starts a recovery, and the *seekers* are the
- * new devices.
+ * attempts the *cooldown* (the time in which the old devices can veto) and the number of vetoes
+ * needed.
+ * The role `sponsor` is the guardian that starts a recovery, `seeker` the new devices, and `owner`
+ * the old devices.
  */
 import { ProtocolError } from "../../dsl/index.ts";
 import type { AccountRoster } from "../../runtime/account/authority.ts";
@@ -49,16 +50,18 @@ export function recoveringRoster(
  * @tier advanced
  */
 export function recoveredRoster(ledger: Ledger, recovery: AccountRecovery): AccountRoster {
-  const cards = recovery.add.map(({ device: id, signingKey }) => ({ id, signingKey }));
+  const newDevices = recovery.add.map(({ device: id, signingKey }) => ({ id, signingKey }));
   const roster = isRecovering(ledger, recovery)
     ? ledger.state.roster
-    : recoveringRoster(ledger, cards);
+    : recoveringRoster(ledger, newDevices);
   const add = recovery.add.map(({ device: id, signingKey, votingKey }) => {
     const known = ledger.state.member(id);
     if (known !== undefined && !equalBytes(known.signingKey, signingKey))
       throw rosterError(`${id} has different keys`);
     return { id, kind: "device" as const, signingKey, votingKey };
   });
+  // Take each removed device's last valid events from the recovery, not from this ledger, so that
+  // all participants compute the same roster.
   const last = new Map(recovery.remove.map((one) => [one.device, one.last]));
   const ends = (id: string): readonly string[] => last.get(id) ?? [];
   return changedByHand({ state: { roster }, ends }, { add, remove: [...last.keys()] });
@@ -126,8 +129,9 @@ export function otherAttempts(
         status === "Aborted" &&
         approved.length >= threshold &&
         abortedBy("owner").size > 0 &&
-        // Format 1 guardians treat every abort by an owner's device as a veto, and all guardians
-        // must compute the same terms.
+        // Guardians on an older release (data format 1) treat every abort by an old device as a
+        // veto. All guardians must compute the same cooldown and number of vetoes, so timeouts and
+        // withdrawals are excused only if all support format 2.
         !(supportsFormat(ledger, guardians, 2) && endedWithoutVeto(ledger, other)),
     };
   });

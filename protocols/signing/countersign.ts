@@ -1,9 +1,10 @@
 /**
- * Obtains the account's group signature for `"threshold"` events. The author asks the other devices
- * in a separate signing session. Each signs only an event that its own roles would accept, and only
- * one content per *slot* (author, session, step and iteration). So a single device can neither get
- * an invalid event signed nor equivocate. If only one receiver can validate the event, that
- * receiver is its *judge*, and the other signers wait for its verdict.
+ * Obtains the account's group signature for events that are declared with `"threshold"`
+ * authorization. The author asks the other devices in a separate signing session, which it
+ * coordinates. Each signs only an event that its own roles would accept, and only one content per
+ * *slot* (author, session, step and iteration). So a single device can neither get an invalid event
+ * signed nor equivocate. If only one receiver can validate the event, that receiver is its *judge*,
+ * and the other signers wait for its verdict.
  */
 import type { Awaitable } from "../../dsl/model/action.ts";
 import { ProtocolError, accepted, rejected } from "../../dsl/index.ts";
@@ -122,7 +123,9 @@ class Countersigner implements Group {
 
   /**
    * Obtains the group signature for an event from the participants of its session, since only they
-   * can validate it.
+   * can validate it. It first leaves out signers that failed recently, and asks all of them if that
+   * attempt fails.
+   * @returns the payload as `says`, and the signature as `group`
    */
   async sign(
     event: GroupEvent,
@@ -160,6 +163,10 @@ class Countersigner implements Group {
     }
   }
 
+  /**
+   * Runs one signing session with the devices `asked`. The judge is always invited, because the
+   * signers need its verdict.
+   */
   async #runSigningSession(
     { session, step, iteration, type, payload, author: coordinator }: GroupEvent,
     asked: readonly string[],
@@ -186,8 +193,8 @@ class Countersigner implements Group {
   }
 
   /**
-   * Returns the signature as soon as this device has written `Finalize`, without waiting for the
-   * signing session to end.
+   * Returns the signature as soon as this device has published it in the step `Finalize`, without
+   * waiting for the signing session to end.
    */
   async #signatureOf(run: SessionRun<FinalizeSignature>): Promise<Uint8Array> {
     const { ledger, device } = this.#agent;
@@ -271,19 +278,21 @@ class Countersigner implements Group {
     ownJudge?: string,
   ): Promise<Verdict> {
     const { device, time, ledger } = this.#agent;
-    const late = new AbortController();
-    const cancel = time.at(time.epoch() + DRAFT_WAIT_EPOCHS, () => late.abort());
+    const draftTimeout = new AbortController();
+    const cancel = time.at(time.epoch() + DRAFT_WAIT_EPOCHS, () => draftTimeout.abort());
     const verdict: DraftVerdict | undefined =
       event.author === device.id && ownJudge !== device.id
         ? accepted
-        : await this.#agent.foresee(event, anySignal([signal, late.signal]));
+        : await this.#agent.foresee(event, anySignal([signal, draftTimeout.signal]));
     cancel();
     if (verdict === undefined) return rejected("NotExpected", "no role of this device expects it");
     const { judge = ownJudge ?? device.id } = verdict;
     if (judge === device.id) return verdict;
-    const silent = new AbortController();
-    const stop = time.at(time.epoch() + JUDGE_WAIT_EPOCHS, () => silent.abort());
-    return endorsementBy(judge, signing, ledger, anySignal([signal, silent.signal])).finally(stop);
+    const judgeTimeout = new AbortController();
+    const stop = time.at(time.epoch() + JUDGE_WAIT_EPOCHS, () => judgeTimeout.abort());
+    return endorsementBy(judge, signing, ledger, anySignal([signal, judgeTimeout.signal])).finally(
+      stop,
+    );
   }
 
   /** Agrees to sign an event unless this device has agreed to other content for the same slot. */

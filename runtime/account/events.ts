@@ -16,6 +16,7 @@ import { MAX_LISTED_FORMER, type SuccessorPayload } from "./successor.ts";
 
 /** The longest lease of a lock, in epochs. */
 const MAX_LEASE = 2 ** 20;
+/** The most counter values that one reservation covers. */
 const MAX_RANGE = 2 ** 20;
 /** The maximum number of sessions that one snapshot closes. The next snapshot closes the rest. */
 export const MAX_CLOSED = 512;
@@ -24,6 +25,10 @@ const positive = v.pipe(count, v.minValue(1));
 const sessionId = v.pipe(v.string(), v.regex(SESSION_ID));
 const operation = v.pipe(v.string(), v.regex(/^[A-Za-z][A-Za-z0-9_-]{0,63}$/));
 const lease = v.pipe(positive, v.maxValue(MAX_LEASE));
+/**
+ * The schema of a proposed constitution. With `inherits`, it omits the former members that its
+ * predecessor already lists.
+ */
 const successor = v.strictObject({
   constitution: v.pipe(
     constitutionDocument,
@@ -57,8 +62,9 @@ interface AccountPayloads {
    */
   readonly BumpSessionEpoch: { readonly to: number };
   /**
-   * Records the hash of a device's presence ticket, a short-lived bearer token. The highest
-   * `serial` is its current one.
+   * Records the hash (`digest`) of a device's presence ticket, a short-lived bearer token. The
+   * device's ticket with the highest `serial` is its current one. It is valid before epoch
+   * `expires`, while `sessionEpoch` is the account's generation of tickets.
    */
   readonly CachePresenceTicket: {
     readonly serial: number;
@@ -81,6 +87,7 @@ interface AccountPayloads {
     readonly from: number;
     readonly lease: number;
   };
+  /** Ends the grant that has this fencing token, before its lease runs out. */
   readonly ReleaseOperationLock: { readonly operation: string; readonly token: number };
   /**
    * A vote to issue the value after `previous` of the counter whose id is `relationship`. `session`
@@ -102,8 +109,9 @@ interface AccountPayloads {
     readonly expires: number;
   };
   /**
-   * A vote for a state hash, and to close the sessions that finished before an epoch, so that their
-   * events may be dropped.
+   * A vote for a state hash, and to close the sessions that finished before the epoch `before`, so
+   * that their events may be dropped. In `closed`, `events` is the Merkle root of a session's
+   * events.
    */
   readonly CommitSnapshot: {
     readonly before: number;

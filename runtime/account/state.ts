@@ -2,7 +2,8 @@
  * The account's state, as a function of the set of admitted events, so replicas agree whatever the
  * order of arrival. It is maintained incrementally: an event updates only the part that it
  * concerns. A *fact* is the type and payload of an account event. A fact that needs votes takes
- * effect once its *ballot* (tally) has a quorum.
+ * effect once its *ballot* (tally) has a quorum. A *book* holds the facts or records of one lock,
+ * counter or session, and derives its state from them.
  */
 import { equalBytes } from "../crypto/hash.ts";
 import { getOrMake } from "../get-or-make.ts";
@@ -28,7 +29,8 @@ export interface PresenceTicket {
   /** Id of the device that issued the ticket. */
   readonly device: string;
   /**
-   * The account's session epoch when the ticket was issued. Revoking tickets increases that number.
+   * The account's generation of tickets when this one was issued. Revoking tickets increases that
+   * number.
    */
   readonly sessionEpoch: number;
   /** The hash of the ticket's bytes and its issuer. */
@@ -37,7 +39,7 @@ export interface PresenceTicket {
   readonly expires: number;
 }
 
-interface Maximum extends Ordered {
+interface TicketGeneration extends Ordered {
   readonly value: number;
 }
 
@@ -64,9 +66,13 @@ export interface AccountView {
   member(id: string): Member | undefined;
   /** Returns the device's latest presence ticket, unless it has expired or been revoked. */
   ticket(device: string): PresenceTicket | undefined;
+  /**
+   * Returns the latest grant of the lock with this name, or `undefined` if it was never granted.
+   */
   lock(operation: string): OperationLock | undefined;
   /** The fencing token of the operation's next grant. */
   nextToken(operation: string): number;
+  /** Returns the state of the shared counter with this id. An unused counter has the value 0. */
   counter(relationship: string): Counter;
   session(id: string): SessionState | undefined;
   /** Returns all sessions that have an opening record, sorted by id. */
@@ -99,7 +105,7 @@ export class AccountState implements AccountView {
   readonly authority: Authority;
   readonly #ballots: Ballots;
   readonly #clock = new EpochClock();
-  readonly #sessionEpochs = new OrderedFold<Maximum, number>(0, (_, { value }) => value);
+  readonly #sessionEpochs = new OrderedFold<TicketGeneration, number>(0, (_, { value }) => value);
   readonly #snapshots = new OrderedFold<
     Ordered & { readonly payload: AccountPayload<"CommitSnapshot"> },
     AccountPayload<"CommitSnapshot"> | undefined

@@ -31,8 +31,8 @@ export interface HeightKey {
 }
 
 /**
- * A device's stored voting secret. `seed` belongs to `height`, and the seeds of earlier heights are
- * erased.
+ * A device's stored voting secret. `from` is the first height of the whole key. `seed` belongs to
+ * `height`, the lowest that it can still sign for, and the seeds of earlier heights are erased.
  */
 export interface VotingSecret {
   readonly from: number;
@@ -71,25 +71,27 @@ export function votingKeyOf(secret: VotingSecret): VotingKey {
 }
 
 /**
- * Advances a voting secret to `height`, dropping the keys of earlier heights. The caller must
- * overwrite the stored secret with the result.
+ * Advances a voting secret to `height`, dropping the keys of earlier heights. Past the end of a
+ * full-size tree it moves to the next, at most `MAX_RENEWALS` times. The caller must overwrite the
+ * stored secret with the result.
  */
 export function forgetBelow(secret: VotingSecret, height: number): VotingSecret {
-  const last = firstHeightOf(secret) + HEIGHTS - 1;
+  const lastHeightOfTree = firstHeightOf(secret) + HEIGHTS - 1;
   const isRenewable =
     secret.keys.length === HEIGHTS * KEY_BYTES &&
-    secret.height <= last &&
-    last - secret.from < MAX_RENEWALS * HEIGHTS;
-  if (height > last && isRenewable) return forgetBelow(renewTree(secret, last), height);
+    secret.height <= lastHeightOfTree &&
+    lastHeightOfTree - secret.from < MAX_RENEWALS * HEIGHTS;
+  if (height > lastHeightOfTree && isRenewable)
+    return forgetBelow(renewTree(secret, lastHeightOfTree), height);
   let { seed } = secret;
   for (let at = secret.height; at < height; at += 1) seed = nextSeed(seed);
   return Object.freeze({ ...secret, seed, height: Math.max(height, secret.height) });
 }
 
 /** Generates and certifies the next tree of keys, and returns the secret for its first height. */
-function renewTree(secret: VotingSecret, last: number): VotingSecret {
-  const { seed } = forgetBelow(secret, last);
-  const next = makeVotingSecret(nextSeed(seed), last + 1);
+function renewTree(secret: VotingSecret, lastHeightOfTree: number): VotingSecret {
+  const { seed } = forgetBelow(secret, lastHeightOfTree);
+  const next = makeVotingSecret(nextSeed(seed), lastHeightOfTree + 1);
   const { root } = votingKeyOf(next);
   const renewals = joinBytes([
     secret.renewals ?? votingKeyOf(secret).root,
@@ -106,7 +108,10 @@ function certificatesOf({ renewals }: VotingSecret): readonly Uint8Array[] {
   return renewals === undefined ? [] : splitInto32Bytes(renewals).slice(1);
 }
 
-/** Returns the first height that the secret's current tree covers. */
+/**
+ * Returns the first height that the secret's current tree covers. Each certificate, of
+ * `CERTIFICATE` words, stands for one used-up tree.
+ */
 function firstHeightOf(secret: VotingSecret): number {
   return secret.from + (certificatesOf(secret).length / CERTIFICATE) * HEIGHTS;
 }

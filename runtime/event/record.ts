@@ -16,6 +16,9 @@ import type { Unparsed } from "../value/parse.ts";
 import { fromWire } from "../value/wire.ts";
 
 const text = v.pipe(v.string(), v.maxLength(200));
+/**
+ * The schema of an accusation: the device, the reason, and the hashes of the events that prove it.
+ */
 const blame = v.strictObject({ device: text, reason: text, evidence: v.array(text) });
 
 /** A role ran its script to the end. @tier advanced */
@@ -30,10 +33,7 @@ const originShape = v.strictObject({
   bytes: v.custom<Uint8Array<ArrayBuffer>>(isBytes, "not bytes"),
 });
 
-/**
- * The payload of a `SessionConfirmed` record. `result` is a commitment to the agreed values, and
- * `sealed` is that commitment encrypted to each participant.
- */
+/** The payload of a `SessionConfirmed` record: the role, and its {@link Commitment}. */
 const confirmedShape = v.strictObject({
   role: text,
   result: v.optional(v.pipe(v.custom<Uint8Array>(isBytes), v.length(32))),
@@ -41,8 +41,8 @@ const confirmedShape = v.strictObject({
 });
 
 /**
- * A role's commitment to the agreed values: public in `result`, or encrypted to each participant in
- * `sealed`.
+ * A role's commitment to the agreed values, those that every device of the session must have
+ * computed alike. It is public in `result`, or encrypted to each participant in `sealed`.
  */
 export interface Commitment {
   readonly result?: Uint8Array | undefined;
@@ -182,8 +182,8 @@ const STEP = Object.freeze({ kind: "step" } as const);
 const MALFORMED = Object.freeze({ kind: "malformed" } as const);
 
 /**
- * A parsed payload, or the reason why it is invalid. Without a `code`, the payload does not fit its
- * schema.
+ * A parsed payload, or the reason why it is invalid. The `code` is `NotSigned` if a required group
+ * signature is missing or invalid. Without a `code`, the payload does not fit its schema.
  */
 export type Validation = { readonly value: unknown } | (Unparsed & { readonly code?: "NotSigned" });
 

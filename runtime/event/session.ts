@@ -64,7 +64,7 @@ export interface Session {
 
 /**
  * Marks a session as a segment: a nested session that runs 64 iterations of a stream, an unbounded
- * loop. @internal
+ * loop. `loop` is the loop's label, and `index` the segment's position in the series. @internal
  */
 interface Segment {
   /** The id of the session in which the stream begins. */
@@ -122,8 +122,8 @@ export const MAX_PACE = 2 ** 20;
 
 const text = v.string();
 /**
- * A family's members must be distinct, or a step that counts them could wait for more devices than
- * exist.
+ * The schema of a family, the devices that play one role together. They must be distinct, or a step
+ * that counts them could wait for more devices than exist.
  */
 const family = v.pipe(
   v.array(text),
@@ -140,6 +140,11 @@ const commonFields = {
   cast: byName(v.lazy((players) => (typeof players === "string" ? text : family))),
   groupKey: v.optional(v.custom<Uint8Array<ArrayBuffer>>(isBytes, "not bytes")),
 };
+/**
+ * The schema of each kind of origin. A random `nonce` makes a top-level session's id unique. A
+ * nested session is identified by its `parent` session, and by the `label` and `iteration` of the
+ * call.
+ */
 const originShapes = Object.freeze({
   opened: v.strictObject({
     ...commonFields,

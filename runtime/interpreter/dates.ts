@@ -1,7 +1,11 @@
 /**
- * Evaluates the `until` dates of steps, as epochs (the runtime's unit of time). A step's own roles
- * compute its date exactly. A role that waits for a later step needs the latest value that the date
- * can have, so that it does not time out while the author is still waiting for that date.
+ * Evaluates the dates of steps. A step's `until` function returns a `Date` for its deadline or the
+ * end of its sleep, which this file converts to an epoch (the runtime's unit of time). Each `name`
+ * is a key of the script's `dates`: the step's label, followed by a space and a number if branches
+ * share that label.
+ * A step's own roles compute its date exactly (`dateAt`). A role that waits for a later step needs
+ * an upper bound (`latestDate`), so that it does not time out while the author is still waiting for
+ * that date.
  */
 import type { AnyAmount, DateDelay, Delay } from "../../dsl/model/amount.ts";
 import { isDate } from "../../dsl/support/built-ins.ts";
@@ -48,8 +52,9 @@ export function isInTime(epoch: number, date = Infinity): boolean {
 }
 
 /**
- * Evaluates a date for the monitor, which follows a role without knowing its values. Returns 0 if
- * the date reads any of them.
+ * Evaluates a date for the monitor, which checks another device's events against its script without
+ * knowing that device's values. Getters stand in for the values, and the result is 0 if `until`
+ * reads any of them or fails.
  */
 export function dateWithoutValues(name: string, scope: DateScope): number {
   const date = scope.script.dates?.[name];
@@ -61,9 +66,10 @@ export function dateWithoutValues(name: string, scope: DateScope): number {
 }
 
 /**
- * Returns the latest epoch that a date can be, as far as the role knows. A date that it cannot
- * compute counts as 0, which is past. If the role cannot count the iterations of the loop around
- * the date, this takes the maximum over all of them.
+ * Returns an upper bound on a date, over the current and the finished iterations of its loops. A
+ * date that the role cannot compute counts as 0, which is past. If the role does not know the
+ * current iteration of the loop around the date, the bound covers all iterations up to the loop's
+ * limit.
  */
 export function latestDate(name: string, scope: DateScope): number {
   const date = scope.script.dates?.[name];
@@ -81,6 +87,7 @@ export function latestDate(name: string, scope: DateScope): number {
       latest,
       evaluateDate(date, withinLoops(scope, loops), { turn: { get } }).epoch ?? 0,
     );
+    // `until` did not read the iteration number, so one evaluation stands for all iterations.
     if (reads === 0) break;
     if (count > MAX_ITERATIONS) return Infinity;
   }
@@ -93,6 +100,7 @@ export function latestDate(name: string, scope: DateScope): number {
  */
 export function afterDates(delay: Delay<AnyAmount> | undefined, scope: DateScope): number {
   const ends = datesIn(delay).map(({ date, earlier, plus }) => {
+    // `earlier` names a loop if the delay refers to the date of one of its finished iterations.
     const epoch = countsIterationsOf(scope.turns, earlier)
       ? (scope.earlierDates?.[date] ?? 0)
       : latestDate(date, scope);
@@ -108,9 +116,9 @@ export function datesIn(delay: Delay<AnyAmount> | undefined): readonly DateDelay
 }
 
 /**
- * Returns the new `earlierDates` for a role that moves to the iterations `turns`: it adds the dates
- * of the iterations that end. A role discards an iteration's values when the next begins, so it
- * could not compute those dates later.
+ * Returns the new `earlierDates` (each date's maximum over the finished iterations) for a role that
+ * moves to the iterations `turns`. A role discards an iteration's values when the next begins, so
+ * it could not compute those dates later.
  */
 export function rememberEndedDates(
   state: DateScope & Pick<InterpreterState, "latest">,
@@ -122,12 +130,18 @@ export function rememberEndedDates(
     turns.some(({ loop, turn }) => loop === old.loop && turn !== old.turn),
   );
   const scope = { ...state, turns: latest.turns };
-  const passed = Object.entries(script.dates)
+  const endedDates = Object.entries(script.dates)
     .filter(([, { loops = [] }]) => ended.some(({ loop }) => loops.includes(loop)))
     .map(([name]) => [name, latestDate(name, scope)] as const);
-  return passed.length === 0 ? earlierDates : { ...earlierDates, ...Object.fromEntries(passed) };
+  return endedDates.length === 0
+    ? earlierDates
+    : { ...earlierDates, ...Object.fromEntries(endedDates) };
 }
 
+/**
+ * Whether the role is inside `loop` and knows its iteration number, which requires taking part in
+ * every iteration.
+ */
 function countsIterationsOf(turns: readonly Turn[], loop: string | undefined): boolean {
   return turns.some((turn) => turn.loop === loop && turn.atMost !== undefined);
 }

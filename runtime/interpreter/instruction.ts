@@ -143,8 +143,8 @@ export interface Alternative {
 export type DatesByName = Readonly<Record<string, number>>;
 
 /**
- * The limits of a wait, in epochs. Dates are computed on demand, because the monitor follows a
- * script without the values that they read.
+ * The limits of a wait, in epochs. Dates are computed on demand, because the monitor, which checks
+ * other devices' events against their scripts, lacks the values that the dates read.
  * @tier advanced
  */
 export interface WaitTimes {
@@ -162,7 +162,7 @@ export interface WaitTimes {
   readonly notBefore?: () => number;
 }
 
-/** A wait's duration, which projection may have extended. */
+/** A wait's duration, which the generator may have extended. */
 interface Delayed extends WaitTimes {
   /** Set if `within` includes time for earlier steps that the author has to wait for. */
   readonly isDelayed?: true;
@@ -240,7 +240,7 @@ export type Instruction =
         | "receiver"
         | "params"
         | "inputs";
-      /** The function's answer is journalled, so it is not called again after a restart. */
+      /** Set if the function's result is stored, so that it is not called again after a restart. */
       readonly once?: true;
       readonly retry?: Retry;
       /**
@@ -250,7 +250,7 @@ export type Instruction =
       readonly commits?: true;
       /** Every device of the session must compute the same value. */
       readonly isAgreed?: true;
-      /** The value is the payload of this event. */
+      /** The event whose payload the value becomes, and whether that payload will be encrypted. */
       readonly writes?: {
         readonly event: AnyEvent;
         readonly iteration: number;
@@ -325,7 +325,11 @@ export type Instruction =
       readonly date?: () => number;
       readonly veto?: Veto;
     }
-  /** Runs a nested choreography to its end. */
+  /**
+   * Runs a nested choreography to its end. `roles` maps each role of the callee to the caller's
+   * role that plays it. With `onAbort: "absent"`, the caller continues without a result if the
+   * callee aborts.
+   */
   | {
       readonly kind: "RunSubProtocol";
       readonly label: string;
@@ -470,7 +474,10 @@ export type InstructionResult =
   | { readonly kind: "LedgerState"; readonly state: LedgerState }
   /** Answers `GetCurrentEpoch`. */
   | { readonly kind: "CurrentEpoch"; readonly epoch: number }
-  /** Answers `RunSubProtocol` with the callee's result. */
+  /**
+   * Answers `RunSubProtocol` with the callee's result. `isAbsent` is set if the caller continues
+   * without one.
+   */
   | { readonly kind: "SubProtocol"; readonly result: unknown; readonly isAbsent?: true }
   /** Answers `AwaitBranch` with the branch whose first event arrived. */
   | { readonly kind: "Chosen"; readonly branch: string }

@@ -223,6 +223,8 @@ function enterBranch(
   const isKnownBranch = typeof branch === "string" && Object.hasOwn(branches, branch);
   const body = isKnownBranch ? branches[branch] : undefined;
   if (isKnownBranch && body !== undefined) {
+    // For the deciding role, the decision counts as a step, and so may begin a loop's next
+    // iteration.
     if ((decide ?? only) !== undefined) moveTo(state, arrivalAt(state, branch));
     state.frames = enter(state.frames, body);
     return runToInstruction(state);
@@ -257,6 +259,8 @@ function continueWithMember(
     return issue(state, failed(state, { code: "ActionFailed", what, todo }));
   }
   const isToOwnFamily = node.instruction === "WriteToLedger" && node.addressed === true;
+  // A member that sends to its own family writes to all other members, unless `toOnly` has already
+  // selected a receiver.
   const others = isToOwnFamily && { receivers: names.filter((name) => name !== member) };
   state.selected = isReceiver
     ? { receivers: [member] }
@@ -264,7 +268,10 @@ function continueWithMember(
   return issueNext(state, node);
 }
 
-/** Issues the node's next instruction, or skips a node that has none for this device. */
+/**
+ * Issues the node's next instruction. A node that has none for this device is skipped, by applying
+ * `Acknowledged`, a result without a value.
+ */
 function issueNext(state: Draft, node: Parameters<typeof instructionOf>[0]): Step {
   const next = instructionOf(node, state);
   return next === undefined

@@ -1,7 +1,7 @@
 /**
  * Decides whether a running role can still reach a step. A server may store a person's answer
- * before the step that prompts for it, and uses this to tell whether that answer can still be
- * taken. The analysis is conservative: every branch counts as possible, and no loop as exhausted.
+ * before the step that prompts for it, and uses this to tell whether that answer can still be used.
+ * The analysis is conservative: every branch counts as possible, and no loop as exhausted.
  */
 import type { Script, ScriptBody, ScriptNode } from "../../dsl/projection/script.ts";
 import { isStep } from "../../dsl/projection/iterations.ts";
@@ -26,9 +26,10 @@ export interface Target {
 export type Place = Pick<InterpreterState, "script" | "frames" | "facts" | "turns" | "latest">;
 
 /**
- * Whether the role at `own` may still have to perform the target step. The role may not know yet
- * that another branch was taken. So the result is also false if a peer that cannot do without the
- * step's message can no longer reach its wait for that message.
+ * Whether the role at `own` may still have to perform the target step. That requires that the role
+ * can reach the step, and that no peer has ruled it out. A peer rules it out if its script requires
+ * the step's message but it can no longer reach that wait: another branch was then taken, which the
+ * role may not know yet.
  * @param peers the positions of the single-device roles on the same host
  */
 export function mayBeAsked(own: Position, peers: readonly Position[], target: Target): boolean {
@@ -127,6 +128,9 @@ function arrivedAt(place: Place, label: string): Place {
   return { ...place, ...arrivalAt(place, label) };
 }
 
+/**
+ * Returns the position that follows the current node in its own list, without entering the node.
+ */
 function placesPast(_: ScriptNode, place: Place): readonly Place[] {
   return [{ ...place, frames: advance(place.frames) }];
 }

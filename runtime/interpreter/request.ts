@@ -1,9 +1,10 @@
 /**
  * Translates a script node into the instruction that the interpreter issues when a role reaches it.
- * A family is a role played by several devices. A node's `only` function selects the one member
+ * A *family* is a role played by several devices. A node's `only` function selects the one member
  * that writes, `toOnly` selects the one that receives, and `toEach` names a family whose members
- * each get their own event. A collect waits for a family's events, and a pin is a broadcast that
- * fixes which of them count.
+ * each get their own event. A *collect* waits for events from a family's members, and its *quorum*
+ * is the number that it needs. Devices may see different events there, so a later broadcast, a
+ * *pin*, can fix which of them count.
  */
 import { ProtocolError } from "../../dsl/errors/errors.ts";
 import type { ProtocolErrorInit } from "../../dsl/errors/errors.ts";
@@ -39,7 +40,7 @@ type IssuingNode = Exclude<ScriptNode, { readonly instruction: "Loop" | "Again" 
 type WaitNode = Extract<ScriptNode, { readonly instruction: "AwaitEvent" | "AwaitThreshold" }>;
 type Check = Extract<ScriptNode, { readonly instruction: "CheckForEvent" }>;
 type Branch = Extract<ScriptNode, { readonly instruction: "Branch" }>;
-type Absence = Pick<
+type WaitFlags = Pick<
   Extract<Instruction, { readonly kind: "AwaitEvent" }>,
   "onTimeout" | "isDelayed"
 >;
@@ -147,6 +148,8 @@ function singleAuthorInstruction(
   const isWriter = isWrite && (writer === undefined || writer === session.self);
   if (isWriter && (sent < writesAt(node, state) || writer === undefined))
     return payloadFor(node, state);
+  // This device has nothing more to write. A write node has `within` only if the writer's own
+  // family waits for the event too.
   if (node.within === undefined || !isReceiver) return undefined;
   const wait = asWait(node, from);
   return {
@@ -181,10 +184,10 @@ export function writesAt({ toEach }: EventWrite, state: InterpreterState): numbe
 }
 
 /**
- * Returns the fields of a wait instruction that say whether the wait is optional, and whether
- * projection has extended it.
+ * Returns the flags of a wait instruction: `onTimeout` if the wait is optional, and `isDelayed` if
+ * the generator has added time for steps that the author must wait for first.
  */
-function waitFlags({ onTimeout, delay }: WaitNode): Absence | undefined {
+function waitFlags({ onTimeout, delay }: WaitNode): WaitFlags | undefined {
   if (delay === undefined) return onTimeout && { onTimeout };
   return { isDelayed: true, ...(onTimeout && { onTimeout }) };
 }
@@ -218,10 +221,13 @@ function errorPlace({ script, frames }: InterpreterState, step = nodeOf(frames)?
 }
 
 /**
- * Builds a `Compute` instruction. A role's own action gets all of the role's values. A shared
- * computation, which several devices must repeat alike, gets only those listed in `given`.
- * `combines` names a collect of which the action gets exactly a quorum. `unblinds` marks a shared
- * computation that also needs the device's private data.
+ * Builds a `Compute` instruction from the node's options:
+ * - Without `given`, the action is the role's own, and gets all of the role's values.
+ * - With `given`, several devices must compute the same result, so the action gets only the listed
+ *   values.
+ * - `combines` names a collect, of which the action also gets exactly a quorum of contributions.
+ * - `unblinds` lets a shared action read the device's private inputs, to remove a blinding factor
+ *   that cancels out of the result.
  */
 function compute(
   purpose: Extract<Instruction, { readonly kind: "Compute" }>["purpose"],
@@ -282,8 +288,8 @@ function firstQuorum(label: string, { facts, performed }: InterpreterState): unk
 }
 
 /**
- * Describes the collect that a pin refers to, in the iteration in which this role last waited for
- * it.
+ * Describes the collect with this label for a pin, in the iteration in which this role last waited
+ * for it. Returns `undefined` without a label, or if the script has no such collect.
  */
 export function pinnableAt(
   label: string | undefined,
@@ -297,6 +303,8 @@ export function pinnableAt(
   const wanted = wantedBy(node, state);
   const collect = { ...wanted, iteration: wanted.iteration - 1 };
   const needed = neededBy(state.performed, node.label);
+  // An optional collect may end with any number of events, so a small pin is no violation. The pin
+  // must still reach the quorum in order to count, unless the collect asked for "all".
   const atLeast = node.onTimeout === undefined ? needed : 0;
   return { collect, atLeast, quorum: node.atLeast === "all" ? atLeast : needed };
 }
@@ -345,8 +353,10 @@ function payloadFor(
 /**
  * Describes the current write if its step can end without it, because the write is optional or a
  * quorum of other members is enough. Otherwise returns `undefined`.
+ * @param ledgerStep the `step` field of the event: its label, extended by the receiver if each gets
+ * its own event
  */
-function openStepAt(state: InterpreterState, slot: string): OpenStep | undefined {
+function openStepAt(state: InterpreterState, ledgerStep: string): OpenStep | undefined {
   const node = nodeOf(state.frames);
   const wait = collectAfter(state);
   const times = wait ?? optionalDeadline(node, state);
@@ -355,13 +365,14 @@ function openStepAt(state: InterpreterState, slot: string): OpenStep | undefined
   const { label } = node;
   const frames = [...state.outer, ...state.frames];
   return {
-    step: slot,
+    step: ledgerStep,
     iteration: iterationOf(performed, "write", label),
     within: times.within,
     ...present({ wait, date: times.date, notBefore: times.notBefore }),
     // Computed lazily, because only a restarted device needs it.
     get later() {
       const parallelNodes = parallelBlocks(frames);
+      // The labels that the parallel blocks write.
       const once = writesIn(parallelNodes);
       const loopedWrites = writesIn(allNodes(parallelNodes).filter(isLoop));
       return [...writesIn(reachable(frames, []))].flatMap((step) => {
@@ -416,7 +427,8 @@ function parallelBlocks(frames: Frames): ScriptBody {
 
 /**
  * Returns the collect that the current write contributes to, if that collect can end without this
- * device.
+ * device. Returns `undefined` if each receiver gets separate events, because this device's wait
+ * then does not cover the events that it writes.
  */
 function collectAfter(state: InterpreterState): OpenStep["wait"] {
   const { frames, session } = state;

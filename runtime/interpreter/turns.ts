@@ -1,8 +1,9 @@
 /**
- * Tracks a role's current iteration (`Turn`) of each loop. Projection may reshape a loop, so
- * iterations are inferred from the steps that the role performs. Each entry of a script's
- * `recursions` describes a loop as written: its `steps`, those that can begin an iteration
- * (`begins`), and those that can end one (`ends`).
+ * Tracks a role's current iteration (`Turn`) of each loop. The loops in a role's generated script
+ * may differ in shape from those in the choreography, so iterations are inferred from the steps
+ * that the role performs. Each entry of a script's `recursions` describes a loop of the
+ * choreography: its `steps`, those that can begin an iteration (`begins`), and those that can end
+ * one (`ends`).
  */
 import type { AnyAmount } from "../../dsl/model/amount.ts";
 import type { Recursion, Script, ScriptNode } from "../../dsl/projection/script.ts";
@@ -35,13 +36,14 @@ export function arrivalAt(
   step: string,
 ): Arrival {
   const { script, latest, facts } = state;
+  // The label of the role's previous step inside a loop.
   const last = latest?.step;
   const turns = latest?.turns ?? none;
   const loops = enclosingLoops(script, step);
   if (loops.length === 0) return { facts, turns: none, latest };
-  let known = facts;
+  let keptFacts = facts;
   let hasOuterLoopAdvanced = false;
-  const now = loops.map(({ recursion, steps, ends, isBeginning }): Turn => {
+  const currentTurns = loops.map(({ recursion, steps, ends, isBeginning }): Turn => {
     const before = turns.find(({ loop }) => loop === recursion.label);
     if (hasOuterLoopAdvanced || last === undefined || !steps.has(last) || before === undefined)
       return describeIteration(recursion, 0, {});
@@ -49,10 +51,10 @@ export function arrivalAt(
     // A new iteration begins, so inner loops restart and the previous iteration's values are
     // dropped.
     hasOuterLoopAdvanced = true;
-    if (jumpBackLabel(recursion) === undefined) known = withoutLabels(known, steps);
+    if (jumpBackLabel(recursion) === undefined) keptFacts = withoutLabels(keptFacts, steps);
     return describeIteration(recursion, before.turn + 1, facts);
   });
-  return { facts: known, turns: now, latest: { step, turns: now } };
+  return { facts: keptFacts, turns: currentTurns, latest: { step, turns: currentTurns } };
 }
 
 /**

@@ -23,7 +23,10 @@ export interface Quorum {
 export interface Tally {
   /** Authors whose event was accepted. */
   readonly counted: number;
-  /** Authors whose event does not count, but who are not blamed. */
+  /**
+   * Authors whose event arrived but was ignored without blame, for example because `accept`
+   * returned `uncounted`.
+   */
   readonly declined: number;
   /** Authors that were blamed, or that aborted without writing the step. */
   readonly absent: number;
@@ -45,6 +48,7 @@ export function authorsOf(
   return only === undefined ? membersOf(participants, from) : [only];
 }
 
+/** Returns the authors that a wait reads, how many of them it needs, and whether it is optional. */
 export function quorumOf(wait: EventsWait, participants: Participants): Quorum {
   return {
     authors: authorsOf(wait.wanted, participants),
@@ -55,7 +59,8 @@ export function quorumOf(wait: EventsWait, participants: Participants): Quorum {
 
 /**
  * Returns the conditions that end a wait before its deadline and below its quorum. Any one of them
- * is enough.
+ * is enough. Normally there is one: so many authors are declined or absent that the rest cannot
+ * make a quorum.
  */
 export function shortfallsOf({
   authors: { length },
@@ -98,8 +103,9 @@ export function dependsOnTiming({ authors, need, isOptional }: Quorum): boolean 
 }
 
 /**
- * Whether, by the script alone, the step can end without some member of its role. That includes a
- * step with `only`, in which just one member writes.
+ * Whether the step can end without an event from every device of its author role, judging by the
+ * script alone. That holds for a wait for a quorum, an optional wait, and a step with `only`, in
+ * which just one member writes.
  */
 export function isPartial(wait: EventWait): boolean {
   const isQuorum = wait.instruction === "AwaitThreshold" && wait.atLeast !== "all";

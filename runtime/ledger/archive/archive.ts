@@ -1,7 +1,7 @@
 /**
- * The archive: finished events that were moved out of memory into segments, which are immutable
- * files of about 1,024 events. Only their index stays in memory. `SegmentStore` reads and writes
- * the files.
+ * The archive: events that the account's state does not need any more, moved out of memory into
+ * *segments*, which are immutable files of about 1,024 events. Only their index stays in memory.
+ * `SegmentStore` reads and writes the files.
  */
 import { boundedCache } from "../../bounded-cache.ts";
 import { fromHex } from "../../crypto/hash.ts";
@@ -34,7 +34,10 @@ interface StepRange {
   readonly type: string;
   first: number;
   last: number;
-  /** The last iteration with a quorum of votes, or 0. */
+  /**
+   * The last iteration with a quorum of votes, or 0. The segment returns to memory if a lock or
+   * counter comes to depend on that iteration again.
+   */
   decided: number;
 }
 
@@ -42,12 +45,18 @@ interface StepRange {
 export interface Segment {
   readonly id: number;
   readonly bytes: number;
-  /** The epoch of the segment's oldest group of events that can expire. */
+  /**
+   * The lowest `epoch` of the segment's units (groups of events that are archived together), by
+   * which a search for old events to delete can skip the segment.
+   */
   readonly oldest: number;
   readonly steps: readonly StepRange[];
 }
 
-/** The size of an index row: a key, a segment id and a byte range. */
+/**
+ * The size of an index row: a key, then the segment id, start offset and end offset as 32-bit
+ * integers.
+ */
 const ROW_BYTES = KEY_BYTES + 12;
 const SEGMENT_EVENTS = 1024;
 const CACHED_SESSIONS = 32;
@@ -108,8 +117,8 @@ export class Archive {
   }
 
   /**
-   * Removes a segment from the index, and returns its events. Its file stays until the next
-   * checkpoint.
+   * Removes a segment from the index, and returns its events. Its file stays until the index is
+   * next saved, in a checkpoint.
    */
   take(segment: Segment): readonly SignedEvent[] {
     if (!this.segments.delete(segment.id)) return [];
@@ -141,6 +150,7 @@ export class Archive {
     return { segment, sessions, events: all.map(({ hash }, at) => row(hash, at, at + 1)) };
   }
 
+  /** Reads the events that an index entry (segment id, start and end offset) points to. */
   #readAt(place: Uint8Array | undefined): readonly SignedEvent[] {
     if (place === undefined) return [];
     const view = viewOf(place);
@@ -170,6 +180,7 @@ function packIntoSegments(units: readonly EventUnit[]): readonly EventUnit[][] {
   return batches;
 }
 
+/** Summarises the account events of a segment, with one range per step and type. */
 function stepRanges(units: readonly EventUnit[]): readonly StepRange[] {
   const ranges = new Map<string, StepRange>();
   for (const { events, hasQuorum } of units.filter(({ session }) => session === undefined)) {

@@ -3,6 +3,8 @@
  * the account's state does not depend on it: the rest still gives the same members, locks,
  * counters, epochs, nonces and latest event of each author. Membership events and notes (records
  * outside any protocol session) are never finished.
+ * Archived events can still be read. They *expire*, that is, are deleted, only once a quorum votes
+ * for an *expiry list*, an event that names them. Applied lists and their votes never expire.
  */
 import { RESERVATIONS_KEPT } from "../../account/counters.ts";
 import { isPayloadOf } from "../../account/events.ts";
@@ -23,7 +25,10 @@ export interface EventUnit {
   /** The id of the unit's session. Absent for account events. */
   readonly session?: string;
   readonly events: readonly SignedEvent[];
-  /** The epoch of the unit's newest event; `MAX_COUNT` if it must never expire. */
+  /**
+   * The epoch from which the unit's age counts: that of its newest event, or `MAX_COUNT` if it must
+   * never expire.
+   */
   readonly epoch: number;
   /** Whether the unit holds a quorum of votes under one constitution. */
   readonly hasQuorum?: boolean;
@@ -51,8 +56,8 @@ export interface Replica {
   /** Whether the event's predecessor and, in a session, its parents have arrived. */
   readonly isLinked: (event: SignedEvent) => boolean;
   /**
-   * Whether `id` is the id of a session that was deleted by age, or the hash of an applied expiry
-   * list (an event that names events to delete).
+   * Whether `id` is the id of a session that has expired, or the hash of an expiry list that has
+   * been applied.
    */
   readonly isExpired: (id: string) => boolean;
 }
@@ -70,10 +75,10 @@ const COUNTER = "Counter.";
 
 /** Returns the groups of events that can leave memory, oldest first. */
 export function finishedUnits(replica: Replica, policy: KeepPolicy): readonly EventUnit[] {
-  const pinned = hashesToKeep(replica);
+  const kept = hashesToKeep(replica);
   return [...sessionUnits(replica, policy), ...accountUnits(replica, policy)]
     .filter(({ events }) =>
-      events.every((event) => !pinned.has(event.hash) && replica.isLinked(event)),
+      events.every((event) => !kept.has(event.hash) && replica.isLinked(event)),
     )
     .sort((a, b) => a.epoch - b.epoch);
 }
@@ -127,8 +132,8 @@ function hashesToKeep({ events, ends }: Replica): ReadonlySet<string> {
 }
 
 /**
- * Returns the sessions that have ended, and whose callers have too. Sessions that a snapshot has
- * closed are left to compaction.
+ * Returns one unit for each session that has ended, and whose callers have too. It skips the
+ * sessions that a snapshot has closed, because compaction drops their events instead.
  */
 function sessionUnits(
   { state, events: all, isExpired }: Replica,
@@ -139,6 +144,7 @@ function sessionUnits(
     ({ session }) => session,
   );
   const isFinished = (id: string | undefined): boolean => {
+    // A caller is no obstacle if there is none, or if it has already left memory or expired.
     if (id === undefined || !sessions.has(id) || isExpired(id)) return true;
     const session = state.session(id);
     if (session === undefined || keepsSession(session)) return false;
@@ -147,24 +153,27 @@ function sessionUnits(
       .map(readRecord);
     const opened = records.find((record) => record.kind === "opened");
     const isCallerFinished = (): boolean => isFinished(opened && callerOf(opened.origin));
-    // An unbounded loop runs as a series of nested sessions, called segments. One that has
-    // continued into the next is finished even while its caller runs, because a restart resumes in
-    // the last segment.
+    // An unbounded loop runs as a series of nested sessions (`segment`, unrelated to the archive's
+    // segment files). One that has continued into the next is finished even while its caller runs,
+    // because a restart resumes in the last.
     const hasContinued =
       isOver(session) && sessions.get(id)?.some(({ type }) => type === CONTINUED) === true;
     if (opened?.session.segment !== undefined) return hasContinued || isCallerFinished();
     return isOver(session) && isCallerFinished();
   };
   return [...sessions].flatMap(([session, events]) => {
+    // A session id that is not a hash is reserved for notes.
     if (!EVENT_HASH.test(session) || state.closedRoot(session) !== undefined) return [];
-    const expiryLists = events.filter(({ hash }) => isExpired(hash)).length;
-    if (expiryLists < events.length && !isFinished(session)) return [];
-    return [{ session, events, epoch: expiryLists > 0 ? MAX_COUNT : newestEpoch(events) }];
+    const appliedLists = events.filter(({ hash }) => isExpired(hash)).length;
+    // A session that holds only applied expiry lists does not have to end first.
+    if (appliedLists < events.length && !isFinished(session)) return [];
+    return [{ session, events, epoch: appliedLists > 0 ? MAX_COUNT : newestEpoch(events) }];
   });
 }
 
 /**
- * Returns the groups of account events that have lapsed, and no longer determine a lock or counter.
+ * Returns the units of account events that have lapsed, and no longer determine a lock or counter.
+ * A `CommitSnapshot` unit holds a vote for an expiry list, and so never expires.
  */
 function accountUnits(replica: Replica, policy: KeepPolicy): readonly EventUnit[] {
   const { state } = replica;
@@ -193,8 +202,10 @@ function accountUnits(replica: Replica, policy: KeepPolicy): readonly EventUnit[
 }
 
 /**
- * Whether an account event has lapsed: for example, a grant was released or ran out, or a sealing
- * key is no longer kept.
+ * Whether an account event is past its use. A grant must be released or have run out, a ticket must
+ * have run out, a sealing key must no longer be kept, and a snapshot vote must be for an applied
+ * expiry list. Lock releases and counter votes always qualify, and other types never do.
+ * @param unit the events that would leave memory with this one
  */
 function hasLapsed(
   event: SignedEvent,
@@ -223,6 +234,9 @@ function hasLapsed(
   }
 }
 
+/**
+ * Whether the event is an account event, such as a lock vote, and not part of a protocol session.
+ */
 function isOfAccount({ session, account }: SignedEvent): boolean {
   return session === account;
 }
