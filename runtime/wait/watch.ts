@@ -34,9 +34,9 @@ export interface WaitScope {
 
 /**
  * The description of one wait: its check, its deadline, and how observers see it. `Answer` is the
- * wait's result if the check succeeds, and `TimedOut` its result at the deadline.
+ * wait's result if the check succeeds, and `Late` its result at the deadline.
  */
-export interface Watch<Answer, TimedOut> extends WaitScope {
+export interface Watch<Answer, Late> extends WaitScope {
   /**
    * Runs before each check, to decide which of the newly arrived events count. It may pause, for
    * example for an asynchronous schema.
@@ -55,7 +55,7 @@ export interface Watch<Answer, TimedOut> extends WaitScope {
    */
   readonly awaited?: Awaited | undefined;
   /** Returns the wait's result if it times out. */
-  readonly atDeadline: () => TimedOut;
+  readonly atDeadline: () => Late;
   /**
    * Orders the deadline's timer within its epoch. Defaults to `"deadline"`, which runs after
    * ordinary work.
@@ -95,9 +95,7 @@ export interface Watch<Answer, TimedOut> extends WaitScope {
  * server, a wait with a deadline also registers with `Lateness`, which detects an outage by an
  * overdue timer.
  */
-export function* waitFor<Answer, TimedOut>(
-  watch: Watch<Answer, TimedOut>,
-): Task<Answer | TimedOut> {
+export function* waitFor<Answer, Late>(watch: Watch<Answer, Late>): Task<Answer | Late> {
   const { time, deadline, judge, check, atDeadline, onWaiting, order, isBusy } = watch;
   const lateness = deadline === Infinity ? undefined : watch.backlog?.lateness;
   let removeTimer: (() => void) | undefined;
@@ -128,13 +126,8 @@ export function* waitFor<Answer, TimedOut>(
     };
     const isTimed = deadline !== Infinity && !isTimeoutHeld;
     if (isTimed)
-      removeTimer ??= lateness?.addTimer(
-        () => extendedDeadline(watch),
-        latenessOf(watch) && watch.awaited,
-      );
-    const cancel = isTimed
-      ? time.at(extendedDeadline(watch), wakeUp, order ?? "deadline")
-      : () => undefined;
+      removeTimer ??= lateness?.addTimer(() => endOf(watch), latenessOf(watch) && watch.awaited);
+    const cancel = isTimed ? time.at(endOf(watch), wakeUp, order ?? "deadline") : () => undefined;
     disarm = () => {
       wakeUp = () => undefined;
       cancel();
@@ -150,8 +143,7 @@ export function* waitFor<Answer, TimedOut>(
       if (changes !== seen) continue;
       if (isDue(watch)) return atDeadline();
       if (changes !== seen) continue;
-      // A wait whose timeout is held back sets no timer, because the backlog wakes it when that
-      // ends.
+      // A held-back timeout needs no timer, because the backlog wakes the wait on its release.
       isTimeoutHeld = watch.backlog?.isStalled?.() === true || (isPast(watch) && isHeldBack(watch));
       const stalled = stalledTime(watch.backlog?.stallPeriods?.() ?? []);
       const shouldReport = mustNotify || stalled !== reportedStallTime;
@@ -189,14 +181,14 @@ export function isDue(watch: Timing): boolean {
 function isPast(watch: Timing): boolean {
   if (watch.deadline === Infinity) return false;
   const now = nowOf(watch.time);
-  return now >= watch.deadline && now >= extendedDeadline(watch);
+  return now >= watch.deadline && now >= endOf(watch);
 }
 
 /**
  * Returns the deadline, extended by stalls and by the server's outages. A calendar date for a
  * person's answer is not extended.
  */
-export function extendedDeadline(timing: Omit<Timing, "time">): number {
+export function endOf(timing: Omit<Timing, "time">): number {
   const { deadline, awaited, backlog } = timing;
   if (awaited === undefined) return deadline;
   if (awaited.isDated && backlog?.lateness?.hasPromptFor(awaited) === true) return deadline;
@@ -224,7 +216,7 @@ type Timing = Pick<Watch<unknown, unknown>, "time" | "deadline" | "awaited" | "b
 function isHeldBack(watch: Timing): boolean {
   const { backlog } = watch;
   if (backlog?.isStalled?.() === true) return true;
-  return backlog?.isUnread() === true || backlog?.holds?.(extendedDeadline(watch)) === true;
+  return backlog?.isUnread() === true || backlog?.holds?.(endOf(watch)) === true;
 }
 
 function subscribe(
@@ -244,7 +236,7 @@ function subscribe(
 function conditionOf(watch: Watch<unknown, unknown>, since: number): WakeCondition {
   const { kind, place, need, missing, have = () => 0 } = watch;
   const { step = "" } = place;
-  const epoch = Math.floor(extendedDeadline(watch));
+  const epoch = Math.floor(endOf(watch));
   const condition = { kind, step, epoch, from: missing(), have: have(), need, since };
   return watch.isExternal ? { ...condition, isExternal: true } : condition;
 }

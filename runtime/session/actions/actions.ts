@@ -43,7 +43,7 @@ import { restore, snapshotOf } from "../../value/snapshot.ts";
 import { mayVary } from "../../value/varying.ts";
 import type { SessionWait } from "../../wait/aborts.ts";
 import { awaitUserFunction } from "../../wait/user-function.ts";
-import { extendedDeadline } from "../../wait/watch.ts";
+import { endOf } from "../../wait/watch.ts";
 import type { Watch } from "../../wait/watch.ts";
 import { SKIPPED } from "../journal/answers.ts";
 import { replayOf } from "../journal/replay.ts";
@@ -533,7 +533,7 @@ export class Actions {
     if (state === undefined || this.#mayHavePassed(step, call) || nextDate(state) === undefined)
       return false;
     const watch = this.#unneededWatch(pending);
-    if (nowOf(watch.time) < extendedDeadline(watch)) return false;
+    if (nowOf(watch.time) < endOf(watch)) return false;
     const end = watch.atDeadline();
     if (end instanceof ProtocolError) throw end;
     return true;

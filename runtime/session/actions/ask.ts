@@ -16,7 +16,7 @@ import { mutableCopy } from "../../value/plain.ts";
 import { fire } from "../../wait/fire.ts";
 import type { Awaited } from "../../wait/lateness.ts";
 import { stalledTime } from "../../wait/stall-periods.ts";
-import { extendedDeadline, isDue, waitFor } from "../../wait/watch.ts";
+import { endOf, isDue, waitFor } from "../../wait/watch.ts";
 import type { Progress } from "../observe/progress.ts";
 import { blockAt, placeOf } from "../role/role-env.ts";
 import type { Question } from "./asking.ts";
@@ -75,8 +75,8 @@ function* askPerson(question: Question): Task<{ readonly value: unknown } | unde
   try {
     // If the deadline has passed but earlier timers must fire first, wait for those, so that an
     // expired prompt is not shown meanwhile.
-    if (nowOf(env.time) >= extendedDeadline(watch) && !isDue(watch))
-      yield* env.timeline.awaitEarlierWork("timer", extendedDeadline(watch), question.wait);
+    if (nowOf(env.time) >= endOf(watch) && !isDue(watch))
+      yield* env.timeline.awaitEarlierWork("timer", endOf(watch), question.wait);
     const end = yield* waitFor({
       ...watch,
       check: () => openPrompt.valid ?? asStepEnd(watch.check()),

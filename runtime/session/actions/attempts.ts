@@ -13,7 +13,7 @@ import type { Task, Attempt } from "../../task.ts";
 import { backoff } from "../../time/backoff.ts";
 import { MAX_SECONDS, epochsIn } from "../../time/durations.ts";
 import { nowOf } from "../../time/time-source.ts";
-import { extendedDeadline, waitFor } from "../../wait/watch.ts";
+import { endOf, waitFor } from "../../wait/watch.ts";
 import type { Watch } from "../../wait/watch.ts";
 import { keepError, keptError } from "../journal/answers.ts";
 import { causeOf } from "../journal/cause.ts";
@@ -209,8 +209,7 @@ export class Attempts {
     const deadline = Math.floor(retryAt);
     if (retryAt > nowOf(this.#env.time))
       notices.tell(step, { kind: "waiting", from: [], have: 0, need: 0, deadline, attempt });
-    const isRetryBeforeDeadline =
-      Math.max(retryAt, nowOf(this.#env.time)) < extendedDeadline(needed);
+    const isRetryBeforeDeadline = Math.max(retryAt, nowOf(this.#env.time)) < endOf(needed);
     const wait = waitFor({
       ...needed,
       ...(isRetryBeforeDeadline && {

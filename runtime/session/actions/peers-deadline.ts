@@ -30,7 +30,7 @@ import { turnIn } from "../../interpreter/turns.ts";
 import { timesOf } from "../../interpreter/wait-times.ts";
 import { calledScripts, nodesWithin } from "../../monitor/local-types.ts";
 import { nowOf } from "../../time/time-source.ts";
-import { extendedDeadline, latenessOf } from "../../wait/watch.ts";
+import { endOf, latenessOf } from "../../wait/watch.ts";
 import { awaitedOnServer } from "../role/awaited.ts";
 import { nodesOf } from "../role/computed.ts";
 import type { RoleEnv } from "../role/role-env.ts";
@@ -103,7 +103,7 @@ export function peersDeadline(question: Question): number {
   );
   // At a choice, a peer waits as long as the slowest branch allows.
   const ends = byRole.flatMap((each) => (each.length === 0 ? [] : Math.max(...each)));
-  return Math.min(extendedDeadline(watch), ...ends);
+  return Math.min(endOf(watch), ...ends);
 }
 
 /** Returns the labels of the messages that the role may send next. */
@@ -243,7 +243,7 @@ export function endOfWait(
     (call?.afterDatesAt?.(wait.label ?? "", peer) ?? 0) + own,
   );
   const author = "from" in wait ? (wait.from ?? peer) : peer;
-  // Describe the wait and its start, so that `extendedDeadline` can add the stalls and outages since then.
+  // Describe the wait and its start, so that `endOf` can add the stalls and outages since then.
   const awaited = awaitedOnServer(
     env,
     [peer, author],
@@ -255,7 +255,7 @@ export function endOfWait(
   // if this host has it.
   const lateness = start > heard ? latenessOf({ awaited, backlog: env.backlog }) : undefined;
   const running = lateness?.endOfWait(session.id, wait.label ?? "");
-  return running ?? extendedDeadline({ deadline, awaited, backlog: env.backlog });
+  return running ?? endOf({ deadline, awaited, backlog: env.backlog });
 }
 
 /**
@@ -317,7 +317,7 @@ function lastMessageEnd(
   const awaited =
     node.until === undefined ? awaitedOnServer(env, [peer], since, [node.label]) : undefined;
   return {
-    start: Math.min(now, extendedDeadline({ deadline, awaited, backlog: env.backlog })),
+    start: Math.min(now, endOf({ deadline, awaited, backlog: env.backlog })),
     sleeps,
   };
 }

@@ -16,7 +16,7 @@ import {
 } from "../../wait/aborts.ts";
 import type { SessionWait } from "../../wait/aborts.ts";
 import type { Awaited } from "../../wait/lateness.ts";
-import { extendedDeadline, isDue } from "../../wait/watch.ts";
+import { endOf, isDue } from "../../wait/watch.ts";
 import type { Watch } from "../../wait/watch.ts";
 import type { StepCollector } from "./step-collector.ts";
 
@@ -173,7 +173,7 @@ function tooFewError(wait: QuorumWait, tally: Tally): ProtocolError {
 }
 
 function timeoutError(wait: QuorumWait): ProtocolError {
-  const end = extendedDeadline({ ...wait, backlog: wait.scope.backlog });
+  const end = endOf({ ...wait, backlog: wait.scope.backlog });
   const missing = wait.silent(missingFrom(wait));
   return new ProtocolError({
     code: "Timeout",

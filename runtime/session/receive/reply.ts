@@ -6,7 +6,7 @@
 import { awaitsInterrupt } from "../../interpreter/wait-times.ts";
 import type { Task } from "../../task.ts";
 import { nowOf } from "../../time/time-source.ts";
-import { extendedDeadline, waitFor } from "../../wait/watch.ts";
+import { endOf, waitFor } from "../../wait/watch.ts";
 import type { Watch } from "../../wait/watch.ts";
 import type { RoleEnv } from "../role/role-env.ts";
 
@@ -37,7 +37,7 @@ export function* awaitReply<End>(
     return yield* waitFor(watchUntil(deadline));
   const lastStall = isRequired === true && within > 0 ? backlog?.lastStall : undefined;
   const postponedDeadline = (watch: Watch<End, End>): number => {
-    const isExpired = nowOf(time) >= extendedDeadline(watch) && backlog?.isStalled?.() !== true;
+    const isExpired = nowOf(time) >= endOf(watch) && backlog?.isStalled?.() !== true;
     return Math.max(lateDelivery(), lastStall && isExpired ? lastStall() : -Infinity) + within;
   };
   // A postponed wait begins again, so earlier stalls do not extend it.
@@ -49,9 +49,7 @@ export function* awaitReply<End>(
     let until = deadline;
     const check = (): End | typeof POSTPONED | undefined => {
       until = postponedDeadline(watch);
-      return until > extendedDeadline(watch)
-        ? (restarted(until).check() ?? POSTPONED)
-        : watch.check();
+      return until > endOf(watch) ? (restarted(until).check() ?? POSTPONED) : watch.check();
     };
     const end = yield* waitFor({ ...watch, check });
     if (end !== POSTPONED) return end;

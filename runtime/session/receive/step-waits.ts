@@ -13,7 +13,7 @@ import type { Task } from "../../task.ts";
 import { nowOf } from "../../time/time-source.ts";
 import { abortWatch, abortedError, vetoError, reachDevices } from "../../wait/aborts.ts";
 import type { Aborts, SessionWait } from "../../wait/aborts.ts";
-import { extendedDeadline, waitFor } from "../../wait/watch.ts";
+import { endOf, waitFor } from "../../wait/watch.ts";
 import type { Watch } from "../../wait/watch.ts";
 import { lostKey } from "../journal/lost-blocks.ts";
 import type { Notices } from "../observe/notices.ts";
@@ -220,7 +220,7 @@ export class StepWaits {
     }
     secret.journal.record(`slept ${name}`, "");
     yield* secret.journal.flush();
-    block?.reach(extendedDeadline({ deadline, awaited, backlog: this.#env.backlog }));
+    block?.reach(endOf({ deadline, awaited, backlog: this.#env.backlog }));
     this.#hooks.notices.tell(label, {
       kind: "slept",
       epochs: date === undefined ? epochs : Math.max(0, Math.ceil(deadline - start)),

@@ -16,7 +16,7 @@ import type { Task } from "../../task.ts";
 import { awaitsInterrupt } from "../../interpreter/wait-times.ts";
 import { nowOf } from "../../time/time-source.ts";
 import { abortWatch, checkBeforeRepeat } from "../../wait/aborts.ts";
-import { extendedDeadline, waitFor } from "../../wait/watch.ts";
+import { endOf, waitFor } from "../../wait/watch.ts";
 import { serverRoles } from "../finish/server-rule.ts";
 import { awaitReply } from "../receive/reply.ts";
 import { awaitedOnServer } from "../role/awaited.ts";
@@ -118,7 +118,7 @@ export function* awaitLeader(stages: Stages, stream: Stream, wait: Wait): Task<W
       missing: () => authors,
     };
   });
-  const end = extendedDeadline({ ...scope, deadline, awaited });
+  const end = endOf({ ...scope, deadline, awaited });
   if (hasLeft) return undefined;
   if (wait.date !== undefined || awaitsInterrupt(wait)) return wait;
   // Subtract the delay that a caller grants, because the wait that follows adds it again.

@@ -5,7 +5,7 @@
 import { recordStep } from "../../event/record.ts";
 import type { Task } from "../../task.ts";
 import { nowOf } from "../../time/time-source.ts";
-import { extendedDeadline, waitFor } from "../../wait/watch.ts";
+import { endOf, waitFor } from "../../wait/watch.ts";
 import type { Watch } from "../../wait/watch.ts";
 
 const FREE_CHECKS = 32;
@@ -32,7 +32,7 @@ export function* waitPaced<Answer, Late>(watch: Watch<Answer, Late>): Task<Answe
           if (hasRecord) wake();
         }),
       check: () => hasRecord || undefined,
-      deadline: Math.min(extendedDeadline(watch), nowOf(time) + 1),
+      deadline: Math.min(endOf(watch), nowOf(time) + 1),
       awaited: undefined,
       atDeadline: () => true,
       onWaiting: () => undefined,
