@@ -61,10 +61,12 @@ export class AuthorChains {
   readonly lengths = new Map<string, number>();
 
   /**
+   * Takes lookups into the ledger that owns the events.
+   * @param before returns the hash of an event's predecessor
    * @param wasAdmitted whether the event with this hash is admitted, or was before its session was
-   * closed
+   * compacted
    * @param eventsOf returns an author's admitted events
-   * @param undropped returns the nearest event, going back from a hash, that no snapshot has
+   * @param undropped returns the nearest event, going back from a hash, that compaction has not
    * dropped
    */
   constructor(
@@ -122,6 +124,7 @@ export class AuthorChains {
   add(event: SignedEvent): void {
     const { author, hash, previous } = event;
     if (isOutsideChain(event)) return;
+    // The author's ends will be recomputed from all of its events anyway.
     if (this.#stale.has(author)) return this.lengths.clear();
     const { open, followed } = getOrMake(this.#ends, author, newEnds);
     if (!followed.delete(hash) && !this.succeeded.has(hash)) open.add(hash);
@@ -138,8 +141,8 @@ export class AuthorChains {
   }
 
   /**
-   * Marks all authors' ends for recomputation, after links were learned from a source other than
-   * events in memory.
+   * Marks all authors' ends for recomputation. Call it after events have been deleted in bulk, as
+   * by compaction or expiry.
    */
   relink(): void {
     for (const author of this.#ends.keys()) this.invalidateEnds(author);
@@ -191,8 +194,8 @@ export class AuthorChains {
 }
 
 /**
- * Whether an event is outside its author's chain. Votes for constitutions are, because they stay
- * valid after their author is removed.
+ * Whether an event is outside its author's chain. Votes for a constitution (membership
+ * configuration) are, because they stay valid after their author is removed.
  */
 export function isOutsideChain({ type }: SignedEvent): boolean {
   return type === "AdoptConstitution";

@@ -1,8 +1,9 @@
 /**
- * Tracks the sessions that snapshots have closed, so that their events can be dropped (compacted).
- * A snapshot is a quorum's vote for one Merkle root per finished session, over leaves that each
- * hold an event's hash and its predecessor's. A replica may hold more or fewer events than the
- * voters did, so it must first work out the leaves, or learn them from a peer.
+ * Tracks finished sessions through two stages. A session is closed once a snapshot covers it, and
+ * compacted once this replica has dropped its events. A snapshot is a quorum's vote for one Merkle
+ * root per finished session, over leaves that each hold an event's hash and its predecessor's. A
+ * replica may hold more or fewer events than the voters did, so before it compacts it must work out
+ * the leaves, or learn them from a peer.
  */
 import type { AccountView } from "../account/state.ts";
 import { equalBytes } from "../crypto/hash.ts";
@@ -23,14 +24,15 @@ export interface UnclosedSession {
   /** The number of the session's events on this replica. */
   readonly events: number;
   /**
-   * Sorted hex hashes of the events that no other author's event follows. An extra event is
-   * probably one of these. If the snapshot covers them all, this replica lacks an event.
+   * Sorted hex hashes of the events that have no descendant by another author. If this replica has
+   * an event that the voters lacked, it is probably one of these. If the snapshot covers them all,
+   * this replica lacks an event instead.
    */
   readonly loose: readonly string[];
 }
 
-/** A session that a snapshot has closed, and whose events this replica has not dropped yet. */
-interface UncompactedSession {
+/** The result of comparing a closed session's events with its snapshot, before compaction. */
+interface SnapshotComparison {
   readonly events: readonly SignedEvent[];
   /**
    * The events that have no descendant by another author. Only these can be late: written after the
@@ -42,8 +44,8 @@ interface UncompactedSession {
    */
   readonly isWhole: boolean;
   /**
-   * The events that survive compaction or are outside the snapshot. All events, if the snapshot's
-   * leaves are unknown.
+   * The events that replicas still compare: those that survive compaction or are outside the
+   * snapshot. All events, if the snapshot's leaves are unknown.
    */
   readonly kept: readonly SignedEvent[];
 }
@@ -74,7 +76,7 @@ export class Closing {
   /** Event hash → the hash of its author's previous event, for every known leaf. */
   readonly #previous = new Map<string, string | undefined>();
   /** Caches the last analysis of each closed session that is not compacted yet. */
-  readonly #analyses = new Map<string, UncompactedSession>();
+  readonly #analyses = new Map<string, SnapshotComparison>();
 
   constructor(state: Pick<AccountView, "closedRoot">) {
     this.#state = state;
@@ -152,10 +154,11 @@ export class Closing {
   }
 
   /**
-   * Compares a closed session's events with its snapshot. Returns `undefined` if the session is not
+   * Compares the events of a session that is due for compaction with its snapshot, and remembers
+   * the snapshot's leaves if it can work them out. Returns `undefined` if the session is not
    * closed, or is already compacted.
    */
-  due(id: string, session: SessionIndex): UncompactedSession | undefined {
+  due(id: string, session: SessionIndex): SnapshotComparison | undefined {
     const root = this.#state.closedRoot(id);
     if (root === undefined || this.isClosed(id)) return undefined;
     return getOrMake(this.#analyses, id, () => this.#analyse(id, session, root));
@@ -166,7 +169,7 @@ export class Closing {
     for (const { hash, previous } of leaves.map(eventOfLeaf)) this.#previous.set(hash, previous);
   }
 
-  #analyse(id: string, session: SessionIndex, root: Uint8Array): UncompactedSession {
+  #analyse(id: string, session: SessionIndex, root: Uint8Array): SnapshotComparison {
     const events = session.candidates({ session: id });
     const loose = events.filter((event) => !session.isFollowed(event));
     const found = this.#knownLeaves.has(id) ? undefined : guessCoveredLeaves(events, loose, root);

@@ -3,11 +3,16 @@
  * date. An offered event is in one of these states, or else refused for good:
  *
  * - admitted: it counts, and is in memory or in the archive on disk.
- * - pending: it is refused for now, but a membership change may admit it. A retracted event becomes
- *   pending.
- * - late: a snapshot closed its session without it, so it does not count.
+ * - pending (`waiting`): it is refused for now, but a membership change may admit it. A retracted
+ *   event becomes pending.
+ * - late: its session was closed without it, so it does not count.
  * - dropped (by compaction of its session) or expired (by age): it is deleted, and only its leaf
  *   remains, which is its hash and its predecessor's.
+ *
+ * A snapshot, a quorum's vote on the leaves of a finished session, closes that session. Each
+ * replica can then compact it. Account events change the account's state, such as its locks or its
+ * constitution (membership configuration). Their session id is the account's id, and their parsed
+ * payload is called a `fact`. Events of protocol sessions have no `fact`.
  */
 
 import type { AccountFact } from "../account/events.ts";
@@ -41,9 +46,9 @@ import type { FormerMember } from "../account/constitution.ts";
 const EMPTY_SESSION = new SessionIndex();
 
 /**
- * The admitted events of one replica. They depend only on the roster and the set of events offered,
- * not on their order: an event of an unknown author stays pending, and a removed author's invalid
- * events are retracted. A missing parent does not delay admission.
+ * The admitted events of one replica. They depend only on the roster (trusted starting membership)
+ * and the set of events offered, not on their order: an event of an unknown author stays pending,
+ * and a removed author's invalid events are retracted. A missing parent does not delay admission.
  */
 export class EventIndex {
   readonly quarantine = new Quarantine();
@@ -97,6 +102,7 @@ export class EventIndex {
       ends: (author) => this.#chains.endsOf(author),
       isLinked: (event) => this.#isLinked(event),
       load: (event) => {
+        // The end of a chain is never archived, so this event has a successor.
         this.#chains.succeeded.add(event.hash);
         this.#load(event);
       },
@@ -302,6 +308,7 @@ export class EventIndex {
         this.#chains.endsOf(id),
       ),
     );
+    // The chain ends can change only if one of them is removed, or an unseen event fills a gap.
     if (links.some(({ hash }) => ends.has(hash) || !this.#inMemory.has(hash)))
       this.#chains.relink();
     // Remove the newest first, because the state's ordered folds recompute everything after a
@@ -417,6 +424,7 @@ export class EventIndex {
    * compacted here.
    */
   leavesWhenClosed(session: string): ClosedSession | undefined {
+    // Called for its side effect: it tries to work out the leaves.
     this.#closing.due(session, this.session(session));
     return this.#closing.leavesWhenClosed(session);
   }
@@ -446,7 +454,8 @@ export class EventIndex {
   }
 
   /**
-   * Drops a closed session's events, and keeps them out if they arrive later. See {@link compact}.
+   * Compacts a closed session: drops its events, and keeps them out if they arrive later. See
+   * {@link compact}.
    */
   close({ session: id, leaves }: ClosedSession): void {
     this.#closing.close({ session: id, leaves });
@@ -470,7 +479,10 @@ export class EventIndex {
     }
   }
 
-  /** Retracts and quarantines the session's events that its snapshot does not cover. */
+  /**
+   * Marks as late the session's events that its snapshot does not cover. They are retracted and
+   * quarantined, and then added again so that their `previous` links stay known.
+   */
   #refuseLate({ session: id, leaves }: ClosedSession): void {
     const counted = new Set(leaves);
     const events = this.session(id).candidates({ session: id });
@@ -594,14 +606,14 @@ export class EventIndex {
 
   /**
    * Retracts admitted events.
-   * @param leave makes each event pending or drops it. It runs before other events are checked
+   * @param dispose makes each event pending or forgets it. It runs before other events are checked
    * again, since that could readmit the event
    */
-  #retract(candidates: readonly Candidate[], leave: (candidate: Candidate) => void): void {
+  #retract(candidates: readonly Candidate[], dispose: (candidate: Candidate) => void): void {
     for (const candidate of candidates) {
       const { event, fact } = candidate;
       this.#inMemory.delete(event.hash);
-      leave(candidate);
+      dispose(candidate);
       this.#comparedSet?.delete(event.hash);
       this.#chains.invalidateEnds(event.author);
       if (this.#late.delete(event.hash)) continue;
@@ -681,6 +693,8 @@ export class EventIndex {
     this.#recheck(changedDependencies.flatMap((dependency) => this.#dependents.on(dependency)));
     for (const session of closed) {
       this.history.unarchive(this.history.archive.segmentOf("sessions", session));
+      // A vote for an expiry list has the list's hash in place of a session id. An approved list is
+      // valid even if its author was removed.
       const expiryList = this.#pending.get(session);
       if (expiryList !== undefined) this.#recheck([expiryList]);
       this.#closing.forget(session);

@@ -1,7 +1,8 @@
 /**
- * An in-memory ledger for a roster without voters. Nobody can join or leave and no session can be
- * closed, so admission is final. It refuses account events, and otherwise behaves like a
- * `MemoryLedger` with that roster, in far less code for a browser bundle.
+ * An in-memory ledger for a fixed set of members, none of whom has a vote. Nobody can join or leave
+ * and no session can be compacted, so admission is final and the compaction methods do nothing. It
+ * refuses account events (membership changes, locks, counters and snapshots), and otherwise behaves
+ * like a `MemoryLedger`, in far less code for a browser bundle.
  */
 import { accountEvents } from "../../dsl/model/event.ts";
 import type { AccountRoster } from "../account/authority.ts";
@@ -170,17 +171,18 @@ export class FixedLedger implements Ledger {
   /**
    * Checks an event, and if it is new and valid indexes it and pushes it onto `added`. It is not
    * stored or published yet.
+   * @param decoded the event in `bytes`, if the caller has already decoded it
    */
-  #admit(bytes: Uint8Array, added: SignedEvent[], read?: SignedEvent): Admission {
+  #admit(bytes: Uint8Array, added: SignedEvent[], decoded?: SignedEvent): Admission {
     const refuse = (reason: QuarantineReason, detail: string): Admission => {
       this.#quarantine.add(reason, detail, bytes);
       return { status: "quarantined", reason };
     };
-    const hash = read?.hash ?? eventHash(bytes);
+    const hash = decoded?.hash ?? eventHash(bytes);
     const known = this.get(hash);
     if (known !== undefined) return { status: "known", event: known };
-    const reading = read
-      ? ({ ok: true, event: read } as const)
+    const reading = decoded
+      ? ({ ok: true, event: decoded } as const)
       : readEvent(bytes, EVENT_LIMITS, hash);
     if (!reading.ok) return refuse(reading.fault, reading.detail);
     const { event } = reading;

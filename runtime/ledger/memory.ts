@@ -87,17 +87,19 @@ export class MemoryLedger implements Ledger {
     return [...this.index.sessions, ...this.history.archive.sessions.keys("")].sort();
   }
 
-  /** @internal */
+  /** @internal The archived and expired events. */
   get history(): History {
     return this.index.history;
   }
 
-  /** @internal */
+  /** @internal Like `state.sessions`, but may omit finished sessions. */
   recentSessions(): readonly SessionState[] {
     return this.index.state.recentSessions().filter(({ id }) => !this.hasExpired(id));
   }
 
-  /** @internal */
+  /**
+   * @internal Whether the session with this id, or the event with this hash, was deleted by age.
+   */
   hasExpired(id: string): boolean {
     return this.history.expiredIds.has(id) || this.history.expired.has(id);
   }
@@ -171,7 +173,7 @@ export class MemoryLedger implements Ledger {
     return this.index.sessionFor(filter).select(filter);
   }
 
-  /** @internal */
+  /** @internal Like `events`, but omits archived account events, such as superseded lock votes. */
   recentEvents(filter: EventFilter): readonly SignedEvent[] {
     return this.index.session(filter.session).select(filter);
   }
@@ -286,6 +288,8 @@ export class MemoryLedger implements Ledger {
     }
     this.index.waiting.trim();
     this.publish(changes);
+    // Expire events only now that the votes for it are stored. That can admit pending events, which
+    // need a commit of their own.
     if (this.index.expire()) this.#commit([], []);
   }
 

@@ -19,6 +19,7 @@ interface Support extends ConstitutionSupport {
   readonly by: string;
 }
 
+/** One device's view of the consensus, from which {@link nextMove} computes its next move. */
 export interface Deliberation {
   /** This device's id. */
   readonly self: string;
@@ -52,8 +53,8 @@ const ROUND_LIMIT_FACTOR = 8;
 /** Returns this device's next move in the consensus, or `undefined` if it must wait for others. */
 export function nextMove(deliberation: Deliberation): ConsensusMove | undefined {
   const { self, quorum, said, proposed, wanted, isWithdrawn } = deliberation;
-  const wishes = new StageTally(said.filter(({ stage }) => stage === "wanted"));
-  const unannounced = [...wanted].sort().find((choice) => !wishes.says(self, choice));
+  const wantedTally = new StageTally(said.filter(({ stage }) => stage === "wanted"));
+  const unannounced = [...wanted].sort().find((choice) => !wantedTally.says(self, choice));
   if (unannounced !== undefined) return supportMove(deliberation, 0, "wanted", unannounced);
   let before: Round | undefined;
   let round = new Round(deliberation, 0);
@@ -62,15 +63,16 @@ export function nextMove(deliberation: Deliberation): ConsensusMove | undefined 
     if (successor !== undefined) return { kind: "vote", successor };
     before = round;
   }
-  const wantedByQuorum = wishes.withQuorum(quorum).filter((choice) => proposed.has(choice));
+  const wantedByQuorum = wantedTally.withQuorum(quorum).filter((choice) => proposed.has(choice));
   if (round.number >= ROUND_LIMIT_FACTOR * quorum * wantedByQuorum.length) return undefined;
-  const [carried] = before?.ready.choices ?? [];
-  if (carried !== undefined) return round.next(carried);
+  const [readyInLastRound] = before?.ready.choices ?? [];
+  // Another device may have seen a quorum ready for this proposal, and voted for it.
+  if (readyInLastRound !== undefined) return round.next(readyInLastRound);
   const candidate = wantedByQuorum[round.number % wantedByQuorum.length];
   // Use the device's announcement on the ledger, because after a restart its user may not have
   // answered again yet.
   const isWanted =
-    candidate !== undefined && wishes.says(self, candidate) && !isWithdrawn(candidate);
+    candidate !== undefined && wantedTally.says(self, candidate) && !isWithdrawn(candidate);
   // Start no round while all proposals are withdrawn. Rounds are limited, and a proposal that is
   // made again will need them.
   if (wantedByQuorum.every(isWithdrawn) && !round.hasApprovalOf(self)) return undefined;
@@ -132,9 +134,9 @@ class Round {
     this.#deliberation = deliberation;
     const now = deliberation.said.filter((each) => each.round === round);
     this.#approved = new StageTally(now.filter(({ stage }) => stage === "approved"));
-    const proven = new Set(this.#approved.withQuorum(deliberation.quorum));
+    const approvedByQuorum = new Set(this.#approved.withQuorum(deliberation.quorum));
     const isBackedByApprovals = ({ choice }: Support): boolean =>
-      choice === undefined || proven.has(choice);
+      choice === undefined || approvedByQuorum.has(choice);
     this.ready = new StageTally(
       now.filter((each) => each.stage === "ready" && isBackedByApprovals(each)),
     );

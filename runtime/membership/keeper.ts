@@ -172,10 +172,10 @@ export class AccountKeeper {
 
   /**
    * Casts a vote on behalf of a session, after the keeper's queued work.
-   * @param choose returns the motion to vote for, or `undefined` to abstain. No other vote is cast
-   * while it runs
-   * @returns this device's vote in that slot, which may be an earlier one; `undefined` if it
-   * abstains or has no vote
+   * @param choose returns the motion to vote for, or `undefined` to abstain. A motion is a decision
+   * that needs no user, such as a lock grant. No other vote is cast while `choose` runs
+   * @returns this device's vote in the motion's ballot, which may be an earlier one; `undefined` if
+   * it abstains or has no vote
    * @throws ProtocolError `NotAdmitted` if the ledger refuses the vote, and the ledger's own errors
    */
   async vote(choose: () => Motion | undefined): Promise<SignedEvent | undefined> {
@@ -361,6 +361,8 @@ export class AccountKeeper {
       ledger.append(factEvent(ledger, device, "SupportConstitution", move.support, now).bytes);
       return;
     }
+    // This device has signed a lost device's removal that may still be adopted. A vote now could
+    // elect a rival.
     if (awaitsReporter(ledger, device.id)) return;
     const voter = { id: device.id, voting: storedKey.secret };
     const payload = successorPayload(on, move.successor);
@@ -381,6 +383,7 @@ export class AccountKeeper {
     open: readonly ProposalEvent[],
   ): ReadonlySet<string> {
     const { ledger, device } = this.#options;
+    // `renewals` are the notes in which devices agree anew.
     const isOpen = new Set(open);
     const closed = new Set(
       all.filter((each) => !isOpen.has(each)).map(({ proposal }) => proposal.next.hash),
@@ -461,6 +464,8 @@ export class AccountKeeper {
       }
       const canRefuse = ledger.state.constitution.voters.some(({ id }) => id === device.id);
       const events = proposalEventsIn(ledger).filter((each) => each.proposal.next.hash === hash);
+      // Refuse every event that proposes this change and is not withdrawn. Epoch 0 includes the
+      // expired ones.
       for (const { event } of stillOpen(ledger, events, 0).slice(0, MAX_QUESTIONS)) {
         this.#asked.add(event);
         if (!canRefuse) continue;

@@ -51,6 +51,10 @@ const signatureSchema = record<LossSignature>({
 });
 const aboutReport = record<{ readonly report: string }>({ report: hash });
 
+/**
+ * The note in which the reporter names the `lost` device. `on` is the hash of the current
+ * constitution.
+ */
 export const lossReports = noteType("losses", "LossReported", reportSchema);
 /**
  * Cancels a loss report. From the witness it is a refusal. From the reporter it is a promise never
@@ -64,6 +68,10 @@ export const lossCancellations = noteType("losses", "LossCancelled", aboutReport
 export const lossNotices = noteType("losses", "LossNoticed", aboutReport);
 export const lossSignatures = noteType("losses", "LossSigned", signatureSchema);
 
+/**
+ * A reported loss, and the progress of the removal. `lost`, `reporter` and `witness` are device
+ * ids.
+ */
 export interface Loss {
   /** Hash of the report event. */
   readonly report: string;
@@ -94,6 +102,8 @@ export function lossesIn(ledger: Ledger): readonly Loss[] {
     const [witness, ...more] = on.voters
       .map(({ id }) => id)
       .filter((id) => id !== reporter && id !== lost);
+    // Ignore an outdated report, or one whose reporter and lost device are not two different
+    // voters.
     if (payload.on !== on.hash || witness === undefined || more.length > 0) return [];
     const cancelled = lossCancellations
       .read(ledger)
@@ -180,16 +190,16 @@ function isValidLossSignature(
 
 /**
  * Returns the events that prove to a receipt's verifier that two survivors of three have adopted
- * `next`, or an empty list if there is no proof. The proof is the loss report and both survivors'
- * signatures.
- * @param votedFor the devices with a valid vote for `next`. If both survivors are among them, the
+ * `next` as the successor of `on`, or an empty list if there is no proof. The proof is the loss
+ * report and both survivors' signatures.
+ * @param voterIds the devices with a valid vote for `next`. If both survivors are among them, the
  * report alone is returned
  */
 export function lossProof(
   events: readonly SignedEvent[],
   on: Constitution,
   next: Constitution,
-  votedFor: readonly string[],
+  voterIds: readonly string[],
 ): readonly SignedEvent[] {
   const notes = events.filter(
     (event) =>
@@ -201,7 +211,7 @@ export function lossProof(
     const { lost } = report.payload;
     const survivors = on.voters.map(({ id }) => id).filter((id) => id !== lost);
     if (survivors.length !== 2 || report.author === lost) continue;
-    if (survivors.every((id) => votedFor.includes(id))) return [report];
+    if (survivors.every((id) => voterIds.includes(id))) return [report];
     const signed = survivors.flatMap(
       (id) =>
         notes.find(

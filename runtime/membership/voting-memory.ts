@@ -19,9 +19,12 @@ import type { ErasableSecrets } from "../event/erasable.ts";
 import { bytes, list, number, optional, record, text } from "../schema.ts";
 
 const VOTING_KEY_ENTRY = "voting-key";
-const lastCast = "last-vote";
-const abandonedEnds = "abandoned-ends";
-const ends = record<{ readonly version: number; readonly hashes: readonly string[] }>({
+const LAST_VOTE_ENTRY = "last-vote";
+const ABANDONED_ENDS_ENTRY = "abandoned-ends";
+const abandonedEndsSchema = record<{
+  readonly version: number;
+  readonly hashes: readonly string[];
+}>({
   version: number(),
   hashes: list(text()),
 });
@@ -42,7 +45,7 @@ const storedKeySchema = record<StoredVotingKey>({
   }),
   vote: optional(bytes()),
 });
-const damaged = {
+const DAMAGED_KEY_MESSAGE = {
   what: "this device's voting key is damaged",
   todo: "remove this device, and join again under a new name",
 };
@@ -103,6 +106,10 @@ export function keepSecret(erasable: ErasableSecrets, secret: VotingSecret): Awa
   return erasable.save(VOTING_KEY_ENTRY, encode({ secret }));
 }
 
+/**
+ * A voter's durable state outside the ledger: its voting key, its last vote, and its abandoned
+ * branches.
+ */
 export class VotingMemory {
   readonly #secrets: ErasableSecrets;
 
@@ -115,15 +122,15 @@ export class VotingMemory {
    * @throws ProtocolError `Storage` if it is damaged
    */
   load(): Promise<StoredVotingKey | undefined> {
-    return loadValues(this.#secrets, VOTING_KEY_ENTRY, storedKeySchema, damaged);
+    return loadValues(this.#secrets, VOTING_KEY_ENTRY, storedKeySchema, DAMAGED_KEY_MESSAGE);
   }
 
   /**
-   * Returns the hex hash of the last vote that this device appended to the ledger, not counting
-   * those that {@link keepVote} stores.
+   * Returns the hex hash that {@link noteCast} stored last: that of a vote on a lock, counter or
+   * the like. Votes on a constitution are stored by {@link keepVote} instead.
    */
   async lastCast(): Promise<string | undefined> {
-    const stored = await this.#secrets.load(lastCast);
+    const stored = await this.#secrets.load(LAST_VOTE_ENTRY);
     return stored === undefined ? undefined : toHex(stored);
   }
 
@@ -132,12 +139,21 @@ export class VotingMemory {
    * detected.
    */
   async noteCast(hash: string): Promise<void> {
-    await this.#secrets.save(lastCast, fromHex(hash));
+    await this.#secrets.save(LAST_VOTE_ENTRY, fromHex(hash));
   }
 
   /** Returns the hashes that {@link abandon} has stored. */
   async abandonedEnds(): Promise<readonly string[]> {
-    return (await loadValues(this.#secrets, abandonedEnds, ends, damaged))?.hashes ?? [];
+    return (
+      (
+        await loadValues(
+          this.#secrets,
+          ABANDONED_ENDS_ENTRY,
+          abandonedEndsSchema,
+          DAMAGED_KEY_MESSAGE,
+        )
+      )?.hashes ?? []
+    );
   }
 
   /**
@@ -145,7 +161,7 @@ export class VotingMemory {
    * behind, as after a restore from a backup. A fork otherwise stops the device from voting.
    */
   async abandon(hashes: readonly string[]): Promise<void> {
-    await this.#secrets.save(abandonedEnds, encode({ version: 2, hashes }));
+    await this.#secrets.save(ABANDONED_ENDS_ENTRY, encode({ version: 2, hashes }));
   }
 
   /**
@@ -160,7 +176,8 @@ export class VotingMemory {
   }
 
   /**
-   * Stores a vote and erases the key that signed it, in one write.
+   * Stores a vote on the successor of the constitution at `height`, and erases the key that signed
+   * it, in one write.
    * @throws ProtocolError `InvalidState` if another process has voted for this device meanwhile
    */
   async keepVote({ secret }: StoredVotingKey, height: number, vote: Uint8Array): Promise<void> {

@@ -19,7 +19,7 @@ export interface MisplacedEvent {
   readonly event: SignedEvent;
   /** The states that the author's role may have been in before the event. */
   readonly from: readonly LocalState[];
-  /** The events that the author had seen. */
+  /** The events that the author had seen, as the state search queries them. */
   readonly world: SeenWorld;
   /** Whether this write instruction would produce the event. */
   readonly isWriteOf: (write: WriteInstruction, event: SignedEvent) => boolean;
@@ -32,8 +32,8 @@ export interface MisplacedEvent {
 const MAX_STEPS = 200;
 
 /**
- * Finds the rule by relaxing the search in stages: first ignoring time, then skipping unmet waits,
- * then skipping unwritten steps.
+ * Returns the rule that the event broke, by relaxing the search in stages: first ignoring time,
+ * then skipping unmet waits, then skipping unwritten steps.
  */
 export function explain({ event, from, world, isWriteOf }: MisplacedEvent): Breach {
   const record = recordStep(event.step)?.kind;
@@ -42,6 +42,8 @@ export function explain({ event, from, world, isWriteOf }: MisplacedEvent): Brea
     instruction.kind === "WriteToLedger"
       ? isWriteOf(instruction, event)
       : instruction.kind === "Return" && isEndRecord;
+  // Finds a state that can write the event. `passes` selects the instructions that may be skipped,
+  // and the state's `passed` is the first that was.
   const search = (passes: WaitOracle["passes"]): LocalState | undefined => {
     const found = flattenForks(
       reachableStates(from, { ...world, passes }, MAX_STEPS).states,
@@ -61,6 +63,8 @@ export function explain({ event, from, world, isWriteOf }: MisplacedEvent): Brea
       ? { code: "Skipped", what: `its author has not written '${skippedStep.label}' before it` }
       : breachForSkipped(skippedStep, world);
   }
+  // No amount of skipping reaches the write: it is too far ahead, beyond a loop's bound, or in
+  // another branch.
   const { states, isCut } = reachableStates(from, { ...world, passes: () => true }, MAX_STEPS);
   if (isCut) return { code: "Skipped", what: "its author has not reached this step" };
   const canReachAbort = flattenForks(states).some(({ step }) => step.instruction.kind === "Abort");

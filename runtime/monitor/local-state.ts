@@ -2,11 +2,15 @@
  * Computes the interpreter states that a peer's role can be in, given the events that it has
  * written and seen. The monitor cannot see the peer's decisions, so it tracks a set of states, as
  * for a nondeterministic automaton: `reachableStates` follows all steps that write nothing, and
- * `statesAfterWrite` consumes one event. The search runs the interpreter itself, so the monitor and
- * the runtime cannot disagree about a script.
+ * `statesAfterWrite` consumes one event.
+ *
+ * The search runs the interpreter itself, so the monitor and the runtime cannot disagree about a
+ * script. It answers the interpreter with placeholders instead of real data, tries every branch of
+ * a decision, and tracks time separately in `since`.
+ *
  * A fork here is a set of parallel blocks, and a race is a fork in which one role, the arbiter,
  * records the winning block. A relaxed search, which diagnoses a violation, may skip waits and
- * writes that would block the role.
+ * writes that would block the role: `passes` permits a skip, and `passed` records it.
  */
 import { present } from "../../dsl/support/defined-fields.ts";
 import type { ScriptBody, Stream } from "../../dsl/projection/script.ts";
@@ -30,12 +34,14 @@ export type LocalState = SequentialState | Forked;
 /** A role's state in one sequence of steps, as opposed to a fork. */
 interface SequentialState {
   readonly kind: "single";
+  /** The interpreter's state, and the instruction that it has paused at. */
   readonly step: Step;
   /** The earliest epoch at which the role can have reached this state. */
   readonly since: number;
   /**
-   * Set if the role has just contributed to the `collect` that it now waits on: its `since` before
-   * that write. The collect's deadline counts from that epoch.
+   * Set only at the wait of a `collect` to which the role has just contributed: the earliest epoch
+   * at which it can have reached the collect, before its write. The deadline counts from this
+   * epoch, not from `since`.
    */
   readonly cameAt?: number;
   /**
@@ -45,7 +51,11 @@ interface SequentialState {
   readonly passed?: SkippedInstruction;
 }
 
-/** A role's state inside a fork. The blocks share no label, so each has its own set of states. */
+/**
+ * A role's state inside a fork. `step` is paused at the fork, and the other fields are as in
+ * {@link SequentialState}. The blocks share no label, so each has its own set of states in
+ * `blocks`.
+ */
 interface Forked {
   readonly kind: "forked";
   readonly step: Step;
@@ -83,8 +93,8 @@ export interface WaitOracle {
    */
   readonly winners: (race: RaceRun) => readonly string[];
   /**
-   * Narrows the family members that a step's `only` or `toOnly` option can select in this state. If
-   * absent, the search tries all members.
+   * Narrows the devices that can be selected in this state as a step's writer (`only`) or receiver
+   * (`toOnly`), out of the `members` that play the role. If absent, the search tries all members.
    */
   readonly selected?: (state: InterpreterState, members: readonly string[]) => readonly string[];
   /**
@@ -94,6 +104,7 @@ export interface WaitOracle {
   readonly passes: (instruction: SkippedInstruction) => boolean;
 }
 
+/** The result of a search: the states that a role can reach without writing an event. */
 export interface Reached {
   readonly states: readonly LocalState[];
   /** Whether the search hit its limit, so that `states` is incomplete. */
@@ -119,20 +130,20 @@ export function localState(step: Step, since: number, passed?: SkippedInstructio
  */
 export function reachableStates(
   from: readonly LocalState[],
-  world: WaitOracle,
+  oracle: WaitOracle,
   maxSteps = MAX_STEPS,
 ): Reached {
-  const search = new Search(world, maxSteps);
+  const search = new Search(oracle, maxSteps);
   return { states: search.reach(from), isCut: search.isCut };
 }
 
 /** One depth-first search over interpreter states, with a budget of steps. */
 class Search {
-  readonly #world: WaitOracle;
+  readonly #oracle: WaitOracle;
   #stepsLeft: number;
 
-  constructor(world: WaitOracle, maxSteps: number) {
-    this.#world = world;
+  constructor(oracle: WaitOracle, maxSteps: number) {
+    this.#oracle = oracle;
     this.#stepsLeft = maxSteps;
   }
 
@@ -162,9 +173,10 @@ class Search {
   #afterFork(here: Forked): readonly LocalState[] {
     const race = raceAt(here);
     if (race === undefined) return this.#joinBlocks(here);
+    // The wait for the arbiter's record, which a relaxed search may skip.
     const wait = { kind: "AwaitEvent", wanted: race.wanted, within: 0 } as const;
-    const seenWinners = this.#world.winners(race);
-    const skipsArbiterRecord = seenWinners.length === 0 && this.#world.passes(wait);
+    const seenWinners = this.#oracle.winners(race);
+    const skipsArbiterRecord = seenWinners.length === 0 && this.#oracle.passes(wait);
     const from = skipsArbiterRecord ? { ...here, passed: here.passed ?? wait } : here;
     return (skipsArbiterRecord ? blocksOf(race.node.label) : seenWinners).flatMap((winner) =>
       this.#joinBlocks({ ...from, blocks: partIn(here, race, winner) }, winner),
@@ -173,7 +185,7 @@ class Search {
 
   /** Returns the states after a fork, for each combination of its blocks' end states. */
   #joinBlocks({ step, since, passed, blocks }: Forked, winner?: string): readonly LocalState[] {
-    let paths: readonly Joining[] = [{ states: [], since, ...(passed && { passed }) }];
+    let paths: readonly JoinedBlocks[] = [{ states: [], since, ...(passed && { passed }) }];
     for (const block of blocks) {
       const ends = block.flatMap((end) =>
         end.kind === "single" && end.step.instruction.kind === "EndOfBlock" ? [end] : [],
@@ -201,7 +213,9 @@ class Search {
         const node = nodeOf(state.frames);
         const branches = node?.instruction === "Branch" ? Object.keys(node.branches) : [undefined];
         const { names: members } = instruction;
-        const values = members ? (this.#world.selected?.(state, members) ?? members) : branches;
+        // Try every value that affects control flow: each device that the function may select, or
+        // each branch that it may decide on.
+        const values = members ? (this.#oracle.selected?.(state, members) ?? members) : branches;
         const paths = values.map((value) => this.#after(here, { kind: "Computed", value }));
         // The step may also have ended without this role's event, and the role then continues
         // without writing.
@@ -228,7 +242,7 @@ class Search {
       case "AwaitBranch":
         return this.#afterChoice(here, instruction);
       case "WriteToLedger":
-        if (!this.#world.passes(instruction)) return [];
+        if (!this.#oracle.passes(instruction)) return [];
         return this.#onlySuccessor(withSkipped(here, instruction), {
           kind: "Written",
           payload: undefined,
@@ -249,7 +263,7 @@ class Search {
   #await(here: SequentialState, wait: EventsWait): readonly LocalState[] {
     const answer: InstructionResult =
       wait.kind === "AwaitThreshold" ? { kind: "CollectedEvents", events: [] } : placeholderEvent;
-    switch (this.#world.awaited(wait)) {
+    switch (this.#oracle.awaited(wait)) {
       case "met":
       case "short":
         return this.#onlySuccessor(here, answer);
@@ -258,7 +272,9 @@ class Search {
         return this.#onlySuccessor({ ...here, since: Math.max(here.since, deadline) }, answer);
       }
       case "missing":
-        return this.#world.passes(wait) ? this.#onlySuccessor(withSkipped(here, wait), answer) : [];
+        return this.#oracle.passes(wait)
+          ? this.#onlySuccessor(withSkipped(here, wait), answer)
+          : [];
     }
   }
 
@@ -270,8 +286,8 @@ class Search {
     here: SequentialState,
     offer: Extract<AwaitInstruction, { readonly kind: "AwaitBranch" }>,
   ): readonly LocalState[] {
-    const open = this.#world.branches(offer);
-    const paths = this.#world.passes(offer)
+    const open = this.#oracle.branches(offer);
+    const paths = this.#oracle.passes(offer)
       ? [...new Set(offer.alternatives.map(({ branch }) => branch))]
       : open;
     return paths.map((branch) => {
@@ -318,6 +334,10 @@ export function statesAfterWrite(
   return all;
 }
 
+/**
+ * Applies {@link statesAfterWrite} to each block of a fork. The fork inherits a block's skipped
+ * instruction only if all of that block's states have skipped one.
+ */
 function statesAfterWriteInFork(
   here: Forked,
   matchesEvent: Parameters<typeof statesAfterWrite>[1],
@@ -334,8 +354,9 @@ function statesAfterWriteInFork(
 }
 
 /**
- * Returns the states after the role has left a segment, one of the nested sessions in which an
- * unbounded loop runs. Its script, or its parallel block, continues in the next session.
+ * Returns the states after the role has left a segment, one of the consecutive sessions in which an
+ * unbounded loop (`stream`) runs. The role can leave only between two iterations. Its script, or
+ * its parallel block, counts as ended here, and continues in the next session.
  */
 export function statesAfterSegment(
   states: readonly LocalState[],
@@ -381,13 +402,13 @@ export function statesInBlock(
 }
 
 /** One combination of the end states of a fork's blocks, with the latest `since` among them. */
-interface Joining {
+interface JoinedBlocks {
   readonly states: readonly InterpreterState[];
   readonly since: number;
   readonly passed?: SkippedInstruction;
 }
 
-function joinedWith(path: Joining, end: SequentialState): Joining {
+function joinedWith(path: JoinedBlocks, end: SequentialState): JoinedBlocks {
   const passed = path.passed ?? end.passed;
   return {
     states: [...path.states, end.step.state],

@@ -18,7 +18,7 @@ export type ScriptsByRole = Readonly<Record<string, Script>>;
 export type WriteStep = Extract<ScriptNode, { readonly instruction: "WriteToLedger" }>;
 
 /** One role's script, with its write nodes by label. A label can occur in several branches. */
-interface RoleType {
+interface IndexedScript {
   readonly role: string;
   readonly script: Script;
   readonly writes: ReadonlyMap<string, readonly WriteStep[]>;
@@ -30,7 +30,7 @@ interface RoleType {
  */
 export interface LocalTypes {
   /** The roles that a device plays and whose scripts are known. */
-  readonly of: (device: string) => readonly RoleType[];
+  readonly of: (device: string) => readonly IndexedScript[];
   /** All roles that a device plays. */
   readonly rolesOf: (device: string) => readonly string[];
   /** Whether the scripts of all the device's roles are known. */
@@ -39,25 +39,25 @@ export interface LocalTypes {
   readonly roles: readonly string[];
 }
 
-const roleTypes = new WeakMap<Script, RoleType>();
+const indexedScripts = new WeakMap<Script, IndexedScript>();
 
 export function localTypes(participants: Participants, scripts: ScriptsByRole): LocalTypes {
   const roles = Object.keys(participants);
-  const types = new Map<string, RoleType>();
+  const types = new Map<string, IndexedScript>();
   for (const script of Object.values(scripts))
     types.set(
       script.role,
-      getOrMake(roleTypes, script, () => indexWrites(script)),
+      getOrMake(indexedScripts, script, () => indexWrites(script)),
     );
   const rolesOf = (device: string) => rolesPlayedBy(participants, device);
-  const byDevice = new Map<string, readonly RoleType[]>();
+  const byDevice = new Map<string, readonly IndexedScript[]>();
   const known = (device: string) =>
     getOrMake(byDevice, device, () => rolesOf(device).flatMap((role) => types.get(role) ?? []));
   const isWhole = (device: string) => rolesOf(device).every((role) => types.has(role));
   return { of: known, rolesOf, isWhole, roles };
 }
 
-function indexWrites(script: Script): RoleType {
+function indexWrites(script: Script): IndexedScript {
   const writes = new Map<string, WriteStep[]>();
   for (const node of scriptFacts(script).nodes) {
     if (node.instruction !== "WriteToLedger") continue;
@@ -80,8 +80,8 @@ export function calledScripts(scripts: ScriptsByRole, label: string): ScriptsByR
 }
 
 /**
- * Whether a step of these scripts omits its code, which the role that runs it must pass in. That
- * role may add private checks and `undo`, which the scripts do not show.
+ * Whether a step of these scripts has a placeholder for its code, which the role that runs it
+ * passes in `actions`. That role may add private checks and `undo`, which the scripts do not show.
  */
 export function hasPassedSteps(scripts: readonly Script[]): boolean {
   return scripts.some(hasPassedStep);
@@ -100,7 +100,10 @@ export const hasCommitPoint: (script: Script) => boolean = cachedNodeTest(
   (node) => "commits" in node,
 );
 
-/** Whether the script, or one that it calls, takes part in a loop that runs until it is cancelled. */
+/**
+ * Whether the script, or one that it calls, takes part in a stream: a loop that runs until it is
+ * cancelled.
+ */
 export function hasStream(script: Script): boolean {
   return script.streams !== undefined || hasInnerStream(script);
 }
@@ -119,6 +122,10 @@ export function cachedNodeTest(test: (node: ScriptNode) => boolean): (script: Sc
   return (script) => getOrMake(known, script, () => scriptFacts(script).withCalled.some(test));
 }
 
+/**
+ * Whether these scripts, or those that they call, have a `once` step: one whose action is not
+ * called again after a restart.
+ */
 export function hasOnceStep(scripts: readonly Script[]): boolean {
   return nodesWithin(scripts).some((node) => "once" in node && node.once);
 }

@@ -119,7 +119,10 @@ export class SessionMonitor {
   readonly #types: LocalTypes;
   /** The verdicts so far, by event hash. Only events whose causal past is complete have one. */
   readonly #judged = new Map<string, Judged>();
-  /** Each author's progress after each of its events, by chain and nonce. */
+  /**
+   * Each author's progress after each of its events, by the branch of its event chain (`line`) and
+   * then by nonce. An author has one branch unless it has forked by reusing a nonce.
+   */
   readonly #progress = new WeakMap<ChainPosition["line"], Map<number, ProgressByRole>>();
 
   constructor(options: MonitorOptions) {
@@ -276,6 +279,7 @@ export class SessionMonitor {
     const { segment } = this.#options.session;
     const first = start(script, { ...this.#options.session, self });
     if (segment === undefined) return { states: [localState(first, 0)] };
+    // This session is a segment of an unbounded loop, so the role starts inside that loop.
     const stream = script.streams?.find(({ loop }) => loop === segment.loop);
     const state = { ...first.state, performed: {} };
     return {
@@ -287,7 +291,14 @@ export class SessionMonitor {
     };
   }
 
-  /** Returns the author's progress after the event, or the rule that the event breaks. */
+  /**
+   * Returns the author's progress after the event, or the rule that the event breaks. Records that
+   * the runtime writes are checked first: a session's opening, hashes of computed values, a race's
+   * result, a failover vote, and the end of a role or segment. Any other event must be a step of a
+   * script.
+   * @param before the author's progress before the event
+   * @param own the author's entry in `seen`, the event's causal past
+   */
   #advanceAuthor(
     event: SignedEvent,
     before: ProgressByRole,
@@ -303,8 +314,8 @@ export class SessionMonitor {
     if (record !== undefined) {
       return "code" in record ? record : this.#endRole(event, record.role, before, seen);
     }
-    const left = event.type === CONTINUED ? this.#leaveSegment(event, before, seen) : undefined;
-    if (left !== undefined) return left;
+    const leftLoop = event.type === CONTINUED ? this.#leaveSegment(event, before, seen) : undefined;
+    if (leftLoop !== undefined) return leftLoop;
     const label = labelOf(event.step);
     const writers = this.#types.of(event.author).filter(({ writes }) => writes.has(label));
     if (writers.length === 0) {
@@ -368,6 +379,7 @@ export class SessionMonitor {
       return this.#types.isWhole(author)
         ? { code: "NotItsStep", what: `${author} is not the arbiter of this race` }
         : undefined;
+    // `race.first` is the arbiter's role.
     const { states, ended } = before.get(race.first) ?? {};
     if (ended !== undefined) return afterEndBreach(ended);
     return (
@@ -377,8 +389,8 @@ export class SessionMonitor {
   }
 
   /**
-   * Checks a `SessionComputed` record's author and shape. Only its receivers can compare the
-   * values.
+   * Checks the author and shape of a `SessionComputed` record, which holds hashes of values that
+   * several roles compute. Only its receivers can compare the values.
    */
   #computedFault({ author, type, payload }: SignedEvent): Breach | undefined {
     if (this.#types.rolesOf(author).length === 0)
@@ -425,14 +437,14 @@ export class SessionMonitor {
   /**
    * Advances one role past an event. Returns the states that it may be in afterwards, or the broken
    * rule if none of its states can write the event.
-   * @param left the unbounded loop, if the event is the record that the role leaves its current
+   * @param leftLoop the unbounded loop, if the event is the record that the role leaves its current
    * segment
    */
   #advanceRole(
     event: SignedEvent,
     progress: Progress,
     seen: Seen,
-    left?: Stream,
+    leftLoop?: Stream,
   ): Progress | Breach {
     if (progress.ended !== undefined) return afterEndBreach(progress.ended);
     if (progress.states === undefined) return progress;
@@ -443,6 +455,8 @@ export class SessionMonitor {
       this.#options.searchSteps?.(),
     );
     if (isCut) return { states: undefined };
+    // A pin, which lists the events that count in a `collect`, can be in the right place and still
+    // list invalid ones.
     const pinFaults: Breach[] = [];
     const matchesEvent = (write: WriteInstruction, since: number) => {
       if (!isWriteOf(write, event) || since > event.epoch) return false;
@@ -452,8 +466,8 @@ export class SessionMonitor {
       if (pins !== undefined) pinFaults.push(pins);
       return pins === undefined;
     };
-    const after = left
-      ? statesAfterSegment(states, left)
+    const after = leftLoop
+      ? statesAfterSegment(states, leftLoop)
       : statesAfterWrite(states, matchesEvent, event.epoch);
     if (after.length > 0) {
       this.#options.onStep?.(event, states);
@@ -485,6 +499,8 @@ export class SessionMonitor {
       aborted: script?.abort,
     };
     const type = types[kind];
+    // The abort event's type cannot be checked if this device lacks the script, or the author lacks
+    // this version of it.
     if (type === undefined || isUnknownVersionRecord(event)) return { role };
     if (event.type !== type.name) {
       return { code: "WrongEvent", what: `it is a ${event.type}, not a ${type.name}` };

@@ -16,6 +16,7 @@ import type { LocalTypes } from "./local-types.ts";
 import { inSlot, slotKey, unseen } from "./seen.ts";
 import type { AuthorEntry, Seen } from "./seen.ts";
 
+/** The author of an event, with the session and causal past in which it wrote the event. */
 export interface AuthorContext {
   readonly session: Pick<Session, "participants" | "segment">;
   /** A summary of the event's causal past. */
@@ -50,7 +51,7 @@ export function seenWorldOf({ session, seen, author, types, get }: AuthorContext
     forked || inSlot(point, slot) !== undefined;
   const countSeen = (wanted: Wanted): number => {
     const slot = slotOf(wanted);
-    return writerEntries(wanted).filter((mark) => isSeen(mark, slot)).length;
+    return writerEntries(wanted).filter((entry) => isSeen(entry, slot)).length;
   };
   /**
    * Counts the devices that could still write the step: those not seen to have written it, aborted
@@ -59,7 +60,7 @@ export function seenWorldOf({ session, seen, author, types, get }: AuthorContext
   const countPossibleWriters = (wanted: Wanted): number => {
     const slot = slotOf(wanted);
     return writerEntries(wanted).filter(
-      (mark) => !mark.faulty && !isSeen(mark, slot) && !hasAborted(mark),
+      (entry) => !entry.faulty && !isSeen(entry, slot) && !hasAborted(entry),
     ).length;
   };
   const hasAborted = ({ point }: AuthorEntry): boolean =>
@@ -74,7 +75,8 @@ export function seenWorldOf({ session, seen, author, types, get }: AuthorContext
       const quorum = quorumOf(wait, participants);
       const counted = countSeen(wait.wanted);
       if ("failover" in wait) {
-        // Either outcome of a failover needs a majority of first-round votes.
+        // In a `failover` step, the devices that play a role vote on replacing the selected writer
+        // (`only`). Either outcome needs first-round votes from a majority of all of them.
         const { only: _, ...all } = wait.wanted;
         const voted = countSeen({ ...all, label: voteStep(all.label, 0) });
         return voted < majorityOf(authorsOf(all, participants)) ? "missing" : "met";
@@ -87,6 +89,7 @@ export function seenWorldOf({ session, seen, author, types, get }: AuthorContext
       const declined = quorum.authors.length - countPossibleWriters(wait.wanted);
       return waitStatus(quorum, { counted: 0, declined, absent: 0 }) === "open" ? "late" : "short";
     },
+    // An arbiter that has forked may have recorded any block as the winner.
     winners: ({ node, wanted }) =>
       writerEntries(wanted).flatMap(({ point, forked }) =>
         forked

@@ -20,6 +20,7 @@ interface Chain {
 
 /** The position of one event in its author's chains. */
 export interface ChainPosition {
+  /** The chain that holds the event. */
   readonly line: Chain;
   readonly nonce: number;
 }
@@ -47,8 +48,8 @@ export const unseen: AuthorEntry = Object.freeze({
 });
 
 /**
- * Returns the position after `before`: on the same chain, or on a new one if another event already
- * follows it.
+ * Allocates the position of the event that follows `before`. It extends the same chain in place, or
+ * starts a new one if another event already follows `before`.
  */
 export function nextPosition(before: ChainPosition | undefined): ChainPosition {
   const nonce = before === undefined ? 0 : before.nonce + 1;
@@ -63,9 +64,9 @@ export function nextPosition(before: ChainPosition | undefined): ChainPosition {
 export function mergeSeen(all: readonly (Seen | undefined)[]): Map<string, AuthorEntry> {
   const joined = new Map<string, AuthorEntry>();
   for (const seen of all) {
-    seen?.forEach((mark, author) => {
+    seen?.forEach((entry, author) => {
       const other = joined.get(author);
-      joined.set(author, other === undefined ? mark : mergeEntries(other, mark));
+      joined.set(author, other === undefined ? entry : mergeEntries(other, entry));
     });
   }
   return joined;

@@ -24,6 +24,10 @@ import type { AccountChange } from "./changes.ts";
  */
 export interface History {
   readonly roster: AccountRoster;
+  /**
+   * The votes, and the loss reports, loss signatures and guardians' endorsements that stand in for
+   * a quorum.
+   */
   readonly votes: readonly SignedEvent[];
 }
 
@@ -99,6 +103,8 @@ export function verifyHistory({ roster, votes }: History): readonly AccountChang
     }
     if (previous !== undefined && votedBy.length > 0 && votedBy.length < previous.quorum)
       return `${votedBy.join(" and ")} cannot authorize membership change ${height} without a quorum`;
+    // A recovery's endorsements prove both of its constitutions, and this may be the first or the
+    // second.
     const endorsed = [at, at + 1].flatMap((index) => recoveryProofAt(chain, index, votes));
     for (const endorsement of endorsed) unusedVotes.delete(endorsement);
     const guardians = endorsed.map(({ author }) => author).toSorted();
@@ -132,7 +138,8 @@ function orderFault(before: Constitution, next: Constitution): string | undefine
 
 /**
  * Returns the guardians' endorsements that prove the constitution at this index to be the result of
- * a recovery, or an empty list if there are too few.
+ * a recovery, or an empty list if there are too few. A recovery starts from `base`, whose guardians
+ * endorse it, and makes two constitutions: `admitted`, which adds the new devices, and `recovered`.
  */
 function recoveryProofAt(
   chain: readonly Constitution[],
@@ -151,14 +158,17 @@ function recoveryProofAt(
   return endorsingQuorum(events, base, recovered);
 }
 
+/**
+ * Whether the event is a valid vote, under the constitution `before`, for `next` as its successor.
+ */
 function isVoteFor(vote: SignedEvent, before: Constitution, next: Constitution): boolean {
-  const objection = checkForm(vote, vote.account);
+  const form = checkForm(vote, vote.account);
   const { authorization } = vote;
-  if (!("fact" in objection) || objection.fact.type !== "AdoptConstitution") return false;
+  if (!("fact" in form) || form.fact.type !== "AdoptConstitution") return false;
   return (
     authorization.kind === "vote" &&
     authorization.constitution === before.hash &&
-    successorIn(objection.fact.payload, () => before).hash === next.hash &&
+    successorIn(form.fact.payload, () => before).hash === next.hash &&
     voteFault(vote, before) === undefined
   );
 }

@@ -93,9 +93,12 @@ export interface Receipt {
   /** The id of the session that called this one, if any. */
   readonly calledBy?: string;
   readonly protocol: string;
+  /** The hash that identifies the protocol's version, in hex. */
   readonly digest: string;
+  /** The session's parameters, as text. */
   readonly params: string;
   readonly participants: Participants;
+  /** The first epoch in which the session has expired. Absent if it never expires. */
   readonly expires?: number;
   /** The sessions that this one called, to any depth. Absent if there are none. */
   readonly calls?: readonly ReceiptCall[];
@@ -136,6 +139,7 @@ interface Part extends SessionInTree {
 
 /**
  * Verifies a proof and builds its receipt.
+ * @param wording the phrases of one version of the receipt format
  * @throws ProtocolError `NotAdmitted` for the first check that fails
  */
 export function receiptOf(proof: Proof, wording: Wording = currentWording): Receipt {
@@ -183,8 +187,10 @@ export function receiptWith(
       ...present({ call }),
     };
   });
-  const proved = lastProved(roster, history);
-  const unproved = devices.filter((device) => memberOf(proved, device) === undefined);
+  const lastProvedConstitution = lastProved(roster, history);
+  const unproved = devices.filter(
+    (device) => memberOf(lastProvedConstitution, device) === undefined,
+  );
   return {
     version: wording.version,
     account,
@@ -260,16 +266,17 @@ function outcomeOf(outcome: SessionOutcome): ReceiptOutcome {
   return status === "aborted" ? { status, by, reason: printable(outcome.reason) } : { status, by };
 }
 
+/** Returns a warning for each membership change that has no proof. */
 function doubtsOnKeys(
   history: readonly AccountChange[],
   unproved: readonly string[],
   wording: Wording,
 ): readonly string[] {
-  const so =
+  const consequence =
     unproved.length === 0 ? "" : `, so anybody could have signed as ${unproved.join(", ")}`;
   return history
     .filter(({ height, votedBy }) => height > 0 && votedBy.length === 0)
-    .map(({ says }) => wording.noVotes(says) + so);
+    .map(({ says }) => wording.noVotes(says) + consequence);
 }
 
 function doubtOnOutsider(device: string): string {
@@ -313,9 +320,10 @@ function doubtsOnResults(
     const exact = hashes["result"]?.slice(0, TEXT_DIGITS);
     return [{ author, hash: toHex(payload.result), exact, isTouched: "touched" in hashes }];
   });
-  // A role may also publish an `exact` hash, and those decide if all roles have one. But a role
-  // that mutated a value (`touched`), as by filling a cache, can have a different exact hash
-  // harmlessly. Equal plain hashes then suffice.
+  // Each confirmation holds a plain hash of the result. A role may also publish an `exact` hash in
+  // a separate record, and those decide if all roles have one. But a role that mutated a value
+  // (`touched`), as by filling a cache, can have a different exact hash harmlessly. Equal plain
+  // hashes then suffice.
   const plainHashesAgree = commitments.every(({ hash }) => hash === commitments[0]?.hash);
   if (plainHashesAgree && commitments.some(({ isTouched }) => isTouched)) return [];
   const isExact = commitments.every(({ exact }) => exact !== undefined);

@@ -22,6 +22,7 @@ import {
 import { type Replica, firstNeeded, stepsInSameUnit } from "./finished.ts";
 import { KEY_BYTES, SortedTable } from "./table.ts";
 
+/** An event's hash and that of its author's previous event: the content of a leaf. */
 export type Link = Pick<SignedEvent, "hash" | "previous">;
 
 /** Access to the ledger's in-memory events. None of these calls notifies a subscriber. */
@@ -29,6 +30,7 @@ interface Memory extends Pick<Replica, "state" | "ends" | "isLinked"> {
   /** Returns the events in memory, in order of arrival. */
   readonly events: () => readonly SignedEvent[];
   readonly get: (hash: string) => SignedEvent | undefined;
+  /** Puts an archived event back into memory, without checking it again. */
   readonly load: (event: SignedEvent) => void;
   /** Removes events from memory once they are archived or expired. Some may never have arrived. */
   readonly evict: (events: readonly Link[]) => void;
@@ -70,7 +72,8 @@ export class History {
   }
 
   /**
-   * Returns the archived account events that a query needs. A filter with an iteration needs only
+   * Returns the archived account events that a query needs. These are the events, such as votes on
+   * locks and counters, whose session id is the account's id. A filter with an iteration needs only
    * the matching segments. Any other filter that matches a segment needs all of them, to put its
    * results in causal order.
    */
@@ -110,13 +113,15 @@ export class History {
   }
 
   /**
-   * Moves archived votes back into memory if they determine a lock or counter again, after later
-   * votes were retracted or recounted.
+   * Moves archived votes on a lock or counter back into memory if its current state depends on them
+   * again. That happens when the later votes that superseded them are retracted or lose their
+   * quorum.
    */
   unarchiveNeededVotes(): void {
     const ranges = [...this.archive.segments.values()].flatMap((segment) =>
       segment.steps.map((range) => ({ ...range, segment })),
     );
+    // `decided` is the segment's last iteration of the step that has a quorum of votes.
     for (const { step, decided, segment } of ranges.sort((a, b) => b.decided - a.decided))
       if (decided >= firstNeeded(this.memory.state, step)) this.unarchive(segment);
   }
@@ -130,7 +135,9 @@ export class History {
 
   /**
    * Whether the event is an approved expiry list, or a vote for an expiry list. A deletion cannot
-   * be undone, so these count even if their authors are removed.
+   * be undone, so these count even if their authors are removed. Such a vote has the form of a
+   * snapshot vote, with the list's hash as the session and a constant as the root, so `closedRoot`
+   * shows the approval.
    */
   isPermanent(event: SignedEvent): boolean {
     if (event.type !== EXPIRY_LIST) return expiryListVotedFor(event) !== undefined;
@@ -140,8 +147,9 @@ export class History {
   }
 
   /**
-   * Whether the event is archived, expired or permanent (see `isPermanent`). Such an event is never
-   * pending, but a removed member's hash chain can lead through it to earlier events that are.
+   * Whether the event is archived, expired or permanent (see `isPermanent`). Admission re-checks a
+   * removed member's pending events by walking its hash chain backwards, one pending event at a
+   * time. That walk stops at such an event, although earlier ones may still be pending.
    */
   bridges(hash = ""): boolean {
     const event = this.memory.get(hash);
@@ -168,6 +176,7 @@ export class History {
     const approved = this.expiryLists().filter((expiryList) => this.isPermanent(expiryList));
     for (const expiryList of approved) {
       const { leaves, sessions } = readExpiryList(expiryList);
+      // Segments are immutable, so their events can only be deleted from memory.
       this.unarchiveLeaves(leaves);
       this.#expiryLists.delete(expiryList.hash);
       this.forget(leaves, [...sessions, expiryList.hash]);

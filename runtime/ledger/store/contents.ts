@@ -50,6 +50,7 @@ interface DocumentFile {
   readonly events: readonly Uint8Array[];
 }
 
+/** The readable content of a ledger folder, and the problems found in it. */
 export interface FolderContents {
   readonly state: StoredState | undefined;
   readonly events: readonly EventsFile[];
@@ -84,6 +85,8 @@ export function readFolder(
   const names = [...files.list(folder)].sort();
   const problems: FileProblem[] = [];
   const readingsByFile = new Map(names.map((file) => [file, readFile(files, folder, file, codec)]));
+  // After a failed write, a later log's header or the state file records in `cut` how much of the
+  // file is valid.
   const validLengths = [...readingsByFile.values()].flatMap(({ events, state }) => [
     ...(events?.origin?.cut ?? []),
     ...(state?.cut ?? []),
@@ -159,6 +162,7 @@ function readFile(
   maxBytes?: number,
 ): FileReading {
   const kind = kindOf(file);
+  // Checkpoints, archive segments, locks and the like are read elsewhere or never.
   if (kind === "passed over") return {};
   if (kind === "stray") return { problem: { fault: "Stray", detail: "not a ledger file" } };
   let bytes: Uint8Array;
@@ -167,10 +171,14 @@ function readFile(
   } catch (error) {
     return { problem: { fault: "Unreadable", detail: fileFault(error).what } };
   }
-  const isDocument = kind === "document" ? !beginsRecord(bytes) : beginsDocument(bytes);
-  if (isDocument && codec.keyId !== "") codec.hasReadStale = true;
-  if (isDocument) return readDocumentFile(file, bytes);
+  // An unencrypted Automerge document has no record framing. Content decides over the name, since a
+  // file may be misplaced.
+  const isPlainDocument = kind === "document" ? !beginsRecord(bytes) : beginsDocument(bytes);
+  // The folder has a key, so this unencrypted file must be rewritten.
+  if (isPlainDocument && codec.keyId !== "") codec.hasReadStale = true;
+  if (isPlainDocument) return readDocumentFile(file, bytes);
   const reading = codec.read(`${folder}/${file}`, bytes);
+  // An encrypted Automerge document is wrapped in a `copy` record.
   const [copy] = payloads(reading.records, "copy");
   if (copy !== undefined) return readDocumentFile(file, copy);
   const content = contentOf(folder, file, reading, bytes.length);

@@ -253,6 +253,8 @@ class FolderLedger {
         maintenance?.onError(error);
         archive.discardCheckpoint();
       });
+    // Rewrite the folder if some data is not under the current key, the archive has problems, a log
+    // still holds expired events, or the segment files and their index disagree.
     const needsRewrite =
       codec.hasReadStale ||
       this.#staleSegments().length > 0 ||
@@ -324,6 +326,7 @@ class FolderLedger {
 
   /** Returns the archive segments that are not encrypted with the current key. */
   #staleSegments() {
+    // Segment ids increase, and this is the first that uses the current key.
     const from = this.#archive.keyFrom();
     return [...this.ledger.history.archive.segments.values()].filter(({ id }) => id < from);
   }
@@ -407,6 +410,7 @@ class FolderLedger {
     const faulty = contents.problems.filter(
       ({ fault }) => fault !== "Missing" && fault !== "Stray" && fault !== "Unreadable",
     );
+    // The names of the faulty files, which will leave the folder.
     const leaves = new Set(faulty.map(({ file }) => file));
     const mergesAll = contents.events.length >= MANY_FILES;
     const toRemove = contents.events.filter(
@@ -426,6 +430,8 @@ class FolderLedger {
     this.#log.appendClosed(toRemove.flatMap(({ closed }) => closed));
     this.#log.append([...events.values()]);
     for (const { file, fault } of faulty) {
+      // A torn file's intact records were copied above. Any other faulty file is kept for
+      // inspection.
       if (fault === "Torn") files.remove(at(file));
       else files.rename(at(file), at(asideName(file, files.list(this.#folder))));
       // Make the removal durable first: this file's valid length is recorded in a later file, which
