@@ -288,8 +288,8 @@ export class MemoryLedger implements Ledger {
     }
     this.index.waiting.trim();
     this.publish(changes);
-    // Expire events only now that the votes for it are stored. That can admit pending events, which
-    // need a commit of their own.
+    // Events may expire only after the votes for their expiry are stored. An expiry can admit
+    // pending events, which need a commit of their own.
     if (this.index.expire()) this.#commit([], []);
   }
 

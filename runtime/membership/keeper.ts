@@ -192,8 +192,9 @@ export class AccountKeeper {
   }
 
   /**
-   * Lets `sign` build an event with the voting key, and appends that event. Does nothing if the key
-   * for the current height is already erased, or `sign` returns `undefined`.
+   * Lets `sign` build an event with the voting key, such as a signature on a lost device's removal,
+   * and appends that event. Does nothing if the key for the current height is already erased, or
+   * `sign` returns `undefined`.
    * @param isFinal whether to erase the key for this height afterwards, so that the device cannot
    * also vote on the next constitution
    * @internal
@@ -383,7 +384,6 @@ export class AccountKeeper {
     open: readonly ProposalEvent[],
   ): ReadonlySet<string> {
     const { ledger, device } = this.#options;
-    // `renewals` are the notes in which devices agree anew.
     const isOpen = new Set(open);
     const closed = new Set(
       all.filter((each) => !isOpen.has(each)).map(({ proposal }) => proposal.next.hash),
@@ -392,6 +392,7 @@ export class AccountKeeper {
       ({ proposal: { next } }) => closed.has(next.hash) && this.#wanted.has(next.hash),
     );
     for (const { event, proposal } of repeated.slice(0, MAX_QUESTIONS)) {
+      // `renewals` are the notes in which devices agree anew.
       const hasAgreed = renewals
         .read(ledger)
         .some(({ author, payload }) => author === device.id && payload.event === event);
