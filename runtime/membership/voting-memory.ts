@@ -20,8 +20,8 @@ import { bytes, list, number, optional, record, text } from "../schema.ts";
 
 const VOTING_KEY_ENTRY = "voting-key";
 const LAST_VOTE_ENTRY = "last-vote";
-const ABANDONED_ENDS_ENTRY = "abandoned-ends";
-const abandonedEndsSchema = record<{
+const ABANDONED_ENTRY = "abandoned-ends";
+const endsSchema = record<{
   readonly version: number;
   readonly hashes: readonly string[];
 }>({
@@ -45,7 +45,7 @@ const storedKeySchema = record<StoredVotingKey>({
   }),
   vote: optional(bytes()),
 });
-const DAMAGED_KEY_MESSAGE = {
+const DAMAGED = {
   what: "this device's voting key is damaged",
   todo: "remove this device, and join again under a new name",
 };
@@ -122,7 +122,7 @@ export class VotingMemory {
    * @throws ProtocolError `Storage` if it is damaged
    */
   load(): Promise<StoredVotingKey | undefined> {
-    return loadValues(this.#secrets, VOTING_KEY_ENTRY, storedKeySchema, DAMAGED_KEY_MESSAGE);
+    return loadValues(this.#secrets, VOTING_KEY_ENTRY, storedKeySchema, DAMAGED);
   }
 
   /**
@@ -144,16 +144,7 @@ export class VotingMemory {
 
   /** Returns the hashes that {@link abandon} has stored. */
   async abandonedEnds(): Promise<readonly string[]> {
-    return (
-      (
-        await loadValues(
-          this.#secrets,
-          ABANDONED_ENDS_ENTRY,
-          abandonedEndsSchema,
-          DAMAGED_KEY_MESSAGE,
-        )
-      )?.hashes ?? []
-    );
+    return (await loadValues(this.#secrets, ABANDONED_ENTRY, endsSchema, DAMAGED))?.hashes ?? [];
   }
 
   /**
@@ -161,7 +152,7 @@ export class VotingMemory {
    * behind, as after a restore from a backup. A fork otherwise stops the device from voting.
    */
   async abandon(hashes: readonly string[]): Promise<void> {
-    await this.#secrets.save(ABANDONED_ENDS_ENTRY, encode({ version: 2, hashes }));
+    await this.#secrets.save(ABANDONED_ENTRY, encode({ version: 2, hashes }));
   }
 
   /**

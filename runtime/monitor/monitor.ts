@@ -314,8 +314,8 @@ export class SessionMonitor {
     if (record !== undefined) {
       return "code" in record ? record : this.#endRole(event, record.role, before, seen);
     }
-    const leftLoop = event.type === CONTINUED ? this.#leaveSegment(event, before, seen) : undefined;
-    if (leftLoop !== undefined) return leftLoop;
+    const leaving = event.type === CONTINUED ? this.#leaveSegment(event, before, seen) : undefined;
+    if (leaving !== undefined) return leaving;
     const label = labelOf(event.step);
     const writers = this.#types.of(event.author).filter(({ writes }) => writes.has(label));
     if (writers.length === 0) {
@@ -437,14 +437,14 @@ export class SessionMonitor {
   /**
    * Advances one role past an event. Returns the states that it may be in afterwards, or the broken
    * rule if none of its states can write the event.
-   * @param leftLoop the unbounded loop, if the event is the record that the role leaves its current
+   * @param leaving the unbounded loop, if the event is the record that the role leaves its current
    * segment
    */
   #advanceRole(
     event: SignedEvent,
     progress: Progress,
     seen: Seen,
-    leftLoop?: Stream,
+    leaving?: Stream,
   ): Progress | Breach {
     if (progress.ended !== undefined) return afterEndBreach(progress.ended);
     if (progress.states === undefined) return progress;
@@ -466,8 +466,8 @@ export class SessionMonitor {
       if (pins !== undefined) pinFaults.push(pins);
       return pins === undefined;
     };
-    const after = leftLoop
-      ? statesAfterSegment(states, leftLoop)
+    const after = leaving
+      ? statesAfterSegment(states, leaving)
       : statesAfterWrite(states, matchesEvent, event.epoch);
     if (after.length > 0) {
       this.#options.onStep?.(event, states);
