@@ -119,8 +119,8 @@ interface Holding {
 }
 
 /**
- * Returns this device's key share, after checking that it belongs to the package that the session
- * names.
+ * Returns this device's key share, after checking that it belongs to the public package whose hash
+ * is in the session's params.
  * @throws ProtocolError `InvalidInput` on a mismatch. It blames nobody, because this device may be
  * the one that is behind
  */

@@ -27,7 +27,7 @@ import { aligned } from "../terminal/table.ts";
 interface VerifyCommandOptions {
   /** The sizes to try for each family, a role with several players. */
   readonly devices: readonly number[];
-  /** The numbers of crashes to try. */
+  /** The numbers of device crashes to model-check. */
   readonly faults: readonly number[];
   readonly timeouts: Timeouts;
   /** The maximum number of iterations of a loop. */

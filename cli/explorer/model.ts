@@ -173,7 +173,7 @@ export interface Moment {
   readonly kind: "wrote" | "heard" | "did" | "fault" | "blamed" | "returned" | "aborted";
   /** The step's label, prefixed with the call path inside a call. */
   readonly step: string;
-  /** The action, as a phrase that follows the device's name. */
+  /** Describes this moment of the run, as a phrase that follows the device's name. */
   readonly text: string;
   /** Further detail, such as a payload or a reason, or "". */
   readonly more: string;

@@ -20,9 +20,9 @@ import type { Tree } from "./canonical.ts";
  * The functions with which one kind of digest (current, legacy or built-in) represents user code.
  */
 interface CodeForms {
-  /** Represents a message's event declaration, with its schema. */
+  /** Represents, in the digest's input, a message's event declaration with its schema. */
   readonly event: (event: SourceCode) => Tree;
-  /** Represents a function that every device runs. */
+  /** Represents, in the digest's input, a function that every device runs. */
   readonly action: (action: SourceCode) => Tree;
   /**
    * Represents an option's value: a timeout, a count, or a function that selects one member of a

@@ -9,7 +9,7 @@ import type { Identifier, SourceFile } from "ts-morph";
 import { exportedDeclaration, moduleFile } from "./modules.ts";
 import { declarationOf, generatedFolder } from "./source.ts";
 
-/** The resolution of a name. */
+/** Where a name in a choreography's code is declared. */
 export type Meaning =
   /** The name is declared in the same file, or in another module of the folder. */
   | { readonly kind: "own"; readonly declaration: Node }

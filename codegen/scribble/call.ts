@@ -171,7 +171,7 @@ function withUndeclared(declared: ReadonlyMap<string, string>): Arguments["roleO
   };
 }
 
-/** The result of resolving a `do` call. */
+/** The result of resolving a Scribble `do` call: the frame that it enters or returns to. */
 interface Entry {
   /**
    * A new frame or, for a recursive call, the frame further up the stack that has the same protocol

@@ -41,7 +41,7 @@ export class Lags {
       if (!roles.includes(a)) return lag;
       // Role `b` does not wait, so `a` can lose its whole timeout against it.
       if (!roles.includes(b) && b !== author) return lag + spanOf(a);
-      // The event releases both at once, or else both time out.
+      // The awaited event releases both roles at once, or else both time out.
       return Math.max(lag, 0, lag + spanOf(a) - spanOf(b));
     });
   }

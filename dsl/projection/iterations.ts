@@ -247,7 +247,10 @@ class IterationWalk<Code> {
     for (const each of repeatsThisLoop ? withProgress(before, "next") : before) back?.add(each);
   }
 
-  /** Advances the states over the step `label` if the role takes part in it. */
+  /**
+   * Advances the role's iteration-counting states over the step `label`, if the role takes part in
+   * it.
+   */
   #stepIfOwn(label: string, before: Before, isInside: boolean): Before {
     return this.#ownLabels.has(label) ? this.#recordStep(label, before, isInside) : before;
   }

@@ -176,7 +176,7 @@ type Label<
 /** Matches a word that contains `*` or `?`. */
 type WithMark = `${string}*${string}` | `${string}?${string}`;
 
-/** Handles a new label that ends in `*`, `?` or `*?`. */
+/** Parses a label of a session type that is not yet in use and ends in `*`, `?` or `*?`. */
 type MarkedLabel<
   W extends string,
   R extends string,

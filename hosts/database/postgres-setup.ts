@@ -37,7 +37,7 @@ interface Loss extends Fault {
   readonly adjust?: string;
 }
 
-/** Describes the tables that exist, for building the conditions that detect a loss. */
+/** Describes a store's existing tables, for building the SQL conditions that detect lost rows. */
 interface ExistingTables {
   /** The schema's name, quoted for SQL. */
   readonly schema: string;

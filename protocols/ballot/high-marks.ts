@@ -33,8 +33,9 @@ export interface Skip {
   /** How many skips of this kind the author has made. */
   readonly count: number;
   /**
-   * The account's age in epochs if every voter may have forgotten earlier skips, and otherwise 0.
-   * It is added to the floors, to put them above those of a forgotten skip.
+   * The account's age in epochs if every voter may have forgotten earlier skips (jumps past all
+   * issued values), and otherwise 0. It is added to the floors above which counters or locks issue
+   * values, to put them above those of a forgotten skip.
    */
   readonly age: number;
   /**
@@ -88,8 +89,8 @@ export function kindOf(step: string): SkipKind {
 }
 
 /**
- * Returns the number of skips and the highest recorded account age, for device `by` or else for all
- * devices.
+ * Returns the number of skips (jumps past all issued counter values or lock tokens) and the highest
+ * account age that they record, for device `by` or else for all devices.
  */
 export function skipsIn(ledger: Ledger, kind: SkipKind, by?: string): Pick<Skip, "count" | "age"> {
   const counts = new Map<string, number>();

@@ -153,7 +153,7 @@ export class Deriver {
   }
 
   /**
-   * Joins another device's derivation, and tracks it, since it may yield a key that this device
+   * Joins another device's key derivation, and tracks it, since it may yield a key that this device
    * wants too.
    */
   #helpWithSession(invitation: DkdInvitation): Promise<DerivedKey> {

@@ -85,7 +85,10 @@ export interface RecoveryDevice extends ResharingDevice {
     request: RecoveryRequest,
     options: { readonly signal: AbortSignal },
   ) => Awaitable<boolean>;
-  /** The shortest cooldown that this guardian accepts, in epochs. */
+  /**
+   * The shortest cooldown (the time in which a recovery can be vetoed) that this guardian accepts,
+   * in epochs.
+   */
   readonly cooldown: number;
   /** On a new device, the public key that `makeVotingKey` returned. */
   readonly publicVotingKey?: VotingKey;

@@ -26,7 +26,7 @@ export class OrderedFold<Item extends Ordered, State> {
     return this.#items.length;
   }
 
-  /** The state after all items. */
+  /** The result of folding all items in order. */
   get state(): State {
     for (const item of this.#items.slice(this.#states.length)) {
       this.#states.push(this.#step(this.#states.at(-1) ?? this.#start, item));

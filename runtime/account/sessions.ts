@@ -37,7 +37,7 @@ export interface SessionState {
   readonly participants: Participants;
   /** The first epoch in which the session has expired. Absent if it never expires. */
   readonly expires?: number;
-  /** The devices whose records decided the outcome. */
+  /** The devices whose completion or abort records decided the session's outcome. */
   readonly endedBy: readonly string[];
   /** The reason for the abort, if the session was aborted. */
   readonly reason?: string;

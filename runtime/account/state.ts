@@ -33,7 +33,7 @@ export interface PresenceTicket {
    * number.
    */
   readonly sessionEpoch: number;
-  /** The hash of the ticket's bytes and its issuer. */
+  /** The hash of the presence ticket's bytes and its issuer. */
   readonly digest: Uint8Array;
   /** The epoch from which the ticket is no longer valid. */
   readonly expires: number;

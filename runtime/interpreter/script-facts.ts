@@ -21,7 +21,10 @@ export interface ScriptFacts {
   readonly looped: ScriptBody;
   /** The races, and the nodes inside them. */
   readonly raced: ScriptBody;
-  /** The only list with the nodes of called scripts, each after its call. */
+  /**
+   * The script's nodes, with those of called scripts each after its call. The other lists omit
+   * called scripts.
+   */
   readonly withCalled: ScriptBody;
 }
 

@@ -23,7 +23,10 @@ export const unknown = Symbol("unknown");
 interface ValidChain {
   readonly last: readonly string[];
   readonly hashes: Set<string>;
-  /** The earliest hashes reached so far, from which the walk continues when those events arrive. */
+  /**
+   * The earliest hashes reached in the removed member's hash chain, from which the walk back
+   * continues when those events arrive.
+   */
   readonly next: string[];
 }
 

@@ -54,7 +54,10 @@ export function currentAndFormerDevices({ state }: Ledger): readonly (Member | F
   return [...voters, ...former].filter(({ kind }) => kind === "device");
 }
 
-/** The notes that the account's present and former devices have signed, whether admitted or copied. */
+/**
+ * The notes (signed records outside any protocol session) of the account's present and former
+ * devices, whether on the ledger as originals or as members' copies.
+ */
 export function keptNotes<Payload>(
   ledger: Ledger,
   type: NoteType<Payload>,

@@ -219,7 +219,9 @@ export class AuthorLog {
   readonly #forked = new Map<number, SignedEvent[]>();
   #next = 0;
 
-  /** The author's next nonce: one above its highest. */
+  /**
+   * The nonce (sequence number) for the author's next event in this session: one above its highest.
+   */
   get next(): number {
     return this.#next;
   }

@@ -112,7 +112,10 @@ class StageTally {
     return this.#by.get(choice)?.has(device) ?? false;
   }
 
-  /** Returns the hashes of the proposals that at least `quorum` devices named. */
+  /**
+   * Returns the hashes of the membership proposals that at least `quorum` devices named in this
+   * stage of the consensus.
+   */
   withQuorum(quorum: number): readonly string[] {
     return this.choices.filter((choice) => (this.#by.get(choice)?.size ?? 0) >= quorum);
   }

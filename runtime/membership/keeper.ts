@@ -239,8 +239,8 @@ export class AccountKeeper {
   }
 
   /**
-   * Stops the keeper. Pending `change` calls reject, although the other devices may still adopt
-   * their proposals.
+   * Stops this device's proposing and voting. Pending `change` calls reject, although the other
+   * devices may still adopt their proposals.
    */
   close(): void {
     this.#stop();
@@ -392,7 +392,8 @@ export class AccountKeeper {
       ({ proposal: { next } }) => closed.has(next.hash) && this.#wanted.has(next.hash),
     );
     for (const { event, proposal } of repeated.slice(0, MAX_QUESTIONS)) {
-      // `renewals` are the notes in which devices agree anew.
+      // `renewals` are the notes in which devices agree to a withdrawn change that is proposed
+      // again.
       const hasAgreed = renewals
         .read(ledger)
         .some(({ author, payload }) => author === device.id && payload.event === event);

@@ -29,7 +29,10 @@ import { bytes, deviceId, fits, list, record, text } from "../schema.ts";
 import { rosterWithOverride } from "./by-hand.ts";
 import { votedBy } from "./proceedings.ts";
 
-/** A survivor's signature on the successor. `report` is the hash of the loss report. */
+/**
+ * A surviving voter's signature on the constitution that removes the lost device. `report` is the
+ * hash of the loss report.
+ */
 interface LossSignature extends HeightKey {
   readonly report: string;
   /** The lost device's last valid events. They determine the successor. */

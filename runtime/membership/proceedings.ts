@@ -18,7 +18,7 @@ import { successorIn } from "../account/successor.ts";
 export interface Proposal {
   /** Id of the proposing device. */
   readonly from: string;
-  /** The constitution that would result. */
+  /** The constitution (membership configuration) that the proposal would produce. */
   readonly next: Constitution;
   /** New members, and devices that had no vote and get one. */
   readonly added: readonly Member[];

@@ -25,7 +25,9 @@ export interface ChainPosition {
   readonly nonce: number;
 }
 
-/** One author's entry in a causal past. */
+/**
+ * The summary of one author's events in an event's causal past, like an entry of a vector clock.
+ */
 export interface AuthorEntry {
   /**
    * The author's last event, which follows all of its earlier ones. `undefined` if it has none, or

@@ -36,7 +36,9 @@ export interface Description {
    * function, symbol or negative zero.
    */
   readonly isPlain: boolean;
-  /** True if the value holds no function, private field or other state that the texts omit. */
+  /**
+   * True if the value holds no function, private field or other state that its description omits.
+   */
   readonly isComplete: boolean;
 }
 

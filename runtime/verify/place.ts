@@ -17,7 +17,10 @@ export interface Place {
 /** A path in the tree of places: the index into `inner` at each level. */
 export type PlacePath = readonly number[];
 
-/** A place, with its path from the root of the tree. */
+/**
+ * A device's position in one script (a `Place`), with its path from the root of the device's tree
+ * of positions.
+ */
 export interface Standing {
   readonly path: PlacePath;
   readonly place: Place;

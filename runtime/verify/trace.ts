@@ -11,7 +11,10 @@ export interface TraceStep {
   readonly label: string;
   /** The devices whose events were read. */
   readonly from: readonly string[];
-  /** For display only: the rest of a sentence that starts with the device's name. */
+  /**
+   * Describes the trace step, for display only: the rest of a sentence that starts with the
+   * device's name.
+   */
   readonly text: string;
   /** For a race between parallel blocks, the block that the deciding role records as the winner. */
   readonly winner?: string;

@@ -13,7 +13,7 @@ import type { Outage } from "./outages.ts";
  */
 export type StallPeriod = readonly [from: number, stalledAt: number, to: number];
 
-/** Bounds the list, because each write of the session stores all of it. */
+/** The most stall periods that a session keeps. Each write of the session stores all of them. */
 const MAX_PERIODS = 16;
 
 /**

@@ -164,8 +164,8 @@ export class LedgerEntries {
   }
 
   /**
-   * Returns a session's list, or `undefined` if its hashes are not known or are too many for one
-   * frame.
+   * Returns the entry that lists a closed session's event hashes, or `undefined` if they are not
+   * known or are too many for one frame.
    */
   #listOf(session: string): Entry | undefined {
     const closed: ClosedSession | undefined =

@@ -40,7 +40,7 @@ export interface StoredSessionOptions {
   readonly time: TimeSource;
   /** The epoch until which opening waits for an earlier run to finish undoing its steps. */
   readonly deadline: number;
-  /** Cancels the wait for an earlier run. */
+  /** Cancels the wait for an earlier run of the same session. */
   readonly signal: AbortSignal;
   /**
    * Returns true once the run is closed or cancelled. A new run of the same session then waits for

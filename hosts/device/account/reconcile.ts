@@ -187,7 +187,10 @@ export class Reconciler {
     });
   }
 
-  /** Lists the work that is due and the waits added with `show`, for `status()`. */
+  /**
+   * Lists the account's follow-up work that is due, and the waits added with `show`, for
+   * `status()`.
+   */
   async pending(): Promise<readonly PendingWork[]> {
     const due = [...(await this.#due())].map(([id, { kind, subject, waitingFor, obstacle }]) => {
       const error = obstacle?.message ?? this.#attempts.get(id)?.error;

@@ -21,7 +21,7 @@ export class StoredPartyLedger {
   readonly charter: Charter;
   /** The time, in seconds, at which this device learned of the session. */
   readonly since: number;
-  /** The hash of the session's id, which names its file. */
+  /** The hash of the session's id, which names the session's file. */
   readonly tag: string;
   /** The parties' cards, with the starter's first. */
   readonly cards: readonly Card[];

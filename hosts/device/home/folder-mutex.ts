@@ -24,7 +24,9 @@ export interface MutexGuard {
 }
 
 export interface MutexWaitOptions {
-  /** Milliseconds to wait for a holder that is in use. Defaults to `GRACE_MS`. */
+  /**
+   * Milliseconds to wait for the folder's mutex while its holder is in use. Defaults to `GRACE_MS`.
+   */
   readonly grace?: number;
   readonly signal?: AbortSignal | undefined;
 }

@@ -9,7 +9,7 @@ import type { Manifest } from "../state/manifest.ts";
 type Watcher = (version: number, manifest?: Manifest) => void;
 
 export class SessionWatchers {
-  /** True once no further writes will be reported. */
+  /** True once no further session writes will be reported to the watchers. */
   isClosed = false;
   readonly #byId = new Map<string, Set<Watcher>>();
 

@@ -58,7 +58,9 @@ export class SessionReplica {
   manifest: Manifest;
   /** The manifest with the pending changes applied. */
   draft: Manifest;
-  /** The version of the last write or read, which is 0 until the session is stored. */
+  /**
+   * The stored session's version at the last write or read. It is 0 until the session is stored.
+   */
   version = 0;
   readonly #options: ReplicaOptions;
   readonly #hashes = new Set<string>();
@@ -98,8 +100,9 @@ export class SessionReplica {
   }
 
   /**
-   * True if `speculate` was called and its write has not been sent yet. The draft will then either
-   * be stored exactly as it is, or discarded with this copy.
+   * True if the roles may act on the unstored draft of the manifest (see `speculate`), and its
+   * write has not been sent yet. The draft will then either be stored exactly as it is, or
+   * discarded with this copy of the session.
    */
   get isSpeculating(): boolean {
     return this.#isSpeculative && !this.#isWriting;
@@ -326,7 +329,10 @@ export class SessionReplica {
     return shouldCheck ? obsoleteSessions(this.events) : new Set();
   }
 
-  /** Adopts a revision that was read or written, and rebuilds the draft on top of it. */
+  /**
+   * Adopts a version of the session that was read or written, and reapplies the pending changes to
+   * its manifest.
+   */
   #adoptRevision({ version, manifest, events, secrets }: Revision): void {
     const isCompaction = (manifest.dropped?.version ?? 0) > this.version;
     if (isCompaction) {

@@ -74,7 +74,7 @@ export class SessionDriver implements SessionCopy {
   residency: Report["residency"] | "cached" | "gone" = "resident";
   /** The number of calls in progress, which keep the session in memory. */
   calls = 0;
-  /** The number of reads that found this copy out of date. */
+  /** The number of store reads that found this process's copy of the session out of date. */
   newsCount = 0;
   readonly #options: DriverOptions;
   readonly #stepTaken = new Notifier();

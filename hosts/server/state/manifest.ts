@@ -35,7 +35,10 @@ export interface Manifest {
   readonly serverRoles: readonly string[];
   /** Set if `service.start` created the session, instead of a client. */
   readonly start?: Start | undefined;
-  /** Absent until the session has had a prompt or an answer. */
+  /**
+   * The session's open prompts and undelivered answers. Absent until it has had a prompt or an
+   * answer.
+   */
   readonly inbox?: Inbox | undefined;
   /** The session's reassignments, oldest first. */
   readonly reassignments?: readonly Reassignment[] | undefined;
@@ -233,7 +236,8 @@ export interface Inbox {
   readonly values: readonly string[];
   readonly answers: readonly StoredAnswer[];
   /**
-   * The tickets of the most recent answers, including those already taken, for detecting repeats.
+   * The tickets (ids) of the most recent answers, including those that a role has already taken,
+   * for detecting repeats.
    */
   readonly tickets: readonly string[];
   /** Every slot that has had a prompt, with its latest iteration. */
@@ -311,8 +315,8 @@ export interface Route {
 /** An answer in the inbox. `at` is the time at which it arrived. */
 export interface StoredAnswer extends Slot, UnusedAnswer {
   /**
-   * Identifies the answer: a hash of its user, step and key. Without a key it is random, and only
-   * lets a call find out whether its own write took effect.
+   * Identifies the answer: a hash of its user, step and idempotency key. Without a key it is
+   * random, and only lets a call find out whether its own write took effect.
    */
   readonly ticket: string;
   /**

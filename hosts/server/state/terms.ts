@@ -10,8 +10,8 @@ export interface StoreTraits {
   /** True if other processes may use the store. */
   readonly isShared: boolean;
   /**
-   * Identifies this opening of the store. In a store that is not shared, a lease from another
-   * opening is void.
+   * Identifies this opening of the session store. In a store that is not shared, a session's lease
+   * from another opening is void.
    */
   readonly opening: string;
 }

@@ -7,7 +7,7 @@ import type { ProposeCount } from "../events.ts";
 import { counterVotes } from "../rules.ts";
 import { countOf, valuesOf } from "./everyone.ts";
 
-/** Proposes the next value after those that this device knows to be issued. */
+/** Proposes the counter's next value, after those that this device knows to be issued. */
 export function propose({ device, params, epoch }: CountContext): ProposeCount {
   const { ledger } = device.keeper;
   const first = nextOpenNumber(ledger, counterVotes(ledger, params.relationship));

@@ -33,8 +33,8 @@ export function describe(context: LinkContext): DescribeLink {
 }
 
 /**
- * Combines and unblinds the evaluations, mixes in the ephemeral Diffie–Hellman result, and stores
- * the link.
+ * Combines and unblinds the participants' evaluations, mixes in the ephemeral Diffie–Hellman
+ * result, and stores the link with the other account.
  */
 export async function join(context: Evaluated): Promise<Link> {
   const { ephemeral, offer, save } = requireRequest(context);

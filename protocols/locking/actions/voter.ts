@@ -17,8 +17,8 @@ export function hear(context: Requested): true {
 }
 
 /**
- * Votes for one of the requests seen so far. If this device has already voted on the requested
- * token, repeats that vote.
+ * Votes for one of the lock requests seen so far. If this device has already voted on the requested
+ * fencing token, repeats that vote.
  */
 export async function vote(context: Requested): Promise<ShownVote> {
   const { self, epoch, params, Request } = context;

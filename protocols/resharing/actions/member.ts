@@ -22,7 +22,7 @@ export async function join(context: Proposed): Promise<JoinResharing> {
   });
 }
 
-/** Combines the sub-shares into this member's share of the new package. */
+/** Combines the dealers' sub-shares into this member's new share of the key. */
 export function share(context: Packaged): Promise<MadeShare> {
   const { Package, PinDealers } = context;
   return combineShares(PinDealers, Package, context, (dealer) => weightOf(dealer, context));

@@ -13,7 +13,10 @@ import { KEY_BYTES } from "./table.ts";
 
 export const EXPIRY_LIST = "ExpireEvents";
 export const LEAF_BYTES = 2 * KEY_BYTES;
-/** The number of leaves that fit in one expiry list, with a session id for each. */
+/**
+ * The number of events that one expiry list (a list of old events to delete) can name, each by its
+ * leaf and a session id.
+ */
 export const MAX_LEAVES = 640;
 
 /**

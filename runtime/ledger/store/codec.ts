@@ -10,7 +10,7 @@ import { RECORD_KINDS, type StoredRecord, encodeRecord, hasNewerRecord } from ".
 export interface LedgerKeys {
   /** The key that encrypts new records. Without it they are plaintext. */
   readonly current: Uint8Array | undefined;
-  /** Every key that the folder has used, for reading older records. */
+  /** Every encryption key that the ledger's folder has used, for reading older records. */
   readonly all: readonly Uint8Array[];
   readonly random: RandomBytes;
 }

@@ -43,7 +43,7 @@ interface EventsFile {
   readonly bytes: number;
 }
 
-/** A copy of the events of one session. */
+/** A file in the ledger folder with a spare copy of one session's events. */
 interface DocumentFile {
   readonly file: string;
   readonly account: string;

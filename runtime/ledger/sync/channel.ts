@@ -20,7 +20,10 @@ export interface Channel {
 
 /** @tier advanced */
 export interface InProcessOptions {
-  /** Schedules a delivery. By default it runs after the current task. */
+  /**
+   * Schedules the delivery of a message to the channel's other end. By default it runs after the
+   * current task.
+   */
   readonly deliver?: (task: () => void) => void;
   /**
    * The maximum number of messages in transit per direction; further ones are dropped. Defaults to

@@ -47,8 +47,8 @@ export class Views {
         labels.add(label);
       };
       const given: unknown = callAuthor(action, watchReads(context, labels, onRead, true));
-      // Clear the mark only on success, because a call that fails on replay does not show what the
-      // first call read.
+      // Unmark the value as timing-dependent only on success, because a call that fails on replay
+      // does not show what the first call read.
       return andThen(isPromise(given) ? Promise.resolve(given) : given, (answer) => {
         if (!hasRead) labels.delete(label);
         return answer;

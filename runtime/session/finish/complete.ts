@@ -65,7 +65,7 @@ export interface Finishing {
 
 /** A wait that keeps a role with side effects from completing while a later step can still fail. */
 export interface Hold {
-  /** True if peers need a record, during the wait, that the role's script has returned. */
+  /** True if, during this wait, peers need a ledger record that the role's script has returned. */
   readonly needsRecord: boolean;
   /**
    * Waits until the role may complete. Returns the error if the session fails meanwhile.

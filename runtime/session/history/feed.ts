@@ -66,7 +66,10 @@ export class HistoryFeed {
     return reader;
   }
 
-  /** Updates the status of each yielded message, and forgets those that the ledger has dropped. */
+  /**
+   * Updates the status of each message that the history feed has yielded, and forgets those that
+   * the ledger has dropped.
+   */
   #refreshAll(): void {
     this.#hasLeftSegment = false;
     for (const [hash, shown] of this.#yielded)

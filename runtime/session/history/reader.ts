@@ -146,8 +146,8 @@ export class HistoryReader {
   }
 
   /**
-   * Adds a scope for each session whose caller is part of this history, and removes the scopes of
-   * calls that the ledger has dropped.
+   * Adds each nested session whose caller is part of this history, and removes those that the
+   * ledger has dropped.
    */
   #attachCalls(): void {
     const { ledger } = this.source;

@@ -42,7 +42,7 @@ interface InvitationFields {
 export type Join = <Run extends FollowedRun<unknown, unknown>>(start: () => Run) => Run;
 
 interface HandlerOptions {
-  /** Calls the application's handler once. */
+  /** Makes one call of the application's invitation handler. */
   readonly attempt: (join: Join) => Promise<void>;
   readonly onError: (error: unknown) => void;
   readonly signal: AbortSignal;

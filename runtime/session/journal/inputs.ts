@@ -8,7 +8,10 @@ import { snapshotOf } from "../../value/snapshot.ts";
 
 export interface RestoredInputs {
   readonly data?: unknown;
-  /** True if `data` holds all of the inputs. */
+  /**
+   * True if `data` holds all of the device's private inputs, so that none must come from the
+   * application again.
+   */
   readonly isWhole: boolean;
 }
 

@@ -51,7 +51,7 @@ export class Journal {
   readonly #recorded: Map<string, string> | undefined;
   /** The lines that the next flush writes. */
   readonly #unsaved: string[] = [];
-  /** The last page, as it is stored. */
+  /** The journal's last page, as it is stored. */
   #page = { index: 0, text: HEADER };
   /** The write in progress, if the store is asynchronous. */
   #saving: Promise<void> | undefined;

@@ -41,7 +41,10 @@ export class Replay {
     this.#end = Math.min(this.#end, (nowOf(time) + deadline()) / 2);
   }
 
-  /** Returns the epoch until which a call that begins at this moment is awaited. */
+  /**
+   * Returns the epoch until which a replay waits for an action or check that it calls again at this
+   * moment.
+   */
   deadlineOf(step: string, time: TimeSource): number {
     const ms = this.#hanging.has(step) ? 0 : CALL_LIMIT_MS / 2 ** this.#hanging.size;
     const end = nowOf(time) + ms / (time.epochMs ?? 1000);

@@ -74,7 +74,7 @@ export interface RoleSecret {
 /** The stored form of a role's secret. */
 interface StoredRole extends RestoredInputs {
   readonly version?: number | undefined;
-  /** The snapshot of the inputs. Records of earlier releases have `data` instead. */
+  /** The role's private inputs, serialized. Records of earlier releases have `data` instead. */
   readonly snapshot?: string | undefined;
   /** The seed of the role's randomness. */
   readonly secret: Uint8Array;

@@ -88,12 +88,12 @@ export class Progress implements RunProgress {
   readonly history: RunHistory;
   readonly #notices: Notice[] = [];
   readonly #pauses = new Map<string, Pause | undefined>();
-  /** The roles whose latest pause has ended. */
+  /** The roles that have resumed from a wait and not yet paused again. */
   readonly #woken = new Set<string>();
   readonly #changes = new Notifier();
   readonly watch = this.#changes.watch;
   #isOver = false;
-  /** The number of notices that `trim` has removed. */
+  /** The number of the run's oldest notices that `trim` has removed. */
   #trimmedCount = 0;
   #pendingAnswers = 0;
 
@@ -140,7 +140,7 @@ export class Progress implements RunProgress {
     }
   }
 
-  /** The current pause of each running role. */
+  /** The wait at which each running role is paused. */
   get pauses(): readonly Pause[] {
     return [...this.#pauses.values()].filter((pause) => pause !== undefined);
   }

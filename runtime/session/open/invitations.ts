@@ -49,7 +49,7 @@ export interface Invitation<Params, Who extends Participants, Device, Result, Ac
    * invitation can only be declined.
    */
   readonly outdated?: true;
-  /** Set if this device took part before a restart. */
+  /** Set if this device took part in the session before a restart. */
   readonly resumed?: true;
   /**
    * Set if the session has ended, and this device has steps to undo. Joining it only runs their

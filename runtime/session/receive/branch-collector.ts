@@ -102,7 +102,7 @@ export class BranchCollector {
     return this.accepted().some((event) => event.author === author);
   }
 
-  /** The deciders that are blamed and have no accepted event. */
+  /** The devices that decide the choice, are blamed, and have no accepted event. */
   get faulty(): ReadonlySet<string> {
     const faulty = this.#withoutEvent("faulty");
     for (const { device } of this.twoBranches()) faulty.add(device);

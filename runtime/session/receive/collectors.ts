@@ -244,7 +244,9 @@ export class Collectors {
     return [...this.#byKey.values()].flatMap((each) => [...each.counted]);
   }
 
-  /** Returns the blame so far, with evidence. */
+  /**
+   * Returns the role's accusations so far against the authors of received events, with evidence.
+   */
   blamed(): readonly Blame[] {
     if (this.#faulty.size + this.#contradictory.size === 0) return [];
     const events = [...this.#faulty].flatMap((each) => each.blamed());

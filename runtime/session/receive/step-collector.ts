@@ -108,7 +108,7 @@ export class StepCollector {
     return this.#pending.size === 0;
   }
 
-  /** Checks whether the author has a contribution that counts. */
+  /** Checks whether the author has an accepted event for this step. */
   has(author: string): boolean {
     return this.#firstByAuthor.get(author)?.verdict.accepted === true;
   }

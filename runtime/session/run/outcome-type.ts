@@ -83,7 +83,10 @@ type NodesOf<Body> = Body extends ScriptBody
     : Body[number]
   : never;
 
-/** The nodes of `S` that give a value. A family member's own write is part of its collect. */
+/**
+ * The nodes of the script `S` that give the role a value. A family member's own write is part of
+ * its collect.
+ */
 type ValueNodes<S extends Script> = WithValue<
   Always<S["steps"][number]> | Perhaps<S["steps"][number]>
 >;

@@ -46,7 +46,10 @@ interface Role extends Pick<RoleEnv, "ledger" | "time" | "session" | "scripts" |
 }
 
 interface DraftChecks {
-  /** Returns the role's verdict on the draft, or `undefined` if it has not reached the step. */
+  /**
+   * Returns the role's verdict on an event that is yet to get its group signature, or `undefined`
+   * if the role has not reached the step.
+   */
   judgeDraft(event: GroupEvent): Task<Verdict | undefined>;
 }
 
@@ -55,7 +58,10 @@ export class Drafts {
   #completed: readonly Role[] = [];
   readonly #changes = new Notifier();
 
-  /** Registers a running role, and returns a function that removes it. */
+  /**
+   * Registers a running role to judge the events that the group is asked to sign. Returns a
+   * function that removes it.
+   */
   add(
     { device, ledger, time, session, scripts, monitor }: RoleEnv,
     checks: DraftChecks,

@@ -78,7 +78,7 @@ export class Sites {
     return this.#ranks.has(key);
   }
 
-  /** Returns the position of the action among those that have begun. */
+  /** Returns the action's position in the order in which the role's undoable actions began. */
   rankOf(key: string): number {
     return this.#ranks.get(key) ?? 0;
   }

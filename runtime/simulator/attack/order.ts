@@ -9,7 +9,7 @@ import { extraStep, announcesChoice, listsOf, moveNode, pause, replaceNode } fro
 import type { ByzantineDevice } from "./byzantine-device.ts";
 import type { Attack, BaselineFacts, Mutation } from "./mutation.ts";
 
-/** Builds an attack that only replaces the script. */
+/** Builds an attack that only replaces the Byzantine device's script. */
 const scriptAttack = (name: string, does: string, script: Script): Attack => ({
   name,
   does,

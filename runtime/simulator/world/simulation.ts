@@ -262,7 +262,10 @@ export class Simulation {
     return { ...begun, threshold: setting.threshold };
   }
 
-  /** Makes each device publish a sealing key, and copies the offers to all replicas. */
+  /**
+   * Makes each device publish a sealing key, for payloads encrypted to it, and copies those events
+   * to all replicas.
+   */
   async #offerKeys(): Promise<void> {
     const { devices, roster } = this;
     for (const { keys: device, ledger, time } of devices)

@@ -289,7 +289,10 @@ export class Consent {
       }));
   }
 
-  /** Acknowledges a plan on the ledger, asks the user, and publishes the answer. */
+  /**
+   * Acknowledges a planned key change on the ledger, asks the user for consent, and publishes the
+   * answer.
+   */
   async #answer(plan: Plan): Promise<void> {
     const { ledger, plans, time, signal, device, onError } = this.#context;
     if (!answersTo(this.#context, plan).has(device.id)) reply(this.#context, plan);

@@ -8,9 +8,9 @@ import { blockers, hasConsented, requiredQuorums } from "./quorums.ts";
 import type { DutyTest } from "./quorums.ts";
 
 /**
- * Returns a test for whether a device has consented to the plan and is online. A `pace` above 1
- * lengthens the timeouts for devices that are seldom online together, so consent alone is then
- * enough.
+ * Returns a test for whether a device has consented to the planned key change and is online. A
+ * `pace` above 1 lengthens the timeouts for devices that are seldom online together, so consent
+ * alone is then enough.
  */
 export function readinessTest(context: KeyContext, plan: Plan): DutyTest {
   const consented = hasConsented(context, plan);

@@ -17,7 +17,7 @@ import { keyLockSkew } from "../locks/refusal.ts";
 export class Proposer {
   readonly #context: KeyContext;
   readonly #runner: PlanRunner;
-  /** One token for each call in progress, oldest first. */
+  /** One token for each key change that this device is proposing, oldest first. */
   readonly #queue = new Set<object>();
 
   constructor(context: KeyContext, execute: (execution: Execution) => Promise<void>) {

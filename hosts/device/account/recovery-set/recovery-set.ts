@@ -93,8 +93,8 @@ export class RecoverySet {
   }
 
   /**
-   * Returns true if the guardian has copied the current recovery set, and uses the same relay as
-   * this device.
+   * Returns true if the guardian has copied the current recovery set (the data that a recovery
+   * needs besides key shares), and uses the same relay as this device.
    */
   hasAcknowledged(id: string): boolean {
     const { ledger } = this.#context;

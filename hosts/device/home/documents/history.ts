@@ -224,7 +224,10 @@ export class PartHistory {
     if (includesAll(this.#atRelay, part.heads)) this.#markPosted();
   }
 
-  /** Replaces the `covered` parts by a whole part that contains them, and rebuilds the indexes. */
+  /**
+   * Replaces the `covered` parts of the document's history by a snapshot that contains them, and
+   * rebuilds the indexes.
+   */
   #replaceWithWhole(covered: readonly Part[], whole: Part): void {
     const gone = new Set(covered);
     const rest = this.parts.filter((part) => !gone.has(part));

@@ -144,7 +144,7 @@ export class DocumentJournal {
   }
 
   /**
-   * Appends one record.
+   * Encrypts one record and appends it to the documents' file.
    * @throws ProtocolError `Storage`
    */
   append(added: JournalRecord): void {

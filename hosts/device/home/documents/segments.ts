@@ -31,7 +31,7 @@ export interface Segment {
   /** The cursor at the end of the segment. */
   readonly cursor: string;
   bytes: number;
-  /** The uploads that have a piece in this segment. */
+  /** The uploads of document changes that have a message in this segment of the relay's log. */
   readonly uploads: Set<Upload>;
 }
 

@@ -91,8 +91,8 @@ export class UnverifiedChanges {
   }
 
   /**
-   * Asks the `Repo` whether it already has the changes, since only Automerge can look inside a
-   * snapshot.
+   * Asks the Automerge `Repo` whether it already has these unverified changes, since only Automerge
+   * can look inside a snapshot.
    */
   #ask(unresolved: readonly DocumentPart[], ask: Ask): void {
     const byId = new Map<string, DocumentPart[]>();

@@ -50,7 +50,10 @@ export function readKeyRequest(encoded: Uint8Array): KeyRequest | undefined {
   return reading.ok && fits(schema, reading.value) ? reading.value : undefined;
 }
 
-/** Returns the recipient key from each current member's latest valid request. */
+/**
+ * Returns the key to encrypt to from each current member's latest valid request for the channel
+ * key.
+ */
 export function requesters(
   { ledger, logId }: NoticeReader,
   requests: readonly KeyRequest[],

@@ -100,7 +100,10 @@ export class Moves {
     return { departure: seal("departure"), arrival: seal("arrival") };
   }
 
-  /** Returns the moves that a current voter has signed, latest first. */
+  /**
+   * Returns the announcements of a move to another relay that a current voter has signed, latest
+   * first.
+   */
   #validMoves(): readonly Move[] {
     const { voters } = this.#options.ledger.state.constitution;
     return this.#moves
