@@ -13,7 +13,7 @@ import { integer, list, record, text } from "../runtime/schema.ts";
 
 /** @tier advanced */
 export interface BudgetOptions {
-  /** The maximum number of sessions per window. */
+  /** The maximum number of sessions that may use the key share in each sliding window. */
   readonly times: number;
   /** The length of the sliding window, in epochs. */
   readonly epochs: number;
@@ -56,8 +56,8 @@ export class Budget {
   }
 
   /**
-   * Spends one unit if any is left, and stores that before it resolves. Repeated calls for one
-   * session are charged once.
+   * Spends one use of the key share from the budget if any is left, and stores that before it
+   * resolves. Repeated calls for one session are charged once.
    */
   spend(spending: Spending): Promise<Verdict> {
     return this.#serially(() => this.#spend(spending));

@@ -155,7 +155,7 @@ export class Recorder implements Onlooker {
     }
   }
 
-  /** Begins a lane's wait, unless it is already in the same one. */
+  /** Records that one device's role begins to wait, unless it is already in the same wait. */
   #recordWait(part: PlayedRole, notice: Extract<Notice, { kind: "waiting" }>): void {
     const { device, have, need, deadline } = notice;
     const missing = this.#cast.sendersIn(notice);

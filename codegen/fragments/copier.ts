@@ -45,7 +45,7 @@ type SourcePieces = readonly Piece[];
  * that the rewritten code needs.
  */
 export class Copier {
-  /** The instance's top-level names, in dependency order. */
+  /** The top-level names of the source generated for this fragment call, in dependency order. */
   readonly names: TopLevelName[] = [];
   readonly #evaluator: Evaluator;
   readonly #topLevel: TopLevelNames;

@@ -15,7 +15,7 @@ type Step = GlobalStep<SourceCode>;
 export interface Contents {
   /** The top-level declarations that precede the chain. */
   readonly declarations: readonly string[];
-  /** The header's options after `session`, as source text. */
+  /** The options of the choreography's header after `session`, as source text. */
   readonly head: readonly string[];
   readonly steps: readonly Step[];
 }

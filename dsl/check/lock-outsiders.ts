@@ -133,8 +133,9 @@ class OutsiderWalk<Code> {
   }
 
   /**
-   * Follows the outsiders into a callee, and reports at the call if one acts there. A call that the
-   * session can continue without (`onAbort`, `each`) informs nobody.
+   * Follows the outsiders (roles that do not know yet that a lock is held) into a callee, and
+   * reports at the call if one acts there. A call that the session can continue without (`onAbort`,
+   * `each`) informs nobody.
    */
   #afterCall(step: Call<Code>, before: Outsiders): Outsiders {
     const inCallee = ({ role, lock }: Outsider): Outsiders =>

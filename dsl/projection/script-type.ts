@@ -89,7 +89,7 @@ export interface LocalScript<L extends AnyLocalType> {
   readonly steps: Nodes<L["body"], L["scope"]>;
   /** For each loop, the steps by which the role counts its iterations. */
   readonly recursions?: readonly Recursion<L["scope"]["amount"]>[];
-  /** The `until` of each step that has one. */
+  /** The absolute deadline (`until`) of each step that has one. */
   readonly dates?: Readonly<
     Record<string, StepDate<(context: L["scope"]["same"]) => Date, L["scope"]["amount"]>>
   >;

@@ -481,7 +481,10 @@ export type ScriptNode =
       (WithVeto<string, AnyAmount> | WithoutVeto))
   | (CheckNode<string, string, string, AnyEvent> & {
       readonly pins?: string;
-      /** Set if the earlier step has several senders. The value is then their events so far. */
+      /**
+       * Set if the step whose event is looked for has several senders. The value is then their
+       * events so far.
+       */
       readonly collected?: true;
     })
   | (SelectNode<string, string, never, ScriptBranches> &
@@ -552,8 +555,8 @@ export interface Stream {
   /** The labels of the steps that can be this role's first in a segment. */
   readonly firsts: readonly string[];
   /**
-   * Set if the role cannot always count the iterations. It then moves to the next segment when the
-   * role whose message it awaits has done so.
+   * Set if the role cannot always count the loop's iterations. It then moves to the stream's next
+   * segment when the role whose message it awaits has done so.
    */
   readonly follows?: boolean;
 }

@@ -191,7 +191,8 @@ function planSegments<Code>(
     return steps.length === 0 ? [] : [{ role, steps, firsts, leaders: firstSenders, counts }];
   });
   const canAdvance = new Set(parts.flatMap(({ role, counts }) => (counts ? role : [])));
-  // A role can also advance if all its leaders can. One pass per role reaches the fixed point.
+  // A role can also advance to the next segment if all its first senders can. One pass per role
+  // reaches the fixed point.
   for (const _ of parts)
     for (const { role, leaders: firstSenders } of parts)
       if (firstSenders.every((leader) => canAdvance.has(leader ?? ""))) canAdvance.add(role);

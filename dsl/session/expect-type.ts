@@ -80,7 +80,7 @@ interface LabelsByVerb<Label extends string, F extends Form> {
   readonly absence: F extends `${string}?` ? undefined : never;
   /** The options that a message step requires in this state. */
   readonly needs: NeedsOf<F>;
-  /** The options that `collect` and `distribute` require in this state. */
+  /** The options that `collect` and `distribute` require at this point of the session type. */
   readonly counted: NeedsOf<F> | "atLeast";
   /**
    * The extra option that a `call` without `each` requires: `"onAbort"` if the step is optional,

@@ -52,7 +52,10 @@ export interface StorePlace {
 interface FoundTables {
   readonly schema: string;
   readonly names: readonly string[];
-  /** The tables' comment if it is one of `MARKS`, or `null` for tables of version 0.2. */
+  /**
+   * The tables' SQL comment if it is one of this package's `MARKS`, or `null` for tables of version
+   * 0.2.
+   */
   readonly mark: string | null;
   /** True if the connected user may read at least one of the tables. */
   readonly isReadable: boolean;

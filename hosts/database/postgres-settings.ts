@@ -26,7 +26,7 @@ export type Query = <Row extends object>(text: string) => Promise<readonly Row[]
  */
 export type FollowUp = (query: Query) => Promise<unknown>;
 
-/** The settings that differ from one store to another. */
+/** The PostgreSQL settings that differ from one store to another. */
 export interface OwnSettings {
   /**
    * The `application_name`. It is not sent as a startup parameter, because PgBouncer would pass it

@@ -42,7 +42,7 @@ export type Proposed = CountContext & { readonly Propose: ProposeCount };
 
 /** Consecutive counter values that are reserved for one device. @tier everyday */
 export interface CountedValues {
-  /** The first value. */
+  /** The first of the reserved counter values. */
   readonly first: number;
   /** The number of values. */
   readonly size: number;

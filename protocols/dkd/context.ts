@@ -37,7 +37,10 @@ export interface DkdDevice {
   readonly request?: DkdRequest;
 }
 
-/** The derived key. It never reaches the ledger. @tier everyday */
+/**
+ * The key pair that a key derivation produces. It never reaches the ledger.
+ * @tier everyday
+ */
 export interface DerivedKey {
   /** Ed25519 secret key, 32 bytes. */
   readonly secretKey: Uint8Array;

@@ -7,7 +7,7 @@ import { abortPayload, bytes, list, record, text } from "../../runtime/schema.ts
 
 /** The PRF input, blinded by a device that is to learn the key. @tier advanced */
 export interface BlindedInput {
-  /** A label by which the author finds the evaluations of its input. */
+  /** A label by which the requesting device finds the PRF evaluations of its blinded input. */
   readonly name: Uint8Array;
   readonly element: Uint8Array;
   /** Proof that `element` blinds this session's input. Verifying it takes the decrypted request. */

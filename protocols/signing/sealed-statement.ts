@@ -26,7 +26,10 @@ export function maskShare(
   return masked(context, `share ${context.turn} ${signer}`, share);
 }
 
-/** Masks or unmasks the signature. */
+/**
+ * Masks or unmasks the signature of an encrypted statement, so that ledger readers cannot test
+ * guesses against it.
+ */
 export function maskSignature(context: Masking, signature: Uint8Array): Uint8Array {
   return masked(context, "signature", signature);
 }

@@ -45,7 +45,7 @@ interface LockState {
    * token voids that one.
    */
   readonly before?: OperationLock;
-  /** The highest token of any grant. */
+  /** The highest fencing token of any grant of the lock. */
   readonly token: number;
   /** The content of the last grant, to tell a repeated grant from a conflicting one. */
   readonly content?: string;
@@ -60,7 +60,7 @@ export class LockBook {
     return this.#steps.state.lock;
   }
 
-  /** The token of the next grant. */
+  /** The fencing token of the lock's next grant. */
   get nextToken(): number {
     return this.#steps.state.token + 1;
   }

@@ -293,7 +293,10 @@ export class AccountState implements AccountView {
     }
   }
 
-  /** Converts a ballot whose result changed into the fact to add or retract. */
+  /**
+   * Converts a vote tally that has gained or lost its quorum into the account fact (an event's type
+   * and payload) to add or retract.
+   */
   readonly #toFactChange = ({ fact, hash, constitution, isDecided }: Ballot): FactChange => {
     const removed = this.past(constitution)?.former.map(({ id }) => id) ?? [];
     return { fact, by: { author: "", hash, removed }, isAdded: isDecided };

@@ -73,7 +73,7 @@ interface Segment {
   readonly index: number;
   /**
    * Two lists of roles. The first has the roles whose completion or abort records decide the
-   * segment's outcome, and the second all roles that take part in the segment.
+   * outcome of this segment of a stream, and the second all roles that take part in it.
    */
   readonly roles: readonly (readonly string[])[];
 }
@@ -175,7 +175,8 @@ export type OpenedSession = Omit<Session, "account" | "origin">;
 const decoded = new WeakMap<SessionOrigin, OpenedSession>();
 
 /**
- * A cached {@link readOrigin}. Each caller gets its own copy of the values that cannot be frozen.
+ * Decodes a session from its origin, caching the result of {@link readOrigin}. Each caller gets its
+ * own copy of the values that cannot be frozen.
  */
 export function openedBy(origin: SessionOrigin): OpenedSession | undefined {
   const session = decoded.get(origin) ?? readOrigin(origin);

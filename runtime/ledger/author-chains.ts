@@ -47,8 +47,8 @@ export class AuthorChains {
   readonly #eventsOf: (author: string) => readonly SignedEvent[];
   readonly #ends = new Map<string, Ends>();
   /**
-   * Authors whose ends must be recomputed after a retraction. That is done lazily, because
-   * thousands of events may be retracted at once.
+   * Authors whose hash chains' ends must be recomputed after a retraction. That is done lazily,
+   * because thousands of events may be retracted at once.
    */
   readonly #stale = new Set<string>();
   /** The valid part of each removed member's chain, as far as it has been walked. */

@@ -18,7 +18,10 @@ import type { Note, NoteType } from "./notes.ts";
 export interface Copies {
   /** Hash of the latest constitution (membership configuration) that the copying member knows. */
   readonly constitution: string;
-  /** The bytes of the signed notes that this member had not copied before. */
+  /**
+   * The bytes of the signed notes (records outside any session) that this member had not copied
+   * before.
+   */
   readonly events: readonly Uint8Array[];
 }
 

@@ -71,7 +71,8 @@ export interface Ledger {
    */
   forks(session: string): readonly Fork[];
   /**
-   * Returns the leaves of a compacted session, or `undefined` if the session still has its events.
+   * Returns the Merkle leaves (event hashes) that remain of a compacted session, or `undefined` if
+   * the session still has its events.
    */
   closed(session: string): ClosedSession | undefined;
   /**

@@ -70,7 +70,7 @@ export class Quarantine {
     if (this.#entries.length > MAX_ENTRIES) this.#entries.shift();
   }
 
-  /** Removes and returns all entries. */
+  /** Empties the quarantine, and returns the refused input that it held. */
   drain(): readonly Quarantined[] {
     return this.#entries.splice(0);
   }

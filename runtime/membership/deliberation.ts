@@ -13,7 +13,7 @@
 import type { Constitution } from "../account/constitution.ts";
 import type { ConstitutionSupport } from "../account/events.ts";
 
-/** A consensus message, with its sender. */
+/** A message in the consensus on the next membership configuration, with its sender. */
 interface Support extends ConstitutionSupport {
   /** The sender's device id. */
   readonly by: string;
@@ -102,7 +102,7 @@ class StageTally {
     return [...this.#by.keys()].filter((choice) => choice !== undefined).sort();
   }
 
-  /** Whether the device sent any message in this stage. */
+  /** Whether the device sent any message in this stage of the consensus. */
   hasSent(device: string): boolean {
     return [...this.#by.values()].some((devices) => devices.has(device));
   }

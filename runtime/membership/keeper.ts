@@ -59,8 +59,8 @@ export interface KeeperOptions {
     asking: { readonly signal: AbortSignal },
   ) => Awaitable<boolean | Verdict>;
   /**
-   * Receives errors such as a policy that throws or a full disk. The keeper retries a failed write
-   * in the next epoch.
+   * Receives errors such as a policy that throws or a full disk. `AccountKeeper` retries a failed
+   * write in the next epoch.
    */
   readonly onError: (error: unknown) => void;
 }
@@ -232,7 +232,7 @@ export class AccountKeeper {
     if (earlierReleases.length === 0) requireAdmitted(ledger, event);
   }
 
-  /** Waits until the keeper has processed all events that this device has seen. */
+  /** Waits until this device's voter has processed all events that the device has seen. */
   async settled(): Promise<void> {
     do await this.#serially(() => Promise.resolve());
     while (this.#isScheduled);

@@ -132,9 +132,9 @@ export function lossesIn(ledger: Ledger): readonly Loss[] {
 }
 
 /**
- * Whether the device is a witness that has signed, and whose reporter may still sign. Such a
- * witness must not vote. Otherwise the lost device could cast the same vote, report the reporter as
- * lost, and so have a rival change adopted by two votes.
+ * Whether the device has signed a lost device's removal as its witness, while the survivor that
+ * reported the loss may still sign. Such a witness must not vote. Otherwise the lost device could
+ * cast the same vote, report the reporter as lost, and so have a rival change adopted by two votes.
  */
 export function awaitsReporter(ledger: Ledger, device: string): boolean {
   return lossesIn(ledger).some(

@@ -24,7 +24,7 @@ export interface Proposal {
   readonly added: readonly Member[];
   /** The members that would leave. */
   readonly removed: readonly FormerMember[];
-  /** The keys that would be added or changed. */
+  /** The group keys that the proposal would add or change. */
   readonly keys: readonly GroupKey[];
   /**
    * Set if two of three devices remove the third as lost, without a quorum: the id of that device.

@@ -88,8 +88,9 @@ function isContribution(
 }
 
 /**
- * Finds the given hashes in a pin's causal past. It searches breadth first, because a pin closely
- * follows the events that it names.
+ * Finds the given hashes in the causal past of a pin, the event that lists which contributions to a
+ * `collect` count. It searches breadth first, because a pin closely follows the events that it
+ * names.
  */
 function findInCausalPast(
   { parents }: SignedEvent,

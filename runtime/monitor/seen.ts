@@ -36,7 +36,7 @@ export interface AuthorEntry {
   readonly point: ChainPosition | undefined;
   /** Whether the past has two events of the author, neither of which follows the other. */
   readonly forked: boolean;
-  /** Whether the past has an event of the author that breaks a rule. */
+  /** Whether the causal past has an event of the author that breaks a protocol rule. */
   readonly faulty: boolean;
 }
 

@@ -170,8 +170,8 @@ export class Describer {
   }
 
   /**
-   * Describes an instance's current state: by its `toJSON` if it has one, and otherwise by its
-   * fields.
+   * Describes a class instance's current state as text: by its `toJSON` if it has one, and
+   * otherwise by its fields.
    */
   #instance(instance: object, notes: Notes): string {
     const content = builtInContent(instance);

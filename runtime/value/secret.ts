@@ -40,7 +40,7 @@ class Box {
   }
 }
 
-/** Counts the boxes created, so that a caller can detect that a schema made a secret. */
+/** Counts the `Secret` wrappers created, so that a caller can detect that a schema made one. */
 export const boxes: { count: number } = /* @__PURE__ */ acrossCopies("boxes.1", { count: 0 });
 
 export function conceal<T>(value: T): Secret<T>;

@@ -4,8 +4,8 @@
  */
 
 /**
- * A predicate on a device: it has written one of `slots`, and none of `without` before that. An
- * abort is always a device's last slot.
+ * A model checker's predicate on a device: it has written one of the events in `slots`, and none of
+ * `without` before that. An abort is always a device's last event.
  */
 export interface Trait {
   readonly slots: readonly string[];

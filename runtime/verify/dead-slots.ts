@@ -9,7 +9,7 @@ import type { Automaton } from "./automaton.ts";
 /** The id of each device's automaton state. */
 type GlobalState = readonly number[];
 
-/** A set of slots, one bit for each. */
+/** A set of slots (event names), one bit for each. */
 type Slots = bigint;
 
 /**

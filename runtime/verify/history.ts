@@ -33,8 +33,8 @@ export function readsOf(when: readonly Condition[]): readonly string[] {
 }
 
 /**
- * Checks whether a slot belongs to the history. Nested sessions and votes do not, because the
- * decision on `undo` reads neither.
+ * Checks whether a slot (an event's name) belongs to the history that the check of `undo` uses.
+ * Nested sessions and votes do not, because the decision on `undo` reads neither.
  */
 export function isHistory(slot: string): boolean {
   const isOther = /^\[|\/|\.vote(?:#\d+)?$/.test(slot) || slot.startsWith(heldSlot(""));

@@ -32,7 +32,10 @@ export function allPlaces(place: Place, path: PlacePath = []): readonly Standing
   return [{ path, place }, ...inner];
 }
 
-/** Returns the innermost places that still have an instruction to perform. */
+/**
+ * Returns the innermost of a device's nested script positions that still have an instruction to
+ * perform.
+ */
 export function activePlaces(place: Place): readonly Standing[] {
   return allPlaces(place).filter(
     ({ place: { inner, state } }) => inner.length === 0 && state.pending?.kind !== "EndOfBlock",

@@ -15,8 +15,8 @@ export interface UndoRun {
   /** The history of each decider. */
   readonly deciders: readonly DeviceHistory[];
   /**
-   * The players that are not deciders, have something to undo, and whose scripts return. `returned`
-   * is the player's causal past at that moment.
+   * The players whose records do not decide on `undo`, but that have something to undo, and whose
+   * scripts return. `returned` is the player's causal past at that moment.
    */
   readonly followers: readonly { readonly player: number; readonly returned: Clock }[];
 }

@@ -44,7 +44,7 @@ interface ModelRole {
  */
 interface Ledger {
   readonly entries: Entries;
-  /** The entries in one possible order of writing, for traces. */
+  /** The model ledger's entries in one possible order of writing, for counterexample traces. */
   readonly order: readonly Entry[];
   /** The cached answers of the rules, by question. Runs that reach the same ledger share them. */
   readonly answers: Map<string, string>;
@@ -386,8 +386,9 @@ export class UndoSearch {
   }
 
   /**
-   * Returns the entries that a decider can write next: an abort, and its next message, confirmation
-   * or completion if the ledger has everything that precedes it.
+   * Returns the entries that a decider (a role whose records decide on `undo`) can write next: an
+   * abort, and its next message, confirmation or completion if the ledger has everything that
+   * precedes it.
    */
   #nextEntries(ledger: Ledger, run: UndoRun, decider: number): readonly Entry[] {
     const { entries } = ledger;

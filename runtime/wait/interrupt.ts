@@ -15,7 +15,10 @@ export interface Interruption {
   readonly wait: () => SessionWait;
   /** Returns the session's error, if it has ended. */
   readonly end: () => ProtocolError | undefined;
-  /** Returns the grace period, in epochs, that the promise gets after the session's end. */
+  /**
+   * Returns the grace period, in epochs, that a pending promise of the application gets after the
+   * session's end.
+   */
   readonly grace: () => number;
   /** Returns true if the grace period must end at once. */
   readonly isUrgent: () => boolean;

@@ -40,9 +40,9 @@ interface SyncState {
    */
   stalls: number;
   /**
-   * True if the `Repo` could not reach the library's heads, which suggests that some device has
-   * posted a damaged part. The peer then claims only the heads that the `Repo` has reported, so
-   * that the exchange can end.
+   * True if the `Repo` could not reach the heads of the device's own copy, which suggests that some
+   * device has posted damaged changes. The peer then claims only the heads that the `Repo` has
+   * reported, so that the exchange can end.
    */
   isDoubtful: boolean;
 }

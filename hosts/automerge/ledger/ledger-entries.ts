@@ -143,8 +143,8 @@ export class LedgerEntries {
   }
 
   /**
-   * Offers a closed session's list to the ledger. Returns that session's id if the ledger accepts
-   * the list, and otherwise nothing.
+   * Offers the list of a closed session's event hashes to the ledger. Returns that session's id if
+   * the ledger accepts the list, and otherwise nothing.
    */
   #offerClosedList(bytes: Uint8Array): readonly string[] {
     const reading = readFrame(bytes);

@@ -12,8 +12,8 @@ interface IntendedThreshold {
   readonly keyset: string;
   readonly threshold: number;
   /**
-   * The fencing token in the key's constitution entry when the note was written. It rises with each
-   * resharing, and so orders the notes.
+   * The fencing token in the key's constitution entry when this threshold was recorded. It rises
+   * with each resharing, and so orders these records.
    */
   readonly token: number;
 }

@@ -16,7 +16,7 @@ import { waitUntil } from "../../../runtime/time/wait-until.ts";
 
 /** Follow-up work that is not done yet, or a call that is waiting. @tier advanced */
 export interface PendingWork {
-  /** For example `reshare`, `guardians` or `session-epoch`. */
+  /** The kind of work, such as `reshare`, `guardians` or `session-epoch`. */
   readonly kind: string;
   /** The key, secret or session concerned. */
   readonly subject: string;

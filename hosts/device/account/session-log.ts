@@ -54,7 +54,10 @@ export class SessionLog<Params> {
     return [...this.#sessions.values()];
   }
 
-  /** Returns the sessions that have not ended or expired, and whose leader is still a member. */
+  /**
+   * Returns the sessions that have not ended or expired, and whose opening device is still a
+   * member.
+   */
   open(epoch: number): readonly LoggedSession<Params>[] {
     return this.all().filter((session) => this.isOpen(session, epoch));
   }

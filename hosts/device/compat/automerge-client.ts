@@ -20,8 +20,8 @@ import { dropThrottleWarning } from "./automerge-warning.ts";
 export { loadRepoAutomerge } from "./repo-wasm.ts";
 
 /**
- * The initial contents of a log's document. All devices start from the same change, so that their
- * additions merge.
+ * The initial contents of an Automerge document that serves as a relay log. All devices start from
+ * the same change, so that their additions merge.
  */
 const EMPTY_LOG = documentOf([{ bytes: utf8ToBytes("aura/mailbox/v1") }]);
 const EMPTY_TOPIC = documentOf([{ bytes: utf8ToBytes("aura/meeting/v1") }]);

@@ -53,7 +53,7 @@ export class StoredPartyLedger {
     this.#addToSizes(this.party.events);
   }
 
-  /** The parties, as the application sees them. */
+  /** The session's devices, as the contacts that the application sees. */
   get parties(): FromContact {
     const all = this.cards.map(contactOf);
     const [starter] = all;

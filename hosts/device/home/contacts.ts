@@ -54,8 +54,8 @@ import { RelayWatches } from "../contacts/relay-watches.ts";
 import { StoredPartyLedger } from "../contacts/stored-party-ledger.ts";
 
 /**
- * The number of former relays whose inboxes are still read, so that older cards keep working for as
- * long as their relay does.
+ * The number of former relays whose inboxes are still read, so that this device's older contact
+ * cards keep working for as long as their relay does.
  */
 const FORMER_RELAYS = 3;
 const inboxesShape = v.object({ relays: v.array(v.string()) });

@@ -15,7 +15,7 @@ export interface AccountFork {
   readonly rival: Constitution;
   /** Ids of the devices that voted for the rival. */
   readonly voters: readonly string[];
-  /** Hashes of all signed votes at that height, for `ledger.get`. */
+  /** Hashes of all signed votes at the rival constitution's height, for `ledger.get`. */
   readonly evidence: readonly string[];
 }
 

@@ -39,7 +39,7 @@ export interface LossStatus {
   readonly survivors: readonly string[];
   /** Whether both survivors have signed. */
   readonly confirmed: boolean;
-  /** On a guardian, the epoch at which it will adopt the survivors' new constitution. */
+  /** On a guardian, the epoch at which it will adopt the membership without the lost device. */
   readonly followsAt?: number;
 }
 

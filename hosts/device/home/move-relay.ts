@@ -130,8 +130,8 @@ class RelayMove {
   }
 
   /**
-   * Announces the move at the new relay and at the old one, and waits until this device has
-   * switched and uploaded the account's records.
+   * Announces the account's move to the relay at `url`, there and at the old relay, and waits until
+   * this device has switched and uploaded the account's records.
    */
   async to(url: string): Promise<void> {
     const relay = this.#relay;

@@ -25,7 +25,7 @@ export function watchSwitches(open: OpenDevice): void {
   const { storage, ledger, device, options } = open;
   const hasNoSwitches = (): boolean =>
     storage.switches.all.length + switchesOf(ledger, device.id).length === 0;
-  // Migrate from version 0.3, which recorded a switch only in the list of former relays.
+  // Migrate from version 0.3, which recorded a relay switch only in the list of former relays.
   for (const { url, leftAt, isCopied } of hasNoSwitches() ? storage.formerRelays.all : [])
     if (!isCopied) open.reporting(() => addSwitch(storage, url, leftAt));
   if (hasNoSwitches() && !open.wasRestored) return;

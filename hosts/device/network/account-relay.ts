@@ -116,7 +116,10 @@ export class RelayConnection implements BacklogSource {
     return { ...loan, release };
   }
 
-  /** Checks for a key rotation, and for changes of the recovery set, after the roster changed without an event. */
+  /**
+   * Checks for a rotation of the channel key, and for changes of the events that the relay stores
+   * for a recovery, after the roster changed without an event.
+   */
   refresh(): void {
     this.accountChannel.refresh();
     this.accountChannel.storedSets.refresh();

@@ -123,7 +123,10 @@ export interface InviteContext {
 export interface DeviceInvitation {
   /** Pass it to `joinAccount`. Keep it secret: anyone who has it can ask to join. */
   readonly code: string;
-  /** The epoch from which the code no longer works. On the default clock, that is a Unix time in seconds. */
+  /**
+   * The epoch from which the invitation's code no longer works. On the default clock, that is a
+   * Unix time in seconds.
+   */
   readonly expires: number;
   /** Id of the device that joined. Rejects if the invitation is withdrawn or expires first. */
   readonly joined: Promise<string>;

@@ -109,8 +109,8 @@ export class SessionReplica {
   }
 
   /**
-   * Lets the roles act on the draft before it is stored. If another process writes first, their
-   * work is invalid, so this copy is dropped instead of applying its changes again.
+   * Lets the roles act on the session's changes before they are stored. If another process writes
+   * first, their work is invalid, so this copy is dropped instead of applying its changes again.
    */
   speculate(): void {
     this.#isSpeculative = true;

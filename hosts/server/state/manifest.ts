@@ -240,7 +240,7 @@ export interface Inbox {
    * for detecting repeats.
    */
   readonly tickets: readonly string[];
-  /** Every slot that has had a prompt, with its latest iteration. */
+  /** Every slot (one step of one party's role) that has had a prompt, with its latest iteration. */
   readonly asked: readonly AskedSlot[];
   /** The `tickets` of the answers that were refused as too late. */
   readonly refused?: readonly string[] | undefined;

@@ -13,7 +13,7 @@ import { memberNumber, publicPackageOf } from "../../shared-key.ts";
 import type { PublicPackage } from "../../shared-key.ts";
 import type { Acknowledged, Packaged } from "../context.ts";
 
-/** Returns a dealer's Lagrange coefficient among the pinned dealers. */
+/** Returns a dealer's Lagrange coefficient among the dealers that the proposer has chosen. */
 export function weightOf(
   dealer: string,
   { Propose, PinDealers }: Pick<Packaged, "Propose" | "PinDealers">,

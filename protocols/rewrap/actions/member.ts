@@ -3,7 +3,7 @@ import type { NoPayload } from "../../../dsl/model/event.ts";
 import { requireCurrentDevice } from "../context.ts";
 import type { Handed } from "../context.ts";
 
-/** Adds the received keys to this device's keyring. */
+/** Adds the received data keys to this device's keyring. */
 export async function keep(context: Handed): Promise<NoPayload> {
   const { params, participants, device, Hand } = context;
   requireCurrentDevice(context);

@@ -117,8 +117,8 @@ export class Archive {
   }
 
   /**
-   * Removes a segment from the index, and returns its events. Its file stays until the index is
-   * next saved, in a checkpoint.
+   * Removes a segment from the archive's index, and returns its events. Its file stays until the
+   * index is next saved, in a checkpoint.
    */
   take(segment: Segment): readonly SignedEvent[] {
     if (!this.segments.delete(segment.id)) return [];

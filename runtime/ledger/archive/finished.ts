@@ -144,7 +144,8 @@ function sessionUnits(
     ({ session }) => session,
   );
   const isFinished = (id: string | undefined): boolean => {
-    // A caller is no obstacle if there is none, or if it has already left memory or expired.
+    // A calling session is no obstacle to archiving if there is none, or if it has already left
+    // memory or expired.
     if (id === undefined || !sessions.has(id) || isExpired(id)) return true;
     const session = state.session(id);
     if (session === undefined || keepsSession(session)) return false;
@@ -165,7 +166,8 @@ function sessionUnits(
     // A session id that is not a hash is reserved for notes.
     if (!EVENT_HASH.test(session) || state.closedRoot(session) !== undefined) return [];
     const appliedLists = events.filter(({ hash }) => isExpired(hash)).length;
-    // A session that holds only applied expiry lists does not have to end first.
+    // A session that holds only applied expiry lists (of events to delete) does not have to end
+    // before it is archived.
     if (appliedLists < events.length && !isFinished(session)) return [];
     return [{ session, events, epoch: appliedLists > 0 ? MAX_COUNT : newestEpoch(events) }];
   });

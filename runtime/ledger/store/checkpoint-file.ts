@@ -14,7 +14,7 @@ import type { RecordCodec } from "./codec.ts";
 export interface StoredCheckpoint extends Checkpoint {
   /** The id of the key that encrypted the checkpoint; empty without encryption. */
   readonly keyId: string;
-  /** Segments with a lower id were written under another key. */
+  /** Archive segments with an id below this were encrypted under a key other than `keyId`. */
   readonly keyFrom: number;
 }
 

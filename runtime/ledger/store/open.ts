@@ -179,7 +179,7 @@ class FolderLedger {
   readonly #unlock: () => void;
   readonly #log: EventLog;
   readonly #device: string;
-  /** The log files of earlier incarnations that are still in use. */
+  /** The log files from earlier openings of the folder that are still in use. */
   #earlierLogs: readonly FileLength[];
   /** The sessions whose Automerge copies are out of date. */
   readonly #staleCopies = new Set<string>();

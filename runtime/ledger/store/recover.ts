@@ -26,7 +26,7 @@ export interface Recovered {
   readonly admitted: readonly Uint8Array[];
   /** The number of stored records that are not admitted, but pending or quarantined. */
   readonly refused: number;
-  /** The refused records that the ledger does not keep as pending either. */
+  /** The stored records that the ledger neither admits nor keeps as pending. */
   readonly unadmitted?: readonly Uint8Array[];
 }
 

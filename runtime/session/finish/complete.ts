@@ -42,7 +42,7 @@ import type { Siblings } from "./siblings.ts";
 import { awaitSiblings } from "./siblings.ts";
 import { stayForVetoes } from "./veto.ts";
 
-/** The state of a role that its completion reads. */
+/** The state that is needed to complete a role whose script has returned. */
 export interface Finishing {
   readonly env: RoleEnv;
   readonly collectors: Collectors;

@@ -35,7 +35,7 @@ interface Peer {
 export class Confirmation {
   readonly #env: RoleEnv;
   readonly #peers: readonly Peer[];
-  /** The agreed events that this role has counted. */
+  /** The events that this role has accepted, and that all receivers must see alike. */
   readonly #agreed: AgreedEvent[] = [];
   #isDue = false;
 
@@ -73,8 +73,8 @@ export class Confirmation {
   }
 
   /**
-   * True if peers may be waiting for this role's confirmation, because it has counted an agreed
-   * event since it last wrote one of its own.
+   * True if peers may be waiting for this role's confirmation record, because since it last wrote
+   * an event it has accepted one that all receivers must see alike.
    */
   get isDue(): boolean {
     return this.#isDue;

@@ -44,7 +44,7 @@ export class EndRecords {
     if (isAbort || mayBeLate || type === SessionCompleted.name) this.invalidate();
   }
 
-  /** Drops the cached aborts. */
+  /** Drops the cached list of the session's aborts. */
   invalidate(): void {
     this.#aborts = undefined;
     this.#recorded = undefined;

@@ -102,7 +102,8 @@ export class ResultCheck {
   }
 
   /**
-   * Records a value that everyone computes, or a branch that everyone takes, for the comparison.
+   * Records a value that everyone computes, or a branch that everyone takes, for the comparison
+   * with the other devices.
    * @param call a name for this run of the step, which is hashed with the value
    */
   note(call: string, label: string, value: unknown): void {

@@ -108,8 +108,8 @@ export function* awaitSiblings(
       (states.every(Boolean) || undefined)
     );
   };
-  // Write the confirmation only if it has a reader, such as a role that learns from it that nobody
-  // waits for its optional message.
+  // Write the confirmation record only if it has a reader, such as a role that learns from it that
+  // nobody waits for its optional message.
   const hasReader = !isServerAlone(env) || others.some((name) => isOptionalRole(env, name));
   if (hasReader && check() === undefined) confirm();
   const end = yield* waitFor({

@@ -470,8 +470,8 @@ function eventCount({ toEach, toOnly, addressed }: EventWrite, { participants }:
 }
 
 /**
- * Appends work to a path. A written event shows that all earlier steps are done, so it discards the
- * work before it.
+ * Appends remaining work to one path through a role's script. A written event shows that all
+ * earlier steps are done, so it discards the work before it.
  */
 function followedBy(path: Path, left: Remaining, hasWritten = false): Path {
   return hasWritten ? { ...path, left, hasWritten } : { ...path, left: both([path.left, left]) };

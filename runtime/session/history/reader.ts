@@ -64,7 +64,8 @@ export class HistoryReader {
   }
 
   /**
-   * Queues an event. Call it for each event that the ledger admits after the reader was created.
+   * Queues an event to be read into the history. Call it for each event that the ledger admits
+   * after the reader was created.
    */
   take(event: SignedEvent): void {
     if (this.#scopes.has(event.session)) return void this.#unread.set(event.hash, event);

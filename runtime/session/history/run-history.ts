@@ -17,7 +17,7 @@ interface RunSource extends Pick<HistorySource, "ledger" | "session" | "scripts"
   readonly device: string;
 }
 
-/** Adds a count to the counts that a host stores. */
+/** Has the host store which authors' messages a role continued with at one wait. */
 type StoreCount = (count: Count) => void;
 
 export class RunHistory {

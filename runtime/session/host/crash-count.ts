@@ -10,7 +10,8 @@ import { crashCountName } from "../journal/secret.ts";
 
 const recordShape = v.object({ crashes: v.number(), retryAt: v.number() });
 /**
- * The number of consecutive crashes, and the epoch before which the session must not be resumed.
+ * The number of consecutive crashes while resuming a session, and the epoch before which it must
+ * not be resumed again.
  */
 type Crashes = v.InferOutput<typeof recordShape>;
 

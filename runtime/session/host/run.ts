@@ -98,7 +98,7 @@ export interface SessionRun<Result> extends Pick<FollowedRun, "events"> {
    * any blame.
    */
   readonly result: Promise<Result>;
-  /** Returns the most recent notice. */
+  /** Returns the most recent progress notice of this device's roles. */
   readonly latest: () => Notice | undefined;
   /** Aborts this device's roles. The reason is written to the ledger, where every participant can read it. */
   readonly cancel: (reason?: string) => void;

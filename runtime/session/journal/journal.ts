@@ -40,7 +40,7 @@ const encoder = new TextEncoder();
 export class Journal {
   readonly #store: ErasableSecrets;
   readonly #name: string;
-  /** The entries of earlier runs. */
+  /** The journal entries that earlier runs of the role wrote. */
   readonly #recovered = new Map<string, string>();
   /**
    * The recovered keys that this run has overwritten. For any other key, `record` skips an entry
@@ -235,7 +235,7 @@ export class Journal {
     for (; count < this.#unsaved.length && before.length + added.length < length; count += 1)
       added += `\n${this.#unsaved[count]}`;
     page.text += added;
-    // Only a synchronous store that appends can defer, and never twice in a row.
+    // Only a synchronous store that appends can defer the sync to disk, and never twice in a row.
     const isDeferred =
       mayDefer && length === LOG_PAGE_LENGTH && !this.#isUnsynced && !logs?.written;
     const commit = (): undefined => {

@@ -108,7 +108,10 @@ export class Stalls {
     return () => void this.#sleeps.delete(sleep);
   }
 
-  /** Checks whether a stall is holding back an expired sleep that races one of these blocks. */
+  /**
+   * Checks whether a stall (a wait for an operator's retry) is holding back an expired sleep that
+   * races one of these blocks.
+   */
   holdsRival(blocks: readonly BlockId[], now: number): boolean {
     return (
       this.isStalled &&

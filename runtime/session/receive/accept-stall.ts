@@ -15,7 +15,7 @@ import type { RoleEnv } from "../role/role-env.ts";
 
 interface Check {
   readonly label: string;
-  /** The hash of the message. */
+  /** The hash of the message that `accept` checks. */
   readonly hash: string;
   /** Calls the step's `accept` on the message. */
   readonly judge: () => Awaitable<Verdict>;

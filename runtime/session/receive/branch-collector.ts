@@ -136,7 +136,8 @@ export class BranchCollector {
   }
 
   /**
-   * Returns the blame of deciders that began two branches, neither of which can follow the other.
+   * Returns accusations against devices that decided a choice and began two branches, neither of
+   * which can follow the other.
    */
   twoBranches(taken = this.#takenBranches()): readonly Blame[] {
     if (taken.length < 2) return [];

@@ -199,7 +199,10 @@ export class Collectors {
     for (const collector of this.#bySlot.get(slot) ?? []) collector.rebuild(author);
   }
 
-  /** Marks the step's value as agreed, so that an equivocation in it fails the session. */
+  /**
+   * Marks the step's value as one that all receivers must see alike, so that an equivocation in it
+   * fails the session.
+   */
   agree(wanted: Wanted): void {
     this.#agreed.add(this.of(wanted));
   }
@@ -331,7 +334,8 @@ export class Collectors {
   }
 
   /**
-   * Returns the hashes of computed values that the author recorded before its event in this slot.
+   * Returns the hashes of computed values that the author recorded before its event for this step
+   * and iteration.
    */
   #authorHashes(wanted: Wanted, author: string): Awaitable<Hashes> {
     const slot = { step: this.#stepOf(wanted), iteration: wanted.iteration };

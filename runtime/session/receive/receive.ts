@@ -64,7 +64,7 @@ export class Receiver {
     }
     const events = yield* waits.events(wait);
     rules.checkReceived(events, wanted.event, this.#env);
-    // A wait that needs every author always ends with the same events, and needs no entry.
+    // A wait that needs every author always ends with the same events, and needs no journal entry.
     if (dependsOnTiming(quorumOf(wait, session.participants)))
       yield* this.#record(key, events, {
         epoch: time.epoch(),

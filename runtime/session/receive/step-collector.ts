@@ -22,7 +22,10 @@ import type { ExplainedVerdict } from "../actions/views.ts";
 import type { CausalPast } from "../role/causal-past.ts";
 import type { Parser } from "../../value/parse.ts";
 
-/** A parsed payload. `uncounted` is set if its author parsed it differently. */
+/**
+ * A parsed payload. `uncounted` is set if its author parsed it differently, so that its event is
+ * ignored without blame.
+ */
 export type Reading = Validation & { readonly uncounted?: ExplainedVerdict | undefined };
 
 /** The reason why an event does not count. A sealed step's explanation may quote its payload. */
@@ -283,7 +286,10 @@ export class StepCollector {
     this.#updateAuthor(author);
   }
 
-  /** Updates whether the author is faulty or uncounted, and notifies the listener. */
+  /**
+   * Updates whether the author is blamed, or its event ignored without blame, and notifies the
+   * listener.
+   */
   #updateAuthor(author: string): void {
     const first = this.#firstByAuthor.get(author);
     const isRefused = first !== undefined && rejectionIn(first) !== undefined;

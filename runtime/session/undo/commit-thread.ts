@@ -29,8 +29,8 @@ import type { Commits } from "./commits.ts";
 
 export interface ThreadPast {
   /**
-   * The role's own side effects. They are kept apart from `heard`, so that a peer's clock cannot
-   * replace them.
+   * The vector clock of the role's own side effects. It is kept apart from `heard`, so that a
+   * peer's clock cannot replace its entries.
    */
   readonly own: Clock;
   /** The merged clocks of the messages that the thread has received. */

@@ -23,8 +23,8 @@ const SILENCE_LIMIT = { peers: 30 * 86_400, server: 3600 };
 
 export interface Dependency extends Pick<Author, "session" | "script"> {
   /**
-   * The event that decides: the use of an optional message, or the success of the other roles'
-   * remaining steps.
+   * The event that decides whether the side effect is kept: the use of an optional message, or the
+   * success of the other roles' remaining steps.
    */
   readonly subject: Message | LaterSteps;
   /** The epoch at which the effect is kept if no record has decided. */

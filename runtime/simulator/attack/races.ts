@@ -17,7 +17,7 @@ function racesArbitratedBy({ role, steps }: Script): readonly RaceNode[] {
     .filter(({ first }) => first === role);
 }
 
-/** Names one block the winner before the race has begun. */
+/** An attack in which a race's arbiter names one block the winner before the race has begun. */
 const favour: Mutation = (script) =>
   racesArbitratedBy(script).flatMap((node) =>
     blocksOf(node.label).map((block) => ({

@@ -55,8 +55,8 @@ export function isTriggered(fault: DeviceFault, notice: Notice, segments: Segmen
 }
 
 /**
- * Keeps an aimed fault active long enough to cause timeouts. Calls `release` in the epoch after
- * `deadlines` deadlines have passed, or once no role waits any longer.
+ * Keeps a simulated fault that began at a given step active long enough to cause timeouts. Calls
+ * `release` in the epoch after `deadlines` deadlines have passed, or once no role waits any longer.
  */
 export class Hold {
   readonly #world: Simulation;

@@ -123,7 +123,9 @@ export class Faults {
   readonly #active = new Map<DeviceFault, () => void>();
   /** Aimed faults that have not begun. */
   readonly #untriggered = new Set<DeviceFault>();
-  /** The deadline counters of the faults that are being held. */
+  /**
+   * The deadline counters of the faults that stay active until a number of deadlines have passed.
+   */
   readonly #holds = new Set<Hold>();
   #isHealed = false;
   /** True once a fault has been held past a deadline, after which long waits are expected. */

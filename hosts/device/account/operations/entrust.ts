@@ -108,7 +108,10 @@ export class Entrusting {
     };
   }
 
-  /** Waits up to a round trip for the automatic dealings whose participants are all online. */
+  /**
+   * Waits up to a round trip for the automatic resharings to guardians whose participants are all
+   * online.
+   */
   async settle(): Promise<void> {
     const { reconciler, time } = this.#context;
     const isSettled = (): boolean =>
@@ -147,8 +150,8 @@ export class Entrusting {
   }
 
   /**
-   * Chooses the guardians to deal to first, since a dealing needs all its receivers. A key that no
-   * guardian has yet goes only to the responsive guardians, if they reach the threshold.
+   * Chooses the guardians that get shares first, since a resharing needs all its receivers. A key
+   * that no guardian has yet goes only to the responsive guardians, if they reach the threshold.
    */
   #guardiansToDealFirst(keyset: string, target: Sharing): Sharing {
     const { packages } = this.#context;
@@ -188,8 +191,9 @@ export class Entrusting {
   }
 
   /**
-   * Returns the epoch at which an automatic plan counts as stalled, which means that its dealing
-   * has had no event for too long. Returns `Infinity` for a plan that the user requested.
+   * Returns the epoch at which an automatic plan to give guardians shares counts as stalled, which
+   * means that its resharing has had no event for too long. Returns `Infinity` for a plan that the
+   * user requested.
    */
   #stalledAt(plan: Plan): number {
     const { ledger, device, packages } = this.#context;

@@ -54,7 +54,8 @@ type Author = Pick<AccountContext, "ledger" | "device" | "time">;
 
 /**
  * Records that the author was restored from a backup and may have forgotten votes. It holds the
- * constitution's height and the number of skips of each kind at that time.
+ * constitution's height and the number of skips at that time, which are notes that advance all
+ * counters, or all locks, past every issued value.
  */
 interface RestoreRecord extends Readonly<Record<SkipKind, number>> {
   readonly height: number;

@@ -14,7 +14,9 @@ import type { DueWork } from "../reconcile.ts";
 import { guardiansOf, idsOf } from "../sharing.ts";
 
 export interface RelaySwitch {
-  /** The epoch of the switch, which distinguishes it from the author's other switches. */
+  /**
+   * The epoch at which the author switched relays, which distinguishes this switch from its others.
+   */
   readonly epoch: number;
   /**
    * The progress of the switch. `met` means that a guardian has heard from a device at its new

@@ -12,8 +12,8 @@ import type { DueWork, PendingWork } from "../reconcile.ts";
 import { guardiansOf, idsOf } from "../sharing.ts";
 
 /**
- * The name of the stored marker of an admission in progress. It holds the hash of the admitting
- * constitution.
+ * The name of the marker that a guardian stores while it admits a recovery's new device. It holds
+ * the hash of the admitting constitution.
  */
 const MARK = "sponsor-admission";
 
@@ -35,8 +35,8 @@ export class SponsorAdmission {
   }
 
   /**
-   * Ends the admission, whether or not its session could be opened, and lets the reconciler check
-   * the marker.
+   * Ends the admission of a recovery's new device, whether or not the session could be opened, and
+   * lets the reconciler check if it must be rolled back.
    */
   end(): void {
     this.#isInProgress = false;

@@ -46,7 +46,10 @@ export class PartHistory {
   readonly #posted = new Set<Part>();
   /** Hashes of the changes that the relay has, together with all their ancestors. */
   #atRelay = new Set<string>();
-  /** Parts that were read from the relay before their base, and so do not count as posted yet. */
+  /**
+   * Chunks of changes that were read from the relay before the changes that they build on, and so
+   * do not count as posted yet.
+   */
   #awaitingBaseAtRelay: Part[] = [];
   /** The snapshot that `offer` has received and `dueSnapshot` has not returned yet. */
   #offeredSnapshot: Part | undefined;

@@ -19,7 +19,7 @@ export class DocumentLibrary {
   readonly documents: Map<string, PartHistory> = new Map();
   /** True if records were missing from the middle of the journal when it was read. */
   readonly wasDamaged: boolean;
-  /** The read positions in the relay's logs, as last saved. */
+  /** The read positions in the relay's document logs, as last saved. */
   positions: Positions = { logs: {}, current: "" };
   readonly #journal: DocumentJournal;
   #unsavedParts: AddedPart[] = [];

@@ -15,7 +15,10 @@ export interface Part {
   readonly base: readonly string[];
   /** True if the data holds the whole history up to `heads`, and so needs no earlier part. */
   readonly isWhole: boolean;
-  /** The number of individually encoded changes in the data, which a snapshot would compress. */
+  /**
+   * The number of individually encoded Automerge changes in `data`, which a snapshot would
+   * compress.
+   */
   readonly changes: number;
   readonly data: Uint8Array;
 }

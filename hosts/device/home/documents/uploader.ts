@@ -362,7 +362,10 @@ export class Uploader {
     return log.bytes >= size + SLACK_BYTES && (fitsOneMessage || hasRemovedDocuments);
   }
 
-  /** Runs an eviction. Returns true if one was attempted, even if it did not finish. */
+  /**
+   * Frees relay quota by rewriting the document logs in place. Returns true if that was attempted,
+   * even if it did not finish.
+   */
   async #evict(): Promise<boolean> {
     const { open, library, logs } = this.#options;
     const log = logs.current;

@@ -180,8 +180,8 @@ export class AccountChannel {
   }
 
   /**
-   * Reads the mailbox of the latest announced channel into the ledger, until this device's
-   * constitution has changed.
+   * Reads the stored events of the relay channel with the latest announced key into the ledger,
+   * until this device's constitution has changed.
    */
   async #followAhead(): Promise<void> {
     const { relay, ledger, device, onError } = this.#options;

@@ -82,7 +82,7 @@ export class Board {
    * because the disk may be full.
    */
   readonly #unstored: (readonly Uint8Array[])[] = [];
-  /** Stops reading the board. */
+  /** Stops reading the key-rotation announcements. */
   readonly close: () => void;
 
   constructor(options: BoardOptions, secret: ChannelSecret, onNotice: () => void) {
@@ -167,8 +167,9 @@ export class Board {
   }
 
   /**
-   * Returns the channel key of `laterNotice`, and requests it if it cannot be decrypted. A removed
-   * device may have chosen that key, so use it only for reading.
+   * Returns the channel key announced for a removal that this device's ledger does not show yet,
+   * and requests it if it cannot be decrypted. A removed device may have chosen that key, so use it
+   * only for reading.
    */
   async laterKey(): Promise<Uint8Array | undefined> {
     const announcement = this.laterNotice();

@@ -120,7 +120,8 @@ export class LogMailbox {
   /** The cursor to save: the latest one up to which the ledger has stored every event. */
   #safeCursor: string;
   /**
-   * True if this device reads the log from its start, and has not come across a refill request yet.
+   * True if this device reads the mailbox from its start, and has not yet come across a refill
+   * request, which asks all devices to post their events again.
    */
   #needsRefill = false;
   #hasReadToEnd = false;
@@ -227,8 +228,8 @@ export class LogMailbox {
   }
 
   /**
-   * Treats the log as possibly incomplete: a refill is needed, and all of the ledger's events are
-   * queued for posting.
+   * Treats the mailbox as possibly incomplete: the other devices must be asked to post their events
+   * again, and all of the ledger's events are queued for posting.
    */
   #startOver(): void {
     this.#needsRefill = true;

@@ -44,8 +44,9 @@ export class Mailboxes {
   }
 
   /**
-   * The progress of reading. It is the log mailbox's state, unless that has loaded and Automerge is
-   * in use too. `empty` means that the Automerge mailbox has sent nothing yet.
+   * The progress of reading the events that the relay stores for offline devices. It is the log
+   * mailbox's state, unless that has loaded and Automerge is in use too. `empty` means that the
+   * Automerge mailbox has sent nothing yet.
    */
   get state(): LogMailbox["state"] | "empty" {
     const state = this.#log?.state;

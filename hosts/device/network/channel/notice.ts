@@ -95,8 +95,8 @@ export async function makeNotice(
   const { device, ledger } = reader;
   const { members, former, voters } = ledger.state.constitution;
   const offers = members.flatMap(({ id }) => lastOfferOf(ledger, id));
-  // A sole device also seals to its identity key, since nobody could answer its key request after a
-  // restore from an older backup.
+  // A sole device also seals the channel key to its identity key, since nobody could answer its key
+  // request after a restore from an older backup.
   const own =
     voters.length === 1
       ? [

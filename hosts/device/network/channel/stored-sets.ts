@@ -48,8 +48,8 @@ export class StoredSets {
   }
 
   /**
-   * True if the relay lacks events of a set and has refused the last append, as when the quota is
-   * full.
+   * True if the relay lacks events that it should store for a recovery and has refused the last
+   * append, as when the quota is full.
    */
   get isRefused(): boolean {
     return this.#all.some(({ isRefused }) => isRefused);
