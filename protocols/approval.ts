@@ -5,7 +5,10 @@
 import { ProtocolError } from "../dsl/index.ts";
 import type { Verdict } from "../dsl/index.ts";
 
-/** The second argument of a policy function or handler. @tier advanced */
+/**
+ * The second argument of a policy function or handler, with the signal that withdraws its question.
+ * @tier advanced
+ */
 export interface Asking {
   /** Fires when the answer is no longer needed: dismiss the prompt. */
   readonly signal: AbortSignal;

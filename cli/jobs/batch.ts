@@ -20,7 +20,10 @@ export interface BatchSource {
 
 export interface WorkerData extends BatchSource {
   readonly count: number;
-  /** The shared memory that holds the counters at `BEGUN` and `CLAIMS`. */
+  /**
+   * The memory that the threads share to count the items that the main thread has begun (at
+   * `BEGUN`) and the workers' claims (at `CLAIMS`).
+   */
   readonly counters: Int32Array;
   readonly port: MessagePort;
 }

@@ -68,7 +68,10 @@ function adviceFor(role: string, { optional, isParallel }: OpenWait): string {
  * `early` the steps in which one of them acts.
  */
 class WaitAnalysis {
-  /** The violations found: the first step in which each unaware role acts. */
+  /**
+   * The violations found: each role's first step in which it acts without knowing that another
+   * role's `wait` has ended.
+   */
   readonly early = new Map<Step, OpenWait & { readonly role: string }>();
   readonly #roles: readonly string[];
   readonly #option: WaitOption;

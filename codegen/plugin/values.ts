@@ -33,7 +33,9 @@ export class Values {
     return values;
   }
 
-  /** The values of the property `key`, or of all properties and elements. */
+  /**
+   * Returns the possible values of `value`'s property `key`, or of all its properties and elements.
+   */
   members(value: Value, key?: string): readonly Value[] {
     if (value.kind === "library") return key === undefined ? [] : [{ ...value, name: key }];
     if (value.kind === "namespace") {

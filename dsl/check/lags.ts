@@ -23,7 +23,10 @@ export class Lags {
     return this.#behind.get(a)?.get(b) ?? 0;
   }
 
-  /** Returns the lags after `roles` have slept for `span` epochs. */
+  /**
+   * Returns the bounds on how far each role lags behind the others after `roles` have slept for
+   * `span` epochs.
+   */
   sleep(roles: readonly string[], span: number): Lags {
     return this.#map((a, b, lag) => {
       if (roles.includes(a) === roles.includes(b)) return lag;

@@ -278,9 +278,9 @@ export interface SessionRest extends LabelsByVerb<string, Form> {
   readonly next: SessionRest;
   /** The role that must take the step, or `string` if the session type leaves it open. */
   readonly by: string;
-  /** The receiver that the long form names, or `unknown`. */
+  /** The receiver, if the session type names one for this step, or else `unknown`. */
   readonly to: unknown;
-  /** The role mapping of a call that the long form names, or `unknown`. */
+  /** The role mapping, if the session type gives one for this call, or else `unknown`. */
   readonly roles: unknown;
   /** The event's name that the long form gives, or `string`. */
   readonly event: string;

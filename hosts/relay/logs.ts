@@ -97,8 +97,8 @@ export class Logs {
   }
 
   /**
-   * Takes the next group from the queue, sorted by account so that all processes lock accounts in
-   * the same order.
+   * Takes the next group of appends to commit together, sorted by account so that all processes
+   * lock accounts in the same order.
    */
   #nextGroup(): readonly Queued[] {
     return this.#queue

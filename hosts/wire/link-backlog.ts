@@ -22,8 +22,8 @@ export class LinkBacklog {
   /** Cancels the timer of `MAX_SECONDS`. It is set exactly while events count as unread. */
   #cancelTimer: (() => void) | undefined;
   /**
-   * Counts the calls of `expect`, so that a `drain` does not clear an expectation that came after
-   * it.
+   * Counts the calls of `expect`, which says that the peer's events may be in flight, so that a
+   * `drain` does not clear an expectation that came after it.
    */
   #expectations = 0;
   /**

@@ -77,7 +77,10 @@ export interface LogClient extends Pick<RelayClient, "isConnected" | "topic" | "
 /** A client that also offers the log protocol, unless the server turns out to be an Automerge sync server. */
 export interface NegotiatedClient extends RelayClient {
   readonly logs?: () => LogClient | undefined;
-  /** Calls back when `logs` stops being available. Returns a function that unsubscribes. */
+  /**
+   * Calls back when `logs` stops being available, because the server has turned out to be an
+   * Automerge sync server. Returns a function that unsubscribes.
+   */
   readonly onFallback?: (listener: () => void) => () => void;
 }
 

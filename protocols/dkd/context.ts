@@ -15,7 +15,7 @@ export type DkdRequest = Pick<DescribeDkdSession, "application" | "context">;
 
 /** A request to help derive a key, as passed to `policy.derive`. @tier advanced */
 export interface Derivation extends DkdRequest {
-  /** Id of the device that asks. */
+  /** Id of the device that requests the key derivation. */
   readonly coordinator: string;
   /** Every device that learns the key, including the one that is asked to help. Say so in the question. */
   readonly devices: readonly string[];

@@ -13,7 +13,10 @@ import type { PublicPackage } from "../shared-key.ts";
 import type { Statement } from "../signing/statement.ts";
 import { refuseNewerMessage } from "../../runtime/value/newer-message.ts";
 
-/** One account's public keys for a link. @tier advanced */
+/**
+ * One account's public keys for a link, a secret that it shares with another account.
+ * @tier advanced
+ */
 export interface LinkSide {
   /** Hex id of the account. */
   readonly account: string;

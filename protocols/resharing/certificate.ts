@@ -59,8 +59,8 @@ export function describedPackage(
 }
 
 /**
- * Returns the certified package, or `undefined` if a proof is invalid. Forging a certificate takes
- * the key itself.
+ * Returns the public key package that a certificate describes, or `undefined` if a holder's proof
+ * of its share is invalid. Forging a certificate takes the key itself.
  */
 export function certifiedPackage(
   account: string,

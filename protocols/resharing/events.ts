@@ -12,7 +12,11 @@ import {
 import { complaints, dealingKeys, elements, sealedShares } from "../dealing.ts";
 import type { Complaint, Dealing } from "../dealing.ts";
 
-/** Describes the key's current package, which new members do not know yet. @tier advanced */
+/**
+ * Describes the key's current public package (its holders and commitments), which new members do
+ * not know yet.
+ * @tier advanced
+ */
 export interface ProposeResharing {
   readonly account: string;
   readonly keyset: string;

@@ -6,7 +6,8 @@ import type { HandKeys, NameKey } from "./events.ts";
 import { nameOfKey } from "./member-keys.ts";
 
 /**
- * Checks the received key against the announced id, so that all members encrypt with the same key.
+ * Checks the received data key against the id that its sender announced, so that all members
+ * encrypt with the same key.
  */
 export function isNamed({ present }: HandKeys, { Name }: { readonly Name: NameKey }): Verdict {
   return equalBytes(nameOfKey(present), Name.name)

@@ -47,7 +47,7 @@ export class CounterBook {
     return this.#claims.state;
   }
 
-  /** The number of decided reservations in the fold. */
+  /** The number of reservations of this counter's values that a quorum has voted for. */
   get size(): number {
     return this.#claims.size;
   }

@@ -110,7 +110,9 @@ export class AccountState implements AccountView {
     Ordered & { readonly payload: AccountPayload<"CommitSnapshot"> },
     AccountPayload<"CommitSnapshot"> | undefined
   >(undefined, (_, { payload }) => payload);
-  /** Session → hash of a snapshot → root over the session's events. */
+  /**
+   * For each session that snapshots have closed: the Merkle root over its events, by snapshot hash.
+   */
   readonly #closed = new Map<string, Map<string, Uint8Array>>();
   readonly #tickets = new Map<string, OrderedFold<Ticket, PresenceTicket | undefined>>();
   readonly #locks = new Map<string, LockBook>();

@@ -112,7 +112,10 @@ export interface Wanted extends Knowledge {
  */
 export interface Pinnable {
   readonly collect: Wanted;
-  /** The minimum size of a pin. A smaller pin is a violation of the protocol. */
+  /**
+   * The fewest events of the collect that a pin must list. A smaller pin is a violation of the
+   * protocol.
+   */
   readonly atLeast: number;
   /**
    * The size that a pin needs in order to count. It exceeds `atLeast` only if the collect may time

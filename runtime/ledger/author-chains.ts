@@ -127,7 +127,7 @@ export class AuthorChains {
   add(event: SignedEvent): void {
     const { author, hash, previous } = event;
     if (isOutsideChain(event)) return;
-    // The author's ends will be recomputed from all of its events anyway.
+    // The ends of the author's hash chain will be recomputed from all of its events anyway.
     if (this.#stale.has(author)) return this.lengths.clear();
     const { open, followed } = getOrMake(this.#ends, author, newEnds);
     if (!followed.delete(hash) && !this.succeeded.has(hash)) open.add(hash);

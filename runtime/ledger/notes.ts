@@ -34,7 +34,7 @@ export interface NoteType<Payload> {
    * former, may be the author.
    */
   readonly read: (ledger: Ledger) => readonly Note<Payload>[];
-  /** Signs a note without appending it. */
+  /** Signs a note, a record outside any protocol session, without appending it to the ledger. */
   readonly sign: (author: NoteAuthor, payload: Payload) => SignedEvent;
   /**
    * Signs a note and appends it to the ledger.

@@ -92,7 +92,10 @@ class StageTally {
     }
   }
 
-  /** The number of devices that sent a message in this stage, for any proposal or none. */
+  /**
+   * The number of devices that sent a message in this stage of a consensus round, for any proposal
+   * or none.
+   */
   get speakers(): number {
     return new Set([...this.#by.values()].flatMap((devices) => [...devices])).size;
   }

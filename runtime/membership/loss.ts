@@ -96,7 +96,9 @@ export interface Loss {
   readonly outcome: AccountRoster | undefined;
 }
 
-/** The losses reported under the current constitution. */
+/**
+ * Returns the reports of lost devices under the current constitution (membership configuration).
+ */
 export function lossesIn(ledger: Ledger): readonly Loss[] {
   const { constitution: on } = ledger.state;
   if (on.voters.length !== 3) return [];

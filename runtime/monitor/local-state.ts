@@ -173,7 +173,8 @@ class Search {
   #afterFork(here: Forked): readonly LocalState[] {
     const race = raceAt(here);
     if (race === undefined) return this.#joinBlocks(here);
-    // The wait for the arbiter's record, which a relaxed search may skip.
+    // The wait for the record of the race's winner, which the search may skip when it diagnoses a
+    // violation.
     const wait = { kind: "AwaitEvent", wanted: race.wanted, within: 0 } as const;
     const seenWinners = this.#oracle.winners(race);
     const skipsArbiterRecord = seenWinners.length === 0 && this.#oracle.passes(wait);
@@ -183,7 +184,10 @@ class Search {
     );
   }
 
-  /** Returns the states after a fork, for each combination of its blocks' end states. */
+  /**
+   * Returns the role's states after a set of parallel blocks, for each combination of the blocks'
+   * end states.
+   */
   #joinBlocks({ step, since, passed, blocks }: Forked, winner?: string): readonly LocalState[] {
     let paths: readonly JoinedBlocks[] = [{ states: [], since, ...(passed && { passed }) }];
     for (const block of blocks) {
@@ -510,8 +514,8 @@ function bodyId(body: ScriptBody): number {
 }
 
 /**
- * Returns a string that is equal for states that the search treats as the same. It leaves out
- * `since`.
+ * Returns a string that is equal for role states that the monitor's search treats as the same. It
+ * leaves out their time, `since`.
  */
 function stateKey({ step: { state, instruction }, ...here }: LocalState): string {
   const frames = state.frames.map(({ body, index }) => `${bodyId(body)}:${index}`);

@@ -34,7 +34,7 @@ export interface AuthorEntry {
    * has forked.
    */
   readonly point: ChainPosition | undefined;
-  /** Whether the past has two events of the author, neither of which follows the other. */
+  /** Whether the causal past has two events of the author, neither of which follows the other. */
   readonly forked: boolean;
   /** Whether the causal past has an event of the author that breaks a protocol rule. */
   readonly faulty: boolean;

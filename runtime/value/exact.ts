@@ -42,7 +42,7 @@ export interface Description {
   readonly isComplete: boolean;
 }
 
-/** The other parts of a `Description`, which are updated while its text is built. */
+/** The fields of a `Description` besides `text`, which are updated while that text is built. */
 type Notes = { -readonly [Key in Exclude<keyof Description, "text">]: Description[Key] };
 
 /**

@@ -71,7 +71,10 @@ export function* removeStripped(
 }
 
 interface Candidates {
-  /** Fields that are unread or differ in the output, grouped by their path and by how the validator treated their owner. */
+  /**
+   * The input's fields that the validator did not read or that differ in its output, grouped by
+   * their path and by how it treated the object that holds them.
+   */
   readonly groups: readonly (readonly Field[])[];
   /** Arrays from which the schema may have stripped trailing items. */
   readonly arrays: readonly unknown[][];

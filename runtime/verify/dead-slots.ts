@@ -53,8 +53,8 @@ export class DeadSlots {
   #testableFrom(player: number, id: number, depth: number): Slots {
     const known = this.#testable[player]?.get(id);
     if (known !== undefined) return known;
-    // Explore the state without its own slots, which tests at least the same slots and is shared by
-    // more states.
+    // Explore the state without the slots (event names) that it has written. That tests at least
+    // the same slots, and is shared by more states.
     const bare = this.#without(id, ALL);
     const slots =
       bare === id ? this.#explore(player, id, depth) : this.#testableFrom(player, bare, depth);

@@ -368,7 +368,10 @@ export class UndoSearch {
     return this.#deciders.flatMap((each, at) => (each.rule.device === rule.device ? at : []));
   }
 
-  /** Returns the minimal causal pasts at which all the given deciders may complete. */
+  /**
+   * Returns the minimal causal pasts at which all the given deciders (roles whose records settle
+   * the session's outcome) may complete.
+   */
   #completionPasts(
     { entries, releases }: Ledger,
     run: UndoRun,
@@ -445,8 +448,8 @@ export class UndoSearch {
   }
 
   /**
-   * Returns the causal pasts to try for an end record: `past`, joined with each subset of the
-   * entries that the rules have looked for.
+   * Returns the causal pasts to try for a role's completion or abort record: `past`, joined with
+   * each subset of the ledger entries that the runtime's undo rules have looked for.
    */
   #candidatePasts(entries: Entries, record: string, past: Clock): readonly Clock[] {
     const sought = this.#soughtInPast.get(record);

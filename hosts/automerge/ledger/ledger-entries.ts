@@ -122,7 +122,8 @@ export class LedgerEntries {
   }
 
   /**
-   * Offers entries from the document to the ledger.
+   * Offers the events and the closed sessions' hash lists from the Automerge document to the
+   * ledger.
    * @returns the sessions whose lists the ledger has accepted
    * @throws ProtocolError `Storage` if the ledger cannot store the events
    */

@@ -11,7 +11,10 @@ interface CancelConditions {
   readonly ledger: Ledger;
   /** Fires when the device closes. */
   readonly signal: AbortSignal;
-  /** Returns true once the answer is not needed any more. It is checked after each ledger event. */
+  /**
+   * Returns true once the user's answer is not needed any more. It is checked after each ledger
+   * event.
+   */
   readonly isLate: () => boolean;
 }
 

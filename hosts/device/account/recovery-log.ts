@@ -202,8 +202,8 @@ export class RecoveryLog {
       constitution: base,
       earlier: earlier.filter(({ height }) => height < base.height),
     };
-    // The attempt names the last events that stay valid for each removed device, so that every
-    // member computes the same roster.
+    // The recovery's params name the last events that stay valid for each removed device, so that
+    // every member computes the same roster.
     const ends = (id: string): readonly string[] =>
       params.remove.find(({ device }) => device === id)?.last ?? [];
     const add = params.add.map(({ device: id, ...keys }) => ({

@@ -27,7 +27,10 @@ interface Answer {
 export class LateAnswers {
   readonly #context: ContactsContext;
   readonly #requests: KeptMessages;
-  /** The answers in progress, keyed by session and contact, oldest first. */
+  /**
+   * The replies being sent to contacts that asked about an ended session, keyed by session and
+   * contact, oldest first.
+   */
   readonly #answers = new Map<string, Answer>();
 
   /**

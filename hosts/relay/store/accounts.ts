@@ -112,7 +112,10 @@ export async function repeatChanges(
   return changed.size;
 }
 
-/** Returns true if the purge is the account's last change, so that the account is still revoked. */
+/**
+ * Returns true if the purge (deletion) of a revoked account's messages is its last change, so that
+ * the account is still revoked.
+ */
 export function endsWithPurge(row: CredentialRow | undefined, below: number): boolean {
   return row?.token_hash === null && row.last_seq <= below;
 }

@@ -121,7 +121,10 @@ export class SessionReplica {
     return [...this.events, ...this.#unstored];
   }
 
-  /** Applies a change to the draft, and keeps it to apply again after a write conflict. */
+  /**
+   * Applies a change to the draft of the session's manifest, and keeps it to apply again after a
+   * write conflict.
+   */
   update(change: Change): void {
     const draft = change(this.draft);
     if (draft === this.draft || this.#isClosed()) return;

@@ -19,7 +19,9 @@ export class RolePositions {
     this.#scope = scope;
   }
 
-  /** Returns the position of one party's role, which the interpreter keeps up to date. */
+  /**
+   * Returns the position of one party's role in its script, which the interpreter keeps up to date.
+   */
   readonly of = (party: string, role: string): Position =>
     getOrMake(this.#positions, `${party} ${role}`, () => new Position());
 

@@ -293,8 +293,8 @@ export class ServerSession {
   }
 
   /**
-   * Checks that a cached copy still matches the store. Unlike `refreshed`, it rejects if the store
-   * fails.
+   * Checks that this process's cached copy of the session still matches the store. Unlike
+   * `refreshed`, it rejects if the store fails.
    */
   isCurrent(): Promise<boolean> {
     return this.#record.isCurrent();
@@ -474,7 +474,7 @@ export class ServerSession {
     roles?.abandon(why);
   }
 
-  /** Unloads the session without another write. */
+  /** Unloads the session from memory without another write to the store. */
   drop(): void {
     this.#driver.drop();
   }

@@ -305,7 +305,10 @@ export class SessionDriver implements SessionCopy {
     }
   }
 
-  /** Releases the lease in the draft, so that any process may run the roles next. */
+  /**
+   * Releases this process's lease on the session in the draft manifest, so that any process may run
+   * the roles next.
+   */
   #release(): void {
     const { context, replica } = this;
     const { version, draft } = replica;
@@ -375,7 +378,7 @@ export class SessionDriver implements SessionCopy {
 
   #wakeAt(at: number, now: number): void {
     if (at <= now) return this.onChange();
-    // Keep an existing earlier timer. At worst it causes one extra step.
+    // Keep an existing earlier timer. At worst it runs the state machine once more than needed.
     if (at >= (this.#timer?.at ?? Infinity)) return;
     this.#timer?.cancel();
     const fire = (): void => {

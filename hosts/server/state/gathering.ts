@@ -178,7 +178,10 @@ export function advanceGathering(given: Manifest, venue: Venue, now: number): Ma
   })(manifest);
 }
 
-/** Returns the next time at which `advanceGathering` may change the manifest. */
+/**
+ * Returns the next time at which a room that is still filling, or one of its seats, expires, so
+ * that `advanceGathering` may change the manifest.
+ */
 export function gatheringTime({ room, seats }: Manifest): number {
   return Math.min(room?.deadline ?? Infinity, ...seats.map(seatExpiryTime));
 }

@@ -575,8 +575,8 @@ export function hasFinished({ isDone, ending }: Seat): boolean {
 }
 
 /**
- * Returns the owner against whose session limit a seat counts. A seat stops counting after an
- * abort, or in a room once its client has finished or left.
+ * Returns the user (as a hash of its id) against whose session limit a client's seat counts. A seat
+ * stops counting after an abort, or in a room once its client has finished or left.
  */
 export function countedOwner({ room, isAborted }: Manifest, seat: Seat): string | undefined {
   const isExempt = isAborted === true || (room !== undefined && hasFinished(seat));

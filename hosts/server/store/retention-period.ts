@@ -27,7 +27,10 @@ const GRACE_SECONDS = 15;
 export class RetentionPeriod {
   readonly #options: PeriodOptions;
   #seconds: number;
-  /** The times of the first and last announcements in this process's current unbroken series. */
+  /**
+   * The times of the first and last announcements of this process's retention period to the other
+   * processes, in the current unbroken series.
+   */
   #announced = { first: -Infinity, last: -Infinity };
   #attempt: Promise<void> = Promise.resolve();
   #nextAttemptAt = -Infinity;

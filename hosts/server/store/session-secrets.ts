@@ -121,7 +121,10 @@ export class SessionSecrets {
       if (isSame(secret, this.#stored.get(name))) this.#changed.delete(name);
   }
 
-  /** Resets the waste count, after a write that replaced all earlier edits. */
+  /**
+   * Resets the count of superseded data in the stored log of secrets, after a write that replaced
+   * all earlier edits.
+   */
   forgetWaste(): void {
     this.#waste = 0;
   }

@@ -26,7 +26,10 @@ async function judge(context: Described): Promise<Verdict> {
   );
 }
 
-/** Multiplies the peer's blinded link key by this device's share, and proves the result. */
+/**
+ * Multiplies the other account's blinded `link` public key by this device's share, and proves the
+ * result.
+ */
 export function use(context: Asked): EvaluateLink {
   const { self, entropy, Ask } = context;
   const { secret, publicPackage } = linkKey(context);

@@ -68,7 +68,8 @@ export function hold(context: Requested): ShownVotes {
 }
 
 /**
- * Records the release on the account's ledger, and returns the payload that notifies the voters.
+ * Records the lock's release on the account's ledger, and returns the payload that notifies the
+ * voters.
  */
 export function giveBack({ device, params }: GiveContext): ReturnOperationLock {
   const { operation, token } = params;

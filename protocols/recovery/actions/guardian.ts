@@ -48,7 +48,10 @@ function refusalReason({ self, session, device, params, participants }: Recovery
   return `the sponsor's cooldown is ${params.cooldown} epochs and this guardian's is ${terms.cooldown} epochs, so the sponsor should start again with the longer one`;
 }
 
-/** Takes this guardian out of the session unless its approval was counted in time. */
+/**
+ * Takes this guardian out of the recovery session unless its approval is among those collected in
+ * time.
+ */
 export function stay({ self, CollectGuardianApproval }: Approved): true {
   if (CollectGuardianApproval.some(({ author }) => author === self)) return true;
   throw refused(self, "its approval was not counted");

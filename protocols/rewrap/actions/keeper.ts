@@ -20,7 +20,10 @@ export async function name(context: RewrapContext): Promise<NameKey> {
   return { name: nameOfKey(present) };
 }
 
-/** Returns all of the keeper's data keys, which are sent encrypted to one member. */
+/**
+ * Returns all data keys of the keeper, the device that distributes them. They are sent encrypted to
+ * one member.
+ */
 export async function hand(context: Named & Addressee): Promise<HandKeys> {
   const { self, device, Name, to } = context;
   requireCurrentDevice(context, to);

@@ -35,8 +35,8 @@ interface StepRange {
   first: number;
   last: number;
   /**
-   * The last iteration with a quorum of votes, or 0. The segment returns to memory if a lock or
-   * counter comes to depend on that iteration again.
+   * The step's last iteration in the archive segment that has a quorum of votes, or 0. The segment
+   * returns to memory if a lock or counter comes to depend on that iteration again.
    */
   decided: number;
 }

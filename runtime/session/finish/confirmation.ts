@@ -67,7 +67,10 @@ export class Confirmation {
     this.#isDue ||= this.#peers.some((peer) => this.#sharedWith(peer, agreed).length > 0);
   }
 
-  /** Records that this device wrote an event, which confirms everything that it has counted. */
+  /**
+   * Records that this device wrote an event. Its causal past shows the peers which messages this
+   * role has accepted, so no separate confirmation is due.
+   */
   noteConfirmed(): void {
     this.#isDue = false;
   }

@@ -66,7 +66,10 @@ type Loops = ReadonlyMap<string, Remaining>;
 
 /** Summarises a script from its end to its start. */
 class BackwardWalk {
-  /** One summary for each place where the last message can be written. */
+  /**
+   * The role's remaining work, for each place in its script where its last known message can be
+   * written.
+   */
   readonly afterLast: Remaining[] = [];
   readonly #role: string;
   readonly #sent: readonly string[];
@@ -257,7 +260,7 @@ export function perhaps(work: Remaining): Remaining {
   return either([work, NOTHING]);
 }
 
-/** Summarises alternative paths, of which one is taken. */
+/** Summarises a role's remaining work over alternative paths, of which one is taken. */
 export function either(paths: readonly Remaining[]): Remaining {
   return {
     mayAct: paths.some(({ mayAct }) => mayAct),

@@ -174,7 +174,10 @@ export class ResultCheck {
     return [...partlyCompared, ...this.#env.computed.uncompared];
   }
 
-  /** Joins the entries of `#exact`, sorted because parallel blocks finish in any order. */
+  /**
+   * Joins the parts of the exact hash that devices compare, sorted because parallel blocks finish
+   * in any order.
+   */
   #description(): Pick<Description, "text" | "detail"> {
     const join = (part: "text" | "detail"): string =>
       this.#exact
@@ -228,7 +231,10 @@ export class ResultCheck {
       if (peer.status === "pending") peer.status = yield* this.#compareWith(peer);
   }
 
-  /** Returns the devices whose commitments could still change the verdict. */
+  /**
+   * Returns the devices whose hashes of their computed values are still awaited and could change
+   * the verdict.
+   */
   missing(): readonly string[] {
     const pending = this.#peersWithStatus("pending");
     if (

@@ -64,8 +64,8 @@ export function isKnownTo(message: Message, viewer: Viewer, host: HostKnowledge)
   // A member must not see the others' contributions while it can still choose its own.
   if (isFaulty(message) || (receiver.isCollecting && receiver.role === message.role)) return false;
   if (!host.devices.includes(viewer.device)) return true;
-  // A replay skips lost blocks and failed calls, so assume that the role had counted their
-  // messages.
+  // A replay skips failed calls and the blocks that lost a race, so assume that the role had
+  // continued with their messages.
   return host.origin === "rebuilt" && finalityOf(message) === "discarded";
 }
 

@@ -213,7 +213,7 @@ function requireRetry(script: Script, node: ScriptNode): ScriptNode {
 }
 
 /**
- * Rejects an entry that no step has taken, such as one with a misspelt label.
+ * Rejects an entry of a role's `actions` that no step has used, such as one with a misspelt label.
  * @param used the parts that were bound, as `Label.part`, and the labels of calls
  */
 function refuseUnused(

@@ -10,7 +10,8 @@ import { errorText, innerText } from "./cause.ts";
 import type { Journal } from "./journal.ts";
 
 /**
- * The key prefix of an original answer. It mentions `undo` for compatibility with stored journals.
+ * The journal key prefix of an action's original answer, as opposed to its wire form. It mentions
+ * `undo` for compatibility with stored journals.
  */
 export const ANSWER = "undo answer ";
 /** The key prefix that marks a call whose step ended without its answer. */

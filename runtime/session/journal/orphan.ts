@@ -54,8 +54,8 @@ const SECRETS = Symbol("secret fields");
 const RETURNED = Symbol("returned answer");
 
 /**
- * An orphan with two hidden properties: its answer's secret fields, and a getter for the unmasked
- * answer.
+ * An orphan (an action whose answer is in no result) with two hidden properties: its answer's
+ * secret fields, and a getter for the unmasked answer.
  */
 interface Marked {
   readonly step: string;

@@ -56,7 +56,10 @@ export class Replay {
     );
   }
 
-  /** Records that a step's call exceeded its limit, so that its later calls are not awaited. */
+  /**
+   * Records that a step's function exceeded its time limit during the replay, so that its later
+   * calls are not awaited.
+   */
   outlasted(step: string): void {
     this.#hanging.add(step);
   }

@@ -90,7 +90,10 @@ function checkersOf(env: RoleEnv, label: string): readonly Receiver[] {
     });
 }
 
-/** Checks whether other roles wait for this role's tally of the step. */
+/**
+ * Checks whether other roles wait for this role's tally of the step: its record of the
+ * contributions that it counted.
+ */
 export function owesTally(env: RoleEnv, label: string): boolean {
   return checkersOf(env, label).some(
     ({ role, device }) => role === env.script.role && device === env.device.id,

@@ -101,7 +101,7 @@ export class StepCollector {
     for (const event of this.events()) this.take(event);
   }
 
-  /** The number of contributions that count. */
+  /** The number of the step's events that have been accepted. */
   get count(): number {
     return this.#count;
   }

@@ -47,7 +47,10 @@ export class ComputedValues {
    * may change it again.
    */
   readonly normalized = new Set<string>();
-  /** The steps whose payloads this device's schema transformed, without a commitment from their author. */
+  /**
+   * The steps whose payloads this device's schema transformed, and whose author recorded no hash to
+   * compare the result with.
+   */
   readonly uncompared = new Set<string>();
   /**
    * The values in the context of the action that last computed each of this role's payloads, by

@@ -41,8 +41,8 @@ export class RaceBlock {
   /** Signals that fire when this block or one around it loses. */
   readonly signals: readonly AbortSignal[];
   /**
-   * The epoch of the block's latest event or sleep. It breaks the tie between blocks that the
-   * arbiter finds ended together.
+   * The epoch of the race block's latest event or sleep. It breaks the tie if the arbiter, the role
+   * that decides the race, finds that several blocks have ended.
    */
   epoch = 0;
   /** The epoch at which the enclosing block reached this race, or 0 if there is none. */
@@ -69,7 +69,10 @@ export class RaceBlock {
     this.#cleanups.push(cleanup);
   }
 
-  /** Marks the block as lost: fires its signal, and runs its cleanups, the latest first. */
+  /**
+   * Marks the block as having lost its race: fires its signal, and runs its cleanups, the latest
+   * first.
+   */
   lose(): void {
     fire(this.#lost);
     for (const cleanup of this.#cleanups.splice(0).toReversed()) cleanup();
@@ -80,7 +83,7 @@ export class RaceBlock {
     return Math.max(this.epoch, this.#start);
   }
 
-  /** Checks whether the block wins once the role has performed this step. */
+  /** Checks whether the block wins its race once the role has performed this step. */
   winsAfter(session: string, label: string): boolean {
     const { id, isArbiter, lastStep } = this.options;
     return isArbiter && id.session === session && lastStep === label;

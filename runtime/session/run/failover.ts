@@ -120,7 +120,10 @@ class Ballot {
     });
   }
 
-  /** Decides the next move from the votes so far. */
+  /**
+   * Decides this role's next move from the votes so far on whether the leader's event arrived in
+   * time.
+   */
   #nextMove(): NextMove {
     const consensus = this.#consensusState();
     if ("outcome" in consensus) return consensus;

@@ -96,8 +96,9 @@ export function* writeHashesBeforeStep(
 }
 
 /**
- * Writes a record of hashes, sealing those in `secrets`. It writes nothing if a participant runs a
- * release whose monitor would report the record as a fault.
+ * Writes a record of the hashes of values that this device computed, for its peers to compare, and
+ * encrypts those in `secrets`. It writes nothing if a participant runs a release whose monitor
+ * would report the record as a fault.
  */
 export function* writeComputed(
   { label, step, iteration }: Slot,

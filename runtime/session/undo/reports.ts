@@ -105,8 +105,8 @@ export function journalFailedError(
 type Wording = Pick<ProtocolError, "reason" | "what" | "todo"> & { readonly cause?: unknown };
 
 /**
- * Builds an error about an orphan. The answer may be private, so it is in a property that loggers
- * do not print.
+ * Builds an error about an orphan, a side effect that is neither in a result nor undone. The
+ * action's answer may be private, so it is in a property that loggers do not print.
  */
 function orphanError(orphan: Orphan, { reason, ...wording }: Wording): ProtocolError {
   const { session, role, step } = orphan;

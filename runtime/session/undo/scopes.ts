@@ -46,9 +46,15 @@ export interface Scope extends Role, Pick<StoredCall, "isOptional" | "collectors
 
 export class Scopes {
   readonly #root: Finishing;
-  /** The scopes by session id. A call gets one only once it has a step with an `undo`. */
+  /**
+   * The sessions in which the role may have steps to undo (its scopes), by id. A call is added only
+   * once it has a step with an `undo`.
+   */
   readonly #scopes = new Map<string, Scope>();
-  /** The sessions that this run has entered, whether or not they have a scope yet. */
+  /**
+   * The sessions that this run of the role has entered, whether or not they have a step to undo
+   * yet.
+   */
   readonly #running = new WeakMap<Session, { role: Finishing; call?: StoredCall }>();
 
   constructor(root: Finishing) {

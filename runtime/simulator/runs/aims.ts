@@ -39,7 +39,10 @@ export function isAimedAt(
   return labelOf(event.step) === step && segments.iterationOf(event) === iteration;
 }
 
-/** Checks whether a role's notice triggers an aimed fault. */
+/**
+ * Checks whether a role's notice triggers a simulated fault that is aimed at the writing or
+ * receiving of a step.
+ */
 export function isTriggered(fault: DeviceFault, notice: Notice, segments: Segments): boolean {
   const { aim, kind, devices } = fault;
   if (aim?.step !== notice.step) return false;

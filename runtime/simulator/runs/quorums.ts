@@ -195,7 +195,8 @@ function* subsets<T>(items: readonly T[], size: number): Generator<readonly T[]>
 }
 
 /**
- * Combines `quorum`, and returns a message if that throws or gives another value than in the run.
+ * Calls a combining action again with the contributions in `quorum`, and returns a message if it
+ * throws or gives another value than in the simulated run.
  */
 async function differenceOf(
   { label, of, action, context, value }: Combination,

@@ -19,8 +19,8 @@ export function readinessTest(context: KeyContext, plan: Plan): DutyTest {
 }
 
 /**
- * Returns the devices that hold up the plan: those that fail `test` in each quorum that too few
- * devices pass. If some of them were asked for consent, it returns only those.
+ * Returns the devices that hold up a planned key change: those that fail `test` in each quorum that
+ * too few devices pass. If some of them were asked for consent, it returns only those.
  */
 export function planBlockers(
   context: KeyContext,

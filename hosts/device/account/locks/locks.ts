@@ -16,7 +16,7 @@ import type { OwnLock, OwnLockOptions } from "../options.ts";
 import { upgradedVoters } from "../voting.ts";
 import { ifDeviceIsLost } from "../advice.ts";
 
-/** The default lease, in epochs. */
+/** The default duration of a lock's lease, in epochs. */
 const LEASE = 600;
 /**
  * The shortest lease, in epochs. Voters wait three epochs for competing requests, and grant no

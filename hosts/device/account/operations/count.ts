@@ -44,7 +44,7 @@ export class Counters {
     this.#context = context;
   }
 
-  /** Votes on the values that other devices take. */
+  /** Starts voting on the counter values that other devices take. */
   respond(): void {
     const context = this.#context;
     const { agent, keeper, device } = context;

@@ -28,7 +28,9 @@ import { guardiansOf } from "../sharing.ts";
  * keys would be safe, but waste space.
  */
 const ROTATION_DELAY = 3;
-/** The most epochs that `settle` waits. */
+/**
+ * The most epochs that `settle` waits for a new data key and its escrows to reach the guardians.
+ */
 const SETTLE_WAIT = 10;
 
 export class Rewrap {

@@ -24,7 +24,10 @@ export interface TicketOptions extends CallOptions {
 }
 
 const VERSION = 2;
-/** Epochs to wait for the digest of a ticket that was issued a moment ago. */
+/**
+ * Epochs that the check of a presence ticket waits for its digest to reach the ledger, in case it
+ * was issued a moment ago.
+ */
 const DIGEST_WAIT = 5;
 
 export class Tickets {

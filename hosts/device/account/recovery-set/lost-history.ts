@@ -103,8 +103,8 @@ export function startHighMarks(context: AccountContext): void {
   );
   const due = (): readonly DueWork[] => {
     if (!voterIds(context).includes(device.id)) return [];
-    // Keep a step only if both its highest vote and its last issued value are far above the floor.
-    // One device's vote alone issues nothing.
+    // Keep a counter or lock only if both its highest vote and its last issued value are far above
+    // its floor, the bound that new values must exceed. One device's vote alone issues nothing.
     for (const [step, value] of unchecked)
       if (!isFarAboveFloor(ledger, step, value) || !isFarAboveFloor(ledger, step))
         unchecked.delete(step);

@@ -234,8 +234,8 @@ export class RecoverySet {
   }
 
   /**
-   * Returns the records that this member must copy. A guardian copies every record, and a device
-   * copies those that no current device has signed or copied.
+   * Returns the notes needed for a recovery that this member must copy. A guardian copies every
+   * one, and a device copies those that no current device has signed or copied.
    */
   #recordsToCopy(): readonly SignedEvent[] {
     const { ledger, device } = this.#context;
@@ -289,8 +289,8 @@ export class RecoverySet {
 }
 
 /**
- * Returns an id under which equal records are merged, whichever device signed them. Skip notes are
- * counted per author, so their id includes the author.
+ * Returns an id under which equal notes for a recovery are merged, whichever device signed them.
+ * Notes that skip counter or lock values are counted per author, so their id includes the author.
  */
 function contentIdOf(note: SignedEvent): string {
   return getOrMake(contentIds, note, () => {

@@ -63,7 +63,7 @@ const damaged = {
  * them.
  */
 export class DataKeys {
-  /** Called when a key has been stored. */
+  /** Called when a data key has been stored. */
   onAdd: (() => void) | undefined;
   readonly #context: AccountContext;
   #keys: readonly DataKey[] | undefined;

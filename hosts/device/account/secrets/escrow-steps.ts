@@ -154,8 +154,9 @@ export class EscrowSteps {
   }
 
   /**
-   * Returns the next steps in opening an escrow: combining the decryption shares if there are
-   * enough, or else sending this device's share to the other holders.
+   * Returns the next steps in opening an escrow (a data key encrypted to a threshold key):
+   * combining the decryption shares if there are enough, or else sending this device's share to the
+   * other holders.
    */
   #stepsToOpen(escrow: Escrow, share: KeyShare): readonly Step[] {
     const context = this.#context;

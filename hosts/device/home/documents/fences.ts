@@ -32,7 +32,10 @@ export function fenceTag({ key }: DataKey, device: string): Uint8Array {
   return hkdf(key, "aura/documents/fence/v1", device, TAG_BYTES);
 }
 
-/** Returns a test for whether a message in this key's log is a fence. */
+/**
+ * Returns a test for whether a message in this data key's log is a fence, the marker after which a
+ * removed device's messages are invalid.
+ */
 export function fenceTest(key: DataKey): (message: Uint8Array) => boolean {
   const mark = fenceTag(key, "");
   return (message) => equalBytes(message.subarray(0, TAG_BYTES), mark);

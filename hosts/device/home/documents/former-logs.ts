@@ -54,7 +54,10 @@ export class FormerLogs {
     return this.#all.some(({ relay, isSilent }) => isSilent && !relay.isCopied);
   }
 
-  /** The error to show while a relay that the ledger names as not copied does not answer. */
+  /**
+   * The error to show while a former relay does not answer, and the ledger says that its documents
+   * were not copied to the new one.
+   */
   get error(): ProtocolError | undefined {
     if (!this.#all.some(({ relay, isSilent }) => isSilent && relay.id !== undefined))
       return undefined;

@@ -114,7 +114,8 @@ export class FormerVisit {
   }
 
   /**
-   * Reads the pages that have arrived. Returns true if a part was added to the local documents.
+   * Reads the log pages that have arrived from the former relay. Returns true if changes were added
+   * to the local documents.
    * @param mayRead true if the membership is up to date, so that authors can be checked
    */
   update(mayRead: boolean): boolean {

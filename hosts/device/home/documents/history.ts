@@ -104,7 +104,10 @@ export class PartHistory {
     return includesAll(this.#known, changes);
   }
 
-  /** Records changes that the `Repo` has found inside a snapshot. */
+  /**
+   * Marks changes as known in this document's history, after the `Repo` has found them inside a
+   * snapshot.
+   */
   noteAncestors(changes: readonly string[]): void {
     for (const hash of changes) this.#known.add(hash);
   }

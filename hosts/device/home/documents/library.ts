@@ -39,8 +39,8 @@ export class DocumentLibrary {
     for (const { added, posted, positions } of records) {
       for (const { from, document } of added)
         this.#update(document.id, (one) => one.add(document.part, from === "repo" && !isDamaged));
-      // A lost record may have held parts, so trust neither the posted heads nor the read
-      // positions. The logs are then read again from their start.
+      // A lost journal record may have held document changes, so trust neither the read positions
+      // nor which heads the relay has. The logs are then read again from their start.
       if (isDamaged) continue;
       for (const [id, heads] of Object.entries(posted))
         this.#update(id, (one) => one.setPosted(heads));

@@ -74,8 +74,8 @@ export class Obstacles {
   }
 
   /**
-   * Returns an obstacle that is likely but not proven. It is reported, but the device keeps
-   * reading, since the events that explain it may still arrive.
+   * Returns an obstacle to syncing documents that is likely but not proven. It is reported, but the
+   * device keeps reading, since the events that explain it may still arrive.
    */
   #suspectedObstacle(): ObstacleKind | undefined {
     if (partsOf(this.#open.account).outcomes.unfollowedRemoval() === "diverged") return "diverged";

@@ -28,7 +28,7 @@ export interface Upload {
 }
 
 export interface Segment {
-  /** The cursor at the end of the segment. */
+  /** The relay's cursor at the end of this page of the document log. */
   readonly cursor: string;
   bytes: number;
   /** The uploads of document changes that have a message in this segment of the relay's log. */

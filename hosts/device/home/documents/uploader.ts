@@ -36,8 +36,8 @@ const SLACK_BYTES = 32 * 1024;
  */
 const SMALL_BATCH_BYTES = 4096;
 /**
- * After this many failed evictions in a row, the next waits for a new connection or for the
- * documents to shrink.
+ * After this many evictions (in-place rewrites of the logs when the quota is full) have failed in a
+ * row, the next waits for a new connection or for the documents to shrink.
  */
 const EVICTION_ATTEMPTS = 3;
 /** The longest backoff after a failed task, in epochs. */
@@ -49,8 +49,8 @@ const MAX_BACKOFF = 30;
  */
 const STAGGER_EPOCHS = 2;
 /**
- * The most epochs that this device waits for another one's upload after a survey, or for the next
- * message of another's eviction.
+ * The most epochs that this device waits for another one's upload after finding out again what the
+ * relay lacks, or for the next message of another's eviction (an in-place rewrite of the logs).
  */
 const MAX_PEER_WAIT_EPOCHS = 60;
 
@@ -158,8 +158,8 @@ export class Uploader {
   }
 
   /**
-   * Delays posting after a survey of the relay, so that the `Repo` can find changes that the relay
-   * has after all, and other devices can post first.
+   * Delays posting after this device has found out again which changes the relay lacks, so that the
+   * `Repo` can find changes that the relay has after all, and other devices can post first.
    */
   #delayAfterSurvey(log: DocumentLog): void {
     const { open, library, logs, reconcile } = this.#options;

@@ -73,7 +73,7 @@ export class Board {
    * former members.
    */
   readonly #ownRequests = new Map<number, { readonly name: string; readonly secret: Uint8Array }>();
-  /** Caches the result of each signature check. */
+  /** Caches whether each announcement of a new channel key has a valid signature. */
   readonly #isSigned = new Map<ChannelNotice, boolean>();
   /** Hashes of the ledger events that are on the board. */
   readonly #posted = new Set<string>();

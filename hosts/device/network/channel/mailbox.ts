@@ -78,7 +78,10 @@ export class Mailbox {
   /** Sends the last posted message again, directly and without waiting for Automerge's sync. */
   #sendLast: () => void = () => undefined;
   #cancelTimer: () => void = () => undefined;
-  /** True once the last document has delivered a message besides its initial one. */
+  /**
+   * True once the mailbox's last Automerge document has delivered a message besides its initial
+   * one.
+   */
   isLoaded = false;
   /**
    * The epoch of the connection, or of the last message with events from before it. It is cleared
@@ -182,8 +185,8 @@ export class Mailbox {
   }
 
   /**
-   * Restarts the quiet period if the events predate this connection. A busy account's live traffic
-   * does not prolong the wait.
+   * Restarts the quiet period, after which the mailbox counts as caught up, if the events predate
+   * this connection. A busy account's live traffic does not prolong the wait.
    */
   #noteBacklog(hashes: readonly string[]): void {
     const isOld = (hash: string): boolean =>

@@ -192,7 +192,10 @@ export class PeerDiscovery {
     this.#greet();
   }
 
-  /** Runs one round, which drops silent peers and greets if needed, and schedules the next. */
+  /**
+   * Runs one round of peer discovery, which drops silent peers and broadcasts a greeting if needed,
+   * and schedules the next.
+   */
   #runRound(): void {
     const { time } = this.#options;
     const isWatched = this.#isWatched();
