@@ -201,7 +201,7 @@ export interface Arrow {
 export interface ShownWait {
   readonly lane: number;
   readonly from: number;
-  /** The index of the moment that ends the wait. Absent if no end is known. */
+  /** The index of the moment (timeline row) that ends the wait. Absent if no end is known. */
   readonly to?: number;
   /** The name of the awaited message, or "" if the lane waits for its peers to confirm the end. */
   readonly step: string;

@@ -29,7 +29,9 @@ export type NameSource =
   | Imported
   | { readonly kind: "copy"; readonly declarations: readonly ts.Node[] };
 
-/** The file in which an instance is declared, with its module graph. */
+/**
+ * The file that calls a fragment (a function that returns a choreography), with its module graph.
+ */
 export interface Site {
   readonly graph: ModuleGraph;
   readonly file: ts.SourceFile;

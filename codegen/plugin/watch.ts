@@ -10,7 +10,7 @@ import type { LiveScripts, Refreshed } from "./live-scripts.ts";
 const SETTLE_MS = 50;
 
 interface Listener {
-  /** Called after each refresh, even one that found no change. */
+  /** Called after each refresh of the generated scripts, even one that found no change. */
   refreshed(result: Refreshed): void;
   failed(error: unknown): void;
 }

@@ -213,7 +213,10 @@ type Until<H extends HeadType, Facts extends AnyFacts, Views, Given> = (
     AgreedOf<Facts[Everyone], Views>,
 ) => DeadlineFaultOr<"until", Given, Date>;
 
-/** The facts whose labels are not among `Views`, and which are therefore the same on every device. */
+/**
+ * The step values whose labels are not among `Views`, and which are therefore the same on every
+ * device.
+ */
 type AgreedOf<Facts, Views> = {
   readonly [L in keyof Facts as L extends Views ? never : L]: Facts[L];
 };

@@ -84,10 +84,10 @@ export type ChoiceFacts<Parts, B> =
     : JoinedFacts<OptionalFacts<Parts, B>, B[ContinuingBranches<Parts, B> & keyof B]>;
 
 /**
- * The facts after a choice with several continuing branches. `Maybe` has every branch's values as
- * optional, and `Ends` is the union of those branches' chains. A value that a role knows at the end
- * of every branch becomes required again. If the branches share only internal (`~`) keys, there is
- * no such value.
+ * The values that each role knows after a choice with several continuing branches. `Maybe` has
+ * every branch's values as optional, and `Ends` is the union of those branches' chains. A value
+ * that a role knows at the end of every branch becomes required again. If the branches share only
+ * internal (`~`) keys, there is no such value.
  */
 type JoinedFacts<Maybe, Ends> = keyof DeclaredIn<Ends> extends `~${string}`
   ? Maybe

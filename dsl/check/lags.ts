@@ -10,7 +10,7 @@ export class Lags {
     this.#behind = behind;
   }
 
-  /** Returns the initial matrix, in which all roles start at the same time. */
+  /** Returns the initial matrix of lags, in which all roles start at the same time. */
   static none(roles: readonly string[]): Lags {
     return new Lags(new Map(roles.map((a) => [a, new Map(roles.map((b) => [b, 0]))])));
   }

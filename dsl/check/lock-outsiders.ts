@@ -37,7 +37,10 @@ export function checkLockOutsiders<Code>(global: GlobalType<Code>): readonly Pro
  * steps in which one of them acts.
  */
 class OutsiderWalk<Code> {
-  /** The violations found: each step in which an outsider acts too early. */
+  /**
+   * The violations found: each step in which a role acts in a critical section before it knows that
+   * the lock is held.
+   */
   readonly early = new Map<GlobalStep<Code>, Outsider>();
   readonly #roles: readonly string[];
   /** False in a callee, whose own locks are checked where it is declared. */
@@ -88,7 +91,8 @@ class OutsiderWalk<Code> {
         const ends = step.blocks.map(({ steps }) => this.sequence(steps, before));
         // Any one block can win a race, so the outsiders of every block remain.
         if (step.first !== undefined) return distinct(ends.flat());
-        // All blocks run, so an earlier outsider remains only if no block informs it.
+        // All blocks run, so a role that did not know that the lock is held stays an outsider only
+        // if no block informs it.
         const remains = (each: Outsider): boolean => ends.every((end) => has(end, each));
         return distinct(ends.flat().filter((each) => !before.includes(each) || remains(each)));
       }

@@ -174,7 +174,10 @@ export interface Uncounted {
   readonly reason?: never;
 }
 
-/** The verdict that `rejected` returns. @tier advanced */
+/**
+ * The verdict that an event is invalid, or that a policy declines. `rejected` returns it.
+ * @tier advanced
+ */
 export interface Rejection {
   readonly accepted: false;
   /** One word of the protocol's abort reasons, for example `BadProof`. */

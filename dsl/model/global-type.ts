@@ -294,8 +294,9 @@ export type Fact<Audience extends string, L extends string, T> = {
 export interface FactsInside<Facts, Part extends string = never> {
   readonly "~inner": Facts;
   /**
-   * The same facts keyed by part, for typing passed actions. The key is a loop's label, or
-   * `"STEP: PART"` for a branch or a block.
+   * The values that each role knows inside a branch, block or loop body, for typing the actions
+   * that are passed in `actions`. The key is a loop's label, or `"STEP: PART"` for a branch or a
+   * block.
    */
   readonly "~facts": Known<Part, Facts>;
 }

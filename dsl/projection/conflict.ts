@@ -10,7 +10,7 @@ import type { ProjectedNode } from "./local.ts";
  * @tier internal
  */
 export type ConflictReason =
-  /** The same label stands for two different events. */
+  /** The same label stands for a different event in each branch. */
   | "payload"
   /** The role waits for a different sender in each branch. */
   | "senders"

@@ -159,7 +159,7 @@ class IterationWalk<Code> {
    */
   through(steps: Steps<Code>): {
     readonly recursion: Recursion<AmountCode<Code>>;
-    /** True if the role always has a step in the final iteration. */
+    /** True if the role always has a step in the loop's final iteration. */
     readonly isLastTold: boolean;
   } {
     this.#walkSteps(steps, new Set(["same "]), false);

@@ -115,8 +115,8 @@ interface AnyContexts {
   readonly same: unknown;
 }
 
-// The condition does not mention `C`, because the compiler would then walk the contexts at each
-// node.
+// The condition does not mention `C`, the context types, because the compiler would then walk them
+// at each node.
 type NodeOf<Node, C extends AnyContexts> = Node extends AnyNode
   ? NodeCases<Node, C>[Node["instruction"]]
   : never;

@@ -162,8 +162,8 @@ async function defaultPlace(
   const hasMarkedStoreOnInitialPath = [MARKS.default, MARKS.own].some(
     (each) => each === markAt(initial, found),
   );
-  // Use the current path if it leads to a store marked as default, or to one of version 0.2 while
-  // the initial path leads to no marked store.
+  // Use the current search path if it leads to a store marked as default, or to one of version 0.2
+  // while the initial search path leads to no marked store.
   const [used, other] =
     mark === MARKS.default || (mark === "old" && !hasMarkedStoreOnInitialPath)
       ? [current, initial]

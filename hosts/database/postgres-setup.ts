@@ -154,7 +154,8 @@ class StoreSetup {
     }
     if (missing.length > 0) await this.#make(missing).catch(() => this.#makeEach(missing));
     // Check the version again, because another process may have created the store first. The mark
-    // is reread below for the same reason, and because this user may lack the right to set it.
+    // (a table comment) is reread below for the same reason, and because this user may lack the
+    // right to set it.
     await this.#checkVersion();
     const exposure = await findExposure(this.#pool, schema, tables, this.#layout.afterExposure);
     if (exposure !== undefined) this.#warn(exposure);
@@ -183,7 +184,10 @@ class StoreSetup {
     return stored !== undefined;
   }
 
-  /** Detects missing columns and lost rows. Throws for a fatal loss, and warns of any other. */
+  /**
+   * Detects missing columns and lost rows in the store's tables. Throws for a fatal loss, and warns
+   * of any other.
+   */
   async #checkRows(names: readonly string[]): Promise<void> {
     const schema = this.#quotedSchema;
     const exists = (table: string): boolean => names.includes(table);

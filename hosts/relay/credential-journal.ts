@@ -86,8 +86,8 @@ export class CredentialJournal {
   }
 
   /**
-   * Reapplies the changes that the database lacks, and records those that the file lacks. Only the
-   * serving relay reapplies a purge.
+   * Reapplies the credential changes that the database lacks, and records those that the journal
+   * file lacks. Only the serving relay reapplies a purge of a credential's messages.
    * @throws ProtocolError `Storage` if the database fails, `Outdated` if a newer release wrote the file
    */
   async reconcile(): Promise<void> {

@@ -129,8 +129,8 @@ export function credentialsIn(
     revoke: async (name, options = {}) => {
       const row = await updateCredential(store, name, "token_hash", null);
       if (options.purge !== true) return;
-      // Purge only below this number. If the name is issued again meanwhile, its new messages have
-      // higher numbers.
+      // Purge only messages below this sequence number. If the credential's name is issued again
+      // meanwhile, its new messages have higher numbers.
       const below = row.last_seq + CHANGE_STEP;
       try {
         await recordPurge(database, name, below);

@@ -67,7 +67,10 @@ export interface RelayTopic {
    * ignores `to` and delivers to all.
    */
   readonly publish: (message: Uint8Array, to?: string) => void;
-  /** Returns true if the client is connected to a relay that publishes notices. */
+  /**
+   * Returns true if the client is connected to a relay that publishes presence messages (`Notices`)
+   * on its listeners' behalf.
+   */
   readonly isWatched?: () => boolean;
   /** Returns true if messages are queued behind other data. See `LogClient.isCongested`. */
   readonly isCongested?: () => boolean;

@@ -18,7 +18,7 @@ const HASH_TO_GROUP = concatBytes(
 
 /** The values that determine a derived key. */
 export interface PrfInput {
-  /** Id of the account whose devices derive. */
+  /** Id of the account whose devices derive the key. */
   readonly account: string;
   /** The public key of the shared key. Resharing does not change it. */
   readonly groupKey: Uint8Array;

@@ -16,8 +16,8 @@ import type { SignedOffer } from "./offer.ts";
 import type { PublicPackage } from "../shared-key.ts";
 
 /**
- * Checks that the offer is validly signed by another account, and that the coordinator blinded the
- * offer's link key.
+ * Checks that the offer to link accounts is validly signed by another account, and that the
+ * coordinator blinded the offer's link key.
  */
 export function describesPeer(about: DescribeLink, context: Asked): Verdict {
   const { offer, groupKey, mask } = about;

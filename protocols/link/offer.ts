@@ -68,7 +68,10 @@ export function linkStatement({ account, linkKey, ephemeral, until }: LinkOffer)
   return { account, purpose: "link", message: concatBytes(linkKey, ephemeral), until };
 }
 
-/** Encodes an offer for a message or a QR code. It contains no secret. @tier advanced */
+/**
+ * Encodes an offer to link accounts, for a message or a QR code. It contains no secret.
+ * @tier advanced
+ */
 export function encodeOffer({ signature, ...offer }: SignedOffer): Uint8Array {
   return encode({ ...offer, signature });
 }

@@ -7,7 +7,7 @@ import type { LinkSide } from "./offer.ts";
 export interface Link {
   /** Hex id of the other account. */
   readonly peer: string;
-  /** 32 bytes, the same on both sides. */
+  /** The linked accounts' shared secret: 32 bytes, the same on both sides. */
   readonly secret: Uint8Array;
   /** 16 bytes to show to the other side, as proof that this account has the secret. */
   readonly shown: Uint8Array;

@@ -26,7 +26,7 @@ export function votesNeeded({ majority }: Pick<LockParams, "majority">): VotesNe
   return majority === true ? byMajority : byQuorum;
 }
 
-/** Returns the vote payload that would grant this session's request. */
+/** Returns the vote payload that would grant this session's request for the lock. */
 export function requestedGrant({ params, participants, session, Request }: Requested): Grant {
   const { operation, lease } = params;
   return { operation, holder: participants.holder, session, lease, ...Request };

@@ -32,8 +32,8 @@ export function describesKey(
 }
 
 /**
- * Returns the reason why the dealers or the new threshold are invalid, or `undefined` if they are
- * valid.
+ * Returns the reason why a resharing's dealers or new threshold are invalid, or `undefined` if they
+ * are valid.
  */
 export function proposalFault({
   params,
@@ -94,7 +94,9 @@ export async function hasShareOrProvesWhyNot(
   return holds ? accepted : rejected("BadProof", "its proof of knowledge of the share is invalid");
 }
 
-/** Checks that the proposer computed the same new package as this device. */
+/**
+ * Checks that the proposer computed the same public package for the reshared key as this device.
+ */
 export function agreesOnPackage(
   { packageHash: hash }: events.FinalizeResharing,
   { Package }: Pick<Packaged, "Package">,

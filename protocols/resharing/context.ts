@@ -99,8 +99,8 @@ export interface Joined extends Proposed {
 
 export interface Packaged extends Joined {
   /**
-   * The dealings that the proposer pinned, at least a threshold of them. They define the new
-   * sharing.
+   * The dealers' sub-share messages that the proposer selected (pinned) for everyone, at least a
+   * threshold of them. They define the new shares.
    */
   readonly PinDealers: Collected<events.DistributeSubShare>;
   readonly Package: PublicPackage;

@@ -16,7 +16,7 @@ import { equalBytes, toHex } from "../../runtime/crypto/hash.ts";
 /** A durable record of spent nonces. @tier advanced */
 export interface BurnMarks {
   /**
-   * Sets a mark, and stores it durably before it returns.
+   * Marks signing nonces as spent, and stores the mark durably before it returns.
    * @returns `false` if any process has set the mark before
    */
   readonly burn: (mark: string) => Awaitable<boolean>;

@@ -83,7 +83,7 @@ interface AccountPayloads {
     readonly holder: string;
     readonly session: string;
     readonly token: number;
-    /** The first epoch of the lease. */
+    /** The first epoch of the lock's lease. */
     readonly from: number;
     readonly lease: number;
   };

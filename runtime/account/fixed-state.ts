@@ -72,7 +72,7 @@ export class FixedState implements AccountView {
     ]);
   }
 
-  /** Adds an event, or retracts it. */
+  /** Updates the sessions and the epoch for an event that the ledger has added or retracted. */
   change(event: SignedEvent, isAdded: boolean): void {
     const { session } = event;
     const book = getOrMake(this.#sessions, session, () => new SessionBook(session));

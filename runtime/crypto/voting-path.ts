@@ -5,7 +5,7 @@
  */
 
 export const DEPTH = 10;
-/** The maximum length of a path that has no renewal certificate. */
+/** The maximum length of a voting key's Merkle path that has no renewal certificate. */
 export const MAX_TREE_PATH = 16;
 /**
  * The length of a renewal certificate in 32-byte words: the next root, the signature (two words),

@@ -17,7 +17,10 @@ type Kind = "past" | "commit" | "seen";
  */
 export const FINAL_STEP = "computed.#final";
 
-/** Returns the step of the clock record that accompanies the message of `step`. */
+/**
+ * Returns the step name of the record that carries the vector clock of side effects for the message
+ * of `step`.
+ */
 export function clockStep(kind: Kind, step: string): string {
   return `computed.#${kind}.${step}`;
 }

@@ -97,7 +97,7 @@ export interface Wanted extends Knowledge {
   readonly pins?: Pinnable;
   /** The event is sealed to this device. */
   readonly sealed?: true;
-  /** The event is for this device alone, in a slot of its own. */
+  /** The event is for this device alone, under a step name that includes its receiver. */
   readonly addressed?: true;
   /**
    * The role's step counts before the wait, which identify the matching iteration of each earlier

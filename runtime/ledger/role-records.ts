@@ -64,7 +64,10 @@ export function ownEnd({ ledger, session, script, device }: OwnView): RoleEnd {
 
 type Read = (stepOf: (role: string) => string) => SignedEvent | undefined;
 
-/** The records of one role on one device. Each property reads the ledger as it is now. */
+/**
+ * The records with which one device ends a role: its confirmation, completion or abort. Each
+ * property reads the ledger as it is now.
+ */
 export class RoleEnd {
   readonly #read: Read;
 

@@ -55,8 +55,8 @@ const signatureSchema = record<LossSignature>({
 const aboutReport = record<{ readonly report: string }>({ report: hash });
 
 /**
- * The note in which the reporter names the `lost` device. `on` is the hash of the current
- * constitution.
+ * The ledger note in which one surviving device reports another as `lost`. `on` is the hash of the
+ * current constitution.
  */
 export const lossReports = noteType("losses", "LossReported", reportSchema);
 /**

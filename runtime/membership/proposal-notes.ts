@@ -43,7 +43,9 @@ export const expiries = noteType(
   }),
 );
 
-/** The proposals that their authors have not withdrawn, and that have not expired. */
+/**
+ * The proposed membership changes that their authors have not withdrawn, and that have not expired.
+ */
 export function stillOpen(
   ledger: Ledger,
   proposals: readonly ProposalEvent[],

@@ -61,7 +61,7 @@ interface ReceiptMember extends Pick<Member, "id" | "kind"> {
 
 interface ReceiptOutcome {
   readonly status: SessionOutcome["status"];
-  /** The devices whose records decided the outcome. */
+  /** The devices whose signed records decided the session's outcome. */
   readonly by: readonly string[];
   /** The reason for the abort, if the session was aborted. */
   readonly reason?: string;

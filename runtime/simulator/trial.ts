@@ -64,7 +64,10 @@ export type End<Scripts extends ScriptsByRole = ScriptsByRole> = {
   };
 }[keyof Scripts & string];
 
-/** The definition of a trial, with types inferred from its scripts. @tier advanced */
+/**
+ * The definition of a trial (a simulation fixture), with types inferred from its scripts.
+ * @tier advanced
+ */
 export interface TrialFor<Scripts extends ScriptsByRole> {
   /** The local scripts of all roles. */
   readonly scripts: Scripts;

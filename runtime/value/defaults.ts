@@ -10,7 +10,7 @@ import { parseTask } from "./parse.ts";
 import { MAX_DEPTH, isContainer, isPlainObject, mutableCopy, partOf, setField } from "./plain.ts";
 import { MAX_SINGLE_TRIES } from "./stripped.ts";
 
-/** A part of the input, and the part of the output at the same path. */
+/** A part of a schema's input, and the part of its output at the same path. */
 interface Pair {
   readonly input: unknown;
   readonly output: unknown;
@@ -40,7 +40,7 @@ export function* addDefaults(
 
 /** A field that the output has and the input lacks. */
 interface Missing {
-  /** The object in the input that lacks the field. */
+  /** The object in the schema's input that lacks the field. */
   readonly owner: Record<string, unknown>;
   readonly key: string;
   readonly path: readonly string[];

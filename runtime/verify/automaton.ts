@@ -65,7 +65,8 @@ export interface AutomatonOptions {
   readonly isLazy: boolean;
   readonly canCrash: boolean;
   /**
-   * If true, drops dead values, redundant moves, and the order of slots that no condition compares.
+   * If true, shrinks the automaton: it drops dead values, redundant moves, and the order of written
+   * events that no condition compares.
    */
   readonly isMinimal?: boolean;
   /**

@@ -112,7 +112,10 @@ export class MoveRunner {
     return { ...state, session: { ...state.session, self: this.#self } };
   }
 
-  /** Replaces the place at `path`, and propagates any ended scripts to their callers. */
+  /**
+   * Replaces the position in the block or call at `path`, and propagates any ended scripts to their
+   * callers.
+   */
   change(place: Place, [first, ...rest]: PlacePath, by: (place: Place) => Place): Place {
     if (first === undefined) return by(place);
     const inner = place.inner.map((each, index) =>

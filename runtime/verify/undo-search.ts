@@ -61,9 +61,9 @@ interface Ledger {
    */
   undone?: Undone | undefined;
   /**
-   * For each decider that waits after its confirmation, the smallest views of this ledger, as
-   * vector clocks, in which its rule lets it complete. Its completion has one of them in its causal
-   * past.
+   * For each decider (a role whose records decide between keep and undo) that waits after its
+   * confirmation, the smallest views of this ledger, as vector clocks, in which its rule lets it
+   * complete. Its completion has one of them in its causal past.
    */
   releases: readonly (readonly Clock[])[];
 }
@@ -305,8 +305,8 @@ export class UndoSearch {
   }
 
   /**
-   * Records the properties that this ledger violates. Doubt is a violation only once every decider
-   * has ended or is itself waiting.
+   * Records the properties that this ledger violates. Not knowing whether to keep or undo is a
+   * violation only once every role that decides it has ended or is itself waiting.
    */
   #checkProperties(ledger: Ledger, run: UndoRun): void {
     const { entries, order } = ledger;

@@ -38,7 +38,7 @@ interface Counterexample {
   /** The statement of the violated property, such as "every device ends". */
   readonly broken: string;
   readonly trace: readonly TraceStep[];
-  /** The trace as sentences. */
+  /** The counterexample's trace, as sentences. */
   readonly steps: readonly string[];
   /** A Mermaid sequence diagram. */
   readonly diagram: string;

@@ -14,7 +14,7 @@ const overscan = 6;
 
 interface TimelineProps {
   readonly run: ShownRun;
-  /** The index of the selected moment. */
+  /** The index of the selected moment, a row of the sequence diagram. */
   readonly now: number;
   /** Selects the moment with this index. */
   readonly go: (moment: number) => void;

@@ -99,7 +99,10 @@ class DocumentReplicator {
    * refused.
    */
   #mayAdmitRefused = false;
-  /** True after a snapshot, which can close any session, so that all of them must be checked. */
+  /**
+   * True after a ledger snapshot, which can close (compact) any session, so that every session must
+   * be checked for a new list of its event hashes.
+   */
   #mayHaveClosed = false;
   #isDiskFull = false;
   #isQueued = false;

@@ -22,8 +22,8 @@ export function restoreStoredSession(seat: ClientSeat, applicant: Applicant): vo
 }
 
 /**
- * Creates `seat.roles` for the roster, and stores the roster in the folder. It does not start the
- * roles.
+ * Creates the client's roles for the session's roster (its parties and params), and stores the
+ * roster in the client's folder. It does not start the roles.
  */
 export function beginRoles(
   seat: ClientSeat,

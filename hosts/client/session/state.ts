@@ -82,7 +82,7 @@ export type RunState =
   | "foreign"
   /** The client lacks the stored session's version, and is aborting it. */
   | "declining"
-  /** The result or the error is decided. */
+  /** The run's result or error is decided. */
   | "ended";
 
 export type RunEvent =

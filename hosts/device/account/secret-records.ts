@@ -110,7 +110,7 @@ export const secretNotes: {
   FetchedRelay: secretNoteType("FetchedRelay"),
 };
 
-/** The ledger session under which all these notes are written. */
+/** The ledger session of the notes through which an account's devices share secrets. */
 export const SECRETS_SESSION: string = secretNotes.RecipientKey.session;
 
 interface NoteOrigin {

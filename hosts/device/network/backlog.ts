@@ -59,14 +59,17 @@ interface Waiting {
   readonly since: number;
   total: number;
   silence: number;
-  /** True once a piece has arrived during this wait, which extends the permitted silence. */
+  /**
+   * True once a page of the relay's backlog has arrived during this wait, which extends the
+   * permitted silence.
+   */
   hasPieces: boolean;
   isStalled: boolean;
   /** True if a read was sent for this wait, so that its end shows the relay's current contents. */
   isChecked: boolean;
   /**
-   * Whether the connection may still be replaced, and the wait restarted after a suspension. Each
-   * is allowed once, so that the wait ends.
+   * Whether the relay connection may still be replaced, and the wait for its backlog restarted
+   * after a suspension. Each is allowed once, so that the wait ends.
    */
   mayRevive: boolean;
   mayRestart: boolean;
@@ -93,7 +96,7 @@ export class RelayBacklog {
   #timer = { setAt: 0, dueAt: 0, cancel: (): void => undefined };
 
   /**
-   * Starts in the waiting state.
+   * Starts by waiting for the first read of the relay's stored messages.
    * @param source the relay connection, whose first read counts as a check
    * @param onRead called when `isUnread` may have become false, and repeatedly while the relay is
    * stalled
@@ -132,7 +135,10 @@ export class RelayBacklog {
     return this.#state.kind === "waiting" && this.#state.isStalled;
   }
 
-  /** Ends the wait if the source has caught up. Call it whenever that may have happened. */
+  /**
+   * Ends the wait for the relay's stored messages if they have all been read. Call it whenever that
+   * may have happened.
+   */
   update(): void {
     const state = this.#state;
     if (state.kind !== "waiting") return;

@@ -92,7 +92,7 @@ export class DeviceConnection {
    * `FLUSHED` sends one first.
    */
   supportsExtensions = false;
-  /** True while the peer's presence on this connection is `absent`. */
+  /** True while the peer is reported offline although this connection is still open. */
   isAbsent = false;
   readonly #options: DeviceConnectionOptions;
   readonly #assembler = new Assembler();

@@ -19,7 +19,7 @@ export type Upgrade = (request: IncomingMessage, stream: Duplex, head: Buffer) =
 type UpgradeOutcome = "hidden" | "taken" | "unwanted";
 
 interface UpgradeHandler {
-  /** Handles an upgrade if it is ours, and returns the outcome. */
+  /** Handles an HTTP upgrade request if it is meant for this handler, and returns the outcome. */
   readonly take: (...upgrade: Parameters<Upgrade>) => UpgradeOutcome;
   /** Called for an upgrade that is not ours if the server has no other listener. */
   readonly onUnwanted: (stream: Duplex) => void;

@@ -29,7 +29,10 @@ import type { ClientsReport } from "../state/report.ts";
 interface SessionClientsOptions {
   readonly context: SessionContext;
   readonly replica: SessionReplica;
-  /** Returns the refusal to send a client, for the session's ending or else for its seat's. */
+  /**
+   * Returns the frame that tells a client why the session has ended, or else why its own seat in it
+   * has.
+   */
   readonly refusal: (seatEnding?: Ending) => Refusal | undefined;
   readonly onFrame: (seat: string, frame: Frame<"events">) => boolean;
   readonly onEnd: (seat: string, ending: Ending) => void;

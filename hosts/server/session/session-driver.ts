@@ -130,7 +130,10 @@ export class SessionDriver implements SessionCopy {
     this.notices = new InboxNotices(this);
   }
 
-  /** The current input for `transition`. Absent once the session is cached or has left memory. */
+  /**
+   * The session's current in-memory state, as input for `transition`. Absent once the session is
+   * cached or has left memory.
+   */
   get report(): Report | undefined {
     const { residency } = this;
     return residency === "gone" || residency === "cached" ? undefined : this.#report(residency);

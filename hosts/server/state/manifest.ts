@@ -372,8 +372,8 @@ export interface Stall {
   /** The time of the next attempt. Absent while an attempt is running. */
   readonly retryAt?: number | undefined;
   /**
-   * The earliest time at which a reconnecting client may trigger another attempt. Absent after a
-   * crash.
+   * The earliest time at which a reconnecting client may trigger another attempt to resume the
+   * stalled session. Absent after a crash.
    */
   readonly earliest?: number | undefined;
 }
@@ -549,7 +549,7 @@ export function dueSince(manifest: Manifest, now: number): number {
   return Math.min(wake === 0 ? since : wake - 1, now);
 }
 
-/** Marks the roles as needing to run now. */
+/** Marks the server's roles in the session as needing to run now. */
 export function withRolesDue(manifest: Manifest, now: number): Manifest {
   return { ...manifest, wake: 0, dueSince: dueSince(manifest, now) };
 }

@@ -107,7 +107,7 @@ export interface PlayingRoles extends SideEffectStatus {
 export interface FailedRoles extends SideEffectStatus {
   readonly stage: "failed";
   readonly cause: string;
-  /** The manifest as it was before the failed attempt. */
+  /** The session's stored state before the failed attempt to resume the roles. */
   readonly before: Manifest;
 }
 

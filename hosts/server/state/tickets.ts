@@ -14,8 +14,9 @@ export const TICKET_BYTES = { keyed: 12, random: 8 } as const;
 /** The number of most recent keyed answers whose repeats are recognised. */
 const MAX_KEYED = 1000;
 /**
- * The number of random tickets to keep beyond one per slot. A random ticket is needed only until
- * its call has learnt whether its write took effect.
+ * The number of random tickets (ids of answers without an idempotency key) to keep beyond one per
+ * party's step that has had a prompt. Such a ticket is needed only until its call has learnt
+ * whether its write took effect.
  */
 const SPARE_RANDOM = 128;
 

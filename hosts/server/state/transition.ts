@@ -68,7 +68,10 @@ interface Decision {
 }
 
 export interface Transition extends Decision {
-  /** The time of the next transition if nothing else happens. `Infinity` means never. */
+  /**
+   * The time at which to run the session's state machine again if nothing else happens. `Infinity`
+   * means never.
+   */
   readonly wakeAt: number;
 }
 
@@ -384,7 +387,10 @@ function mayUnload(manifest: Manifest, report: Report, terms: Terms, now: number
   return replica === "clean" || (isWorkflow(manifest) && roles !== undefined);
 }
 
-/** Returns true if this process has claimed the lease, and the roles or a callback are due. */
+/**
+ * Returns true if this process has claimed the session's lease, and the roles or a callback are due
+ * to run.
+ */
 function hasWork(
   manifest: Manifest,
   { roles, leaseEnd }: Report,

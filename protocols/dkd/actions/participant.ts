@@ -15,7 +15,8 @@ export function commit(context: Described): BlindedInput {
 }
 
 /**
- * Asks this device's policy. If it declines, the device leaves and the others continue.
+ * Asks this device's policy whether to help derive the key. If it declines, the device leaves the
+ * session and the others continue.
  * @returns the blinded inputs to evaluate. A device that blinded another input, or has since been
  * removed from the account, is omitted and gets no key
  */

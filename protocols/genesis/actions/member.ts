@@ -28,7 +28,7 @@ export async function deal(context: Committed): Promise<DealGenesis> {
   return { ...(await dealTo(members, ownPolynomial(context), context)), proof };
 }
 
-/** Combines all dealings into this member's key share. */
+/** Combines the sub-shares that all members have dealt to this member into its key share. */
 export async function share(context: Dealt): Promise<MadeShare> {
   const { params, device, participants, Deal } = context;
   const commitments = sumOfCommitments(Deal.map(({ payload }) => ({ part: payload.coefficients })));

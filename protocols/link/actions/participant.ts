@@ -14,7 +14,10 @@ export async function approve(context: Described): Promise<true> {
   return true;
 }
 
-/** Rejects an expired offer, and otherwise returns the policy's verdict. */
+/**
+ * Rejects an expired offer to link accounts, and otherwise returns the verdict of this device's
+ * `approve` policy.
+ */
 async function judge(context: Described): Promise<Verdict> {
   const { Describe, device, participants, session, epoch } = context;
   const { offer, groupKey } = Describe;

@@ -54,7 +54,9 @@ export function isGranted(context: Requested): boolean {
   return false;
 }
 
-/** Attaches the deciding votes, so that the other devices need not wait for replication. */
+/**
+ * Attaches the votes that grant the lock, so that the other devices need not wait for replication.
+ */
 export function hold(context: Requested): ShownVotes {
   const { ledger } = context.device.keeper;
   const sequence = lockVotes(ledger, context.params.operation);

@@ -30,7 +30,10 @@ export function finalize({ Package }: Pick<Packaged, "Package">): FinalizeReshar
   return { packageHash: packageHash(Package) };
 }
 
-/** Has the account adopt the new package, and returns the payload that announces it. */
+/**
+ * Has the account adopt the reshared key's new public package, and returns the payload that
+ * announces it.
+ */
 export async function complete(context: Reshared): Promise<CompleteResharing> {
   const { params, device, Lock, Reshare } = context;
   const { publicPackage } = heldKey({ ...context, params: params.key });

@@ -114,7 +114,8 @@ function unauthenticatedEvents(): readonly Refusal[] {
 }
 
 /**
- * Returns a vote under the second constitution that is signed with the voting key for the first.
+ * Returns a vote under the second constitution (membership configuration) that is wrongly signed
+ * with the voting key for the first.
  */
 function voteAtAnotherHeight(): SignedEvent {
   const { height } = ROSTER.constitution;

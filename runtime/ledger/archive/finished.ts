@@ -30,7 +30,7 @@ export interface EventUnit {
    * never expire.
    */
   readonly epoch: number;
-  /** Whether the unit holds a quorum of votes under one constitution. */
+  /** Whether these events include a quorum of votes under one constitution. */
   readonly hasQuorum?: boolean;
 }
 

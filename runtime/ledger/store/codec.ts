@@ -21,7 +21,7 @@ const HEADER_BYTES = 9;
 export class RecordCodec {
   /** The id of the current key; empty without one. */
   keyId = "";
-  /** Whether data was read that is not stored under the current key. */
+  /** Whether a ledger record was read that is not encrypted under the current key. */
   hasReadStale = false;
   #keys: LedgerKeys | undefined;
   #byId = new Map<string, Uint8Array>();

@@ -18,11 +18,11 @@ type CallNode = Extract<ScriptNode, { readonly instruction: "RunSubProtocol" }>;
 
 export interface CriticalSection {
   readonly acquire: CallNode;
-  /** The labels of the steps that occur only after the acquire. */
+  /** The labels of the steps that occur only after the lock is acquired. */
   readonly labels: ReadonlySet<string>;
   /**
-   * The subset of `labels` outside the section's inner loops. Iteration n of such a step belongs to
-   * iteration n of the acquire. Any other step waits only for the first acquire.
+   * The critical section's steps that are outside its inner loops. Iteration n of such a step
+   * belongs to iteration n of the lock's acquire. Any other step waits only for the first acquire.
    */
   readonly unrepeated: ReadonlySet<string>;
 }

@@ -309,8 +309,8 @@ function failureOf(role: Finishing, label: string): ProtocolError | undefined {
 }
 
 /**
- * Keeps the role in the session while it can still veto. Returns the error if the session fails
- * meanwhile.
+ * Keeps the role in the session while it can still veto another role's `wait` step (`vetoedBy`).
+ * Returns the error if the session fails meanwhile.
  */
 function* stayWhileVetoPossible(
   role: Finishing,

@@ -83,7 +83,7 @@ export class Confirmation {
     return this.#isDue;
   }
 
-  /** The last epoch in which a peer is awaited, or 0 if all have confirmed. */
+  /** The last epoch in which a peer's confirmation is awaited, or 0 if all have confirmed. */
   get deadline(): number {
     const open = this.#peers.flatMap((peer) => this.#unconfirmed(peer));
     return open.reduce((latest, { deadline }) => Math.max(latest, deadline), 0);
@@ -98,9 +98,9 @@ export class Confirmation {
   }
 
   /**
-   * Returns the agreed events that the peer must also count, and has not confirmed. A peer that has
-   * ended owes none. Nor does one that has written nothing, if its role is optional or this role
-   * waits until the session's expiry (`minDeadline`).
+   * Returns the events that all receivers must see alike, and that this peer has yet to confirm. A
+   * peer that has ended owes none. Nor does one that has written nothing, if its role is optional
+   * or this role waits until the session's expiry (`minDeadline`).
    */
   #unconfirmed(peer: Peer): readonly AgreedEvent[] {
     const { monitor } = this.#env;

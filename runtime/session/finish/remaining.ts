@@ -124,8 +124,8 @@ class BackwardWalk {
   }
 
   /**
-   * Summarises a message followed by `next`. With `only`, the message is not certain, because
-   * another member of the family may be selected to send it.
+   * Summarises the work that a role has left at a message followed by `next`. With `only`, the
+   * message is not certain, because another member of the family may be selected to send it.
    */
   #write({ label, only }: EventWrite, next: Remaining): Remaining {
     if (label === this.#sent.at(-1)) this.afterLast.push(next);

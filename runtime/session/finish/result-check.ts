@@ -294,9 +294,9 @@ export class ResultCheck {
       return exact === "differs" ? exact : "same";
     const hash = confirmed === undefined ? "none" : yield* committedHash(confirmed, this.#env);
     if (typeof hash !== "string") return equalBytes(hash, this.#hash) ? "same" : "differs";
-    // A peer makes no commitment if its result is the signed payload itself. If this role has
-    // committed only because its result is not that payload, as when its schema changed it, the two
-    // differ.
+    // A peer publishes no hash of its result if that result is the signed payload itself. If this
+    // role has published one only because its result is not that payload, as when its schema
+    // changed it, the two results differ.
     return hash === "none" && this.#computed.length === 0 ? "differs" : "unknown";
   }
 

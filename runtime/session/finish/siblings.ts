@@ -95,8 +95,8 @@ export function* awaitSiblings(
     const { abort: record, completion } = causalRecords(env).endOf(name, device.id);
     if (record !== undefined) return errorOfAbortRecord(env, label, record);
     if (typeof stage === "object") throw stage.error;
-    // Count a following role as ready, because it may be waiting for this required role's
-    // completion.
+    // A role that waits only for required roles to complete counts as ready, because it may be
+    // waiting for this one.
     const isFollowing = stage === "following" && requiredRoles(role.env).includes(script.role);
     return completion !== undefined || stage === "ready" || isFollowing;
   };

@@ -64,7 +64,7 @@ function vetoesIn(level: RoleAbort, family: string): Aborts {
   return outer.left.length === 0 ? own : { ...outer, ...own, left: [...own.left, ...outer.left] };
 }
 
-/** One device's cooldown, which this role may veto. */
+/** One device's cooldown, a `wait` step with `vetoedBy`, which this role may veto. */
 interface Cooldown {
   /** This role's abort state in the session or call that has the cooldown. */
   readonly level: RoleAbort;

@@ -48,8 +48,8 @@ export class HistoryReader {
    */
   readonly #unread = new Map<string, SignedEvent>();
   /**
-   * The messages that a viewer sends or waits for, but that are withheld until some viewer knows
-   * them, as by accepting them.
+   * The messages that a viewer (a role whose history is read) sends or waits for, but that are left
+   * out of the history until some viewer knows them, as by accepting them.
    */
   readonly #withheld: Message[] = [];
   /** The number of events read so far, which numbers them in history order. */

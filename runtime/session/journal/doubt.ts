@@ -10,7 +10,7 @@ import type { Orphan } from "./orphan.ts";
 export interface Doubt {
   readonly session: Session;
   readonly role: string;
-  /** The finished steps that wait for the decision. */
+  /** The finished steps that wait for the decision to keep or undo them. */
   readonly steps: readonly Orphan[];
   /** The devices whose records are missing. */
   readonly missing: readonly string[];

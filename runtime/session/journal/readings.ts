@@ -32,7 +32,10 @@ type Slot = Pick<SignedEvent, "author" | "step" | "iteration">;
 export class Readings {
   readonly #secret: RoleSecret;
   readonly #session: string;
-  /** The adopted readings by key, shared by all roles of the host. */
+  /**
+   * The schema outputs for the prompt answers that the host has accepted, by key. All its roles
+   * share them.
+   */
   readonly #accepted: Map<string, string>;
   /** The keys that this run has journalled. */
   readonly #recorded = new Set<string>();
@@ -114,7 +117,10 @@ export function readingOf(input: ReturnType<typeof snapshotOf>, value: unknown):
   return typeof output !== "string" ? OPAQUE : output === input ? UNCHANGED : output;
 }
 
-/** Shares the readings that a role adopted in earlier runs with the host's other roles. */
+/**
+ * Shares with the host's other roles the schema outputs for prompt answers that a role journalled
+ * in earlier runs.
+ */
 export function shareAdopted({ journal }: RoleSecret, accepted: Map<string, string>): void {
   for (const key of journal.keys)
     if (key.startsWith(ADOPTED))

@@ -25,7 +25,9 @@ export function replayOf({ journal, isResumed }: RoleSecret): Replay | undefined
 }
 
 export class Replay {
-  /** The steps whose repeated call has exceeded its limit. */
+  /**
+   * The steps whose action or check, called again during the replay, has exceeded its time limit.
+   */
   readonly #hanging = new Set<string>();
   readonly #sessions = new WeakSet<object>();
   /** The epoch after which no repeated call is awaited. */

@@ -12,7 +12,7 @@ import { isAsk } from "../actions/asking.ts";
 import { takesOptionalAction } from "../actions/empty-message.ts";
 import { fieldOf, isWait, passedField, retryOf } from "../host/passed-actions.ts";
 
-/** The parts that one step's entry can have. */
+/** The fields that one step's entry in `actions` can have. */
 const PARTS: ReadonlySet<string> = new Set(["run", "accept", "undo", "retry"]);
 
 /**

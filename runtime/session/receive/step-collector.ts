@@ -165,8 +165,8 @@ export class StepCollector {
   }
 
   /**
-   * Judges one author's events again, or those of all authors, after the ledger has withdrawn an
-   * event.
+   * Decides again whether to accept one author's events, or those of all authors, after the ledger
+   * has withdrawn an event.
    */
   rebuild(author?: string): void {
     const all = [...this.#firstByAuthor.keys(), ...this.#equivocations.keys()];

@@ -27,7 +27,7 @@ export interface InputsInterrupter {
   isOver(): boolean;
 }
 
-/** Adds the callee's inputs to the plan. */
+/** Adds the callee's private inputs to the description of the nested session to run. */
 export type Prepare = (plan: CallPlan, limit: InputsInterrupter) => Task<CallPlan | Failed>;
 
 /** One member's nested session, which can be stopped before it has begun or while it runs. */

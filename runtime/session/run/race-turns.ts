@@ -73,8 +73,8 @@ export class RaceTurns {
   }
 
   /**
-   * Waits until the device has read its pending events and no block is busy, or `MAX_BUSY` has
-   * passed. Returns false if the session is aborted.
+   * Waits until the device has read its pending events and no block of the race is busy, or
+   * `MAX_BUSY` has passed. Returns false if the session is aborted.
    */
   *awaitRest(): Task<boolean> {
     yield* awaitBacklog(this.#wait);

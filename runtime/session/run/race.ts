@@ -76,8 +76,8 @@ interface Lane extends Track, Timespan {
 const RECORD_WITHIN = 60;
 
 /**
- * The epochs that an abort waits for an arbiter's record in flight. A step often fails because its
- * block has lost, which must not end the session.
+ * The epochs that an abort in a race waits for the deciding role's record, which may be in flight.
+ * A step often fails because its block has lost, which must not end the session.
  */
 const ABORT_DELAY = 2;
 

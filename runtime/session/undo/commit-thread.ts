@@ -55,7 +55,10 @@ export class Thread {
     this.past = { own: {}, heard: {}, told: {} };
   }
 
-  /** Starts the thread of a parallel block or a call, with this thread's past. */
+  /**
+   * Starts the thread of a parallel block or a call, which inherits this thread's clocks of earlier
+   * side effects.
+   */
   fork(name: string): Thread {
     const child = new Thread(this.#commits, this.#root, shortHash(this.#id, name));
     child.past = this.past;
@@ -75,7 +78,10 @@ export class Thread {
     };
   }
 
-  /** Adds a `once` action to the thread's clock, when the role continues with its answer. */
+  /**
+   * Adds a `once` action to the thread's vector clock of side effects, when the role continues with
+   * its answer.
+   */
   readonly acted = (key: string): void => {
     this.past = { ...this.past, own: merged(this.past.own, this.#commits.stamp(key, this.#id)) };
   };

@@ -11,7 +11,7 @@ import type { Owner } from "./owner.ts";
 import type { EffectReview } from "./review.ts";
 import type { Undoer } from "./undoer.ts";
 
-/** The objects that settle one role's side effects. */
+/** The objects that settle one role's side effects, that is, keep, undo or report them. */
 export interface Settling {
   readonly owner: Owner;
   readonly review: EffectReview;

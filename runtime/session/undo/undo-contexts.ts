@@ -65,7 +65,7 @@ export class Sites {
   readonly #keys = new Map<unknown, string>();
   /** The stored form of the sites that this run has journalled. */
   readonly #stored = new Map<string, StoredSite>();
-  /** The highest rank given so far. */
+  /** The highest rank given so far. Ranks number the actions in the order in which they began. */
   #count = 0;
 
   constructor(env: RoleEnv) {

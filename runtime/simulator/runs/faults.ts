@@ -121,7 +121,7 @@ export class Faults {
   readonly #onFault: FaultListener;
   /** The active faults, each with the function that ends it. */
   readonly #active = new Map<DeviceFault, () => void>();
-  /** Aimed faults that have not begun. */
+  /** The faults that begin at a protocol step, and have not begun yet. */
   readonly #untriggered = new Set<DeviceFault>();
   /**
    * The deadline counters of the faults that stay active until a number of deadlines have passed.

@@ -38,7 +38,7 @@ export interface ProposalOptions extends Pick<KeyChangeOptions, "signal" | "pace
   readonly asksLeaver?: boolean;
 }
 
-/** The arguments of one attempt to execute a plan. */
+/** The arguments of one attempt to execute a planned key change. */
 export interface Execution {
   readonly plan: Plan;
   /**

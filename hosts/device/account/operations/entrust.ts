@@ -338,8 +338,8 @@ export class Entrusting {
   }
 
   /**
-   * Returns true if an open plan deals this key to guardians. Another device's stalled plan does
-   * not count, so that this device can take over.
+   * Returns true if an open key-change plan gives guardians shares of this key. Another device's
+   * stalled plan is ignored, so that this device can take over.
    */
   #isUnderWay(keyset: string): boolean {
     const { plans, time, device } = this.#context;

@@ -39,7 +39,7 @@ export class Rewrap {
   readonly #escrow: EscrowSteps;
   /** Runs tasks one at a time, so that two calls cannot both generate a key. */
   readonly #serialized = oneByOne();
-  /** Hashes of the wrapped keys that this device has tried to open. */
+  /** Hashes of the wrapped (encrypted) data keys that this device has tried to decrypt. */
   readonly #triedWraps = new Set<string>();
   /**
    * Counts completed runs. It is part of each work item's `subject`, so that new work does not

@@ -41,11 +41,14 @@ interface Entry {
   readonly note: SignedEvent;
   readonly authors: Set<string>;
   readonly keepers: Set<string>;
-  /** The epoch at which the record was first signed. */
+  /** The epoch at which the recovery set's record was first signed. */
   epoch: number;
 }
 
-/** The most bytes of copied records in one note, which leaves room for the event's envelope. */
+/**
+ * The most bytes of recovery records that a guardian copies into one ledger note, which leaves room
+ * for the event's envelope.
+ */
 const COPY_BYTES = 48 * 1024;
 
 /**

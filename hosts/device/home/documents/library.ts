@@ -115,7 +115,7 @@ export class DocumentLibrary {
     return changed;
   }
 
-  /** Replaces parts by the snapshots that the `Repo` has made of them. */
+  /** Replaces documents' chunks of changes by the snapshots that the `Repo` has made of them. */
   compact(): void {
     for (const id of this.#idsToCompact) {
       const part = this.#history(id).dueSnapshot();
@@ -125,8 +125,8 @@ export class DocumentLibrary {
   }
 
   /**
-   * Writes the new parts and the read positions to the journal, rewriting it if it has grown too
-   * large.
+   * Writes the new document parts and the read positions in the relay's logs to the journal file,
+   * rewriting it if it has grown too large.
    * @param positions absent in the middle of an upload, where reading cannot resume
    * @throws ProtocolError `Storage`
    */

@@ -37,7 +37,7 @@ export interface AccountChannelOptions {
   readonly recoverySet?: RecoveryContents;
   /** Called when more has been read from the relay. */
   readonly onProgress?: () => void;
-  /** Called for each piece of a backlog that has more to come. */
+  /** Called for each page of the relay's stored messages that is not the last. */
   readonly onPiece?: () => void;
   /** Called after a reconnection, and on entering a channel. */
   readonly onConnect?: () => void;
@@ -84,8 +84,8 @@ export type ChannelState =
 const ROTATES_AFTER = 10;
 const NEXT_AFTER = 3;
 /**
- * The shorter delay, in epochs, for repeating the announcement of the current key after the relay
- * has lost it.
+ * The delay, in epochs, before repeating the announcement of the current channel key after the
+ * relay has lost it. It is shorter than `ROTATES_AFTER`.
  */
 const REPEATS_AFTER = 2;
 /**

@@ -355,8 +355,8 @@ export class Board {
     if (encoded === undefined || announcement === undefined || announcement.serial > MAX_REPEATS)
       return;
     if (!announcesKey(announcement, kept) || this.#announcementInForce(kept) !== undefined) return;
-    // Post several copies, since an announcement is valid only if the board has more announcements
-    // than its serial.
+    // Post several copies, since a key announcement is valid only if the board (their log) has more
+    // announcements than its serial number.
     for (let count = this.#announcements.length; count <= announcement.serial; count += 1)
       this.#log.append(this.relayChannel.seal(encoded));
   }

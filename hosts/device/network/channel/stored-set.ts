@@ -297,8 +297,8 @@ export class StoredSet {
   }
 
   /**
-   * Marks events as in flight until the request ends. Records a refusal for the backoff, and
-   * reports the first of a series.
+   * Marks events as in flight until their append to the relay's log ends. Records the relay's
+   * refusal for the backoff, and reports the first of a series.
    */
   #track(events: readonly SignedEvent[], request: Promise<void>): void {
     const { time, onError } = this.#options;
