@@ -163,7 +163,7 @@ export interface Moment {
   readonly winner?: string;
   /** The moment's time. Absent if the run has only an order, as a counterexample does. */
   readonly epoch?: number;
-  /** The index of the moment's lane. */
+  /** The index of the lane (the sequence diagram's column) in which this action happens. */
   readonly lane: number;
   /**
    * `wrote` is a send, `heard` a receive, and `did` any other ordinary action. `fault` is an

@@ -117,7 +117,7 @@ class WorkerPool<Result> {
     return this.#workers.size;
   }
 
-  /** The number of items that workers have finished ahead of the main thread. */
+  /** The number of batch items that worker threads have finished ahead of the main thread. */
   get ahead(): number {
     return this.#finished.size;
   }

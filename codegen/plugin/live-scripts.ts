@@ -27,7 +27,7 @@ export interface Failure {
 export interface Refreshed {
   /** The files that were written or removed, relative to the root. */
   readonly changes: readonly GenerateOutcome[];
-  /** True if the failures or the warnings have changed since the previous refresh. */
+  /** True if the generator's failures or warnings have changed since the previous refresh. */
   readonly hasNews: boolean;
 }
 

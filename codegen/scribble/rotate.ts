@@ -11,8 +11,8 @@ type Choice = Extract<FlowNode, { readonly kind: "choice" }>;
 type Rec = Extract<FlowNode, { readonly kind: "rec" }>;
 
 /**
- * The limit on rotations, since each copy can contain further such choices. The checker rejects any
- * that remain.
+ * The limit on loop rotations. Each copies steps, which can contain further branches that consist
+ * of `continue` alone. The checker rejects any that remain.
  */
 const MAX_REWRITES = 16;
 /** The protocol size at which rotation stops, since each rotation copies steps. */

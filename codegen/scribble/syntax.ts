@@ -17,7 +17,10 @@ export interface PayloadItem {
 /** A message signature: `label(T1, T2)`, or the bare name of a declared signature. */
 export interface Signature {
   readonly name: Name;
-  /** Absent for a bare name, which may stand for a declared signature or a parameter. */
+  /**
+   * The message's payload types. Absent for a bare name, which may stand for a declared signature
+   * or a parameter.
+   */
   readonly payload?: readonly PayloadItem[];
 }
 

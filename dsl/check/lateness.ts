@@ -107,7 +107,10 @@ class TimeWalk<Code> {
     this.found = found;
   }
 
-  /** Returns the lags after `steps`, or `undefined` if no path reaches their end. */
+  /**
+   * Returns the lags (how far each role can be behind each other) after `steps`, or `undefined` if
+   * no path reaches their end.
+   */
   sequence(steps: Steps<Code>, lags: Lags, context: WalkContext): Lags | undefined {
     let now: Lags | undefined = lags;
     for (const step of steps) now = now === undefined ? undefined : this.#after(step, now, context);
@@ -263,7 +266,8 @@ class TimeWalk<Code> {
       roles.reduce((now, role) => now.receive(role, author), before);
     const spanOf = (role: string): number =>
       (numberOf(step.within) ?? 0) + context.delayAt([step.label], role);
-    // Only the selected member waits. The `"selected"` walk checks its deadline.
+    // With `toOnly`, only one member of the family waits. The `"selected"` walk checks its
+    // deadline.
     if ("toOnly" in step && this.#follows === "all") {
       const family = playerOf(step.to, context);
       if (step.onTimeout === undefined) return lags.receiveAtOne(family, author);

@@ -59,8 +59,9 @@ class OutsiderWalk<Code> {
   }
 
   /**
-   * Returns the outsiders after one step. The receivers of a required message stop being outsiders,
-   * since its sender either knows that the lock is held or has just been reported.
+   * Returns the outsiders, the roles that do not yet know that a lock is held, after one step. The
+   * receivers of a required message stop being outsiders, since its sender either knows or has just
+   * been reported.
    */
   #after(step: GlobalStep<Code>, before: Outsiders): Outsiders {
     if (isEventStep(step)) {

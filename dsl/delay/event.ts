@@ -96,7 +96,7 @@ function afterOptional<Leaf>(drift: Drift<Leaf>, timed: TimedStep<Leaf>): Drift<
   const hasSeparateEvents = hasEventPerReceiver(drift, timed);
   const isSoleAuthor = (role: string): boolean => role === author && !drift.isFamily(role);
   /**
-   * Returns whether `role` is the single author, or waits for the same event as the other
+   * Returns whether `role` is the message's only author, or waits for the same event as the other
    * receivers.
    */
   const sharesEvent = (role: string): boolean =>

@@ -9,8 +9,8 @@ import { opaqueSpan } from "./scope.ts";
 import { Span } from "./span.ts";
 
 /**
- * Walks one iteration from the drift `start`. Returns the drift at `again`, or `undefined` if the
- * loop cannot repeat.
+ * Walks one iteration of a loop from `start`, the drift (how much later each role can be than
+ * another). Returns the drift at `again`, or `undefined` if the loop cannot repeat.
  */
 type Iterate<Leaf> = (start: Drift<Leaf>) => Drift<Leaf> | undefined;
 

@@ -98,7 +98,7 @@ export interface AccountMember {
 
 /** A lock that a device holds. @tier advanced */
 export interface LockGrant {
-  /** Id of the device that holds it. */
+  /** Id of the device that holds the lock. */
   readonly holder: string;
   /** The fencing token. It increases with each grant, so a stale holder can be rejected. */
   readonly token: number;

@@ -29,7 +29,9 @@ interface PathLengths {
   readonly on: Polynomial | undefined;
   /** The longest path that jumps back to each enclosing loop, by the loop's label. */
   readonly back: ReadonlyMap<string, Polynomial>;
-  /** The longest path on which the session ends within these steps, as by an abort. */
+  /**
+   * The duration of the longest path on which the session ends within these steps, as by an abort.
+   */
   readonly over: Polynomial;
 }
 

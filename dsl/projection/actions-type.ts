@@ -309,7 +309,7 @@ interface Contract<G> {
  */
 type Of<G, Key> = At<NonNullable<At<G, "~type">>, Key>;
 
-/** The union of the sites of all steps of the contract `G`. */
+/** The union of the sites (occurrences of a step, with their scope) in the contract `G`. */
 type SitesOf<G> = SitesIn<
   Of<G, "steps">,
   Scope<"", unknown, never>,

@@ -46,7 +46,7 @@ export interface Conflict<Code> extends Clash<Code> {
   readonly branches: readonly [Branch<Code>, Branch<Code>];
   /** The error message, which says what the role does in each branch. */
   readonly what: string;
-  /** The advice on how to fix the conflict. */
+  /** The advice on how to make the choice projectable onto the role. */
   readonly todo: string;
 }
 

@@ -509,7 +509,10 @@ export interface Script {
    * share a session.
    */
   readonly digest: string;
-  /** The digest as format 1 computed it, to finish sessions that were opened under it. */
+  /**
+   * The choreography's version hash as format 1 computed it, to finish sessions that were opened
+   * under it.
+   */
   readonly legacyDigest?: string;
   readonly abort: AbortEvent;
   /**
@@ -544,7 +547,7 @@ export interface Script {
  */
 export interface Stream {
   readonly loop: string;
-  /** The number of iterations in a segment. */
+  /** The number of loop iterations in a segment, which runs as one nested session. */
   readonly length: number;
   /** All roles that take part. */
   readonly roles: readonly string[];

@@ -40,8 +40,8 @@ export interface SideChannel {
   /** Called for each new connection. `isListening` is false if `LISTEN` does not work on it. */
   readonly connect: (session: PostgresSession, isListening: boolean) => Promise<void>;
   /**
-   * Returns the time at which `exchange` must next be called. Call `Notifications.wake` if that
-   * time becomes earlier.
+   * Returns the time at which `exchange` must next be called to send or poll. Call
+   * `Notifications.wake` if that time becomes earlier.
    */
   readonly dueAt: () => number;
   /** Runs the side channel's due statements, to send or to poll. */

@@ -388,8 +388,8 @@ export class PostgresPool {
   }
 
   /**
-   * Discards a generation whose connections are dead, failing its calls with `error`. The next call
-   * creates a new one.
+   * Discards a generation (one set of pooled connections) that is dead, failing its calls with
+   * `error`. The next call creates a new one.
    */
   #abandon(generation: Generation, error: Error): Error {
     if (this.#current !== generation) return error;

@@ -134,7 +134,7 @@ export class SqliteFile {
   }
 
   /**
-   * Sets up the connection.
+   * Sets the SQLite connection's PRAGMAs, and connects.
    * @param pragmas additional PRAGMA statements to run on each new connection
    */
   async configure(access: Access, pragmas = ""): Promise<void> {

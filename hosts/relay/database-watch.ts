@@ -66,7 +66,7 @@ export class DatabaseWatch {
    */
   readonly #purgesDue = new Map<string, number>();
   #isPurging = false;
-  /** The latest check, after which the next one begins. */
+  /** The latest check for outside changes to the database, after which the next one begins. */
   #latestCheck: Promise<unknown> = Promise.resolve();
   /** The check that is queued but has not begun. Callers share it until it does. */
   #queuedCheck: Promise<boolean> | undefined;

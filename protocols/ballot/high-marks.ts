@@ -39,8 +39,8 @@ export interface Skip {
    */
   readonly age: number;
   /**
-   * Hash of the membership configuration whose adoption caused the skip, so that its other voters
-   * do not skip again. Empty if a restore from a backup caused it.
+   * Hash of the membership configuration whose adoption made counters and lock tokens skip ahead,
+   * so that its other voters do not skip again. Empty if a restore from a backup caused the skip.
    */
   readonly constitution: string;
 }

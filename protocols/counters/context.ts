@@ -44,7 +44,7 @@ export type Proposed = CountContext & { readonly Propose: ProposeCount };
 export interface CountedValues {
   /** The first of the reserved counter values. */
   readonly first: number;
-  /** The number of values. */
+  /** The number of reserved counter values. */
   readonly size: number;
   /** Id of the device that reserved the values. */
   readonly device: string;

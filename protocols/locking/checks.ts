@@ -6,7 +6,7 @@ import type { ShownVote, ShownVotes } from "../ballot/shown-vote.ts";
 import type { Requested } from "./context.ts";
 import { requestedGrant, votesNeeded } from "./rules.ts";
 
-/** Accepts a vote if it supports this session's request. */
+/** Accepts a vote if it supports this session's request for the lock. */
 export function isForHolder(shown: ShownVote, context: Requested & Authored): Verdict {
   return countsFor(shown, context, requestedGrant(context));
 }

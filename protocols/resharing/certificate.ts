@@ -19,7 +19,7 @@ import { acknowledgeSubShares, distributeSubShare, proposeResharing } from "./ev
 export type PackageDescription = Pick<PublicPackage, "keyset" | "members" | "commitments">;
 
 export interface PackageCertificate extends PackageDescription {
-  /** The resharing that made the package. */
+  /** The resharing session that made the key's public package. */
   readonly session: string;
   /** Each member's proof of possession, in the members' order. */
   readonly proofs: readonly Uint8Array[];

@@ -83,8 +83,8 @@ class Countersigner implements Group {
   readonly #agent: DeviceAgent;
   readonly #options: CountersigningOptions;
   /**
-   * Slot → the content that this device has agreed to sign for it, which the ledger may not show
-   * yet.
+   * The content that this device has agreed to sign for each slot (author, session, step and
+   * iteration), which the ledger may not show yet.
    */
   readonly #agreed = new Map<string, string>();
   /** Device id → the epoch until which that signer is avoided, because it failed in an attempt. */

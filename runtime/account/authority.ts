@@ -121,7 +121,10 @@ export class Authority {
     return this.#recompute();
   }
 
-  /** Restarts from another roster. Returns the same as {@link change}. */
+  /**
+   * Recomputes the current constitution from another trusted roster. Returns the same as
+   * {@link change}.
+   */
   adopt(roster: AccountRoster): readonly string[] {
     this.#roster = roster;
     return this.#recompute();

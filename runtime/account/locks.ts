@@ -33,7 +33,7 @@ export type LockFact = Extract<
 
 interface LockStep extends Ordered {
   readonly author: string;
-  /** The members that had been removed when a grant was voted on. */
+  /** The members that had been removed when a grant of the lock was voted on. */
   readonly removed: readonly string[];
   readonly fact: LockFact;
 }

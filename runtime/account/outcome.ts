@@ -21,7 +21,10 @@ import type { Participants } from "../../dsl/model/role.ts";
 
 /** @tier advanced */
 export type SessionOutcome =
-  /** `by` lists the devices whose records decide the outcome, and `blamed` their accusations. */
+  /**
+   * `by` lists the devices whose completion or abort records decide the session's outcome, and
+   * `blamed` their accusations.
+   */
   | {
       readonly status: "completed";
       readonly by: readonly string[];

@@ -367,7 +367,10 @@ export class AccountState implements AccountView {
   }
 }
 
-/** The origin of a fact: one event, or a decided ballot, whose `author` is empty. */
+/**
+ * The origin of a change to the account's state: one event, or a decided ballot, whose `author` is
+ * empty.
+ */
 interface FactOrigin {
   readonly author: string;
   /** Hex hash of the event, or of the ballot. */

@@ -9,7 +9,10 @@ import type { Constitution, ConstitutionDocument } from "./constitution.ts";
 
 export interface SuccessorPayload {
   readonly constitution: ConstitutionDocument;
-  /** The predecessor's former members are omitted. Needs format 2. */
+  /**
+   * Set if `constitution` omits the former members that it inherits from its predecessor. Needs
+   * format 2.
+   */
   readonly inherits?: true;
 }
 

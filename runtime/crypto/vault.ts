@@ -17,7 +17,7 @@ const NONCE_BYTES = 24;
 const TAG_BYTES = 16;
 const MIN_SALT_BYTES = 16;
 
-/** Four letters that name the format, then its version. */
+/** The start of an encrypted secret: four letters that name the format, then its version. */
 const HEADER = concatBytes(utf8ToBytes("AURV"), Uint8Array.of(1));
 
 /**

@@ -10,7 +10,7 @@ const { voprf } = ristretto255_oprf;
 
 /** Several elements multiplied by one key share, with a proof that this share was used. */
 export interface Evaluation {
-  /** Each element times the share. */
+  /** Each blinded group element multiplied by the key share. */
   readonly elements: readonly Uint8Array[];
   /** 64 bytes: equality of discrete logarithms (RFC 9497, section 2.2). */
   readonly proof: Uint8Array;

@@ -130,8 +130,8 @@ const family = v.pipe(
   v.check((devices) => new Set(devices).size === devices.length),
 );
 /**
- * The fields that the origins of top-level and nested sessions share. `cast` holds the
- * participants.
+ * The fields that top-level and nested sessions share in their origin, the description whose hash
+ * is the session's id. `cast` holds the participants.
  */
 const commonFields = {
   protocol: text,

@@ -270,7 +270,10 @@ function compute(
   };
 }
 
-/** Returns the values listed in `given`, or all of the role's values if there is no list. */
+/**
+ * Returns the values of the steps listed in `given`, or all of the role's values if there is no
+ * list.
+ */
 function factsFor(given: readonly string[] | undefined, { facts }: Knowledge): Facts {
   if (given === undefined) return facts;
   return Object.fromEntries(

@@ -17,7 +17,7 @@ export interface ScriptFacts {
   readonly writes: readonly EventWrite[];
   readonly waits: readonly EventWait[];
   readonly calls: readonly CallingNode[];
-  /** The nodes inside loops. */
+  /** The script's nodes that are inside loops. */
   readonly looped: ScriptBody;
   /** The races, and the nodes inside them. */
   readonly raced: ScriptBody;

@@ -225,8 +225,8 @@ export class MemoryLedger implements Ledger {
   }
 
   /**
-   * Returns the leaves that a closed session's snapshot covers, whether or not the session is
-   * compacted here.
+   * Returns the Merkle leaves of the events that a closed session's snapshot covers, whether or not
+   * the session is compacted here.
    */
   leavesWhenClosed(session: string): ClosedSession | undefined {
     return this.index.leavesWhenClosed(session);

@@ -10,8 +10,8 @@ import { callerOf, castOf, membersOf } from "../event/session.ts";
 import { groupEvents } from "./grouped.ts";
 
 /**
- * A segment is dropped once the segment this many places later has completed, even if an optional
- * device has not finished it.
+ * A segment (a batch of iterations) of an unbounded loop is dropped once the segment this many
+ * places later has completed, even if an optional device has not finished it.
  */
 export const WINDOW = 16;
 

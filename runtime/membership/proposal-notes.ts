@@ -26,7 +26,9 @@ export const refusalReasons = noteType(
     reason: text({ max: 200 }),
   }),
 );
-/** Agreement to a change that was withdrawn and then proposed again. */
+/**
+ * The ledger record of agreement to a membership change that was withdrawn and then proposed again.
+ */
 export const renewals = noteType("proposals", "ProposalAgreedAgain", proposalReference);
 export const withdrawals = noteType("proposals", "ProposalWithdrawn", proposalReference);
 /**

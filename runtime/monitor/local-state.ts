@@ -78,7 +78,7 @@ export type SkippedInstruction = AwaitInstruction | WriteInstruction;
 
 /** Tells the state search which outcomes of waits, choices and races were possible for the role. */
 export interface WaitOracle {
-  /** Returns the branches of a choice that the role can have taken, possibly none. */
+  /** Returns the branches of a choice that the monitored role can have taken, possibly none. */
   readonly branches: (
     offer: Extract<Instruction, { readonly kind: "AwaitBranch" }>,
   ) => readonly string[];

@@ -14,7 +14,10 @@ import { isRefused } from "../value/parse.ts";
 import type { Breach, Conformance } from "./rules.ts";
 import type { Parser } from "../value/parse.ts";
 
-/** The session and ledger lookups needed to validate a pin. */
+/**
+ * The session and ledger lookups needed to validate a pin, the broadcast that fixes which events of
+ * a `collect` count for everyone.
+ */
 export interface PinContext {
   readonly session: Pick<Session, "participants">;
   readonly get: (hash: string) => SignedEvent | undefined;

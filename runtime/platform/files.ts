@@ -131,7 +131,7 @@ export const TEMPORARY = ".tmp";
 
 /** Options for opening storage that another process or tab may have open. */
 export interface DiskAccess extends LossListener {
-  /** Takes no lock, and stores no change in a browser. */
+  /** Opens the storage without its lock. In a browser, no change is stored. */
   readonly isReadOnly?: boolean;
   /**
    * How to proceed if the storage is open elsewhere: wait for it, or ask the other tab to hand it

@@ -46,7 +46,7 @@ export function openConnection(name: string, mayCreate: boolean): Promise<IDBDat
       isAbandoned ? opening.result.close() : resolve(opening.result),
     );
     opening.addEventListener("error", (event) => {
-      // Firefox would also report it to `window.onerror`.
+      // Otherwise Firefox would also report the error to `window.onerror`.
       event.preventDefault();
       reject(opening.error?.name === "VersionError" ? newerDatabaseError(name) : errorOf(opening));
     });

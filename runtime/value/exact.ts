@@ -75,7 +75,10 @@ interface InstanceRecord {
    * computation.
    */
   readonly first: Description;
-  /** The instance's text and detail when it was last inspected, used to detect changes. */
+  /**
+   * The class instance's description (text and detail) when it was last inspected, used to detect
+   * mutation.
+   */
   readonly latest: string;
   /** True if the role's own code has mutated the instance. */
   readonly isTouched: boolean;

@@ -77,8 +77,8 @@ export class ModelSetting {
   readonly timeouts: Timeouts;
   readonly server: ModelOptions["server"];
   /**
-   * The labels of the facts that the result or a shared decision depends on. The model keeps no
-   * other values.
+   * The labels of the steps whose values the result or a shared decision depends on. The model
+   * keeps no other values.
    */
   readonly #tracked: ReadonlySet<string>;
   readonly #pinned: ReadonlySet<string | undefined>;

@@ -51,7 +51,10 @@ export interface Act {
 export const UNDOABLE = "has undo";
 
 interface MoveRunnerOptions {
-  /** If true, a computation is part of the surrounding move. */
+  /**
+   * If true, a computation is part of the surrounding move of the model checker, and not a move of
+   * its own.
+   */
   readonly isFused: boolean;
   /** If true, a step with an `undo` adds `UNDOABLE` to `written`. */
   readonly hasHistory?: boolean;

@@ -50,7 +50,7 @@ export interface PlannedMove {
 
 type Waiting = Pending<"AwaitEvent" | "AwaitThreshold">;
 
-/** Lists the moves of the device named `self`. */
+/** Lists the model checker's possible moves for the device named `self`. */
 export class Planner {
   readonly #setting: ModelSetting;
   readonly #self: string;

@@ -66,7 +66,7 @@ export class PlaceKeys {
   readonly #isTracked: ((label: string) => boolean) | undefined;
 
   /**
-   * Creates the key function of one automaton.
+   * Creates the function that computes state keys for one device's automaton in the model checker.
    * @param isTracked whether the result or a shared decision depends on a step's value. If given,
    * other values are part of the key only while a later write can read them
    */

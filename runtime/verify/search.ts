@@ -152,7 +152,7 @@ export class StateSearch {
     return true;
   }
 
-  /** Returns the shortest path found to each violated property. */
+  /** Returns the shortest counterexample found for each violated property. */
   found(): readonly Found[] {
     return [...this.#violations].map(([property, at]) => ({ property, path: this.#pathTo(at) }));
   }

@@ -22,7 +22,7 @@ export interface AbortCause {
 
 /** The abort records of a session, from the point of view of one wait. */
 export interface Aborts {
-  /** The devices that have aborted. */
+  /** The devices that have aborted the session. */
   readonly by: readonly string[];
   /** The devices that have aborted in the role from which this wait expects events. */
   readonly left: readonly string[];

@@ -60,7 +60,7 @@ export class Repos {
   readonly #arrivals = new Notifier();
   /** The ids of the documents that the device had before it began to read the relay. */
   readonly #heldAtStart: ReadonlySet<string>;
-  /** True once the device has stopped expecting more from the relay at least once. */
+  /** True if the device has at some time read all that it expected from the relay. */
   #wasCurrent = false;
 
   constructor(open: OpenDevice, library: DocumentLibrary) {

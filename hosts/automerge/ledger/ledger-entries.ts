@@ -44,7 +44,10 @@ export class LedgerEntries {
   readonly #memory: MemoryLedger | undefined;
   /** Maps the key of each closed-session list returned so far to its session id. */
   readonly #sessionByListKey = new Map<string, string>();
-  /** The root hash that each closed session had when its list was returned, by session id. */
+  /**
+   * The Merkle root that each closed session had when its list of event hashes was returned, by
+   * session id.
+   */
   readonly #listedRoots = new Map<string, Uint8Array>();
 
   constructor(ledger: Ledger) {

@@ -78,7 +78,7 @@ class DocumentReplicator {
   #history: DocumentHistory | undefined;
   /** The entry keys that the document's changes have touched since the last read. */
   readonly #touched = new Set<string>();
-  /** Entries from the document that have yet to be offered to the ledger, by key. */
+  /** Entries from the Automerge document that have yet to be offered to the ledger, by key. */
   readonly #incoming = new Map<string, Entry>();
   /** The keys of new ledger entries to write to the document. */
   readonly #outgoing = new Set<string>();

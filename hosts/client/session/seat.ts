@@ -24,8 +24,8 @@ export class ClientSeat {
   /** The acknowledged exchange of events with the server, which outlasts single connections. */
   readonly link: Link;
   /**
-   * Wakes the watchers of this state. Notify only after a complete change, such as a whole frame,
-   * because the application sees the state immediately.
+   * Wakes the watchers of the client's session state. Notify only after a complete change, such as
+   * a whole frame, because the application sees the state immediately.
    */
   readonly changes = new Notifier();
   /**

@@ -109,7 +109,7 @@ export class RecoveryLog {
     const { add, remove, nextThreshold: threshold } = attempt.params;
     const guardians = idsOf(base.members.filter(({ kind }) => kind === "guardian"));
     // Another change may have produced the constitution at that height, so check that it adds and
-    // removes this attempt's devices, and that the dealers were guardians.
+    // removes this recovery's devices, and that the key was reshared by guardians.
     const isResultOfAttempt =
       this.dealersOf(attempt).every((id) => guardians.includes(id)) &&
       add.every(({ device, votingKey }) =>

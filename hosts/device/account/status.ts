@@ -24,7 +24,7 @@ import { separatedSince } from "./recovery-set/relay-switches.ts";
 export interface KeyStatus extends Sharing {
   /** The key's name, such as `dkd` or `sig`. */
   readonly keyset: string;
-  /** Whether this device has a share. */
+  /** Whether this device has a share of the key. */
   readonly hasShare: boolean;
   /** The members that have lost their share, as after restoring a backup. Absent if there are none. */
   readonly missing?: readonly string[];

@@ -148,7 +148,7 @@ export class ContactOutbox {
     );
   }
 
-  /** True once a request for missing events has been queued. */
+  /** True once a request for missing events has been queued for the contact. */
   get hasAsked(): boolean {
     return this.#receivedAtLastRequest !== undefined;
   }

@@ -118,8 +118,7 @@ export class KeyStore {
   }
 
   /**
-   * Loads the value under `name`.
-   *
+   * Loads the secret stored under `name`.
    * @throws ProtocolError `Storage` if it is missing or damaged
    */
   load(name: string): CborValue {

@@ -76,7 +76,10 @@ export class AccountBacklog implements Backlog {
     };
   }
 
-  /** Ends the opening phase, and starts tracking the relay's backlog if there is a relay. */
+  /**
+   * Records that the device has finished opening, and starts tracking its unread events at the
+   * relay, if there is one.
+   */
   follow(relay: RelayConnection | undefined): void {
     this.relay = relay && new RelayBacklog(relay, this.#clock, () => this.#changes.notify());
     this.#isOpening = false;

@@ -13,8 +13,9 @@ import { OVERRIDE } from "../account/advice.ts";
 export type RestoreNeed = "relay" | "events" | "another-device" | "copy-closed";
 
 /**
- * The quiet period in epochs. The longer one applies if the relay seems empty. Both exceed the
- * interval at which another running copy of this device announces itself.
+ * The epochs without an old event after which a restored device counts as caught up. The longer
+ * period applies if the relay seems empty. Both exceed the interval at which another running copy
+ * of this device announces itself.
  */
 const QUIET_EPOCHS = 6;
 const QUIET_EPOCHS_IF_EMPTY = 15;
@@ -65,8 +66,8 @@ export class CatchUp {
   }
 
   /**
-   * Records that another copy of this device is running, which holds up the catch-up for
-   * `COPY_INTERVAL`.
+   * Records that another copy of this restored device is running, which keeps this one read-only
+   * for `COPY_INTERVAL`.
    */
   sawCopy(): void {
     this.#epochsSinceCopySeen = 0;

@@ -449,7 +449,7 @@ export class Home {
     return (await this.#open.ready()).checkTicket(ticket, options);
   }
 
-  /** Invalidates all tickets. */
+  /** Invalidates all of the account's presence tickets, so that `checkTicket` rejects them. */
   async revokeTickets(options?: CallOptions): Promise<void> {
     return this.#callWhenReady(this.#open.ready(), (account) => account.revokeTickets(options));
   }

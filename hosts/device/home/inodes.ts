@@ -25,7 +25,7 @@ const STAMPING_NS = 10_000_000_000n;
 interface StampedFolder {
   readonly home: HomeFolder;
   readonly files: Files;
-  /** The name of the marker file. */
+  /** The name of the marker file, whose change time reveals a restored copy of the folder. */
   readonly marker: string;
 }
 

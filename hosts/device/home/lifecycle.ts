@@ -374,8 +374,8 @@ export class OpenDevice {
   }
 
   /**
-   * Renews the folder's stamp on closing, so that a backup taken during this run is detected even
-   * if it is restored in place.
+   * Renews the folder's stamp (a marker file's recorded change time) on closing, so that a backup
+   * taken during this run is detected even if it is restored in place.
    */
   #restamp(): void {
     try {

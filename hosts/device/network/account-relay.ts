@@ -80,8 +80,8 @@ export class RelayConnection implements BacklogSource {
   }
 
   /**
-   * Returns true if a move has been announced. Also returns true while the device waits for a new
-   * channel key, without which it could not read such an announcement.
+   * Returns true if the account's move to another relay has been announced. Also returns true while
+   * the device waits for a new channel key, without which it could not read such an announcement.
    */
   mayHaveMoved(): boolean {
     const { board, kept } = this.accountChannel;

@@ -232,8 +232,8 @@ export class RelayBacklog {
   }
 
   /**
-   * Leaves the `gave-up` state if the relay has answered or reconnected since, or the process was
-   * suspended.
+   * Resumes waiting for a relay that the device gave up on, if the relay has answered or
+   * reconnected since, or the process was suspended.
    */
   #retryIfRelayIsBack(wasConnected: boolean): void {
     const isBack = !this.#source.isBehind() || (!wasConnected && this.#source.isConnected());

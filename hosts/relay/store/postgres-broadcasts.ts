@@ -157,7 +157,10 @@ export class Broadcasts implements SideChannel {
     this.#isConnected = true;
   }
 
-  /** Returns the time, in milliseconds, at which `exchange` next has work to do. */
+  /**
+   * Returns the time, in milliseconds, at which `exchange` must next send broadcasts, poll or renew
+   * its registration.
+   */
   dueAt(): number {
     return this.#queue.length > 0 ? 0 : Math.min(this.#pollAt, this.#renewAt);
   }

@@ -94,8 +94,8 @@ export class LedgerFollower {
   }
 
   /**
-   * The number of log events already followed. It is 0 after a compaction, so that the log is read
-   * from its start again.
+   * The number of the stored log's events that this ledger has read. It is 0 after a compaction, so
+   * that the log is read from its start again.
    */
   get #followedCount(): number {
     const { count, replacedAt } = this.#position;

@@ -42,7 +42,10 @@ export class SessionLease {
     return this.end === Infinity || nowOf(this.#context.time) < (this.end ?? 0);
   }
 
-  /** Updates the lease's expiry from a manifest, if this copy is the holder. */
+  /**
+   * Updates the lease's expiry from the session's manifest, if this copy of the session holds the
+   * lease.
+   */
   follow(manifest: Manifest, claim: "assumed" | "stored"): void {
     if (!isHolder(manifest, this.#context)) return;
     this.end = manifest.lease?.until;

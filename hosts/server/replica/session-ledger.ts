@@ -83,7 +83,7 @@ export class SessionLedger {
     return this.#syncRolesLedger().ledger;
   }
 
-  /** The number of events per party that the roles have. */
+  /** The number of events per party that the server's roles have been shown. */
   get counts(): Readonly<Record<string, number>> {
     const { replica } = this.#options;
     const known = replica.allEvents.filter(

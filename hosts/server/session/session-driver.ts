@@ -189,7 +189,7 @@ export class SessionDriver implements SessionCopy {
     });
   }
 
-  /** Takes a cached copy back into use. It may be out of date. */
+  /** Takes this cached copy of the session back into use. It may be out of date. */
   revive(): void {
     this.residency = "resident";
     this.callerContext.capture();

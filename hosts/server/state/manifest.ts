@@ -208,8 +208,8 @@ export interface Reassignment extends Pick<Assignee, "role" | "owner" | "user"> 
   /** The tickets of the former user's answers that were in the inbox at the time. */
   readonly tickets: readonly string[];
   /**
-   * The number of events per party at the time when the role had sent the former user's last
-   * answers. Later events are the new user's. Absent until then.
+   * The number of events per party at the time when the reassigned role had sent the former user's
+   * last answers. Later events are the new user's. Absent until then.
    */
   readonly counts?: Readonly<Record<string, number>> | undefined;
 }
@@ -345,7 +345,10 @@ export interface StoredAnswer extends Slot, UnusedAnswer {
   readonly notice?: Notice | undefined;
 }
 
-/** A pending callback, with its due time and the number of failed attempts. */
+/**
+ * A pending `onPrompt`, `undo` or `onOrphan` callback, with its due time and the number of failed
+ * attempts.
+ */
 export interface Notice {
   readonly at: number;
   readonly failures: number;

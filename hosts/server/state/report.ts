@@ -12,7 +12,9 @@ import type { StallPeriod } from "../../../runtime/wait/stall-periods.ts";
 import type { Ending, Manifest, Wait } from "./manifest.ts";
 
 export interface Report {
-  /** The state of the roles. Absent while this process does not run them. */
+  /**
+   * The state of the session's roles on the server. Absent while this process does not run them.
+   */
   readonly roles: RolesReport | undefined;
   /**
    * `resident` normally, `closing` during a shutdown, and `leaving` while the last write before

@@ -50,7 +50,7 @@ export type Command =
   | "stopRoles"
   | "reportStall"
   /**
-   * Run the notices that are due: `onPrompt` for a new prompt, and `undo` or `onOrphan` for an
+   * Run the callbacks that are due: `onPrompt` for a new prompt, and `undo` or `onOrphan` for an
    * answer that no role will take.
    */
   | "notify"
@@ -428,7 +428,7 @@ function renewalTime(leaseEnd: number | undefined, { seconds }: Terms): number {
   return (leaseEnd ?? Infinity) - Math.floor((2 * seconds.lease) / 3);
 }
 
-/** Returns the next future time at which a transition may have something to do. */
+/** Returns the next future time at which the session's state machine may have something to do. */
 function wakeTime(manifest: Manifest, report: Report, terms: Terms, now: number): number {
   const { roles, clients } = report;
   const holdsLease = isHolder(manifest, terms) && !isGathering(manifest);

@@ -46,7 +46,7 @@ export interface KeepPolicy {
   readonly keepsOffer: (key: Uint8Array, author: string) => boolean;
 }
 
-/** The view of a ledger that is needed to find its finished events. */
+/** The view of a ledger that is needed to find its finished events, those that can be archived. */
 export interface Replica {
   readonly state: AccountState;
   /** The events in memory. */

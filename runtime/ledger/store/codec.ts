@@ -19,7 +19,7 @@ export interface LedgerKeys {
 const HEADER_BYTES = 9;
 
 export class RecordCodec {
-  /** The id of the current key; empty without one. */
+  /** The id of the key that now encrypts the ledger; empty without one. */
   keyId = "";
   /** Whether a ledger record was read that is not encrypted under the current key. */
   hasReadStale = false;

@@ -65,7 +65,7 @@ const frame = v.variant("kind", [
     parts: v.pipe(v.array(list), v.maxLength(MAX_PARTS)),
     isAnswer: v.boolean(),
   }),
-  /** Asks for events. */
+  /** Asks the other replica for the events with these hashes. */
   v.strictObject({ kind: v.literal("want"), hashes: hashes(MAX_HASHES) }),
   /** Events, with the ids of the other peers that they were sent to. */
   v.strictObject({
@@ -84,7 +84,10 @@ const frame = v.variant("kind", [
     kind: v.literal("unclosed"),
     sessions: v.pipe(v.array(session), v.maxLength(MAX_SESSIONS)),
   }),
-  /** The answer to `unclosed`: one leaf for each event that the session's snapshot covers. */
+  /**
+   * The answer to an `unclosed` frame: one Merkle leaf for each event that the session's snapshot
+   * covers.
+   */
   v.strictObject({
     kind: v.literal("closed"),
     session,

@@ -15,7 +15,7 @@ import { watchReads } from "./reads.ts";
 /** A verdict that blames nobody, with an explanation for the error. */
 export interface ExplainedVerdict extends Uncounted {
   readonly explanation: string;
-  /** True if the author is known to hold a different value. */
+  /** True if the event's author is known to have computed a different value than this device. */
   readonly differs?: boolean;
 }
 
@@ -90,7 +90,8 @@ function producesView({ instruction, state }: Step): boolean {
       return dependsOnTiming(quorumOf(instruction, state.session.participants));
     case "Compute":
     case "WriteToLedger":
-      // An optional message is a View for its author too, because its receivers may have timed out.
+      // An optional message is a View (a timing-dependent value) for its author too, because its
+      // receivers may have timed out.
       return isWrite && node.onTimeout !== undefined;
     case "RunSubProtocol":
       return instruction.onAbort !== undefined || "each" in (node ?? {});

@@ -126,8 +126,8 @@ export function progressOf(
   // A timeout alone proves no failure: the awaited message may be the session's last, and its
   // author may have completed.
   const isTimeout = abort !== undefined && abortCauseOf(abort)?.code === "Timeout";
-  // With a ledger view, require work on every path, because later events may yet show that the role
-  // had nothing left.
+  // If the role was traced through the ledger (`view`), require work on every path, because later
+  // events may yet show that it had nothing left.
   const isCutShort = !isTimeout && (view === undefined || mustAct || isPartlySent);
   const hasFailed = abort !== undefined && !hasNoWorkLeft && (mustSend || isCutShort);
   return {

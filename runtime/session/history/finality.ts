@@ -53,7 +53,8 @@ function finalityInOptionalCall(scope: HistoryScope): Finality {
   const isAborted = status === "Aborted" || singles.some(([role]) => hasAborted(scope, role));
   if (isAborted || status === "TimedOut") return "discarded";
   if (status === "Completed") return "settled";
-  // A device that has aborted the caller may have left the call without a record.
+  // A device that has aborted the calling session may have left the nested one without an abort
+  // record.
   const isAbandoned = singles.some(
     ([role]) => caller !== undefined && hasAborted(caller.scope, caller.roles[role] ?? role),
   );

@@ -15,7 +15,7 @@ import { isPromise, settled, stored } from "../../task.ts";
 import type { Task } from "../../task.ts";
 import { checkBeforeRepeat } from "../../wait/aborts.ts";
 
-/** A page with this many characters is full. */
+/** A journal page with this many characters is full. */
 const PAGE_LENGTH = 4 * 1024;
 /**
  * The page length for a store that can append. A compacted journal keeps the short length, because
@@ -201,7 +201,7 @@ export class Journal {
     try {
       if (hasPages) yield* this.#load(0);
     } catch (error) {
-      // A damaged page must not stop the erasure.
+      // A damaged page must not stop the journal's erasure.
       if (!(error instanceof ProtocolError) || error.code !== "Storage") throw error;
     }
     let count = hasPages ? Math.max(1, this.#start.first) : 0;

@@ -23,7 +23,9 @@ import type { RoleSecret } from "./secret.ts";
  */
 const UNCHANGED = "";
 const OPAQUE = "#";
-/** The key prefix of a reading that holds for all roles of the host. */
+/**
+ * The key prefix of a reading (a schema's journalled output) that holds for all roles of the host.
+ */
 const ADOPTED = "adopted ";
 
 /** The position of a payload in a session: its author, step and iteration. */

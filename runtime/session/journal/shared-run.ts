@@ -6,8 +6,8 @@ import { Timeline } from "./timeline.ts";
 export interface SharedRun {
   readonly timeline: Timeline;
   /**
-   * The schemas' outputs for stored answers at the time the host accepted them, by the keys of
-   * `Readings`.
+   * The schemas' outputs for stored answers to prompts, from when the host accepted them, by the
+   * keys of `Readings`.
    */
   readonly accepted: Map<string, string>;
   /**

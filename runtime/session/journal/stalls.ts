@@ -15,7 +15,7 @@ export interface StepFailure {
   /** The step's label, or `"save"`. */
   readonly step: string;
   readonly attempts: number;
-  /** The message of the last error. */
+  /** The message of the last failed attempt's error. */
   readonly cause: string;
 }
 

@@ -17,7 +17,7 @@ export interface AnswerOptions<
   ) => Awaitable<unknown>;
   /** Receives the error of a failed answer. The loop continues. */
   readonly onError: (error: unknown) => void;
-  /** Ends the loop when it fires. Answers in progress continue. */
+  /** Stops the taking of invitations when it fires. Answers in progress continue. */
   readonly signal: AbortSignal | undefined;
   /** Waits for each answer before taking the next invitation. By default, answers run concurrently. */
   readonly isSequential?: boolean;

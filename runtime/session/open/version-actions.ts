@@ -35,7 +35,7 @@ export function actionsOfVersion(
       const script = own[role];
       const entries = fieldOf(actions, role);
       const scripts = all.flatMap((version) => version[role] ?? []);
-      // Drop a role that only other versions have, and keep one that no version has.
+      // Drop a role that only other protocol versions have, and keep one that no version has.
       if (script === undefined) return scripts.length > 0 ? [] : [[role, entries]];
       return [[role, selectEntries(script, scripts, entries, params)]];
     }),

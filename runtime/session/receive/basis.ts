@@ -57,12 +57,12 @@ export function differentReading(
 
 /** One call of `accept`, and the values that it used. */
 interface Check {
-  /** The wait that the event is for, with the values that the role knew then. */
+  /** The wait that the checked event is for, with the values that the role knew then. */
   readonly wanted: Wanted;
   readonly payload: unknown;
   /** True if this device's schema transformed the payload. */
   readonly isTransformed: boolean;
-  /** The labels that `accept` read. */
+  /** The labels of the steps whose values `accept` read. */
   readonly reads: ReadonlySet<string>;
 }
 

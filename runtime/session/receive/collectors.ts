@@ -90,7 +90,7 @@ export class Collectors {
   #changes = 0;
 
   /**
-   * Starts without any collector.
+   * Creates a role's set of event collectors, initially empty.
    * @param base if these collectors serve one segment (a batch of iterations) of an unbounded loop,
    * the collectors of the steps before that loop
    */
@@ -190,8 +190,8 @@ export class Collectors {
   }
 
   /**
-   * Handles an event that the ledger has withdrawn, by judging its author's events in that slot
-   * again. If other verdicts depended on it, all slots are judged again.
+   * Handles an event that the ledger has withdrawn, by judging its author's events for that step
+   * and iteration again. If other verdicts depended on it, all steps are judged again.
    */
   retract({ step, iteration, author }: SignedEvent, hasDependents: boolean): void {
     if (hasDependents) for (const collector of this.#byKey.values()) collector.rebuild();

@@ -14,7 +14,7 @@ export interface ReplyLimit {
   /** The name under which the deadline is journalled. */
   readonly slot: string;
   readonly deadline: number;
-  /** The epochs that the peers have for their reply. */
+  /** The epochs that the peers have to reply to the client's message. */
   readonly within: number;
   /** True if a timeout would fail the role. */
   readonly isRequired?: boolean | undefined;

@@ -56,7 +56,7 @@ export interface CollectorOptions {
   readonly awaitVerdict?: (hash: string, judge: () => Awaitable<Verdict>) => Task<Verdict>;
   /** Makes new verdicts durable. */
   readonly flush?: () => Task<void>;
-  /** Called when the accepted events or the blame may have changed. */
+  /** Called when the step's accepted events or its blamed authors may have changed. */
   readonly onChange?: (collector: StepCollector) => void;
 }
 
@@ -74,8 +74,8 @@ interface Equivocation {
   /** The hashes of the two events. */
   readonly evidence: readonly string[];
   /**
-   * True once the causal past of one of the two events is complete. Until then, this device's next
-   * event could name neither as an ancestor.
+   * True once the causal past of one of the two conflicting events is complete. Until then, this
+   * device's next event could name neither as an ancestor.
    */
   isProvable: boolean;
 }
@@ -260,7 +260,7 @@ export class StepCollector {
   }
 
   /**
-   * Checks that the event is its author's first and can be judged at this point. Otherwise it
+   * Checks that the event is its author's first for this step, and can be judged now. Otherwise it
    * removes the event from the pending set.
    */
   #isNext(event: SignedEvent): boolean {

@@ -26,7 +26,7 @@ export class CausalPast {
   readonly #complete = new Set<string>();
   /** The pending callbacks, by the hash of the missing event that they wait for. */
   readonly #awaited = new Map<string, (() => void)[]>();
-  /** The unsubscribe function of each watched session. */
+  /** The function that ends the ledger subscription for each watched session. */
   readonly #stops = new Map<string, () => void>();
 
   constructor(ledger: Ledger) {

@@ -13,7 +13,7 @@ export type Occasion = "action" | "abort";
 
 interface RaceBlockOptions {
   readonly id: BlockId;
-  /** The block around the race, in this session or in a caller. */
+  /** The block of an outer race that contains this race, in this session or in a caller. */
   readonly outer: RaceBlock | undefined;
   /** True if this role decides the race. */
   readonly isArbiter: boolean;
@@ -36,7 +36,7 @@ interface RaceBlockOptions {
 
 export class RaceBlock {
   readonly options: RaceBlockOptions;
-  /** The ids of this block and of the blocks around it. */
+  /** The ids of this race block and of the blocks around it. */
   readonly ids: readonly BlockId[];
   /** Signals that fire when this block or one around it loses. */
   readonly signals: readonly AbortSignal[];

@@ -61,8 +61,8 @@ export function* runWithOptions(
 }
 
 /**
- * Returns the step name and extra facts for a call's functions. Each member has its own name, so
- * that all devices derive the same `idempotencyKey` for it.
+ * Returns the step name and extra context values for a call's functions. With `each`, every family
+ * member has its own step name, so that all devices derive the same `idempotencyKey` for it.
  */
 function stepNameAndFacts({ label, member }: CallPlan) {
   return member === undefined

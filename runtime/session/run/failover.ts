@@ -96,8 +96,8 @@ class Ballot {
   }
 
   /**
-   * Waits for the next move. A move that only says to keep waiting until the same epoch, `until`,
-   * does not end the wait.
+   * Waits for this device's next move in a failover vote. A move that only says to keep waiting
+   * until the same epoch, `until`, does not end the wait.
    */
   #awaitNextMove(until: number): Task<NextMove> {
     const leader = quorumWatch(this.#leaderWait);

@@ -22,7 +22,10 @@ import type { Stages } from "./stages.ts";
 
 export type Request = Exclude<Instruction, Ending>;
 
-/** Returns the instruction to perform, or a result to use in its place. */
+/**
+ * Applies the run-time checks that precede an instruction. Returns the instruction to perform, or a
+ * result to use in its place.
+ */
 export function* guard(
   stages: Stages,
   state: InterpreterState,

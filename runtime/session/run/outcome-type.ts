@@ -120,7 +120,7 @@ type ValueAt<Node, L extends string> =
       : ValueOf<At>
     : never;
 
-/** The type of the value that one node gives. */
+/** The type of the step value that one script node produces. */
 type ValueOf<Node> = Node extends {
   readonly instruction: "Compute";
   readonly action: (context: never) => infer Value;

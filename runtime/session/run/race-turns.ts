@@ -29,7 +29,7 @@ export class RaceTurns {
     for (const block of blocks) this.resume(block);
   }
 
-  /** Marks a block as busy, unless it is waiting to act. */
+  /** Marks a race block as busy processing events, unless it is waiting for its turn to act. */
   resume(block: string): void {
     if (!this.#busy.has(block) && !this.#isQueued(block))
       this.#busy.set(block, nowOf(this.#wait.time));

@@ -157,7 +157,8 @@ export class Race {
     const tasks = this.#lanes.flatMap((lane) => {
       const first = firsts[own.indexOf(lane.name)];
       for (const label of lane.labels) env.blocks.set(label, lane.block);
-      // The entry exists if the block lost in an earlier run. It holds `uncounted`, or is empty.
+      // The journal entry exists if the block lost in an earlier run. It names the step that missed
+      // its quorum, or is empty.
       const lost = env.secret.journal.recovered(lostKey(lane.block.options.id));
       if (lost !== "") lane.uncounted = lost;
       if (lost !== undefined) this.#lose(lane);
@@ -346,7 +347,10 @@ export class Race {
     return end === true;
   }
 
-  /** Stops each block that the arbiter's records show to have lost. */
+  /**
+   * Stops each block that has lost the race, according to the records of the arbiter, the role that
+   * decides it.
+   */
   #stopLostLanes(): void {
     for (const lane of this.#lanes)
       if (

@@ -158,8 +158,8 @@ export class StreamRun {
   }
 
   /**
-   * Returns the stream's current iteration, if the role can tell that it belongs to the next
-   * segment.
+   * Returns the unbounded loop's current iteration, if the role can tell that it belongs to the
+   * next segment (batch of iterations).
    */
   #iterationPastSegment(turns: readonly Turn[], { loop, length }: Stream): Turn | undefined {
     const end = (this.#index + 1) * length;

@@ -73,8 +73,8 @@ export class Drafts {
   }
 
   /**
-   * Keeps a completed role's public state, because other devices may still need this device's
-   * signature share.
+   * Keeps a completed role's public state, because other devices may still ask this device to
+   * approve and co-sign their events.
    */
   retain({ device: { id: self }, ledger, time, session, scripts }: RoleEnv): void {
     if (session.groupKey === undefined) return;
@@ -84,7 +84,10 @@ export class Drafts {
     this.wake();
   }
 
-  /** Wakes the pending approvals. Call it when a role has reached another step. */
+  /**
+   * Wakes the pending approvals of events that await a group signature. Call it when a role has
+   * reached another step.
+   */
   wake(): void {
     this.#changes.notify();
   }

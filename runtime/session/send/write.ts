@@ -156,8 +156,8 @@ export function writeEvent(writing: Writing): SignedEvent {
 }
 
 /**
- * Returns the event that this device has already written in the slot. Throws if it has another
- * type, or there are two.
+ * Returns the event that this device has already written for this step and iteration. Throws if it
+ * has another type, or there are two.
  */
 function earlierEvent({
   ledger,

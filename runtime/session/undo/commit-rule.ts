@@ -15,7 +15,10 @@ import { hasCommitPoint } from "../../monitor/local-types.ts";
 import { isServer, serverEnd, serverRoles } from "../finish/server-rule.ts";
 import type { RoleEnv } from "../role/role-env.ts";
 
-/** A message with `commits`, as one role sees it. It is journalled, because a restart may not have the scripts. */
+/**
+ * A message with `commits`, after which earlier side effects are never undone, as one role sees it.
+ * It is journalled, because a restart may not have the scripts.
+ */
 export interface CommitPoint {
   readonly label: string;
   /** The role that sends it, as named in the outermost session. */

@@ -63,7 +63,10 @@ export class Sites {
    * The journal key of each value, so that a value is journalled once however many steps have it.
    */
   readonly #keys = new Map<unknown, string>();
-  /** The stored form of the sites that this run has journalled. */
+  /**
+   * The stored form of the sites (executions of undoable steps, with their values) that this run
+   * has journalled.
+   */
   readonly #stored = new Map<string, StoredSite>();
   /** The highest rank given so far. Ranks number the actions in the order in which they began. */
   #count = 0;

@@ -106,7 +106,10 @@ export class DeviceRun {
   #host: SessionHost | undefined;
   /** The number of this run's promises that the test is awaiting. */
   #readers = 0;
-  /** The stalls of the running process, or the stored copy while the server is stopped. */
+  /**
+   * The session's stalls (failed steps that wait for a retry) in the running process, or their
+   * stored copy while the server is stopped.
+   */
   #stalls: Pick<Stalls, "failures" | "retries" | "periods"> = {
     failures: [],
     retries: 0,

@@ -128,7 +128,10 @@ export class Faults {
    */
   readonly #holds = new Set<Hold>();
   #isHealed = false;
-  /** True once a fault has been held past a deadline, after which long waits are expected. */
+  /**
+   * True once an injected fault has been kept active past a deadline, after which long waits are
+   * expected.
+   */
   hasHeld = false;
 
   constructor(world: Simulation, scenario: Scenario, onFault: FaultListener) {

@@ -35,7 +35,7 @@ export interface Run {
   readonly quorums: readonly string[];
   /** Actions that answered differently after a restart, and could not be journalled. */
   readonly replays?: readonly string[];
-  /** Steps that were undone after a commit point. */
+  /** Steps that were undone after a commit point, a message that should have made them final. */
   readonly revoked?: readonly string[];
   /** Each device's secrets, which must not appear in events or errors. */
   readonly secrets: readonly { readonly device: string; readonly bytes: Uint8Array }[];

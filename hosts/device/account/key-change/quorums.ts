@@ -44,7 +44,10 @@ const replies = noteType(
   }),
 );
 
-/** Publishes this device's answer to a plan. Without `answer`, it only acknowledges the plan. */
+/**
+ * Publishes this device's answer to a plan, a proposed key change. Without `answer`, it only
+ * acknowledges the plan.
+ */
 export function reply(context: KeyContext, plan: Plan, answer?: Answer): void {
   replies.write(context, { plan: plan.id, ...present({ answer }) });
 }
@@ -124,8 +127,8 @@ export function requiredQuorums(context: KeyContext, plan: KeyPlan): readonly Qu
 }
 
 /**
- * Returns the devices that hold up a change: those that fail `test` in each quorum where fewer than
- * `count` pass.
+ * Returns the devices that hold up a key change: those that fail `test` in each quorum where fewer
+ * than `count` pass.
  */
 export function blockers(quorums: readonly Quorum[], test: DutyTest): readonly string[] {
   const failing = quorums.flatMap(({ duty, devices, count }) => {

@@ -28,8 +28,8 @@ export class AbandonedLocks {
   }
 
   /**
-   * Releases the tokens left from before the device started, and from then on those that its
-   * sessions leave behind.
+   * Releases the unused lock grants left from before the device started, and from then on those
+   * that its sessions leave behind.
    */
   watch(signal: AbortSignal, onError: (error: unknown) => void): void {
     try {

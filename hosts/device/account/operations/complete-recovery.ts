@@ -41,7 +41,7 @@ export class RecoveryCompletion {
   /** Waits until all follow-up work of the latest recovery is done. */
   async completed(signal?: AbortSignal): Promise<void> {
     const { members } = this.#context.recoveries.latest()?.newDevices ?? {};
-    // A device on version 0.1 (format 1) leaves this work to its application.
+    // A device on version 0.1 (format 1) leaves a recovery's follow-up work to its application.
     if (members?.every((id) => isUpgraded(this.#context, id)) !== true) return;
     await this.#awaitFollowUp(signal);
     await this.#rewrap.settle();

@@ -133,7 +133,7 @@ export class PartHistory {
     return true;
   }
 
-  /** Records that the relay's current log has this part. */
+  /** Records that the relay's current log has this chunk of the document's changes. */
   confirm(part: Part): void {
     this.#awaitingBaseAtRelay = [...this.#awaitingBaseAtRelay.slice(-MAX_AWAITING_BASE), part];
     this.#confirmWaiting();
@@ -189,8 +189,8 @@ export class PartHistory {
   }
 
   /**
-   * Returns the snapshot to apply now, if any. A snapshot that covers unsent changes would have to
-   * be uploaded in full, so it is held back while those changes are smaller than it.
+   * Returns the document snapshot to apply now, if any. A snapshot that covers unsent changes would
+   * have to be uploaded in full, so it is held back while those changes are smaller than it.
    */
   dueSnapshot(): Part | undefined {
     const snapshot = this.#offeredSnapshot;

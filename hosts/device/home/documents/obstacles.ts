@@ -62,7 +62,8 @@ export class Obstacles {
   }
 
   /**
-   * The error for the current obstacle, whether certain or only suspected. Absent if there is none.
+   * The error for the condition that keeps documents from syncing, whether certain or only
+   * suspected. Absent if there is none.
    */
   get error(): ProtocolError | undefined {
     const kind = this.#certainObstacle() ?? this.#suspectedObstacle();

@@ -78,9 +78,9 @@ export class Uploader {
   #notBefore = -Infinity;
   #failures = 0;
   /**
-   * The delay after a survey: its latest `end`, and the number of other devices' messages
-   * (`pieces`) at the last check. It is extended while that number grows in the middle of an
-   * upload.
+   * The delay before posting after a survey of what the relay lacks: its latest `end`, and the
+   * number of other devices' messages (`pieces`) at the last check. It is extended while that
+   * number grows in the middle of an upload.
    */
   #surveyDelay: { readonly end: number; pieces: number } | undefined;
   /**
@@ -418,7 +418,8 @@ export class Uploader {
     const isNeeded = logs.old.some(({ bytes }) => bytes > 0);
     if (this.#awaitsGuardians()) return false;
     const { isComplete, isRefused } = open.relay?.accountChannel.storedSets ?? {};
-    // A refused escrow is no obstacle, since the eviction posts it above the quota.
+    // It is no obstacle if the relay refused the data key's escrow (its copy for a recovery), since
+    // the eviction posts it above the quota.
     return !isNeeded || isComplete === true || isRefused === true;
   }
 

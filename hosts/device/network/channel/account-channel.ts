@@ -89,8 +89,8 @@ const NEXT_AFTER = 3;
  */
 const REPEATS_AFTER = 2;
 /**
- * The shorter delay, in epochs, for answering a member that asks for the current key, as after
- * joining during a rotation.
+ * The delay, in epochs, for answering a member that asks for the current channel key, as after
+ * joining during a rotation. It is shorter than `ROTATES_AFTER`.
  */
 const ANSWERS_AFTER = 1;
 

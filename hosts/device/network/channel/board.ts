@@ -54,8 +54,8 @@ const MAX_REPEATS = 64;
 export class Board {
   readonly #reader: NoticeReader & Pick<BoardOptions, "ledger">;
   /**
-   * The board's own key. It is derived from the account's first channel key, and carried along as
-   * `boardKey` after a rotation.
+   * The key of the board, the relay log that announces key rotations. It is derived from the
+   * account's first channel key, and carried along as `boardKey` after a rotation.
    */
   readonly #key: Uint8Array;
   /** The relay channel of the board itself, whose key never changes. */
@@ -346,8 +346,8 @@ export class Board {
   }
 
   /**
-   * Posts the stored announcement again if the relay has lost it. This is for members without a
-   * vote, which cannot sign a new one.
+   * Posts the stored key-rotation announcement again if the relay has lost it. This is for members
+   * without a vote, which cannot sign a new one.
    */
   #repeatAnnouncement(kept: ChannelSecret): void {
     const encoded = this.#lastNotice?.load()?.encoded;

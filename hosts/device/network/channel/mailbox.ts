@@ -61,7 +61,10 @@ export class Mailbox {
   readonly #documents: RelayLog[] = [];
   /** Hashes of all events that are in the mailbox. */
   readonly #posted = new Set<string>();
-  /** Maps the hash of each event to post to the epoch from which it is due. */
+  /**
+   * Maps the hash of each event still to be posted to the mailbox to the epoch from which it is
+   * due.
+   */
   readonly #due = new Map<string, number>();
   /**
    * Hashes of the events that this device has written since it opened. No message still to arrive

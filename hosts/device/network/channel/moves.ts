@@ -17,7 +17,7 @@ interface Move {
   readonly author: string;
   /** The old relay gets a `departure`. The new one gets an `arrival`, which overrides an earlier move away from it. */
   readonly kind: "departure" | "arrival";
-  /** Orders the moves. The one with the highest serial is in force. */
+  /** Orders the announced moves between relays. The one with the highest serial is in force. */
   readonly serial: number;
   /** A hash of the old relay's URL. */
   readonly from: string;

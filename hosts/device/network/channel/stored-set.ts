@@ -41,8 +41,8 @@ export interface SetContents {
   /** The name from which the log's id is derived. */
   readonly name: string;
   /**
-   * If true, the set only grows and nobody can truncate its log, not even a removed device that has
-   * the key.
+   * If true, the set of events only grows and nobody can truncate its log at the relay, not even a
+   * removed device that has the key.
    */
   readonly isPermanent: boolean;
   /** Returns the ledger's events that currently belong to the set. */
@@ -70,7 +70,7 @@ export interface StoredSetOptions {
   readonly isRestoring?: () => boolean;
   /** Returns true if the channel key has been rotated. A log under the old key is not refilled. */
   readonly isSuperseded: () => boolean;
-  /** Called when the set has been read to its end, and after each append. */
+  /** Called when the set's log at the relay has been read to its end, and after each append. */
   readonly onProgress: () => void;
   readonly onError: (error: unknown) => void;
 }
