@@ -37,8 +37,8 @@ export class KeptShares {
   /** Serialises writes, so that concurrent sessions do not overwrite each other's shares. */
   readonly #serially = oneByOne();
   /**
-   * The account's constitutions as last passed to `erasePast`, by which `save` recognizes a
-   * superseded package.
+   * The account's constitutions as last passed to `erasePast`, by which `save` recognizes a share
+   * from a superseded sharing.
    */
   #account: KeyHistory | undefined;
 

@@ -135,8 +135,8 @@ class WorkerPool<Result> {
   }
 
   /**
-   * Reserves an item for the main thread, and returns its result if a worker has already finished
-   * it.
+   * Reserves an item of the batch for the main thread, and returns its result if a worker has
+   * already finished it.
    */
   begin(index: number): Finished<Result> | undefined {
     markBegun(this.#data.counters, index);

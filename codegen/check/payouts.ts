@@ -25,7 +25,7 @@ type Step = GlobalStep<unknown>;
  */
 interface Around {
   readonly role: string;
-  /** A commit point of the role that can precede the sequence. */
+  /** A commit point of the role that can precede the steps being checked. */
   readonly commit?: Step | undefined;
   /** A side effect of the role that can follow the sequence. */
   readonly effect?: Step | undefined;

@@ -26,7 +26,10 @@ export interface Instance extends Expansion {
   readonly owner: SourceFile;
   /** The `choreography(…)` call in the expanded source. */
   readonly opening: CallExpression;
-  /** The arguments of the fragment calls that produce the instance. */
+  /**
+   * The arguments of the calls that produce this choreography from its fragment (a function that
+   * returns a choreography).
+   */
   readonly arguments: readonly ts.Node[];
   /**
    * Maps each of the fragment's parameters and constants to the generated file that declares it,

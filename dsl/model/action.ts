@@ -182,7 +182,7 @@ export interface Rejection {
   readonly accepted: false;
   /** One word of the protocol's abort reasons, for example `BadProof`. */
   readonly reason: string;
-  /** A sentence for a person. */
+  /** A sentence that explains the rejection to a person. */
   readonly detail: string;
 }
 

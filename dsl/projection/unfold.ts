@@ -44,7 +44,10 @@ export interface Env<Code> {
   /** The values that each role knows before each step. */
   readonly knowledge: KnownWhere<Code>;
   readonly role: string;
-  /** Compares two pieces of the author's code, to decide whether two instructions are equal. */
+  /**
+   * Compares two pieces of the choreography's own code, to decide whether two projected
+   * instructions are equal.
+   */
   readonly same: SameCode;
   /** The enclosing loops, innermost first. */
   readonly loops: readonly Enclosing<Code>[];

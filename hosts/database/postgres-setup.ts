@@ -28,11 +28,14 @@ import type { StorePlace, StoreTables } from "./postgres-schema.ts";
 interface Loss extends Fault {
   /** An SQL condition that is true if the loss has happened. */
   readonly when: string;
-  /** True if the store must refuse to open. Otherwise the loss is reported as a warning. */
+  /**
+   * True if the store must refuse to open after this data loss. Otherwise the loss is reported as a
+   * warning.
+   */
   readonly isFatal?: boolean;
   /**
-   * SQL that makes the remaining rows consistent. It must delete nothing, because a restore may be
-   * in progress.
+   * SQL that makes the rows left after this data loss consistent. It must delete nothing, because a
+   * restore may be in progress.
    */
   readonly adjust?: string;
 }

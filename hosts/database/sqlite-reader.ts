@@ -27,7 +27,7 @@ const MODES = {
 
 interface FileState {
   readonly mode: keyof typeof MODES;
-  /** A fingerprint of the files. When it changes, the connection must be reopened. */
+  /** A fingerprint of the database's files. When it changes, the connection must be reopened. */
   readonly stamp: string;
 }
 

@@ -87,7 +87,7 @@ interface ChangeListener {
    * that it lacks.
    */
   readonly beforeChange?: () => Promise<unknown>;
-  /** Called with the changed row, once the change is committed. */
+  /** Called with the credential's changed row, once the change is committed. */
   readonly onChange: (row: AccountRow) => unknown;
   /** Called just before the account's messages below this sequence number are deleted. */
   readonly onPurge: (row: AccountRow, below: number) => unknown;

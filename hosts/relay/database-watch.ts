@@ -68,7 +68,10 @@ export class DatabaseWatch {
   #isPurging = false;
   /** The latest check for outside changes to the database, after which the next one begins. */
   #latestCheck: Promise<unknown> = Promise.resolve();
-  /** The check that is queued but has not begun. Callers share it until it does. */
+  /**
+   * The check for outside changes to the database that is queued but has not begun. Callers share
+   * it until it does.
+   */
   #queuedCheck: Promise<boolean> | undefined;
 
   constructor(database: Database, journal: CredentialJournal | undefined, listener: WatchListener) {

@@ -9,8 +9,8 @@ import type { TimeSource } from "../../runtime/time/time-source.ts";
 import { soon } from "../../runtime/time/wall-clock.ts";
 
 /**
- * The longest time, in seconds, for which events count as unread before the backlog is cleared
- * anyway.
+ * The longest time, in seconds, for which the local role waits for events that may be in flight
+ * from its peer.
  */
 const MAX_SECONDS = 5;
 

@@ -52,7 +52,7 @@ export interface Notices {
    * wait.
    */
   readonly busy: Uint8Array;
-  /** Published when the listener's connection has closed. */
+  /** The message that the relay publishes on a topic when this listener's connection has closed. */
   readonly closed: Uint8Array;
   /**
    * Published when the listener's connection has been silent for 30 seconds. The listener itself

@@ -24,7 +24,10 @@ export function tieBreakHash(
 export class Rivals<Claim> {
   readonly #requests = new WeakMap<AccountKeeper, Map<string, Map<string, Claim>>>();
 
-  /** Records a device's request, replacing its earlier one for the same lock or counter. */
+  /**
+   * Records a device's request for a lock or counter, replacing its earlier request for the same
+   * one.
+   */
   hear(keeper: AccountKeeper, { step }: VoteSequence, device: string, claim: Claim): void {
     const sequences = this.#requests.get(keeper) ?? new Map<string, Map<string, Claim>>();
     this.#requests.set(keeper, sequences);

@@ -80,8 +80,8 @@ export function nextOpenNumber(ledger: Ledger, sequence: VoteSequence): number {
 }
 
 /**
- * Returns true if the device may vote for this number, which must be above its earlier votes and
- * the last decision, and not too far ahead.
+ * Returns true if the device may vote for this counter value or fencing token, which must be above
+ * its earlier votes and the last decision, and not too far ahead.
  */
 export function mayVoteFor(
   ledger: Ledger,

@@ -187,7 +187,10 @@ export class Deriver {
     return signal === undefined ? {} : { signal };
   }
 
-  /** Offers a session to every pending `derive` call, and to later calls for as long as it runs. */
+  /**
+   * Offers a derivation session to every pending `derive` call, and to later calls for as long as
+   * it runs.
+   */
   #trackSession(joined: JoinedSession): void {
     for (const candidates of [this.#running, ...this.#candidates]) candidates.add(joined);
     const forget = (): void => void this.#running.delete(joined);

@@ -55,7 +55,7 @@ export interface KeyPlan {
   readonly height: number;
   /** The epoch at which the proposer stops waiting for consent. */
   readonly deadline: number;
-  /** The deadline multiplier of the sessions that carry out the plan. */
+  /** The factor that lengthens the deadlines of the sessions that carry out this key change. */
   readonly pace: number;
   /** Whether the plan was proposed by the device's background reconciler, not by a user. */
   readonly automatic: boolean;

@@ -150,8 +150,8 @@ class Countersigner implements Group {
       const group = signByOne(groupEventBytes(event), key, device.random);
       return { says: event.payload, group };
     }
-    // After a restart, repeat the content first requested for this slot, because the other signers
-    // will sign no other.
+    // After a restart, repeat the content first requested for this step and iteration, because the
+    // other signers will sign no other.
     const [first = event] = askedBefore(ledger, event).values();
     const reliable = signers.filter((one) => (this.#avoidedUntil.get(one) ?? 0) <= time.epoch());
     const asked = reliable.length < shared.threshold ? signers : reliable;
@@ -295,7 +295,10 @@ class Countersigner implements Group {
     );
   }
 
-  /** Agrees to sign an event unless this device has agreed to other content for the same slot. */
+  /**
+   * Agrees to sign an event unless this device has agreed to other content for the same author,
+   * session, step and iteration.
+   */
   #agreeOncePerSlot(event: GroupEvent): Verdict {
     const { ledger, device } = this.#agent;
     const slot = [event.author, event.session, event.step, event.iteration].join(" ");

@@ -70,7 +70,7 @@ export class LockBook {
     return this.#steps.size;
   }
 
-  /** Adds a decided grant or a release, or retracts it. */
+  /** Adds a release of the lock or a grant that has its quorum, or retracts it. */
   change(
     by: { readonly author: string; readonly hash: string; readonly removed?: readonly string[] },
     fact: LockFact,

@@ -55,7 +55,7 @@ export function sessionOutcome(
   const roles = Object.keys(participants);
   const singleRoles = roles.filter((role) => typeof participants[role] === "string");
   const deciding = singleRoles.length > 0 ? singleRoles : roles;
-  /** Returns each member's first record under this step of the role. */
+  /** Returns each member's first end record (a completion or an abort) under this step name. */
   const endsOf = (role: string, step: string): readonly SignedEvent[] =>
     membersOf(participants, role).flatMap(
       (device) => records.find((event) => event.author === device && event.step === step) ?? [],

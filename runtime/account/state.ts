@@ -396,7 +396,10 @@ export interface AccountChange {
   readonly changedDependencies: readonly string[];
   /** The sessions that a snapshot has closed, or no longer closes. */
   readonly closed: readonly string[];
-  /** Whether the lineage of constitutions may have changed, and with it which ballots are decided. */
+  /**
+   * Whether the chain of constitutions (membership configurations) may have changed, and with it
+   * which votes have a quorum.
+   */
   readonly isRecounted?: true;
 }
 
@@ -414,7 +417,8 @@ function addOrRemove<Item extends Ordered>(
 }
 
 /**
- * Deletes an entry whose facts were all retracted, so that it leaves no trace in the state hash.
+ * Deletes the entry of a lock, counter or session whose events were all retracted, so that it
+ * leaves no trace in the state hash.
  */
 function dropIfEmpty<Book extends { readonly size: number }>(
   books: Map<string, Book>,

@@ -41,8 +41,8 @@ export interface VotingSecret {
   /** The public keys of the current tree, concatenated. */
   readonly keys: Uint8Array;
   /**
-   * Present after the first tree is used up: that tree's root, followed by the certificates of the
-   * later trees.
+   * Present after the first Merkle tree of voting keys is used up: that tree's root, followed by
+   * the certificates of the later trees.
    */
   readonly renewals?: Uint8Array;
 }

@@ -352,7 +352,10 @@ function applyResult(state: Draft, node: ScriptNode, result: InstructionResult):
   return state;
 }
 
-/** Merges the values and step counts that a fork's blocks have added. */
+/**
+ * Merges the step values and execution counts that parallel blocks have added to the interpreter's
+ * state.
+ */
 function join(
   { facts, performed }: InterpreterState,
   node: ScriptNode,

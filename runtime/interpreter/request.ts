@@ -306,8 +306,8 @@ export function pinnableAt(
   const wanted = wantedBy(node, state);
   const collect = { ...wanted, iteration: wanted.iteration - 1 };
   const needed = neededBy(state.performed, node.label);
-  // An optional collect may end with any number of events, so a small pin is no violation. The pin
-  // must still reach the quorum in order to count, unless the collect asked for "all".
+  // An optional collect may end with any number of events, so a pin (the list of those that count)
+  // may be short. It must still reach the quorum to count, unless the collect asked for "all".
   const atLeast = node.onTimeout === undefined ? needed : 0;
   return { collect, atLeast, quorum: node.atLeast === "all" ? atLeast : needed };
 }

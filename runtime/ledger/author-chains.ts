@@ -157,7 +157,7 @@ export class AuthorChains {
     this.lengths.clear();
   }
 
-  /** Recomputes the chain ends of all stale authors. */
+  /** Recomputes the ends of the hash chains of all authors that have had an event retracted. */
   #recomputeStale(): void {
     for (const author of this.#stale) {
       const own = this.#eventsOf(author).filter((event) => !isOutsideChain(event));

@@ -25,7 +25,7 @@ interface SharedSetOptions {
 export class SharedSet {
   readonly #options: SharedSetOptions;
   readonly #tree: HashTree;
-  /** The closed sessions whose hashes in the tree may be out of date. */
+  /** The closed sessions whose event hashes in the replication Merkle tree may be out of date. */
   readonly #stale: Set<string>;
 
   /** @param closed sessions that the account has closed */

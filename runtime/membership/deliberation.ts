@@ -100,7 +100,9 @@ class StageTally {
     return new Set([...this.#by.values()].flatMap((devices) => [...devices])).size;
   }
 
-  /** The hashes of the proposals that any device named, in ascending order. */
+  /**
+   * The hashes of the membership proposals that any device named in this stage, in ascending order.
+   */
   get choices(): readonly string[] {
     return [...this.#by.keys()].filter((choice) => choice !== undefined).sort();
   }

@@ -31,7 +31,10 @@ const endsSchema = record<{
 
 interface StoredVotingKey {
   readonly secret: VotingSecret;
-  /** The event of the last vote, which may not have reached the ledger. */
+  /**
+   * The event of this device's last vote on a membership change, which may not have reached the
+   * ledger.
+   */
   readonly vote?: Uint8Array;
 }
 

@@ -454,8 +454,8 @@ function emptyResult(isCollected: boolean): InstructionResult {
 }
 
 /**
- * A set of states without duplicates. Of states that differ only in their epoch, it keeps the
- * earliest.
+ * A set of the interpreter states that a peer's role may be in. Of states that differ only in their
+ * epoch, it keeps the earliest.
  */
 class DistinctStates {
   readonly #places: AtInstruction[] = [];

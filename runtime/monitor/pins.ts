@@ -61,8 +61,8 @@ function breach(what: string, ...contradicts: readonly string[]): Breach {
 }
 
 /**
- * Returns the contributions that a pin names and that this replica has, sorted by author like every
- * collect's.
+ * Returns the contributions that this replica has among those named by a pin, the broadcast of
+ * which ones count. They are sorted by author, like every collect's.
  */
 export function pinnedBy(
   payload: unknown,

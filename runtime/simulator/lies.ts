@@ -6,7 +6,7 @@ import { validatePayload } from "../event/record.ts";
 /** One forgery of a payload. */
 export interface Forgery {
   readonly kind: Kind;
-  /** The changed field and the kind of change, such as `element=zeros`. */
+  /** The forged payload field and the kind of change, such as `element=zeros`. */
   readonly name: string;
   readonly does: string;
   readonly forge: (honest: unknown) => unknown;

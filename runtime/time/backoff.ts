@@ -1,7 +1,7 @@
 /** Capped exponential backoff. */
 
 export interface BackoffPolicy {
-  /** The first pause. It sets the unit of `max` and of the result. */
+  /** The pause before the first retry. It sets the unit of `max` and of the computed pauses. */
   readonly first: number;
   readonly max: number;
   /** Each pause is this many times the last. Default: 2. */

@@ -24,7 +24,10 @@ export function hasTrait(
   return first !== undefined && slots.includes(first);
 }
 
-/** Requires that from `least` to `most` of the devices in `among` satisfy the trait. */
+/**
+ * The guard of a move in the model checker: from `least` to `most` of the devices in `among` must
+ * have written one of `slots`, and none of `without` before it.
+ */
 export interface Condition extends Trait {
   readonly among: readonly string[];
   readonly least: number;

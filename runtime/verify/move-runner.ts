@@ -212,7 +212,7 @@ export class MoveRunner {
     if (gives !== undefined) this.releaseLocks(heldSlot(gives));
   }
 
-  /** Releases the locks whose slots start with `slot`. */
+  /** Releases the modelled device's locks whose markers (see `heldSlot`) start with `slot`. */
   releaseLocks(slot: string): void {
     for (const each of this.written) if (each.startsWith(slot)) this.written.delete(each);
   }

@@ -60,7 +60,10 @@ export type Pending<Kind extends Instruction["kind"]> = Extract<
   { readonly kind: Kind }
 >;
 
-/** Computes a key for a place from everything that its future behaviour depends on. */
+/**
+ * Computes a key for a device's position in its scripts, from everything that the device's future
+ * behaviour depends on.
+ */
 export class PlaceKeys {
   readonly #bodies = new Map<ScriptBody, number>();
   readonly #isTracked: ((label: string) => boolean) | undefined;

@@ -15,7 +15,10 @@ import type { ModelSetting } from "./model-setting.ts";
 
 /** Switches for the state-space reductions. All are on by default. */
 export interface Reductions {
-  /** Waits read the global ledger directly. If false, each delivery is a separate step. */
+  /**
+   * Skips modelling delivery: waits read the global ledger directly. If false, each delivery is a
+   * separate step.
+   */
   readonly view?: boolean;
   /** A read, a computation and a write are fused into one step. */
   readonly steps?: boolean;

@@ -12,10 +12,12 @@ import type { ModelSetting } from "./model-setting.ts";
 /** Maps each member's old name to its new name. */
 type Names = ReadonlyMap<string, string>;
 
-/** A global state after its members have been permuted. */
+/** A global state of the model checker after the members of its families have been permuted. */
 interface Renamed {
   readonly world: readonly number[];
-  /** For each position, the position that its device had before. */
+  /**
+   * For each position in the global state, the position that its device had before the permutation.
+   */
   readonly from: readonly number[];
 }
 
@@ -26,7 +28,7 @@ export class Symmetry {
   readonly #memberPattern: RegExp;
   readonly #shapes = new Map<number, string>();
   readonly #mentions = new Map<number, readonly number[]>();
-  /** The cached renamings of device states, by permutation. */
+  /** The cached results of renaming family members in device states, by permutation. */
   readonly #renamed = new Map<string, { names: Names; ids: Map<number, number> }>();
 
   constructor(setting: ModelSetting, automaton: Automaton) {
@@ -90,7 +92,10 @@ export class Symmetry {
     return one < other ? -1 : 1;
   }
 
-  /** Returns a state's text with all member names masked. */
+  /**
+   * Returns a device state's text with the names of family members masked, so that symmetric states
+   * compare equal.
+   */
   #shapeOf(id: number): string {
     const known = this.#shapes.get(id);
     if (known !== undefined) return known;

@@ -25,14 +25,20 @@ export class Traits {
     this.#names = names;
   }
 
-  /** Checks that the number of devices with the condition's trait is within its bounds. */
+  /**
+   * Checks a move's guard: the number of devices that have written the events it tests for must be
+   * within its bounds.
+   */
   holds(condition: Condition, world: readonly number[]): boolean {
     const { least, most = Infinity } = condition;
     const have = this.count(condition, world);
     return have >= least && have <= most;
   }
 
-  /** Counts the condition's devices that have its trait, or for which `could` returns true. */
+  /**
+   * Counts the devices in a move's guard (`condition`) that have written the events it tests for,
+   * or for which `could` returns true.
+   */
   count(condition: Condition, world: readonly number[], could?: (id: number) => boolean): number {
     const { players, known } = this.#cacheFor(condition);
     let count = 0;

@@ -57,7 +57,8 @@ export class EntryTable {
   readonly #entries = new Map<string, Entry>();
 
   /**
-   * Returns the entry that follows a decider's `earlier` entries.
+   * Returns the model ledger's entry that follows the `earlier` ones of a decider, a role whose
+   * records decide whether steps are undone.
    * @param slot for a message, its step's name, followed by `#` and the iteration if that is not 0
    */
   after(

@@ -46,7 +46,10 @@ interface Ledger {
   readonly entries: Entries;
   /** The model ledger's entries in one possible order of writing, for counterexample traces. */
   readonly order: readonly Entry[];
-  /** The cached answers of the rules, by question. Runs that reach the same ledger share them. */
+  /**
+   * The cached answers of the keep-or-undo rules, by question. Model runs that reach the same
+   * ledger share them.
+   */
   readonly answers: Map<string, string>;
   /**
    * For "keep" and "undo", the trace step of a role that decides so after seeing some part of this

@@ -92,8 +92,8 @@ export class Repos {
   }
 
   /**
-   * Resolves when the changes that the `Repo`s have made so far are in the library.
-   *
+   * Resolves when the changes that the `Repo`s have made so far are in the library, the device's
+   * own copy of its documents.
    * @param signal ends the wait for a `Repo` that has not connected. Without one, the wait is brief.
    * @param maxPolled a `Repo` with more open documents is not asked, but given time to send its changes
    */

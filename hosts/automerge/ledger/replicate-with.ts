@@ -297,7 +297,9 @@ class DocumentReplicator {
     this.#write(entries);
   }
 
-  /** Returns the ledger's entry for a key, unless the document already shows it. */
+  /**
+   * Returns the ledger's entry for a key, unless the Automerge document already holds a valid one.
+   */
   #entryIfNotShown(key: string): Entry | undefined {
     const isShown = entryOf(key, valueAt(this.#handle.doc(), key)) !== undefined;
     const entry = isShown ? undefined : this.#ledger.find(key);

@@ -140,8 +140,8 @@ async function sealingKey(
 }
 
 /**
- * Opens the best stored session that is not known to be foreign, and notes whether the server must
- * confirm its user first.
+ * Opens the best stored session that is not known to belong to another user, and notes whether the
+ * server must confirm its user first.
  */
 async function openNextStored(
   seat: ClientSeat,

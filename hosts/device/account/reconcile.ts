@@ -211,7 +211,9 @@ export class Reconciler {
     return all;
   }
 
-  /** Runs passes until no wake-up has arrived during the last one. */
+  /**
+   * Finds and starts the due follow-up work, and repeats that if a wake-up has arrived meanwhile.
+   */
   async #drain(): Promise<void> {
     const { signal } = this.#options;
     while (this.#needsPass && !signal.aborted) {

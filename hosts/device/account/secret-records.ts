@@ -145,7 +145,10 @@ export function readRecords<Type extends keyof SecretRecords>(
     }));
 }
 
-/** Returns true if the device has written a `RetiresReplacedKeys` note. */
+/**
+ * Returns true if the device has announced that its release stops using the data keys escrowed to a
+ * replaced threshold key.
+ */
 export function retiresReplacedKeys({ ledger }: AccountContext, device: string): boolean {
   return secretNotes.RetiresReplacedKeys.read(ledger).some(({ author }) => author === device);
 }

@@ -35,8 +35,8 @@ export class BurnFolder {
   }
 
   /**
-   * Durably records a hexadecimal mark. Returns `false` if any process has recorded it before.
-   *
+   * Durably records a signing nonce as used, by its hexadecimal id (`mark`). Returns `false` if any
+   * process has recorded it before.
    * @throws ProtocolError `Storage` if it cannot be written
    */
   burn(mark: string): boolean {
@@ -48,7 +48,7 @@ export class BurnFolder {
     });
   }
 
-  /** Creates the mark's empty file. Returns false if it already exists. */
+  /** Creates the empty file that marks a nonce as used. Returns false if it already exists. */
   #create(mark: string): boolean {
     try {
       this.#files.create(`${this.#folder}/${mark}`, new Uint8Array());

@@ -9,9 +9,9 @@ import type { Schema } from "../../../runtime/schema.ts";
 export interface MailboxPosition {
   /** The relay's cursor up to which the mailbox has been read. */
   readonly cursor: string;
-  /** The number of replicated events in the ledger when the position was saved. */
+  /** The number of replicated events in the ledger when the mailbox position was saved. */
   readonly size: number;
-  /** The hashes of each member's last events when the position was saved. */
+  /** The hashes of each member's last events when the mailbox position was saved. */
   readonly ends: readonly string[];
   /** Hashes of the events that had not yet been posted to the mailbox. */
   readonly unposted: readonly string[];

@@ -28,7 +28,8 @@ interface CatchUpOptions {
   /** Returns how far the account's events have been read from the relay. */
   readonly channel: () => ChannelState;
   /**
-   * Called in each epoch in which the device is still catching up, since `need` may have changed.
+   * Called in each epoch in which the restored device is still catching up, since the condition
+   * that it waits for (`need`) may have changed.
    */
   readonly onChange: () => void;
   /** Called at the end of the quiet period, and after each further one until `close` is called. */

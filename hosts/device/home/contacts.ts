@@ -72,7 +72,7 @@ export class Contacts {
   readonly #backlogs = new Set<RelayBacklog>();
   readonly #backlogChanges = new Notifier();
   #isActive = false;
-  /** The URLs of the relays that this device's cards have named, oldest first. */
+  /** The URLs of the relays that this device's contact cards have named, oldest first. */
   #relays: readonly string[] = [];
   #sealingKey: Promise<Uint8Array> | undefined;
 

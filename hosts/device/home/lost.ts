@@ -107,7 +107,7 @@ export class Losses {
       }));
   }
 
-  /** Reports a loss, and waits for the removal. */
+  /** Reports a device as lost, and waits until the account has removed it. */
   async remove(id: string, { signal, abandonKeys }: LostOptions): Promise<void> {
     const open = this.#open;
     const { state } = open.ledger;

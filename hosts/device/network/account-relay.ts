@@ -72,8 +72,8 @@ export class RelayConnection implements BacklogSource {
   }
 
   /**
-   * Returns true if the relay may hold events that this device has not applied, or a move is
-   * pending.
+   * Returns true if the relay may hold events that this device has not applied, or a move to
+   * another relay is pending.
    */
   isBehind(): boolean {
     return this.accountChannel.isBehind() || this.#destination() !== undefined;

@@ -152,7 +152,10 @@ export class RelayBacklog {
     this.#enter({ kind: "read" });
   }
 
-  /** Resets the silence timer. Call it for each piece of a backlog that has more to come. */
+  /**
+   * Restarts the timer that measures the relay's silence. Call it for each piece of the relay's
+   * backlog that has more to come.
+   */
   notePiece(): void {
     if (this.#state.kind === "gave-up" && this.#state.isEndless) return;
     if (this.#state.kind === "gave-up") this.#wait({ isChecked: false, mayRevive: false });

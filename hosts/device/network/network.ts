@@ -102,7 +102,10 @@ export class DeviceNetwork {
    */
   readonly #confirmedDigests = new WeakMap<DeviceConnection, Uint8Array>();
   readonly #inboxes = new Map<string, Inbox>();
-  /** The tags of the flushed messages that have been delivered, to drop their copies. */
+  /**
+   * The random tags of delivered messages that a peer's `flush` sent over every connection, by
+   * which their copies are dropped.
+   */
   readonly #flushedTags = new Set<string>();
   /** The ids of the peers that count as online, as last reported through `onChange`. */
   readonly #online = new Set<string>();

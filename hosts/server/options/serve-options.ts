@@ -105,7 +105,7 @@ export interface OpenSession {
     readonly step: string;
     /** The attempt's number, counting from 1. */
     readonly attempt: number;
-    /** The time at which the attempt starts. Absent while it is running. */
+    /** The time at which the step's next attempt starts. Absent while an attempt is running. */
     readonly retryAt?: Date;
     /** The message of the previous attempt's error. */
     readonly cause?: string;

@@ -22,13 +22,13 @@ import type { SessionContext } from "./session-context.ts";
 interface ReplicaOptions extends Pick<RecordWriteOptions, "refusal"> {
   readonly context: SessionContext;
   readonly record: SessionRecord;
-  /** Called when the draft or the status has changed. */
+  /** Called when the session's unwritten state (`draft`) or the replica's status has changed. */
   readonly onChange: () => void;
   /** Called after each write by this process, with the previous manifest if the session existed. */
   readonly onWritten: (manifest: Manifest, before: Manifest | undefined) => void;
   /**
-   * Called after each read, before the next write. `hasNews` is true if the store had a newer
-   * version.
+   * Called after each read of the session from the store, before the next write. `hasNews` is true
+   * if the store had a newer version.
    */
   readonly onRead: (manifest: Manifest, hasNews: boolean) => void;
   /**
@@ -56,7 +56,7 @@ export class SessionReplica {
   readonly hasStreams: boolean;
   /** The manifest as last stored, or the initial one until the first write. */
   manifest: Manifest;
-  /** The manifest with the pending changes applied. */
+  /** The session's manifest (its stored state) with the unwritten changes applied. */
   draft: Manifest;
   /**
    * The stored session's version at the last write or read. It is 0 until the session is stored.

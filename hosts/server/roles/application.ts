@@ -43,7 +43,7 @@ export interface Caller {
 const RESUME_CALL_TIMEOUT_SECONDS = 60;
 
 export class ApplicationCalls {
-  /** The state of `save` in this run. */
+  /** The state of the application's `save` in this run of the session's roles. */
   save: "unused" | "running" | "returned" | "failed" = "unused";
   /**
    * True if no client is waiting for the roles to begin, so that a failure of `inputs` or `actions`

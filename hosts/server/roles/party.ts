@@ -172,7 +172,10 @@ export class ServerParty {
     return end;
   }
 
-  /** Reports the orphans of roles that ended before a restart, and erases their secrets. Never rejects. */
+  /**
+   * Reports the orphans (side effects that no result accounts for) of roles that ended before a
+   * restart, and erases those roles' secrets. Never rejects.
+   */
   tidy(): Promise<void> {
     this.host.settlement.endJoining();
     return this.#settleEffects();

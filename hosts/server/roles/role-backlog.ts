@@ -56,7 +56,7 @@ export class RoleBacklog implements Backlog {
     return () => stops.forEach((stop) => stop());
   }
 
-  /** Wakes the roles if they were held back and are free to continue. */
+  /** Wakes the server's roles if they were held back for unread input and are free to continue. */
   release(): void {
     const { isBlocked, mustHoldDeadline } = this.#options;
     if (isBlocked()) return;

@@ -20,7 +20,7 @@ export interface SessionCopy {
 }
 
 export interface RunScope extends SessionCopy {
-  /** The manifest at the beginning of the run. */
+  /** The session's manifest (its stored state) when this run of its roles began. */
   readonly before: Manifest;
   readonly ledger: Ledger;
   /** The argument of the application's callbacks. Absent if the ledger lacks the session's opening. */

@@ -70,7 +70,7 @@ export class ServerSession {
     return this.#replica.manifest;
   }
 
-  /** True while this copy is in memory and accepts calls. */
+  /** True while this process's copy of the session is in memory and accepts calls. */
   get isResident(): boolean {
     const { residency } = this.#driver;
     return residency === "resident" || residency === "closing";
@@ -314,7 +314,7 @@ export class ServerSession {
     };
   }
 
-  /** Takes a cached copy back into use. */
+  /** Takes this cached copy of the session back into use. */
   revive(): void {
     this.#driver.revive();
   }

@@ -79,8 +79,8 @@ export class SessionDriver implements SessionCopy {
   readonly #options: DriverOptions;
   readonly #stepTaken = new Notifier();
   /**
-   * Roles that are kept in memory without the lease. They are discarded as soon as another process
-   * writes.
+   * The session's roles while they are kept in memory without its lease. They are discarded as soon
+   * as another process writes the session.
    */
   #suspendedRoles: RoleRunner | undefined;
   #step: "none" | "scheduled" | "running" = "none";

@@ -54,7 +54,7 @@ export class UnusedAnswers {
       : undefined;
   }
 
-  /** Returns true if the step is `once`, or if that cannot be ruled out. */
+  /** Returns true if the step has a side effect (`once`), or if that cannot be ruled out. */
   async mayBeOnce(slot: Slot, call: Call): Promise<boolean> {
     if (this.#isKnownOnce(slot)) return true;
     const step = await this.#stepAt(slot, call).catch(() => undefined);

@@ -261,8 +261,8 @@ function paramsOf({ params }: Room, protocol: AnyProtocol): Uint8Array {
 }
 
 /**
- * Removes the matching seats. A borrowed one goes back to its earlier client instead, unless that
- * matches too.
+ * Removes the matching seats from a room. A seat that one of a user's clients has borrowed from
+ * another goes back to that client instead, unless that matches too.
  */
 function withSeatsVacated(manifest: Manifest, isGone: (seat: Seat) => boolean): Manifest {
   const seats = manifest.seats.map((seat) => (isGone(seat) ? (seat.displaced ?? seat) : seat));

@@ -40,7 +40,7 @@ export interface Manifest {
    * answer.
    */
   readonly inbox?: Inbox | undefined;
-  /** The session's reassignments, oldest first. */
+  /** The moves of the server's roles from one user to another, oldest first. */
   readonly reassignments?: readonly Reassignment[] | undefined;
   readonly departures?: readonly Departure[] | undefined;
   /**

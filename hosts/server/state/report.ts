@@ -21,7 +21,7 @@ export interface Report {
    * unloading the session is under way.
    */
   readonly residency: "resident" | "closing" | "leaving";
-  /** The manifest as stored, without the pending changes. */
+  /** The session's manifest as stored, without the unwritten changes. */
   readonly stored: Manifest;
   /**
    * The replica's state: `dirty` if it has changes to write, and `busy` during a read or a write.
@@ -61,7 +61,7 @@ interface SideEffectStatus {
   readonly hasActed: boolean;
 }
 
-/** The report of roles that are running. */
+/** The status of a session's running roles, as input to its state machine. */
 export interface PlayingRoles extends SideEffectStatus {
   /**
    * The stage of running roles. It is `saving` while a stored session's `save` is pending, during

@@ -21,8 +21,8 @@ const MAX_KEYED = 1000;
 const SPARE_RANDOM = 128;
 
 /**
- * Returns the most recent tickets of each kind, and those of all answers that are still in the
- * inbox.
+ * Returns the tickets (ids that detect a repeated answer) to keep: the most recent keyed and random
+ * ones, and those of all answers that are still in the inbox.
  */
 export function keptTickets({ tickets, answers, asked }: Inbox): readonly string[] {
   const waiting = new Set(answers.map(({ ticket }) => ticket));

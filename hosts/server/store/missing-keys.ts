@@ -30,7 +30,7 @@ export class MissingKeys {
    * The errors, cached by public key, because one list can hit thousands of unreadable sessions.
    */
   readonly #errors = new Map<string, ProtocolError>();
-  /** The public keys that were missing at the last check. */
+  /** The public keys that stored sessions need and that this process lacked at the last check. */
   #reported: ReadonlySet<string> = new Set();
 
   constructor(location: DatabaseLocation, onError: (error: unknown) => void) {

@@ -115,7 +115,7 @@ export class ServiceReader {
   }
 
   /**
-   * Yields each session, or the error that keeps it from being read.
+   * Yields each of the service's stored sessions, or the error that keeps it from being read.
    * @param scope `active` omits the sessions that have ended and have no work due
    */
   async *sessions(scope: "all" | "active"): AsyncGenerator<ManifestRow | ProtocolError> {

@@ -73,7 +73,7 @@ const GRANT = "GrantOperationLock.";
 const RELEASE = "ReleaseOperationLock.";
 const COUNTER = "Counter.";
 
-/** Returns the groups of events that can leave memory, oldest first. */
+/** Returns the groups of events that can move from memory to the archive, oldest first. */
 export function finishedUnits(replica: Replica, policy: KeepPolicy): readonly EventUnit[] {
   const kept = hashesToKeep(replica);
   return [...sessionUnits(replica, policy), ...accountUnits(replica, policy)]

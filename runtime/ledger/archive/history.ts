@@ -51,7 +51,10 @@ export class History {
    */
   readonly #expiryLists = new Map<string, SignedEvent>();
   readonly memory: Memory;
-  /** Set when an expiry list or a vote has arrived since `expire` last ran. */
+  /**
+   * Set when a list of events to delete (an expiry list) or a vote has arrived since `expire` last
+   * ran.
+   */
   #mayExpire = false;
 
   constructor(memory: Memory) {
@@ -176,7 +179,7 @@ export class History {
     const approved = this.expiryLists().filter((expiryList) => this.isPermanent(expiryList));
     for (const expiryList of approved) {
       const { leaves, sessions } = readExpiryList(expiryList);
-      // Segments are immutable, so their events can only be deleted from memory.
+      // Archive files are immutable, so move their events back to memory to delete them.
       this.unarchiveLeaves(leaves);
       this.#expiryLists.delete(expiryList.hash);
       this.forget(leaves, [...sessions, expiryList.hash]);

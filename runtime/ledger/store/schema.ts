@@ -62,7 +62,7 @@ export interface StoredState {
    * file may have been begun.
    */
   readonly cut: readonly FileLength[];
-  /** The number of events that the ledger had. */
+  /** The number of events that the ledger had when its folder was last open. */
   readonly events: number;
   /** The pending events, which may be admitted later. */
   readonly waiting: readonly Uint8Array[];

@@ -16,7 +16,9 @@ import { documentOf, readDocument } from "./document.ts";
 interface DocumentName {
   /** Hex id of the session. */
   readonly session: string;
-  /** Always 0, as is `generation`, except in documents that format 0 saved. */
+  /**
+   * Kept for compatibility. Always 0, as is `generation`, except in documents that format 0 saved.
+   */
   readonly epoch: number;
   readonly generation: number;
 }

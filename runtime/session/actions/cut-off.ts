@@ -7,7 +7,7 @@ import { drive } from "../../task.ts";
 import type { Journal } from "../journal/journal.ts";
 
 /**
- * Checks whether an earlier run began this attempt.
+ * Checks whether this attempt of an action began before a restart.
  * @param key the journal key of the call's answer
  */
 export function wasCutOff(journal: Journal, key: string, attempt: number): boolean {

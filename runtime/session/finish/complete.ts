@@ -261,7 +261,7 @@ function* confirm(
 
 /**
  * Judges the events that came too late to count, which may reveal an equivocation, and then lets
- * each of `checks` read the commitments that have arrived.
+ * each of `checks` read the peers' result hashes that have arrived.
  */
 function* judgeRemaining(
   all: readonly Finishing[],

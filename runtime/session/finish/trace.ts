@@ -168,8 +168,8 @@ class Tracer {
   }
 
   /**
-   * Removes duplicate paths. Abandons the walk, and returns none, if more than `MAX_PATHS` are
-   * unfinished.
+   * Removes duplicate paths through the script. Abandons the trace, and returns none, if more than
+   * `MAX_PATHS` are unfinished.
    */
   #distinct(paths: readonly Path[]): readonly Path[] {
     if (paths.length < 2) return paths;

@@ -203,7 +203,10 @@ function contains(body: ScriptBody, label: string): boolean {
   return allNodes(body).some((node) => node.label === label);
 }
 
-/** Checks that the sleeper has neither passed its cooldown nor ended. */
+/**
+ * Checks that the device which performs a cooldown (a `wait` that others may veto) has neither
+ * passed it nor ended.
+ */
 function isPending(cooldown: Cooldown): boolean {
   return !hasPassed(cooldown) && !sleeperEnd(cooldown).hasEnded;
 }

@@ -53,8 +53,8 @@ export class Readings {
   }
 
   /**
-   * Returns a parser for the value in this slot, which journals its output. The entry is durable
-   * after the journal's next flush.
+   * Returns a parser for the payload of one author, step and iteration (`slot`), which journals its
+   * output for replay. The entry is durable after the journal's next flush.
    */
   at(slot: Slot): Parser {
     return (schema, value) =>

@@ -41,7 +41,7 @@ type WorkState =
 export interface DatedSleep {
   /** The epoch at which the sleep ends. */
   readonly date: number;
-  /** The race block of the sleep, followed by the blocks around it. */
+  /** The race block that contains the `wait` step, followed by the blocks around it. */
   readonly blocks: readonly BlockId[];
   /** True if the sleep's block wins when the sleep ends. */
   readonly isDecisive: boolean;

@@ -5,7 +5,10 @@
 import { acrossCopies } from "../../../dsl/support/across-copies.ts";
 import type { Notice } from "./notices.ts";
 
-/** Maps each notice to a promise that resolves when its run has ended or been paused. */
+/**
+ * Maps each progress notice to a promise that resolves when the run that gave it has ended or been
+ * paused.
+ */
 export const runEnds = /* @__PURE__ */ acrossCopies(
   "runEnds.1",
   new WeakMap<Notice, Promise<unknown>>(),

@@ -204,7 +204,7 @@ export class Progress implements RunProgress {
     this.#changes.notify();
   }
 
-  /** Removes these steps from `values`. */
+  /** Removes these steps' entries from `values`, the step values that the run's roles know. */
   forget(labels: readonly string[]): void {
     this.values = Object.fromEntries(
       Object.entries(this.values).filter(([label]) => !labels.includes(label)),

@@ -85,7 +85,10 @@ export interface InvitationsOptions<
   readonly settlement?: Settlement;
   /** Returns true if the device is running the session. */
   readonly isPlaying: (session: string) => boolean;
-  /** Returns true if another listener of the agent serves this version. */
+  /**
+   * Returns true if another of the agent's invitation listeners serves the protocol version with
+   * this digest.
+   */
   readonly isServedElsewhere: (digest: string) => boolean;
   /** Loads the stored inputs of a session that a restart interrupted. */
   readonly storedInputsOf: (

@@ -106,7 +106,7 @@ export class StepCollector {
     return this.#count;
   }
 
-  /** True if no event is waiting to be judged. */
+  /** True if none of the step's events is waiting to be accepted, rejected or ignored. */
   get isJudged(): boolean {
     return this.#pending.size === 0;
   }

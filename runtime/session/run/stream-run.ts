@@ -38,7 +38,7 @@ const KEPT_NOTICES = 1000;
 export class StreamRun {
   /** The stages of the current segment, which perform the role's next instruction. */
   stages: Stages;
-  /** The stages of the session in which the stream begins. */
+  /** The runtime state (`Stages`) of the session in which the stream begins. */
   readonly #base: Stages;
   /**
    * The role's vector clock of side effects, which each checkpoint carries into the next segment.
@@ -82,8 +82,8 @@ export class StreamRun {
   }
 
   /**
-   * Copies the segment's current step to the base session, because a cancellation reaches the base
-   * and its error must name that step.
+   * Copies the current step of the stream's segment to the session in which the stream began,
+   * because a cancellation reaches that session and its error must name the step.
    */
   #noteCurrentStep(step: Step): Step {
     const named = "wanted" in step.instruction ? step.instruction.wanted : step.instruction;

@@ -46,7 +46,7 @@ export function nameOfKey(key: Uint8Array): string {
  */
 export const fixedKeys: WeakMap<Ledger, ReadonlyMap<string, Offered>> = new WeakMap();
 
-/** Returns the keys that the device has published, the latest first. */
+/** Returns the sealing (public encryption) keys that the device has published, the latest first. */
 export function offeredBy(ledger: Ledger, device: string): readonly Offered[] {
   const fixed = fixedKeys.get(ledger)?.get(device);
   if (fixed !== undefined) return [fixed];

@@ -92,7 +92,10 @@ export class Drafts {
     this.#changes.notify();
   }
 
-  /** Calls back when a verdict may have become possible. Returns a function that unsubscribes. */
+  /**
+   * Calls back when a role may have become able to judge a draft, an event that awaits its group
+   * signature. Returns a function that unsubscribes.
+   */
   subscribe(listener: () => void): () => void {
     const stops = new Map<Ledger, () => void>();
     const followLedgers = (): void => {

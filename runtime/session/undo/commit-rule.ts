@@ -167,7 +167,8 @@ function isSettled(env: CommitEnv, { label, device, isSingle, needs }: CommitPoi
 }
 
 /**
- * Checks whether the sender is past its last step, and any commit point that it wrote has arrived.
+ * Checks whether a commit point's sender is past its last step, and any commit point that it wrote
+ * has arrived.
  */
 function hasSenderEnded(env: CommitEnv, { role, device, isNested }: CommitPoint): boolean {
   const end = causalRecords(env).endOf(role, device).afterLastStep;

@@ -79,7 +79,10 @@ export class Scopes {
     this.#running.set(session, { role, call });
   }
 
-  /** Journals a running session and its callers. */
+  /**
+   * Journals a running call's session and its callers, so that their steps can be undone after a
+   * restart.
+   */
   add(session: Session): void {
     const { role, call } = this.#running.get(session) ?? {};
     if (role?.caller === undefined || call === undefined || this.#scopes.has(session.id)) return;

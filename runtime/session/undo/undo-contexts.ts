@@ -86,7 +86,10 @@ export class Sites {
     return this.#ranks.get(key) ?? 0;
   }
 
-  /** Journals the context of an action. It is durable after the journal's next flush. */
+  /**
+   * Journals the context that an action receives, for its `undo`. It is durable after the journal's
+   * next flush.
+   */
   add(key: string, site: Site): void {
     const { ledger, device, session: outermost, secret } = this.#env;
     const nonce = ledger.nextNonce(device.id, site.session.id);
@@ -194,7 +197,10 @@ export class Sites {
     return this.#sites.get(key) ?? this.#recover(key);
   }
 
-  /** Rebuilds the site of an earlier run from the journal. */
+  /**
+   * Rebuilds from the journal an earlier run's execution of a step, with the values that its `undo`
+   * receives.
+   */
   #recover(key: string): KnownSite {
     const { journal } = this.#env.secret;
     const stored = this.#storedAt(key);

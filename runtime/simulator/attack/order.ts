@@ -111,7 +111,9 @@ const branch: Mutation = (script) =>
     });
   });
 
-/** Aborts just before one write or wait. */
+/**
+ * Generates attacks in which the Byzantine device aborts just before one of its writes or waits.
+ */
 const quit: Mutation = (script, baseline) =>
   reachedMessages(allNodes(script.steps), script, baseline).map((node) => {
     const abort = { instruction: "Abort", label: "abort", reason: "the attacker quits" } as const;

@@ -152,8 +152,8 @@ function withField(context: object, label: string, value: unknown): object {
 const MAX_QUORUMS = 10;
 
 /**
- * Returns other quorums of the size that the run combined, starting with the one that overlaps it
- * least.
+ * Returns other quorums of contributions, of the size that the simulated run combined, starting
+ * with the one that overlaps the run's least.
  */
 async function otherQuorums(
   { context, of, judge = () => accepted }: Combination,

@@ -40,8 +40,8 @@ export class RealWork {
   }
 
   /**
-   * Waits until one piece of work has ended or timed out. Work that times out is assumed to wait
-   * for input, and no longer holds up time.
+   * Waits until one piece of real-time work has ended or timed out. Work that times out is assumed
+   * to wait for input, and no longer holds up simulated time.
    */
   async next(): Promise<void> {
     const cancels: (() => void)[] = [];

@@ -82,8 +82,8 @@ function withIterationLimit(script: Script, options: LimitOptions): Script {
     const action = (context: LimitStepContext): Promise<void> | undefined => {
       const { segment } = sessionOn(ledger, context.session) ?? {};
       const key = keyOf(context.session, label);
-      // After a restart, a role replays only its current segment, so count from that segment's
-      // start.
+      // After a restart, a role replays only the stream's current segment, so count iterations from
+      // that segment's start.
       const count = (counts.get(key) ?? (segment?.index ?? 0) * length) + 1;
       counts.set(key, count);
       // Read the signal here, because simulated time passes only during an action that has read it,

@@ -83,8 +83,8 @@ export interface Quorum {
 export type DutyTest = (device: string, duty: Duty) => boolean;
 
 /**
- * Returns the plan's keys that are not yet shared as planned. For a plan that generates keys, it
- * always returns all of them.
+ * Returns the keys that are not yet shared as the key-change plan specifies. For a plan that
+ * generates keys, it always returns all of them.
  */
 export function remainingKeys(
   { packages, keys }: KeyContext,

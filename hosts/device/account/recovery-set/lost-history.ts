@@ -220,8 +220,9 @@ function votersAddedByRecovery(ledger: Ledger): readonly string[] {
 }
 
 /**
- * Writes a skip for all counters or all locks. It first writes high marks for those that are too
- * far above their floors for one skip to cover.
+ * Writes a *skip*, a note that raises the floors of all counters or all locks past every issued
+ * value. Floors that are too low for one skip are first raised to the last issued value, by high
+ * marks.
  * @param next the constitution about to be adopted; absent after a restore from a backup
  */
 function writeSkip(author: Author, kind: SkipKind, next?: Constitution): void {

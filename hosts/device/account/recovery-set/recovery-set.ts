@@ -252,8 +252,8 @@ export class RecoverySet {
   }
 
   /**
-   * Returns the work of copying the records that this member must copy, and a pending entry for the
-   * guardians whose acknowledgements a key still needs.
+   * Returns this member's due work: copying the records that a recovery needs, and a pending entry
+   * for the guardians that have yet to acknowledge them for some key.
    */
   #due(): readonly DueWork[] {
     const { ledger, device } = this.#context;

@@ -19,7 +19,8 @@ export interface RelaySwitch {
    */
   readonly epoch: number;
   /**
-   * The progress of the switch. `met` means that a guardian has heard from a device at its new
+   * The progress of a member's switch to another relay. `left` is posted at both relays, and
+   * `arrived` only at the new one. `met` means that a guardian has heard from a device at its new
    * relay.
    */
   readonly stage: "left" | "arrived" | "met";

@@ -192,7 +192,7 @@ export class DataKeys {
 /** Stores the inviter's data keys on a device that has joined and has not been opened yet. */
 export async function saveHandover(device: Device, encoded: Uint8Array): Promise<void> {
   const reading = readCbor(encoded, { maxBytes: encoded.length, maxDepth: 4 });
-  // Ignore an unreadable handover, since the keys also arrive through the ledger.
+  // Ignore unreadable data keys from the inviter, since they also arrive through the ledger.
   if (!reading.ok || !fits(handover, reading.value)) return;
   const handed: Handover = reading.value;
   const { keys, current } = handed;

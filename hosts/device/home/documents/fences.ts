@@ -25,8 +25,9 @@ export function documentChannel({ key }: DataKey): string {
 }
 
 /**
- * Returns the keyed tag that names a device in a fence. A fence is the tag of the empty name,
- * followed by the tag of each removed device.
+ * Returns the keyed tag that names a device in a fence, the marker in a document log after which a
+ * removed device's messages do not count. A fence is the tag of the empty name, followed by the tag
+ * of each removed device.
  */
 export function fenceTag({ key }: DataKey, device: string): Uint8Array {
   return hkdf(key, "aura/documents/fence/v1", device, TAG_BYTES);
@@ -42,9 +43,9 @@ export function fenceTest(key: DataKey): (message: Uint8Array) => boolean {
 }
 
 /**
- * Posts a fence to every old data key's log after each removal, and again on each connection in
- * case the relay lacks it. The relay stores equal messages once, so the first fence keeps its
- * position.
+ * Posts a fence, the marker after which a removed device's messages do not count, to every old data
+ * key's document log. It does so after each removal, and again on each connection in case the relay
+ * lacks it. The relay stores equal messages once, so the first fence keeps its position.
  */
 export function postFences(open: OpenDevice): void {
   const posted = new Set<string>();

@@ -17,8 +17,8 @@ const MAX_MEAN_CHANGE_BYTES = 32 * 1024;
 const MIN_BYTES = 16 * 1024;
 const MAX_PARTS = 1000;
 /**
- * The number of earlier heads that a snapshot lists in its `base`, since a concurrent change may
- * build on one of them.
+ * The number of earlier Automerge heads that a document's snapshot lists in its `base`, since a
+ * concurrent change may build on one of them.
  */
 const RECENT_HASHES = 16;
 /** Bounds `#awaitingBaseAtRelay`. Beyond it, the oldest parts are forgotten. */
@@ -51,7 +51,7 @@ export class PartHistory {
    * do not count as posted yet.
    */
   #awaitingBaseAtRelay: Part[] = [];
-  /** The snapshot that `offer` has received and `dueSnapshot` has not returned yet. */
+  /** A snapshot of the document that `offer` has received, held until `dueSnapshot` returns it. */
   #offeredSnapshot: Part | undefined;
   /** The value of `#changeCount` when a snapshot was last requested. */
   #changesAtRequest = 0;

@@ -72,12 +72,15 @@ export class DocumentLibrary {
     return this.#unsavedParts.length > 0;
   }
 
-  /** Returns the ids of the documents that have a part which is not posted. */
+  /** Returns the ids of the documents that have changes which the relay lacks. */
   unsent(): readonly string[] {
     return [...this.#unsent];
   }
 
-  /** Adds a part to its document. Returns the part as stored, or `undefined` if it was dropped. */
+  /**
+   * Adds a part (a chunk of Automerge changes) to its document. Returns the part as stored, or
+   * `undefined` if it was dropped.
+   */
   add(document: DocumentPart, from: AddedPart["from"]): Part | undefined {
     if (!this.#update(document.id, (one) => one.add(document.part, from === "repo")))
       return undefined;

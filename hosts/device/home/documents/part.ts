@@ -86,8 +86,8 @@ export function includesAll(set: ReadonlySet<string>, members: readonly string[]
 }
 
 /**
- * Returns the parts that hold these changes and their ancestors, found by following each part's
- * `base`. `parts` must be in dependency order.
+ * Returns the parts (chunks of a document's history) that hold these changes and their ancestors,
+ * found by following each part's `base`. `parts` must be in dependency order.
  */
 export function partsUpTo(parts: readonly Part[], changes: Iterable<string>): readonly Part[] {
   const held = new Set(changes);

@@ -84,8 +84,9 @@ export class Uploader {
    */
   #surveyDelay: { readonly end: number; pieces: number } | undefined;
   /**
-   * The documents' size at the last eviction. Until the relay has all changes, another eviction
-   * gains nothing unless the documents have shrunk since.
+   * The documents' size at the last eviction, an in-place rewrite of the relay's logs to free
+   * quota. Until the relay has all changes, another gains nothing unless the documents have shrunk
+   * since.
    */
   #sizeAtEviction = Infinity;
   #failedEvictions = 0;

@@ -78,8 +78,8 @@ export class Board {
   /** Hashes of the ledger events that are on the board. */
   readonly #posted = new Set<string>();
   /**
-   * Events read from the board that `nextSecret` has yet to pass to the ledger. They are queued
-   * because the disk may be full.
+   * Events read from the relay's key-rotation log that `nextSecret` has yet to pass to the ledger.
+   * They are queued because the disk may be full.
    */
   readonly #unstored: (readonly Uint8Array[])[] = [];
   /** Stops reading the key-rotation announcements. */
@@ -336,7 +336,7 @@ export class Board {
     );
   }
 
-  /** Stores the announcement in `lastNotice`, unless it is there already. */
+  /** Stores a key-rotation announcement in `lastNotice`, unless it is there already. */
   #save(announcement: ChannelNotice): void {
     if (announcement === this.#savedAnnouncement) return;
     const encoded = encode(announcement);

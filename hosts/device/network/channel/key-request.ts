@@ -14,9 +14,13 @@ import type { NoticeReader, Recipient } from "./notice.ts";
 export interface KeyRequest {
   readonly version: 2;
   readonly from: string;
-  /** The number of former members. A request is valid only until the next removal. */
+  /**
+   * The number of the account's former members. A key request is valid only until the next removal.
+   */
   readonly left: number;
-  /** Orders one device's requests. Only the one with the highest serial counts. */
+  /**
+   * Orders one device's requests for the channel key. Only the one with the highest serial counts.
+   */
   readonly serial: number;
   /** A temporary public key, to which the channel key is to be sealed. */
   readonly key: Uint8Array;

@@ -50,7 +50,10 @@ const OTHERS_AFTER = 5;
 const REFILL_AFTER = 3;
 /** The least number of epochs between two periodic saves of the read position. */
 const SAVE_EVERY = 10;
-/** The least number of epochs between two refill requests. */
+/**
+ * The least number of epochs between two refill requests, which ask the other devices to post their
+ * events again.
+ */
 const REQUEST_EVERY = 30;
 
 /**

@@ -42,14 +42,14 @@ export class MailboxOutbox {
     this.#options = options;
   }
 
-  /** Sends the events that are due, one batch after the other. */
+  /** Sends the queued events that are due to the relay's mailbox, one batch after the other. */
   send(): void {
     const now = this.#options.time.epoch();
     if (this.#inFlight.size > 0 || now < (this.#refusedAt ?? -Infinity) + RETRY_AFTER) return;
     this.#sendBatch((_, epoch) => epoch <= now);
   }
 
-  /** Sends these events without waiting for earlier batches. */
+  /** Sends these queued events to the relay's mailbox without waiting for earlier batches. */
   flush(hashes: ReadonlySet<string>): void {
     for (let count = 0; count < MAX_FLUSHED_BATCHES; count += 1)
       if (!this.#sendBatch((hash) => hashes.has(hash))) return;

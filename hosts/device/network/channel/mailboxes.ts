@@ -70,7 +70,10 @@ export class Mailboxes {
     return this.#automerge !== undefined;
   }
 
-  /** Makes all devices fill the Automerge mailbox, for a client that will come later. */
+  /**
+   * Makes all devices post their events to the relay's Automerge mailbox, for an Automerge client
+   * that will connect later.
+   */
   expectAutomerge(): void {
     // Ignore a failure, since the Automerge client's arrival has the same effect.
     this.#options.relay

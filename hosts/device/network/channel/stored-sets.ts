@@ -55,7 +55,10 @@ export class StoredSets {
     return this.#all.some(({ isRefused }) => isRefused);
   }
 
-  /** Starts storing the records in this relay channel, as after a key rotation. */
+  /**
+   * Starts storing the records that a recovery needs in this relay channel, as after a key
+   * rotation.
+   */
   enter(relayChannel: RelayChannel): void {
     this.#records?.close();
     if (this.#records !== undefined) this.#superseded.push(this.#records);
