@@ -180,7 +180,8 @@ export async function drive<Result>(
     running.return();
     throw new ProtocolError({
       code: "Aborted",
-      // A signal that fires with an error says why the task will not resume.
+      // If `dropSignal` fired with a `ProtocolError`, its `reason` says why the task will not
+      // resume. Any other abort reason counts as a pause.
       reason:
         (dropSignal.reason instanceof ProtocolError ? dropSignal.reason.reason : undefined) ??
         "Paused",

@@ -148,7 +148,7 @@ function earliestEnd(
     const absent = authors.filter(
       ({ at, leftAt: abortedAt }) => at > time && abortedAt <= time,
     ).length;
-    const status = waitStatus(quorum, { counted, declined: 0, absent });
+    const status = waitStatus(quorum, { counted, uncounted: 0, absent });
     if (status !== "open") return { at: time, isShort: status === "short" };
   }
   return { at: Infinity, isShort: false };

@@ -13,7 +13,7 @@ export function checkDelays<Code>(
   steps: Steps<Code>,
   delays: Delays<Code>,
 ): readonly Problem<Code>[] {
-  const uncomputable = delays.all.filter(({ span }) => span.written() === undefined);
+  const uncomputable = delays.all.filter(({ span }) => span.toDelay() === undefined);
   return allSteps(steps).flatMap((step) => {
     const found = uncomputable.find(({ path }) => path[0] === step.label);
     if (found === undefined || !("isHeadWithin" in step || "callee" in step)) return [];

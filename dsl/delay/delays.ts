@@ -166,7 +166,7 @@ function topLevelScope<Code>(steps: Steps<Code>): Scope<Code> {
     allSteps(steps).flatMap((step) => Object.values<unknown>({ ...step })),
   );
   const isOwn = (amount: unknown): amount is AmountCode<Code> => own.has(amount);
-  return { calls: [], steps, loops: [], turns: 1, isOwn, ids: new Map() };
+  return { calls: [], steps, loops: [], maxIterations: 1, isOwn, ids: new Map() };
 }
 
 /**
@@ -341,7 +341,14 @@ class DelayWalk<Code> {
       const dates = new Map(
         receivers.map((role) => [role, drift.behind(author, role).dates.map(({ key }) => key)]),
       );
-      frame.lags.push({ step, path, author, behind, dates, isInLoop: frame.scope.turns !== 1 });
+      frame.lags.push({
+        step,
+        path,
+        author,
+        behind,
+        dates,
+        isInLoop: frame.scope.maxIterations !== 1,
+      });
     }
     const within = maxDurationOf(step, step.within, frame);
     const maxWait = (role: string): Time<Code> =>
@@ -462,11 +469,11 @@ class DelayWalk<Code> {
     frame: Frame<Code>,
   ): RoleDrift<Code> | undefined {
     const inner = { ...frame, scope: inLoop(rec, frame.scope) };
-    // `elsewhere` replaces amounts that depend on `turn` by their largest value, because `turn`
+    // `atAnyPosition` replaces amounts that depend on `turn` by their maximum, because `turn`
     // refers to another loop on each side of this boundary.
-    const start = driftInLoop(drift.elsewhere(), {
+    const start = driftInLoop(drift.atAnyPosition(), {
       key: [...frame.path, rec.label].join(" "),
-      atMost: Span.of(inner.scope.turns),
+      atMost: Span.of(inner.scope.maxIterations),
       iterate: (from) => {
         const exits: Frame<Code>["exits"] = new Map();
         this.#sequence(rec.steps, from, { ...inner, exits, found: undefined });
@@ -475,7 +482,7 @@ class DelayWalk<Code> {
     });
     const end = this.#sequence(rec.steps, start, inner);
     frame.exits.delete(rec.label);
-    return end?.elsewhere();
+    return end?.atAnyPosition();
   }
 
   /**
@@ -519,7 +526,7 @@ class DelayWalk<Code> {
     const failed = inner.exits.get(FAILED);
     if (failed !== undefined && !isOptional) recordExit(frame, FAILED, failed);
     const after = isOptional ? (end?.or(failed) ?? failed) : end;
-    if (step.verb !== "call" || step.within === undefined) return after?.elsewhere();
+    if (step.verb !== "call" || step.within === undefined) return after?.atAnyPosition();
     // With `each`, the callee runs once per member of a family. A role that collects the results
     // can wait for the call's whole `within` before it ends the remaining sessions, so every role
     // in the call can be that late.
@@ -530,7 +537,7 @@ class DelayWalk<Code> {
         ? collectors.reduce((most, each) => most.max(drift.behind(each, b).plus(within)), span)
         : span,
     );
-    return collected.or(after?.elsewhere());
+    return collected.or(after?.atAnyPosition());
   }
 }
 
@@ -554,7 +561,7 @@ function withDelay<Code>(span: Time<Code>, delay: Time<Code>): Time<Code> {
 
 /** Adds `drift` to the bound that is kept for the early exit `exit`. */
 function recordExit<Code>({ exits }: Frame<Code>, exit: string, drift: RoleDrift<Code>): void {
-  exits.set(exit, drift.elsewhere().or(exits.get(exit)));
+  exits.set(exit, drift.atAnyPosition().or(exits.get(exit)));
 }
 
 /** Translates a callee's `roles` to the roles that play them in the outermost choreography. */

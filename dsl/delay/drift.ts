@@ -95,8 +95,8 @@ export class Drift<Leaf> {
    * Returns bounds that also hold in another loop iteration, or after the current call. Amounts
    * that depend on the iteration are replaced by their largest value.
    */
-  elsewhere(): Drift<Leaf> {
-    return this.map((_a, _b, span) => span.elsewhere());
+  atAnyPosition(): Drift<Leaf> {
+    return this.map((_a, _b, span) => span.atAnyPosition());
   }
 
   /** Returns the drift after `roles` have slept for `length`. */

@@ -24,7 +24,7 @@ export interface Scope<Code> {
    */
   readonly loops: readonly string[];
   /** The maximum number of iterations of the innermost loop, or 1 outside a loop. */
-  readonly turns: number | Factor<AmountCode<Code>>;
+  readonly maxIterations: number | Factor<AmountCode<Code>>;
   /** Returns whether `amount` belongs to the outermost choreography rather than to a callee. */
   readonly isOwn: (amount: unknown) => amount is AmountCode<Code>;
   /**
@@ -39,10 +39,10 @@ const ASSUMED_EPOCHS = 1000;
 
 /**
  * Returns a symbolic duration that a script cannot evaluate. Spans with the same `key` are equal,
- * and `weight` estimates the length in epochs.
+ * and `estimate` is the assumed length in epochs.
  */
-export function opaqueSpan<Leaf>(key: string, weight: number = ASSUMED_EPOCHS): Span<Leaf> {
-  return Span.of<Leaf>({ key, weight });
+export function opaqueSpan<Leaf>(key: string, estimate: number = ASSUMED_EPOCHS): Span<Leaf> {
+  return Span.of<Leaf>({ key, estimate });
 }
 
 /** Converts a timeout or a count at the position `scope` to a span. */
@@ -74,36 +74,41 @@ export function inLoop<Code>({ label, atMost }: Rec<unknown>, scope: Scope<Code>
   return {
     ...scope,
     loops: [...scope.loops, loopKey(label, scope)],
-    turns: typeof bound === "number" ? bound : (bound.elsewhere ?? bound),
+    maxIterations: typeof bound === "number" ? bound : (bound.upperBound ?? bound),
   };
 }
 
 /**
  * Converts an amount to a number if it is a numeric literal, and otherwise to a symbolic factor.
- * The factor has `written`, its expression in a script, only if the outermost script can evaluate
- * it. A function may read `turn`, so it also gets `elsewhere`: its largest value over all
- * iterations.
+ * The factor has an `expression` only if the outermost script can evaluate it. A function may read
+ * `turn`, so its factor also gets an `upperBound`: its largest value over all iterations.
  */
 function factorOf<Code>(amount: unknown, scope: Scope<Code>): number | Factor<AmountCode<Code>> {
   const seconds = secondsOf(amount);
   if (typeof amount === "string" && seconds !== undefined)
-    return { key: `${seconds}s`, written: amount, seconds, weight: seconds };
+    return { key: `${seconds}s`, expression: amount, seconds, estimate: seconds };
   const literal = numberOf(amount);
   if (literal !== undefined) return literal;
-  const { calls, turns, ids } = scope;
+  const { calls, maxIterations, ids } = scope;
   if (!ids.has(codeKey(amount))) ids.set(codeKey(amount), ids.size);
   const key = [...calls, typeof amount, ids.get(codeKey(amount))].join(" ");
-  const bound = typeof turns === "number" ? turns : turns.key;
-  const elsewhere = { key: `${key} of (${bound})`, weight: ASSUMED_EPOCHS };
+  const bound = typeof maxIterations === "number" ? maxIterations : maxIterations.key;
+  const upperBound = { key: `${key} of (${bound})`, estimate: ASSUMED_EPOCHS };
   // The caller's script cannot evaluate a callee's amounts, because they depend on params that are
   // computed during the session.
-  if (calls.length > 0 || !scope.isOwn(amount)) return { key, weight: ASSUMED_EPOCHS, elsewhere };
+  if (calls.length > 0 || !scope.isOwn(amount))
+    return { key, estimate: ASSUMED_EPOCHS, upperBound };
   // A parameter's name has the same value in every iteration.
-  if (typeof amount === "string") return { key, written: amount, weight: ASSUMED_EPOCHS };
+  if (typeof amount === "string") return { key, expression: amount, estimate: ASSUMED_EPOCHS };
   // The script computes the function's largest value over the iterations of the innermost loop.
-  const written = {
+  const expression = {
     largest: amount,
-    turns: typeof turns === "number" ? turns : (turns.written ?? 1),
+    turns: typeof maxIterations === "number" ? maxIterations : (maxIterations.expression ?? 1),
   };
-  return { key, written: amount, weight: ASSUMED_EPOCHS, elsewhere: { ...elsewhere, written } };
+  return {
+    key,
+    expression: amount,
+    estimate: ASSUMED_EPOCHS,
+    upperBound: { ...upperBound, expression },
+  };
 }

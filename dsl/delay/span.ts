@@ -18,7 +18,7 @@ export interface Factor<Leaf> {
    * The expression with which a generated script computes the factor in a session. Absent if a
    * script cannot evaluate it.
    */
-  readonly written?: Delay<Leaf>;
+  readonly expression?: Delay<Leaf>;
   /**
    * The length of a literal duration such as `"30s"`. Durations stay separate factors, because each
    * is rounded up to whole epochs on its own.
@@ -28,9 +28,9 @@ export interface Factor<Leaf> {
    * For a factor that depends on the current iteration or call, an upper bound to use in its place
    * once the analysis has left that iteration or call.
    */
-  readonly elsewhere?: Factor<Leaf>;
+  readonly upperBound?: Factor<Leaf>;
   /** An estimate of the factor's size, used to choose the tighter of two valid bounds. */
-  readonly weight: number;
+  readonly estimate: number;
 }
 
 /** One term of a polynomial, such as `2 × rounds × within`. */
@@ -141,7 +141,7 @@ export class Span<Leaf> {
     const smallestDifference = (a: Sum<Leaf>): Sum<Leaf> =>
       other.#sums
         .map((b) => difference(a, b))
-        .reduce((best, each) => (positiveWeight(each) < positiveWeight(best) ? each : best));
+        .reduce((best, each) => (positiveEstimate(each) < positiveEstimate(best) ? each : best));
     const afterSharedDates = this.#dates.flatMap(([date, span]) => {
       const theirs = spanAfterDate(other.#dates, date);
       return theirs === undefined ? [] : span.minus(theirs).#sums;
@@ -231,17 +231,17 @@ export class Span<Leaf> {
    * factor that depends on the position is replaced by its upper bound. A negative term with such a
    * factor is dropped, since that replacement would lower the sum.
    */
-  elsewhere(): Span<Leaf> {
+  atAnyPosition(): Span<Leaf> {
     const dependsOnPosition = ({ factors }: Term<Leaf>): boolean =>
-      factors.some(({ elsewhere }) => elsewhere !== undefined);
+      factors.some(({ upperBound }) => upperBound !== undefined);
     const moved = (term: Term<Leaf>): readonly Term<Leaf>[] =>
       term.times < 0 && dependsOnPosition(term)
         ? []
-        : [{ ...term, factors: term.factors.map((each) => each.elsewhere ?? each) }];
+        : [{ ...term, factors: term.factors.map((each) => each.upperBound ?? each) }];
     const sums = this.#sums.map((sum) =>
       [...sum.values()].some(dependsOnPosition) ? sumOf([...sum.values()].flatMap(moved)) : sum,
     );
-    const dates = this.#dates.map(([date, span]) => [date, span.elsewhere()] as const);
+    const dates = this.#dates.map(([date, span]) => [date, span.atAnyPosition()] as const);
     const isSame =
       sums.every((sum, at) => sum === this.#sums[at]) &&
       dates.every(([, span], at) => span === this.#dates[at]?.[1]);
@@ -264,9 +264,9 @@ export class Span<Leaf> {
    * Converts the span to a script's `Delay`, in which a negative value counts as 0. Returns
    * `undefined` if a script cannot evaluate one of its amounts.
    */
-  written(): Delay<Leaf> | undefined {
-    const sums = this.#sums.filter((sum) => !isAtMost(sum, new Map())).map(writtenSum);
-    const parts = [...sums, ...this.#dates.map(writtenDate)];
+  toDelay(): Delay<Leaf> | undefined {
+    const sums = this.#sums.filter((sum) => !isAtMost(sum, new Map())).map(sumToDelay);
+    const parts = [...sums, ...this.#dates.map(dateToDelay)];
     const known = parts.filter((each) => each !== undefined);
     if (known.length < parts.length) return undefined;
     return known.length > 1 ? { max: known } : (known[0] ?? 0);
@@ -285,8 +285,8 @@ function spanAfterDate<Leaf>(
   return dates.find(([each]) => isSameDate(each, date))?.[1];
 }
 
-function writtenDate<Leaf>([{ name, earlier }, span]: AfterDate<Leaf>): Delay<Leaf> | undefined {
-  const plus = span.written();
+function dateToDelay<Leaf>([{ name, earlier }, span]: AfterDate<Leaf>): Delay<Leaf> | undefined {
+  const plus = span.toDelay();
   if (name === undefined || plus === undefined) return undefined;
   return { date: name, ...present({ earlier }), plus };
 }
@@ -350,15 +350,15 @@ function isAtMost<Leaf>(a: Sum<Leaf>, b: Sum<Leaf>): boolean {
   return durations.toSorted(([x], [y]) => y - x).every(([, times]) => (spare += times) >= 0);
 }
 
-/** Returns an estimate of the value of `sum`, from the weights of its factors. */
+/** Returns an estimate of the value of `sum`, from the estimates of its factors. */
 function estimatedValue<Leaf>(sum: Sum<Leaf>): number {
   return [...sum.values()]
-    .map(({ times, factors }) => factors.reduce((all, { weight }) => all * weight, times))
+    .map(({ times, factors }) => factors.reduce((all, { estimate }) => all * estimate, times))
     .reduce((total, each) => total + each, 0);
 }
 
 /** Returns the estimated size of the positive terms of `sum`. */
-function positiveWeight<Leaf>(sum: Sum<Leaf>): number {
+function positiveEstimate<Leaf>(sum: Sum<Leaf>): number {
   return isAtMost(sum, new Map()) ? 0 : estimatedValue(termwiseMax(sum, new Map()));
 }
 
@@ -366,10 +366,10 @@ function positiveWeight<Leaf>(sum: Sum<Leaf>): number {
  * Converts `sum` to a script's `Delay`, or returns `undefined` if a positive term cannot be
  * evaluated. A negative term that cannot is dropped, which only raises the bound.
  */
-function writtenSum<Leaf>(sum: Sum<Leaf>): Delay<Leaf> | undefined {
+function sumToDelay<Leaf>(sum: Sum<Leaf>): Delay<Leaf> | undefined {
   const terms: Delay<Leaf>[] = [];
   for (const { times, factors } of sum.values()) {
-    const named = factors.map(({ written }) => written).filter((each) => each !== undefined);
+    const named = factors.map(({ expression }) => expression).filter((each) => each !== undefined);
     if (named.length < factors.length && times > 0) return undefined;
     if (named.length < factors.length) continue;
     const product = times === 1 && named.length > 0 ? named : [times, ...named];

@@ -23,13 +23,13 @@ export function withDelays<Code>(
     // If the role cannot count the loop's iterations, it needs a delay that does not depend on the
     // current iteration.
     const canCountIterations = innermost === undefined || innermost.atMost !== undefined;
-    return (canCountIterations ? span : span.elsewhere()).written() ?? 0;
+    return (canCountIterations ? span : span.atAnyPosition()).toDelay() ?? 0;
   };
   const delaysAt = (label: string, isCall: boolean) =>
     delays
       .filter(({ path }) => path[0] === label && path.length > 1 === isCall)
       .map((delay) => [delay.path.slice(1).join(" "), delayExpression(delay)] as const)
-      .filter(([, written]) => written !== 0);
+      .filter(([, expression]) => expression !== 0);
   const nestedDelaysField = (label: string) => {
     const found = delaysAt(label, true);
     return found.length > 0 && { delays: Object.fromEntries(found) };

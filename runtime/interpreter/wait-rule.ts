@@ -27,7 +27,7 @@ export interface Tally {
    * Authors whose event arrived but was ignored without blame, for example because `accept`
    * returned `uncounted`.
    */
-  readonly declined: number;
+  readonly uncounted: number;
   /** Authors that were blamed, or that aborted without writing the step. */
   readonly absent: number;
 }
@@ -59,7 +59,7 @@ export function quorumOf(wait: EventsWait, participants: Participants): Quorum {
 
 /**
  * Returns the conditions that end a wait before its deadline and below its quorum. Any one of them
- * is enough. Normally there is one: so many authors are declined or absent that the rest cannot
+ * is enough. Normally there is one: so many authors are uncounted or absent that the rest cannot
  * make a quorum.
  */
 export function shortfallsOf({
@@ -68,12 +68,12 @@ export function shortfallsOf({
   isOptional,
 }: Quorum): readonly Shortfall[] {
   if (!isOptional || need !== length || length === 1)
-    return [{ states: ["declined", "absent"], least: length - need + 1 }];
+    return [{ states: ["uncounted", "absent"], least: length - need + 1 }];
   // An optional wait for all members ends when each is either counted or absent, or as soon as one
-  // member's event is declined.
+  // member's event is uncounted.
   return [
     { states: ["counted", "absent"], least: length },
-    { states: ["declined"], least: 1 },
+    { states: ["uncounted"], least: 1 },
   ];
 }
 

@@ -83,7 +83,7 @@ export class Closing {
   }
 
   /** Whether the session is compacted on this replica. A snapshot alone does not make this true. */
-  isClosed(session: string): boolean {
+  isCompacted(session: string): boolean {
     return this.#compacted.has(session);
   }
 
@@ -107,7 +107,7 @@ export class Closing {
   }
 
   /** Returns the leaves of a session whose events were dropped. */
-  closed(session: string): ClosedSession | undefined {
+  compactedLeaves(session: string): ClosedSession | undefined {
     return closedSession(session, this.#compacted.get(session));
   }
 
@@ -117,7 +117,7 @@ export class Closing {
   }
 
   /** Records that a session is compacted, and keeps its leaves. */
-  close({ session, leaves }: ClosedSession): void {
+  markCompacted({ session, leaves }: ClosedSession): void {
     this.forget(session);
     this.#compacted.set(session, new Set(leaves));
     for (const { hash, previous } of leaves.map(eventOfLeaf)) {
@@ -148,7 +148,7 @@ export class Closing {
     const root = this.#state.closedRoot(session);
     const areWellFormed = leaves.every((leaf) => LEAF.test(leaf));
     if (root === undefined || !areWellFormed || !equalBytes(rootOf(leaves), root)) return false;
-    if (!this.isClosed(session)) this.#rememberLeaves(session, leaves);
+    if (!this.isCompacted(session)) this.#rememberLeaves(session, leaves);
     this.invalidate(session);
     return true;
   }
@@ -160,7 +160,7 @@ export class Closing {
    */
   due(id: string, session: SessionIndex): SnapshotComparison | undefined {
     const root = this.#state.closedRoot(id);
-    if (root === undefined || this.isClosed(id)) return undefined;
+    if (root === undefined || this.isCompacted(id)) return undefined;
     return getOrMake(this.#analyses, id, () => this.#analyse(id, session, root));
   }
 

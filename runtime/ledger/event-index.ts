@@ -378,7 +378,7 @@ export class EventIndex {
 
   /** Returns the leaves of a session whose events were dropped. */
   closed(session: string): ClosedSession | undefined {
-    return this.#closing.closed(session);
+    return this.#closing.compactedLeaves(session);
   }
 
   /**
@@ -398,7 +398,7 @@ export class EventIndex {
    * Returns whether it did.
    */
   #compactOne(session: string): boolean {
-    const known = this.#closing.isClosed(session) ? undefined : this.leavesWhenClosed(session);
+    const known = this.#closing.isCompacted(session) ? undefined : this.leavesWhenClosed(session);
     if (known === undefined) return false;
     this.#refuseLate(known);
     if (known.leaves.some((leaf) => !this.#inMemory.has(eventOfLeaf(leaf).hash))) return false;
@@ -458,7 +458,7 @@ export class EventIndex {
    * {@link compact}.
    */
   close({ session: id, leaves }: ClosedSession): void {
-    this.#closing.close({ session: id, leaves });
+    this.#closing.markCompacted({ session: id, leaves });
     this.#refuseLate({ session: id, leaves });
     this.#dropCompactedEvents(id);
   }
@@ -601,7 +601,7 @@ export class EventIndex {
     else this.#changeAccount(event, fact, true);
     // The event was pending when its session was compacted, so compact again to decide whether it
     // stays.
-    if (this.#closing.isClosed(event.session)) this.#dropCompactedEvents(event.session);
+    if (this.#closing.isCompacted(event.session)) this.#dropCompactedEvents(event.session);
   }
 
   /**

@@ -214,7 +214,10 @@ export class SessionMonitor {
     return isJudged;
   }
 
-  /** Returns the parents that must be judged first, or `undefined` if one is missing. */
+  /**
+   * Returns the event's parents that must be judged before it, or `undefined` if a parent is
+   * missing or belongs to another session.
+   */
   #unjudgedParents({ parents }: SignedEvent): readonly SignedEvent[] | undefined {
     const missing: SignedEvent[] = [];
     for (const hash of parents) {

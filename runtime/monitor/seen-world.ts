@@ -81,13 +81,13 @@ export function seenWorldOf({ session, seen, author, types, get }: AuthorContext
         const voted = countSeen({ ...all, label: voteStep(all.label, 0) });
         return voted < majorityOf(authorsOf(all, participants)) ? "missing" : "met";
       }
-      if (waitStatus(quorum, { counted, declined: 0, absent: 0 }) === "met") return "met";
+      if (waitStatus(quorum, { counted, uncounted: 0, absent: 0 }) === "met") return "met";
       if (!quorum.isOptional) return "missing";
       // This session is one segment of an unbounded loop. Devices may have left in an earlier
       // segment, which it does not show.
       if (segment !== undefined) return "short";
-      const declined = quorum.authors.length - countPossibleWriters(wait.wanted);
-      return waitStatus(quorum, { counted: 0, declined, absent: 0 }) === "open" ? "late" : "short";
+      const uncounted = quorum.authors.length - countPossibleWriters(wait.wanted);
+      return waitStatus(quorum, { counted: 0, uncounted, absent: 0 }) === "open" ? "late" : "short";
     },
     // An arbiter that has forked may have recorded any block as the winner.
     winners: ({ node, wanted }) =>

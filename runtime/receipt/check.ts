@@ -25,8 +25,8 @@ const shape = v.object({
  * Verifies a receipt: rebuilds it from the signed events in its proof, and compares the result with
  * the given text.
  * @param text the receipt as JSON
- * @returns the receipt. If it is completed, `doubts` also names a family whose members all signed
- * nothing or aborted, and the completed calls that it lacks
+ * @returns the receipt. If the session completed, `doubts` also names each family whose members all
+ * signed nothing or aborted, and each completed call that the receipt leaves out
  * @throws ProtocolError `NotAdmitted` for the first check that fails; `Outdated` for a newer format
  * @tier advanced
  */
@@ -62,8 +62,8 @@ function verifyReceipt(text: string): { readonly receipt: Receipt; readonly proo
   const place = difference(rebuilt, given);
   const receipt = withCheckedDoubts(rebuilt, proof.events);
   if (place === undefined) return { receipt, proof };
-  // Also accept a receipt that already has the warnings that a check adds, and one worded by a
-  // device on ledger format 1.
+  // Also accept a receipt that already has the warnings that a check adds. A receipt's `version`
+  // is not the ledger's format: version 1 has a second wording, from devices on ledger format 1.
   const forms = [receipt, withAbsences(receipt, "devices")];
   if (isVersion1) forms.push(inFormat1Wording(rebuilt, proof.events));
   if (forms.some((form) => difference(form, given) === undefined)) return { receipt, proof };

@@ -19,9 +19,9 @@ export interface StepSlots {
 /**
  * Returns the conditions under which a wait ends below its quorum. Any one of them is enough.
  *
- * Each shortfall of the interpreter needs `least` authors in certain states: counted, declined or
+ * Each shortfall of the interpreter needs `least` authors in certain states: counted, uncounted or
  * absent. In the model, an author is absent if it aborted without writing. A written event may be
- * declined only if the step has an `accept`.
+ * uncounted only if the step has an `accept`.
  * @param counted the authors whose events count, if the model tracks them. They are left out of the
  * conditions
  */

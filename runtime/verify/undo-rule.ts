@@ -21,7 +21,7 @@ import {
   serverAbort,
 } from "../session/undo/commit-rule.ts";
 import type { CommitPoint } from "../session/undo/commit-rule.ts";
-import { failsWithoutServer, outlookOf, serverDecision } from "../session/undo/decision.ts";
+import { failsWithoutServer, sessionDecision, serverDecision } from "../session/undo/decision.ts";
 import type { Decision } from "../session/undo/decision.ts";
 import { holdOf } from "../session/undo/hold.ts";
 import type { Player, ModelSetting } from "./model-setting.ts";
@@ -100,7 +100,7 @@ export class UndoRule {
     this.#ledger = ledger;
     this.isPersonal = false;
     const role = this.#role;
-    if (serverRoles(role.env).length === 0) return outlookOf(role).decision;
+    if (serverRoles(role.env).length === 0) return sessionDecision(role).decision;
     // A client may have to decide without the server's outcome, because it can lose its connection
     // at any point.
     return serverDecision(role) ?? (failsWithoutServer(role) ? "undo" : undefined);

@@ -18,7 +18,7 @@ import type { Outage } from "./outages.ts";
  * messages that its answer leads to. A wait depends on a prompt if the two share a session and a
  * label.
  */
-export interface Awaited {
+export interface AwaitedMessages {
   readonly session: string;
   readonly labels: readonly string[];
   /** The epoch at which the wait began or the prompt opened, even if that was before a restart. */
@@ -71,12 +71,12 @@ export class Lateness {
   readonly #parties: ReadonlySet<string>;
   readonly #ongoing = new Set<{ readonly from: number }>();
   /** The known prompts, each with the epoch at which it expired, or `Infinity` while it is open. */
-  readonly #prompts = new Map<Awaited, number>();
+  readonly #prompts = new Map<AwaitedMessages, number>();
   /**
    * The running waits. Each key returns the wait's current deadline. The value is the awaited
    * messages, or `undefined` if outages do not extend that wait.
    */
-  readonly #timers = new Map<() => number, Awaited | undefined>();
+  readonly #timers = new Map<() => number, AwaitedMessages | undefined>();
   #past: readonly Outage[];
   #probe: { readonly at: number; readonly cancel: () => void } | undefined;
 
@@ -113,7 +113,7 @@ export class Lateness {
    * Returns the outages that extend a wait. A wait for the answer to a prompt is extended only by
    * the outages before that prompt opened.
    */
-  outagesFor({ session, labels, since }: Awaited): readonly Outage[] {
+  outagesFor({ session, labels, since }: AwaitedMessages): readonly Outage[] {
     const { outages } = this;
     if (outages.length === 0) return outages;
     const openings = [...this.#prompts]
@@ -130,7 +130,7 @@ export class Lateness {
   /**
    * Checks whether a prompt for one of the awaited messages is open, or expired during the wait.
    */
-  hasPromptFor({ session, labels, since }: Awaited): boolean {
+  hasPromptFor({ session, labels, since }: AwaitedMessages): boolean {
     return [...this.#prompts].some(
       ([prompt, end]) =>
         prompt.session === session &&
@@ -144,7 +144,7 @@ export class Lateness {
    * overlaps an outage, it limits the extension of the waits that depend on it. Watchers are then
    * notified, and the limit remains after the prompt has expired. A withdrawn prompt is forgotten.
    */
-  addPrompt(prompt: Awaited): (end: "expired" | "withdrawn") => void {
+  addPrompt(prompt: AwaitedMessages): (end: "expired" | "withdrawn") => void {
     const limitsExtension = (): boolean =>
       prompt.isDated === true || this.outages.some(([, to]) => to > prompt.since);
     this.#prompts.set(prompt, Infinity);
@@ -163,7 +163,7 @@ export class Lateness {
    * @param awaited `undefined` if outages do not extend this wait, which then only helps to detect
    * them
    */
-  addTimer(end: () => number, awaited: Awaited | undefined): () => void {
+  addTimer(end: () => number, awaited: AwaitedMessages | undefined): () => void {
     this.#timers.set(end, awaited);
     return () => void this.#timers.delete(end);
   }
@@ -179,7 +179,7 @@ export class Lateness {
   }
 
   /** Returns the server's running waits for this message. */
-  waitsFor(session: string, label: string): readonly Awaited[] {
+  waitsFor(session: string, label: string): readonly AwaitedMessages[] {
     return [...this.#timers.values()].flatMap((awaited) =>
       awaited?.session === session && awaited.labels.includes(label) ? awaited : [],
     );

@@ -8,7 +8,7 @@ import type { Task, WakeCondition } from "../task.ts";
 import { nowOf } from "../time/time-source.ts";
 import type { DueOrder, TimeSource } from "../time/time-source.ts";
 import type { Backlog } from "./backlog.ts";
-import type { Awaited, Lateness } from "./lateness.ts";
+import type { AwaitedMessages, Lateness } from "./lateness.ts";
 import { afterStalls, stalledTime } from "./stall-periods.ts";
 
 /** The sources of change that wake every wait of a role. */
@@ -53,7 +53,7 @@ export interface Watch<Answer, Late> extends WaitScope {
    * Identifies the awaited messages. If set, the deadline is extended by stalls, in which a failed
    * step waits for an operator's retry, and usually by a server's outages.
    */
-  readonly awaited?: Awaited | undefined;
+  readonly awaited?: AwaitedMessages | undefined;
   /** Returns the wait's result if it times out. */
   readonly atDeadline: () => Late;
   /**

@@ -206,9 +206,9 @@ export class Packages {
 
   /**
    * Returns true if the guardians have been dealt a newer package than the one with this hash. The
-   * key itself may be the same, unlike in `AccountKeys.isReplaced`.
+   * key itself may be the same.
    */
-  isReplaced(hash: Uint8Array): boolean {
+  hasNewerPackage(hash: Uint8Array): boolean {
     const old = this.#allOfGuardians().find((one) => equalBytes(one.hash, hash));
     const current = old && this.ofGuardians(old.keyset);
     return current !== undefined && !equalBytes(current.hash, hash);

@@ -58,8 +58,8 @@ export interface EventRequest {
   /** The number of the receiver's events that the sender has, up to the first gap. */
   readonly has: number;
   /**
-   * The number of its own events that the sender has sent. A receiver that has fewer replies with a
-   * request that omits this field.
+   * The number of events that this request's sender has authored and sent in the session. A
+   * receiver that has fewer of them replies with a request of its own, which omits this field.
    */
   readonly sent?: number | undefined;
   /**

@@ -56,7 +56,11 @@ export async function authenticate(
   if (room !== undefined && (room === "" || room.length > MAX_ROOM_NAME))
     return refusals.INVALID_GREETING;
   if (clientRoles.length === 0) return refusals.NO_CLIENTS;
-  const login = await logins.first(request, hello, { protocol: protocol ?? served, room, roles });
+  const login = await logins.authenticateNew(request, hello, {
+    protocol: protocol ?? served,
+    room,
+    roles,
+  });
   if ("code" in login) return login;
   if (protocol === undefined) return refusals.otherVersion(served.name);
   const refusal =

@@ -84,7 +84,7 @@ export class Logins {
    * apart: in a room, or under `limits.sessionsPerUser`. With `reauthenticate`, it refuses a user
    * that has no owner. The user `true`, which admits everyone, is exempt from both.
    */
-  async first(
+  async authenticateNew(
     request: IncomingMessage,
     hello: Frame<"hello">,
     place: Place,
@@ -112,7 +112,7 @@ export class Logins {
    * credential than its seat has recorded. If either credential is missing, the server believes the
    * client about whether its login has changed.
    */
-  isNeeded(frame: Greeting, { credential }: SeatClaim): boolean {
+  mustReauthenticate(frame: Greeting, { credential }: SeatClaim): boolean {
     if (this.#context.settings.reauthenticate === true) return true;
     // A client of version 0.2 sends no `login` field, and resumes by its token alone.
     if (frame.type === "resume" && frame.login === undefined) return false;
@@ -125,7 +125,7 @@ export class Logins {
    * Authenticates a returning client, and returns a refusal unless the seat is this user's. No such
    * refusal ends the session.
    */
-  async again(
+  async reauthenticate(
     request: IncomingMessage,
     frame: Greeting,
     claim: SeatClaim,

@@ -104,7 +104,7 @@ export class Reception {
     const fault = await this.#originRefusal(request, frame.type === "resume");
     if (fault !== undefined) return fault;
     const check = (claim: SeatClaim): Promise<Refusal | undefined> =>
-      this.#awaitApplication(socket, this.#logins.again(request, frame, claim));
+      this.#awaitApplication(socket, this.#logins.reauthenticate(request, frame, claim));
     let reattached = await this.#reattach(socket, token, frame, false);
     if (typeof reattached === "object" && "tag" in reattached)
       reattached = (await check(reattached)) ?? (await this.#reattach(socket, token, frame, true));
@@ -114,7 +114,7 @@ export class Reception {
       const claim = this.#claimToGoneSession(token, frame);
       return (
         (claim && (await check(claim))) ??
-        this.#sessions.store.endingOf(token) ??
+        this.#sessions.store.refusalFor(token) ??
         refusals.UNKNOWN_SESSION
       );
     }
@@ -167,7 +167,7 @@ export class Reception {
     if (frame.login?.user === undefined) return undefined;
     const { user: tag, room, roles } = frame.login;
     const claim = { protocol: this.#context.served, room, roles, token, tag };
-    return this.#logins.isNeeded(frame, claim) ? claim : undefined;
+    return this.#logins.mustReauthenticate(frame, claim) ? claim : undefined;
   }
 
   /**
@@ -191,7 +191,7 @@ export class Reception {
       if (seat === undefined) return "ended";
       const tag = ownerTag(token, seat.owner);
       const claim = { ...seat, protocol: protocol ?? served, room: room?.name, tag };
-      if (!isAuthenticated && this.#logins.isNeeded(frame, claim)) return claim;
+      if (!isAuthenticated && this.#logins.mustReauthenticate(frame, claim)) return claim;
       // Take the seat back if another client of the same user has borrowed it. `undefined` means
       // that the write was not stored, and makes `use` try again.
       const isSeated = seats.includes(seat) || (await session.reclaim(token));

@@ -52,7 +52,7 @@ import {
   openPrompts,
   storedIdOf,
   takesAnswers,
-  targetOf,
+  routeReply,
 } from "../state/inbox.ts";
 import type { Objection, Reply } from "../state/inbox.ts";
 import { ownershipOf } from "../state/owner.ts";
@@ -190,7 +190,7 @@ async function tryAnswer(
   const protocol = versionFor(session, request);
   const reply = { ...request, ticket, slots: slotsFor(session, protocol, request) };
   const at = time.epoch();
-  const firstTarget = targetOf(session.manifest, reply, at);
+  const firstTarget = routeReply(session.manifest, reply, at);
   // Let the roles catch up first, since the prompt may be about to open after the previous answer,
   // or to close with an expired timer.
   if (session.isOverdue || firstTarget === "closed" || firstTarget === "late")
@@ -200,7 +200,7 @@ async function tryAnswer(
   if (typeof firstTarget === "object" && "call" in firstTarget && lacksRoutes(firstTarget))
     await session.wake();
   if (!session.isResident) return undefined;
-  const found = targetOf(session.manifest, reply, at);
+  const found = routeReply(session.manifest, reply, at);
   if (found === "repeat") return { stored: Promise.resolve(isStored()) };
   const [slot] = reply.slots;
   const isLateEffect =

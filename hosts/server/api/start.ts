@@ -86,7 +86,8 @@ async function tryCreate(
   const earlier = originalStart((await sessions.store.manifest(id))?.manifest);
   if (earlier !== undefined) return requireSame(context, earlier, request).then(() => true);
   if (
-    (await sessions.lookUpMade(request.id, (rowId) => sessions.store.manifest(rowId))) !== undefined
+    (await sessions.lookUpGenerated(request.id, (rowId) => sessions.store.manifest(rowId))) !==
+    undefined
   )
     throw invalidArgument("the server has given this id to another session", "Pass another id");
   const start = { ...request, params: await encodeStartParams(context, request.params) };

@@ -171,14 +171,14 @@ export class ServedSessions {
     id: string,
     attempt: (rowId: string) => Promise<Found | undefined>,
   ): Promise<Found | undefined> {
-    return (await attempt(startedId(id))) ?? this.lookUpMade(id, attempt);
+    return (await attempt(startedId(id))) ?? this.lookUpGenerated(id, attempt);
   }
 
   /**
    * Calls `attempt` with the row id for an id that the server generated, which is a row id or a
    * ledger session id.
    */
-  async lookUpMade<Found>(
+  async lookUpGenerated<Found>(
     id: string,
     attempt: (rowId: string) => Promise<Found | undefined>,
   ): Promise<Found | undefined> {
@@ -335,14 +335,14 @@ export class ServedSessions {
    * Builds one loaded copy's context, with a fresh lease holder token. Its `protocol` is absent if
    * this process does not serve the session's version.
    */
-  #contextOf({ id, key, store, users }: SessionRecord, { digest }: Manifest): SessionContext {
+  #contextOf({ id, key, traits, users }: SessionRecord, { digest }: Manifest): SessionContext {
     const { served, hasEffects } = this.#context;
     const protocol = versionsOf(served).find((version) => version.digest === digest);
     return {
       ...this.#context,
       id,
       key,
-      store,
+      store: traits,
       users,
       protocol,
       serverKey: key.signing.publicKey,

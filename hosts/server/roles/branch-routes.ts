@@ -11,7 +11,7 @@ import type { InterpreterState } from "../../../runtime/interpreter/instruction.
 import { branchClosesAt, openBranches } from "../../../runtime/interpreter/open-branches.ts";
 import type { Place } from "../../../runtime/interpreter/reach.ts";
 import { isAsk } from "../../../runtime/session/actions/asking.ts";
-import type { Question } from "../../../runtime/session/actions/asking.ts";
+import type { PromptRequest } from "../../../runtime/session/actions/asking.ts";
 import { isEmptyEvent } from "../../../runtime/session/actions/empty-message.ts";
 import type { Route } from "../state/manifest.ts";
 
@@ -19,7 +19,7 @@ import type { Route } from "../state/manifest.ts";
  * Returns the routes from a choice to the first messages of the branches that can still be taken,
  * or `undefined` if the prompt is not for a choice.
  */
-export function routesOf({ step, state }: Question): readonly Route[] | undefined {
+export function routesOf({ step, state }: PromptRequest): readonly Route[] | undefined {
   return step.purpose === "branch" ? routesFrom(state, state) : undefined;
 }
 

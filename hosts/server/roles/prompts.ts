@@ -18,7 +18,11 @@ import type { Script } from "../../../dsl/projection/script.ts";
 import { getOrMake } from "../../../runtime/get-or-make.ts";
 import { nodesAt } from "../../../runtime/interpreter/reach.ts";
 import { hasRace } from "../../../runtime/monitor/local-types.ts";
-import { deadlineOf, promptClosesAt, questionOf } from "../../../runtime/session/actions/ask.ts";
+import {
+  deadlineOf,
+  promptClosesAt,
+  promptRequestOf,
+} from "../../../runtime/session/actions/ask.ts";
 import { AcceptedAnswer } from "../../../runtime/session/actions/check-answer.ts";
 import { rivalDateOf } from "../../../runtime/session/actions/rival-dates.ts";
 import { fieldOf } from "../../../runtime/session/host/passed-actions.ts";
@@ -33,10 +37,10 @@ import type { Inbox, Route, StoredAnswer, StoredPrompt } from "../state/manifest
 import {
   holderChange,
   isEarly,
-  isFollowing,
+  awaitsBranchPrompt,
   openPrompts,
   pendingAnswers,
-  refusing,
+  withRefusedTickets,
   takesAnswers,
   withAmendments,
   withClosedCalls,
@@ -144,7 +148,7 @@ export class SessionPrompts {
     const answers =
       this.#unstoredPrompts().length > 0
         ? (draft.inbox?.answers ?? [])
-        : pendingAnswers(draft).filter((answer) => !isFollowing(answer));
+        : pendingAnswers(draft).filter((answer) => !awaitsBranchPrompt(answer));
     return answers.some(({ at }) => at <= deadline) || this.#isDeadlineHeld(deadline);
   }
 
@@ -166,7 +170,7 @@ export class SessionPrompts {
     this.#markUnused(former);
     // After a reassignment, refuse the former user's early answers. A new user who repeats one of
     // their keys must not be told that it was stored.
-    if (former.length > 0) this.#changeInbox((inbox) => refusing(inbox, former));
+    if (former.length > 0) this.#changeInbox((inbox) => withRefusedTickets(inbox, former));
     for (const [call, prompt] of this.#unstoredPrompts()) this.#storePrompt(call, prompt);
     const amendments = this.#promptCorrections();
     if (amendments.size > 0) this.#changeInbox((inbox) => withAmendments(inbox, amendments));
@@ -260,8 +264,8 @@ export class SessionPrompts {
   }
 
   #routesOf(prompt: Prompt): readonly Route[] | undefined {
-    const question = questionOf(prompt);
-    return getOrMake(this.#routes, prompt, () => question && routesOf(question));
+    const request = promptRequestOf(prompt);
+    return getOrMake(this.#routes, prompt, () => request && routesOf(request));
   }
 
   /**
@@ -275,7 +279,8 @@ export class SessionPrompts {
     const pending = pendingAnswers(draft);
     return pending
       .filter(
-        (answer) => isFollowing(answer) && !pending.some(({ ticket }) => ticket === answer.follows),
+        (answer) =>
+          awaitsBranchPrompt(answer) && !pending.some(({ ticket }) => ticket === answer.follows),
       )
       .filter(
         (answer) =>
@@ -309,7 +314,7 @@ export class SessionPrompts {
   /** Returns the running roles' open prompts, by call. */
   #livePrompts(): ReadonlyMap<string, Prompt> {
     const callOf = (prompt: Prompt): string =>
-      questionOf(prompt)?.idempotencyKey ?? String(fieldOf(prompt.context, "idempotencyKey"));
+      promptRequestOf(prompt)?.idempotencyKey ?? String(fieldOf(prompt.context, "idempotencyKey"));
     return new Map(this.#getOpenPrompts().map((prompt) => [callOf(prompt), prompt]));
   }
 
@@ -334,11 +339,11 @@ export class SessionPrompts {
   #storePrompt(call: string, prompt: Prompt): void {
     const { protocol, settings, nextOrder } = this.#scope.context;
     const { role, step } = prompt;
-    const question = questionOf(prompt);
-    const deadline = question === undefined ? prompt.deadline : deadlineOf(question);
+    const request = promptRequestOf(prompt);
+    const deadline = request === undefined ? prompt.deadline : deadlineOf(request);
     const script = protocol?.scripts[role];
     const forms = (script && askedSteps(script).get(step)) ?? [];
-    const event = question?.step.writes?.event;
+    const event = request?.step.writes?.event;
     const stored = {
       id: placeAt(nextOrder(), call),
       call,
@@ -346,7 +351,7 @@ export class SessionPrompts {
       role,
       step,
       turn: turnOf(prompt),
-      once: question?.step.once === true,
+      once: request?.step.once === true,
       form: forms.findIndex(({ writes }) => writes?.event === event),
       routes: this.#routesOf(prompt),
       deadline: deadline === undefined ? undefined : deadline / 1000,
@@ -441,7 +446,7 @@ function mayHaveDate(script: Script, path: readonly string[]): boolean {
  * since the prompt opened.
  */
 function deadlineAfterStall({ id, deadline }: StoredPrompt, prompt: Prompt): number | undefined {
-  const last = questionOf(prompt)?.env.timeline.stalls.periods.at(-1);
+  const last = promptRequestOf(prompt)?.env.timeline.stalls.periods.at(-1);
   // `last[2]` is the end of the latest pause, and the prompt's id encodes when it was stored.
   if (deadline === undefined || last === undefined || last[2] < secondOf(id)) return deadline;
   return Math.max(deadline, (prompt.deadline ?? 0) / 1000);
@@ -452,10 +457,10 @@ function deadlineAfterStall({ id, deadline }: StoredPrompt, prompt: Prompt): num
  * it (`rivalDate`).
  */
 function datesOf(prompt: Prompt): Pick<StoredPrompt, "until" | "rivalDate"> {
-  const question = questionOf(prompt);
+  const request = promptRequestOf(prompt);
   return {
-    until: question && promptClosesAt(question),
-    rivalDate: question && rivalDateOf(question),
+    until: request && promptClosesAt(request),
+    rivalDate: request && rivalDateOf(request),
   };
 }
 

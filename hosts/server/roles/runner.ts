@@ -356,7 +356,7 @@ export class RoleRunner {
           : pauses.flatMap(({ attempts = [] }) => attempts),
       outages: this.#backlog.lateness.outages,
       hasAsyncOption: this.#application.hasAsyncOption,
-      hang: this.#shared.timeline.stall,
+      hang: this.#shared.timeline.hang,
       stalls: this.#stallReport(activity),
       stallPeriods: this.#shared.timeline.stalls.periods,
       hasLeadCompleted: replica.draft.result !== undefined && this.#recordedEnd() === "completed",

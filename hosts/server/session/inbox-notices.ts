@@ -12,7 +12,13 @@ import { loggable } from "../../../runtime/value/loggable.ts";
 import { Callbacks } from "../../../runtime/wait/callbacks.ts";
 import { secondAfter } from "../../wire/seconds.ts";
 import type { Inbox, Notice, Slot, StoredAnswer, StoredPrompt } from "../state/manifest.ts";
-import { abandoned, holderChange, openPrompts, promptIdOf, withoutAnswer } from "../state/inbox.ts";
+import {
+  withUndoAbandoned,
+  holderChange,
+  openPrompts,
+  promptIdOf,
+  withoutAnswer,
+} from "../state/inbox.ts";
 import type { SessionCopy } from "../roles/run-scope.ts";
 import { toServedPrompt } from "../views.ts";
 import { UnusedAnswers } from "./unused-answers.ts";
@@ -178,7 +184,7 @@ function withNotice(
   }
   if (notice === undefined) return withoutAnswer(inbox, item.ticket);
   const failed = (answer: StoredAnswer): StoredAnswer =>
-    isLastAttempt ? abandoned({ ...answer, notice }) : { ...answer, notice };
+    isLastAttempt ? withUndoAbandoned({ ...answer, notice }) : { ...answer, notice };
   const answers = inbox.answers.map((each) => (each.ticket === item.ticket ? failed(each) : each));
   return { ...inbox, answers };
 }

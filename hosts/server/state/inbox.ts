@@ -143,7 +143,7 @@ export function isEarly({ call, follows, notice }: StoredAnswer): boolean {
  * Returns true if the answer is for a branch's first message, came together with the answer to the
  * choice before it, and still waits for its own prompt to open.
  */
-export function isFollowing(answer: StoredAnswer): boolean {
+export function awaitsBranchPrompt(answer: StoredAnswer): boolean {
   return isPending(answer) && answer.call === undefined;
 }
 
@@ -209,7 +209,7 @@ export function owesUndo({ inbox = EMPTY_INBOX }: Manifest): boolean {
  * Stops retrying the `undo` of a late answer if it has failed, so that the answer is reported as an
  * orphan at once. Any other answer is returned unchanged.
  */
-export function abandoned(answer: StoredAnswer): StoredAnswer {
+export function withUndoAbandoned(answer: StoredAnswer): StoredAnswer {
   const { notice } = answer;
   if (fateOfUnused(answer) !== "undo" || notice === undefined || notice.failures === 0)
     return answer;
@@ -224,7 +224,7 @@ export function abandoned(answer: StoredAnswer): StoredAnswer {
  * Only a reply with a key can be early or late. One without must name its prompt or iteration if
  * the step has been asked before, so that a stale form cannot answer a later prompt.
  */
-export function targetOf(
+export function routeReply(
   manifest: Manifest,
   { slots, owner, ticket, key, promptId, turn }: Reply,
   now: number,
@@ -260,13 +260,13 @@ export function targetOf(
   const isIterationPast = asked.some((last) => (last.turn ?? 0) >= (turn ?? Infinity));
   if (first === undefined && isIterationPast) return lateOr("closed");
   // With no prompt open, a reply with a key waits at its slot as an early answer.
-  if (key !== undefined) return first ?? (hasRoom(inbox) ? (slots[0] ?? "closed") : "full");
+  if (key !== undefined) return first ?? (hasCapacity(inbox) ? (slots[0] ?? "closed") : "full");
   if (first === undefined) return "closed";
   return isRepeated && turn === undefined ? "unnamed" : first;
 }
 
 /** Returns true if the inbox is below its limits on the number and size of answers. */
-export function hasRoom({ answers }: Inbox): boolean {
+export function hasCapacity({ answers }: Inbox): boolean {
   const length = answers.reduce((sum, { value }) => sum + value.length, 0);
   return answers.length < MAX_EARLY_ANSWERS && length < MAX_EARLY_LENGTH;
 }
@@ -294,11 +294,11 @@ export function withRefused(
     promptId !== undefined && answer.turn === undefined
       ? mayHaveAnswer(inbox, answer, promptId)
       : hasAnswer(inbox, answer);
-  return refusing(withAnswer(inbox, asUnused(answer, isSecondAnswer)), [answer.ticket]);
+  return withRefusedTickets(withAnswer(inbox, asUnused(answer, isSecondAnswer)), [answer.ticket]);
 }
 
 /** Records tickets as refused, so that a repeat of those answers is also refused as too late. */
-export function refusing(inbox: Inbox, added: readonly string[]): Inbox {
+export function withRefusedTickets(inbox: Inbox, added: readonly string[]): Inbox {
   const tickets = new Set(inbox.tickets);
   const refused = [...(inbox.refused ?? []), ...added].filter((each) => tickets.has(each));
   return { ...inbox, refused };
@@ -337,7 +337,7 @@ export function withPrompt(
   ];
   const waiting = inbox.answers.filter(isAt(prompt));
   const early =
-    waiting.find(isFollowing) ??
+    waiting.find(awaitsBranchPrompt) ??
     waiting.find(
       (answer) =>
         isEarly(answer) &&

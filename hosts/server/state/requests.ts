@@ -9,10 +9,10 @@ import { hasLeft, HOLDER_SECONDS, isOpen, isOverdue, withEnding, withSeat } from
 import type { Departure, Ending, Manifest, Slot, StoredPrompt } from "./manifest.ts";
 import {
   EMPTY_INBOX,
-  abandoned,
-  hasRoom,
+  withUndoAbandoned,
+  hasCapacity,
   takesAnswers,
-  targetOf,
+  routeReply,
   withAnswer,
   withRefused,
   withReportsDue,
@@ -43,7 +43,7 @@ export function withSessionEnded(manifest: Manifest, ending: Ending, now: number
  */
 export function applyAnswer(manifest: Manifest, reply: CheckedReply): Manifest | Objection {
   const { ticket, key, promptId, turn, value, reading, at } = reply;
-  const target = targetOf(manifest, reply, at);
+  const target = routeReply(manifest, reply, at);
   if (typeof target === "string") return target === "repeat" ? manifest : target;
   if ("call" in target && target.step !== reply.step)
     return applyBranchAnswer(manifest, target, reply);
@@ -84,8 +84,8 @@ export function applyLateAnswer(
 ): Manifest | Objection {
   const { ticket, key, promptId, turn, value, at } = reply;
   const { inbox = EMPTY_INBOX } = manifest;
-  if (targetOf(manifest, reply, at) !== "late") return applyAnswer(manifest, reply);
-  if (!hasRoom(inbox)) return "full";
+  if (routeReply(manifest, reply, at) !== "late") return applyAnswer(manifest, reply);
+  if (!hasCapacity(inbox)) return "full";
   const answer = { ...slot, turn, ticket, key, value, at };
   const next = {
     ...withoutSpentLease(manifest, terms),
@@ -115,7 +115,7 @@ export function applyCancel(
 /** Stops retrying the failed `undo` of late answers, which are then reported as orphans. */
 function withUndosAbandoned(manifest: Manifest): Manifest {
   const { inbox = EMPTY_INBOX } = manifest;
-  const answers = inbox.answers.map(abandoned);
+  const answers = inbox.answers.map(withUndoAbandoned);
   const isSame = answers.every((answer, at) => answer === inbox.answers[at]);
   return isSame ? manifest : { ...manifest, inbox: { ...inbox, answers } };
 }

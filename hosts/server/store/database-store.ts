@@ -177,7 +177,7 @@ export class DatabaseStore implements SessionStore {
    * Always returns `undefined`. The tables keep the whole ended session, so a client that
    * reconnects learns why it ended from its manifest.
    */
-  endingOf(): undefined {
+  refusalFor(): undefined {
     return undefined;
   }
 
@@ -202,7 +202,7 @@ export class DatabaseStore implements SessionStore {
     return {
       id,
       key,
-      store: { isDurable: true, isShared: tables.isShared, opening: tables.opening },
+      traits: { isDurable: true, isShared: tables.isShared, opening: tables.opening },
       users: new Map(),
       read: (after) => row.read(after),
       isCurrent: async () => (await row.read(NO_ENTRIES)) === "current",

@@ -23,7 +23,7 @@ interface Row extends ManifestRow {
 }
 
 const TRAITS: StoreTraits = { isDurable: false, isShared: false, opening: "" };
-const MAX_ENDINGS = 1000;
+const MAX_REFUSALS = 1000;
 
 export class MemoryStore implements SessionStore {
   readonly isDurable = false;
@@ -34,7 +34,7 @@ export class MemoryStore implements SessionStore {
    * The sessions that have not been unloaded. It also holds ended ones that got an answer too late,
    * if the `undo` or `onOrphan` for that answer has failed.
    */
-  readonly #live = new Map<string, Row>();
+  readonly #loaded = new Map<string, Row>();
   /** The ended workflows that have been unloaded, oldest first. */
   readonly #ended = new Map<string, Row>();
   /** The session ids by room name and by client token. */
@@ -43,7 +43,7 @@ export class MemoryStore implements SessionStore {
    * The refusals that say why sessions have ended, by client token, for clients that were offline
    * at the end.
    */
-  readonly #endings = new Map<string, Refusal>();
+  readonly #refusals = new Map<string, Refusal>();
 
   constructor(context: ServiceContext, key: ServerKey) {
     this.#context = context;
@@ -53,7 +53,7 @@ export class MemoryStore implements SessionStore {
   async countOf(owner: string): Promise<number> {
     const isOwn = ({ manifest }: ManifestRow): boolean =>
       isOpen(manifest) && manifest.seats.some((seat) => countedOwner(manifest, seat) === owner);
-    return [...this.#live.values()].filter(isOwn).length;
+    return [...this.#loaded.values()].filter(isOwn).length;
   }
 
   async create(id: string): Promise<SessionRecord | undefined> {
@@ -79,20 +79,20 @@ export class MemoryStore implements SessionStore {
    * only those scans include unloaded rows.
    */
   async *indexed({ above, below, isReversed }: KeyRange): AsyncIterable<IndexEntry> {
-    yield* (isReversed ? this.#all() : [...this.#live.values()])
+    yield* (isReversed ? this.#all() : [...this.#loaded.values()])
       .flatMap((row) => indexKeys(row.id, row.manifest).map((key) => ({ key, row })))
       .filter(({ key }) => above < key && key < below)
       .toSorted((one, other) => (one.key < other.key === isReversed ? 1 : -1));
   }
 
   async *active(): AsyncIterable<ManifestRow> {
-    yield* [...this.#live.values()].filter(
+    yield* [...this.#loaded.values()].filter(
       ({ manifest }) => isOpen(manifest) || failedReport(manifest) !== undefined,
     );
   }
 
-  endingOf(token: string): Refusal | undefined {
-    return this.#endings.get(token);
+  refusalFor(token: string): Refusal | undefined {
+    return this.#refusals.get(token);
   }
 
   async deleteUnreadable(): Promise<number> {
@@ -111,7 +111,7 @@ export class MemoryStore implements SessionStore {
     return {
       id,
       key: this.keys[0],
-      store: TRAITS,
+      traits: TRAITS,
       users,
       read: async () => "current",
       isCurrent: async () => true,
@@ -130,14 +130,14 @@ export class MemoryStore implements SessionStore {
   ): boolean {
     if (before === undefined && manifest.room && this.#ids.room.has(manifest.room.name))
       return false;
-    // Move an unloaded session back to `#live` if undoing or reporting a late answer has failed, so
-    // that `active` lists it.
+    // Move an unloaded session back to `#loaded` if undoing or reporting a late answer has failed,
+    // so that `active` lists it.
     const ended = this.#ended.get(id);
     if (ended !== undefined && failedReport(manifest) !== undefined) {
       this.#ended.delete(id);
-      this.#live.set(id, ended);
+      this.#loaded.set(id, ended);
     }
-    const rows = this.#ended.has(id) ? this.#ended : this.#live;
+    const rows = this.#ended.has(id) ? this.#ended : this.#loaded;
     // A write that compacts the log contains all the events that remain, so it replaces the old
     // ones.
     const events = manifest.dropped?.version === version ? [] : (rows.get(id)?.events ?? []);
@@ -147,21 +147,21 @@ export class MemoryStore implements SessionStore {
     // Keep no refusal for a client that disconnected. It gets the same answer as after a server
     // restart.
     if (before?.ending === undefined && manifest.ending?.reason !== "Disconnected")
-      this.#keepEnding(manifest, refusal(manifest));
+      this.#keepRefusal(manifest, refusal(manifest));
     return true;
   }
 
   #delete(id: string): true {
-    for (const { token } of this.#row(id)?.manifest.seats ?? []) this.#endings.delete(token);
+    for (const { token } of this.#row(id)?.manifest.seats ?? []) this.#refusals.delete(token);
     this.#unload(id);
     this.#ended.delete(id);
     return true;
   }
 
   #unload(id: string): void {
-    const row = this.#live.get(id);
+    const row = this.#loaded.get(id);
     if (row === undefined) return;
-    this.#live.delete(id);
+    this.#loaded.delete(id);
     this.#index(id, row.manifest, undefined);
     if (isWorkflow(row.manifest) && row.manifest.reportedAt !== undefined)
       this.#pruneEnded().set(id, row);
@@ -184,21 +184,21 @@ export class MemoryStore implements SessionStore {
       tokens.set(token, id);
   }
 
-  #keepEnding({ seats }: Manifest, refusal: Refusal | undefined): void {
+  #keepRefusal({ seats }: Manifest, refusal: Refusal | undefined): void {
     if (refusal === undefined) return;
-    for (const { token } of seats) this.#endings.set(token, refusal);
-    for (const oldest of this.#endings.keys()) {
-      if (this.#endings.size <= Math.min(this.#context.limits.sessions, MAX_ENDINGS)) break;
-      this.#endings.delete(oldest);
+    for (const { token } of seats) this.#refusals.set(token, refusal);
+    for (const oldest of this.#refusals.keys()) {
+      if (this.#refusals.size <= Math.min(this.#context.limits.sessions, MAX_REFUSALS)) break;
+      this.#refusals.delete(oldest);
     }
   }
 
   #row(id: string): Row | undefined {
-    return this.#live.get(id) ?? this.#pruneEnded().get(id);
+    return this.#loaded.get(id) ?? this.#pruneEnded().get(id);
   }
 
   #all(): readonly Row[] {
-    return [...this.#pruneEnded().values(), ...this.#live.values()];
+    return [...this.#pruneEnded().values(), ...this.#loaded.values()];
   }
 
   /** Deletes the ended sessions whose retention has passed, and returns the rest. */

@@ -83,7 +83,7 @@ export function retentionQueries(
       }
       return [];
     },
-    date: async (sessions) => {
+    storeEndTimes: async (sessions) => {
       const pairs = sessions.map(({ id, end }) => [id, endMark(end)]);
       await query(CONVERT_END_TIMES, [
         service,

@@ -70,7 +70,7 @@ export class Retention {
         tables,
         Math.max(...sessions.map(({ expires, end }) => Math.round(expires - end))),
       );
-      await tables.date(sessions);
+      await tables.storeEndTimes(sessions);
     }
     return true;
   }

@@ -2,7 +2,9 @@
  * The interface of a service's session store, which is implemented in memory and on SQLite or
  * PostgreSQL tables. A session is stored as a *manifest*, which each write replaces, and a log of
  * events and secrets. A *seat* is a client's place in it, and a *room* is a named session of
- * several clients.
+ * several clients. A session, and with it its room, is *open* until it ends (`isOpen` in
+ * `../state/manifest.ts`). That is unrelated to `SessionStore.open`, which connects to the
+ * database.
  */
 import type { Manifest } from "../state/manifest.ts";
 import type { Refusal } from "../state/refusals.ts";
@@ -24,7 +26,7 @@ export interface SessionStore {
   readonly isDurable: boolean;
   /**
    * The server's keys, of which the first is used for new sessions. A shared store may have none
-   * until it is open.
+   * until `open` has resolved.
    */
   readonly keys: readonly ServerKey[];
   /**
@@ -32,6 +34,7 @@ export interface SessionStore {
    * counted every few seconds.
    */
   readonly count: number;
+  /** Connects to the database, unless that has been done. */
   open(): Promise<unknown>;
   /** Brings `count` up to date. */
   recount(): Promise<void>;
@@ -45,8 +48,8 @@ export interface SessionStore {
   load(id: string): Promise<LoadedSession | undefined>;
   manifest(id: string): Promise<ManifestRow | undefined>;
   /**
-   * Finds a session's row id by a client's token, by the name of its open room, or by its id on the
-   * ledger.
+   * Finds a session's row id by a client's token, by the name of the room that it still occupies,
+   * or by its id on the ledger.
    */
   find(by: "token" | "room" | "session", value: string): Promise<string | undefined>;
   /**
@@ -68,7 +71,7 @@ export interface SessionStore {
    * Returns the refusal for a client that resumes with this token, if the store has dropped the
    * session and kept only why it ended.
    */
-  endingOf(token: string): Refusal | undefined;
+  refusalFor(token: string): Refusal | undefined;
   /**
    * Deletes the sessions that were encrypted under this server key, which is not among `keys`.
    * Returns their number.
@@ -105,7 +108,8 @@ export interface SessionRecord {
   readonly id: string;
   /** The server key under which the session is encrypted. */
   readonly key: ServerKey;
-  readonly store: StoreTraits;
+  /** The properties of the store that holds the session, such as its durability. */
+  readonly traits: StoreTraits;
   /**
    * The values that `authenticate` returned, by the client's id. A durable store keeps serialized
    * copies in the manifest instead.

@@ -136,7 +136,7 @@ export interface RetentionQueries {
     readonly (StoredManifest & { readonly expires: number })[]
   >;
   /** Stores the end times of a page of sessions from `withoutEndTime`. */
-  readonly date: (
+  readonly storeEndTimes: (
     sessions: readonly { readonly id: string; readonly end: number }[],
   ) => Promise<void>;
   /**

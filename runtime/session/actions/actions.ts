@@ -59,7 +59,7 @@ import { readBack } from "../send/send.ts";
 import { actionContext, commonContext, idempotencyKeyOf } from "./action-context.ts";
 import { withActionDeadline } from "./action-deadline.ts";
 import { isAsk } from "./asking.ts";
-import type { Audience, Question } from "./asking.ts";
+import type { PromptHost, PromptRequest } from "./asking.ts";
 import { Attempts, OVERDUE } from "./attempts.ts";
 import { recordAttempt, wasCutOff } from "./cut-off.ts";
 import { DeviceUse } from "./device-use.ts";
@@ -112,7 +112,7 @@ interface ActionsHooks {
    */
   readonly requestTallies: () => void;
   /** The destination of the role's prompts. */
-  readonly audience: Audience;
+  readonly promptHost: PromptHost;
 }
 
 interface Answer {
@@ -510,8 +510,8 @@ export class Actions {
     }
     // Flush the host's storage first, so that a crash in this action loses neither its intent nor
     // an earlier `once` answer.
-    if (once === true || effects.device.hasNewAnswer)
-      yield* attempting(attempt, stored(effects.device.stored()));
+    if (once === true || effects.host.hasNewAnswer)
+      yield* attempting(attempt, stored(effects.host.flushStorage()));
     // Check that the session and the step are still open. A shared computation needs no check,
     // because it cannot reach the device. A `once` action is checked a second time, because the
     // flush took time.
@@ -613,7 +613,7 @@ export class Actions {
    * begins only with the answer.
    */
   *#ask(
-    step: Question["step"],
+    step: PromptRequest["step"],
     call: string,
     state: InterpreterState,
     isWritten: boolean,
@@ -629,7 +629,7 @@ export class Actions {
     if (!(yield* this.#mayStart(step, state))) return undefined;
     if (needsTallies(env, step)) this.#hooks.requestTallies();
     return yield* step.action.asks({
-      ...this.#hooks.audience,
+      ...this.#hooks.promptHost,
       env,
       step,
       state,

@@ -1,6 +1,6 @@
 /**
- * Turns the call of an action into a prompt, and waits for a person's valid answer. A `Question` is
- * the runtime's description of one prompt.
+ * Turns the call of an action into a prompt, and waits for a person's valid answer. A
+ * `PromptRequest` is the runtime's description of one prompt.
  * Times are in epochs, the session's unit of time, unless stated otherwise. A timeout (`within`) is
  * relative, and is extended by a server's outage or a stall (a failed step that waits for an
  * operator's retry). A date (`until`) is absolute, and closes a prompt regardless. A prompt's
@@ -14,12 +14,12 @@ import type { Task } from "../../task.ts";
 import { nowOf } from "../../time/time-source.ts";
 import { mutableCopy } from "../../value/plain.ts";
 import { fire } from "../../wait/fire.ts";
-import type { Awaited } from "../../wait/lateness.ts";
+import type { AwaitedMessages } from "../../wait/lateness.ts";
 import { stalledTime } from "../../wait/stall-periods.ts";
 import { endOf, isDue, waitFor } from "../../wait/watch.ts";
 import type { Progress } from "../observe/progress.ts";
 import { blockAt, placeOf } from "../role/role-env.ts";
-import type { Question } from "./asking.ts";
+import type { PromptRequest } from "./asking.ts";
 import { branchesAt, checkAnswer } from "./check-answer.ts";
 import type { ValidAnswer } from "./check-answer.ts";
 import { laterDeadlines } from "./later-deadlines.ts";
@@ -42,41 +42,41 @@ export const ask: (context: unknown) => never = /* @__PURE__ */ Object.assign(
   { asks: askPerson },
 );
 
-const questions = /* @__PURE__ */ acrossCopies("questions.1", new WeakMap<Prompt, Question>());
+const requests = /* @__PURE__ */ acrossCopies("questions.1", new WeakMap<Prompt, PromptRequest>());
 
 /**
  * Returns the runtime's internal description of a prompt, or `undefined` for an object that is not
  * one of its prompts.
  */
-export function questionOf(prompt: Prompt): Question | undefined {
-  return questions.get(prompt);
+export function promptRequestOf(prompt: Prompt): PromptRequest | undefined {
+  return requests.get(prompt);
 }
 
 /**
  * Shows a prompt by adding it to `progress`, the run's list of open prompts. Then waits for a valid
  * answer and makes it durable. Returns `undefined` if the step ends without an answer.
  */
-function* askPerson(question: Question): Task<{ readonly value: unknown } | undefined> {
-  const { env, progress, keep } = question;
+function* askPerson(request: PromptRequest): Task<{ readonly value: unknown } | undefined> {
+  const { env, progress, keep } = request;
   if (progress === undefined) {
     throw new ProtocolError({
       code: "InvalidInput",
       what: "the step is left to ask, but nobody can read prompts here",
       todo: "Give the step a function",
-      where: placeOf(env, question.step.label),
+      where: placeOf(env, request.step.label),
     });
   }
-  const watch = promptWatch(question);
-  const openPrompt = new OpenPrompt(question);
-  const unregisterPrompt = env.backlog?.lateness?.addPrompt(describeForOutages(question));
-  const block = blockAt(env, question.step.label);
+  const watch = promptWatch(request);
+  const openPrompt = new OpenPrompt(request);
+  const unregisterPrompt = env.backlog?.lateness?.addPrompt(describeForOutages(request));
+  const block = blockAt(env, request.step.label);
   let isShown = false;
   let onceAnswer: ValidAnswer | undefined;
   try {
     // If the deadline has passed but earlier timers must fire first, wait for those, so that an
     // expired prompt is not shown meanwhile.
     if (nowOf(env.time) >= endOf(watch) && !isDue(watch))
-      yield* env.timeline.awaitEarlierWork("timer", endOf(watch), question.wait);
+      yield* env.timeline.awaitEarlierWork("timer", endOf(watch), request.wait);
     const end = yield* waitFor({
       ...watch,
       check: () => openPrompt.valid ?? asStepEnd(watch.check()),
@@ -100,8 +100,8 @@ function* askPerson(question: Question): Task<{ readonly value: unknown } | unde
     // Let overdue timers fire first. An answer that a server stored in time still wins: the server
     // holds back any timer that expired after it stored the answer.
     env.timeline.findOverdue();
-    yield* env.timeline.awaitEarlierWork("step", Infinity, question.wait);
-    if (question.step.once === true) onceAnswer = end;
+    yield* env.timeline.awaitEarlierWork("step", Infinity, request.wait);
+    if (request.step.once === true) onceAnswer = end;
     yield* keep(end.answer, end.stored);
     openPrompt.close(end);
     return end;
@@ -119,11 +119,11 @@ function* askPerson(question: Question): Task<{ readonly value: unknown } | unde
  * its watch does not pause. A host that stores prompts closes them itself, and keeps the normal
  * watch.
  */
-function promptWatch(question: Question): Question["watch"] {
-  const { watch } = question;
+function promptWatch(request: PromptRequest): PromptRequest["watch"] {
+  const { watch } = request;
   const { backlog } = watch;
   const hostStoresPrompts = backlog?.lateness?.openingOf !== undefined;
-  if (backlog === undefined || hostStoresPrompts || closingDate(question) === undefined)
+  if (backlog === undefined || hostStoresPrompts || closingDate(request) === undefined)
     return watch;
   return { ...watch, backlog: { ...backlog, isUnread: () => false, isStalled: () => false } };
 }
@@ -133,7 +133,13 @@ function promptWatch(question: Question): Question["watch"] {
  * prompt. Returns the labels of its step and of the role's next messages, and the epoch at which
  * the prompt opened. Journals that epoch unless the host stores prompts.
  */
-function describeForOutages({ env, key, idempotencyKey, step, state }: Question): Awaited {
+function describeForOutages({
+  env,
+  key,
+  idempotencyKey,
+  step,
+  state,
+}: PromptRequest): AwaitedMessages {
   const { openingOf } = env.backlog?.lateness ?? {};
   const session = env.session.id;
   const labels = [step.label, ...nextMessages({ ...state, outer: [] })];
@@ -153,10 +159,10 @@ function describeForOutages({ env, key, idempotencyKey, step, state }: Question)
  * earliest of the peers' timeouts and the session's expiry. Returns `undefined` if nothing limits
  * the prompt.
  */
-export function deadlineOf(question: Question): Prompt["deadline"] {
-  const { env, state, epochMs = 1000 } = question;
+export function deadlineOf(request: PromptRequest): Prompt["deadline"] {
+  const { env, state, epochMs = 1000 } = request;
   const later = laterDeadlines(env, state, nextMessages(state));
-  const epoch = Math.min(peersDeadline(question), ...later, env.session.expires ?? Infinity);
+  const epoch = Math.min(peersDeadline(request), ...later, env.session.expires ?? Infinity);
   return epoch === Infinity ? undefined : Math.floor(epoch * epochMs);
 }
 
@@ -164,10 +170,10 @@ export function deadlineOf(question: Question): Prompt["deadline"] {
  * Returns the epoch after which no answer counts, even in an outage or a stall: the step's date, or
  * the date at which its block loses a race. Returns `undefined` if there is neither.
  */
-export function promptClosesAt(question: Question): number | undefined {
-  const { env, step } = question;
+export function promptClosesAt(request: PromptRequest): number | undefined {
+  const { env, step } = request;
   const loss = env.timeline.stalls.losesAt(blockAt(env, step.label)?.ids ?? []);
-  const date = Math.min(closingDate(question) ?? Infinity, loss);
+  const date = Math.min(closingDate(request) ?? Infinity, loss);
   return date === Infinity ? undefined : date;
 }
 
@@ -175,7 +181,7 @@ export function promptClosesAt(question: Question): number | undefined {
  * Returns the date of the message that the prompt leads to, if that date closes the prompt. It does
  * not for a `local` step before an optional message, whose prompt has no deadline.
  */
-function closingDate({ state, watch }: Question): number | undefined {
+function closingDate({ state, watch }: PromptRequest): number | undefined {
   const date = nextDate(state);
   return date === undefined || watch.deadline === Infinity ? undefined : date();
 }
@@ -185,10 +191,10 @@ function closingDate({ state, watch }: Question): number | undefined {
  * stall has extended the timeouts. On a host that stores prompts, it is first computed when it is
  * read.
  */
-function deadlineGetter(question: Question): () => Prompt["deadline"] {
-  const { backlog } = question.env;
+function deadlineGetter(request: PromptRequest): () => Prompt["deadline"] {
+  const { backlog } = request.env;
   const stalled = (): number => stalledTime(backlog?.stallPeriods?.() ?? []);
-  const current = () => ({ stalled: stalled(), deadline: deadlineOf(question) });
+  const current = () => ({ stalled: stalled(), deadline: deadlineOf(request) });
   const hostStoresPrompts = backlog?.lateness?.openingOf !== undefined;
   let known = hostStoresPrompts ? undefined : current();
   return () => {
@@ -209,7 +215,7 @@ function asStepEnd(over: unknown): { readonly over: unknown } | undefined {
 class OpenPrompt {
   /** The first valid answer. */
   valid: ValidAnswer | undefined;
-  readonly #question: Question;
+  readonly #request: PromptRequest;
   readonly #closing = new AbortController();
   readonly #closed = new Promise<undefined>((resolve) =>
     this.#closing.signal.addEventListener("abort", () => resolve(undefined)),
@@ -222,17 +228,17 @@ class OpenPrompt {
    */
   #queue: Promise<unknown> = Promise.resolve();
 
-  constructor(question: Question) {
-    this.#question = question;
+  constructor(request: PromptRequest) {
+    this.#request = request;
   }
 
   /** Builds the public `Prompt` object that the application sees. */
   prompt(progress: Progress): Prompt {
-    const { env, step, context } = this.#question;
+    const { env, step, context } = this.#request;
     const { path: [role = env.script.role, ...calls] = [], params } = step.action;
     const { signal } = this.#closing;
     const given = context(() => signal);
-    const deadline = deadlineGetter(this.#question);
+    const deadline = deadlineGetter(this.#request);
     const prompt = {
       step: [...calls, step.label].join("."),
       role,
@@ -246,9 +252,9 @@ class OpenPrompt {
     if (step.purpose === "branch")
       Object.defineProperty(prompt, "branches", {
         enumerable: true,
-        get: () => branchesAt(this.#question),
+        get: () => branchesAt(this.#request),
       });
-    questions.set(Object.freeze(prompt), this.#question);
+    requests.set(Object.freeze(prompt), this.#request);
     return prompt;
   }
 
@@ -276,7 +282,7 @@ class OpenPrompt {
     let valid: ValidAnswer | undefined;
     const check = async (): Promise<void> => {
       if (this.valid !== undefined || this.#closing.signal.aborted) return;
-      this.valid = valid = await drive(checkAnswer(this.#question, value));
+      this.valid = valid = await drive(checkAnswer(this.#request, value));
       this.#wake?.();
     };
     const checking = this.#queue.then(check);
@@ -284,8 +290,8 @@ class OpenPrompt {
     await Promise.race([checking, this.#closed]);
     await this.#closed;
     if (valid !== undefined && valid === this.#storedAnswer)
-      return this.#question.env.hosting.sent?.();
-    const { env, step } = this.#question;
+      return this.#request.env.hosting.sent?.();
+    const { env, step } = this.#request;
     throw new ProtocolError({
       code: "InvalidState",
       what:

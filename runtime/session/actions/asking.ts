@@ -1,6 +1,9 @@
 /**
  * Lets the runtime recognise `ask` among actions. The prompting code is attached to `ask`, so only
  * applications that use it load that code.
+ *
+ * `ask` may come from another copy of this package, of another version (see `acrossCopies`). The
+ * property names in this file must therefore not change.
  */
 import type { Instruction, InterpreterState, Facts } from "../../interpreter/instruction.ts";
 import type { Task } from "../../task.ts";
@@ -10,11 +13,11 @@ import type { Progress } from "../observe/progress.ts";
 import type { RoleEnv } from "../role/role-env.ts";
 
 /** The properties of the `ask` function, including those that binding it to a step adds. */
-export interface Asks {
+export interface AskFunction {
   /**
    * Shows the prompt, and waits for its answer. Returns `undefined` if the step ends without one.
    */
-  readonly asks: (question: Question) => Task<{ readonly value: unknown } | undefined>;
+  readonly asks: (request: PromptRequest) => Task<{ readonly value: unknown } | undefined>;
   /** The role, and the labels of the calls around the step. */
   readonly path?: readonly string[];
   /** If set, replaces `params` in the prompt's context, for a session of an earlier version. */
@@ -22,8 +25,11 @@ export interface Asks {
 }
 
 /** The destination of a role's prompts, and the data needed to compute their deadlines. */
-export interface Audience {
-  /** The run's list of open prompts. `undefined` if the host offers no way to read prompts. */
+export interface PromptHost {
+  /**
+   * The run's progress tracker, which lists the open prompts for `run.prompts()`. `undefined` if
+   * the host offers no way to read prompts.
+   */
   readonly progress: Progress | undefined;
   readonly epochMs: number | undefined;
   /** Returns the session ids of the calls that the role has completed. */
@@ -34,9 +40,11 @@ export interface Audience {
  * The internal description of one prompt: its step, the role's state there, and the means to wait
  * for and store its answer.
  */
-export interface Question extends Audience {
+export interface PromptRequest extends PromptHost {
   readonly env: RoleEnv;
-  readonly step: Extract<Instruction, { readonly kind: "Compute" }> & { readonly action: Asks };
+  readonly step: Extract<Instruction, { readonly kind: "Compute" }> & {
+    readonly action: AskFunction;
+  };
   readonly state: InterpreterState;
   /** The journal key of the answer. */
   readonly key: string;
@@ -48,8 +56,8 @@ export interface Question extends Audience {
   /** Builds the context that an action would have received, which the prompt shows. */
   readonly context: (signal: () => AbortSignal) => Facts;
   /**
-   * Makes a valid answer durable. `answer` is the value as the person gave it, and `stored` is the
-   * form to journal.
+   * Journals the prompt's validated answer, and makes it durable. `answer` is the value as the
+   * person gave it, and `stored` is the form to journal.
    */
   readonly keep: (answer: unknown, stored: unknown) => Task<unknown>;
 }
@@ -57,6 +65,6 @@ export interface Question extends Audience {
 /**
  * Recognises `ask` by a property instead of by identity, so that it survives binding and wrapping.
  */
-export function isAsk(code: unknown): code is Asks {
+export function isAsk(code: unknown): code is AskFunction {
   return typeof code === "function" && "asks" in code;
 }

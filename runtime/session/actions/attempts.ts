@@ -272,7 +272,7 @@ export class Attempts {
       where: placeOf(this.#env, this.#call.label),
       cause,
     });
-    tellError(error, this.#env.effects.device.options);
+    tellError(error, this.#env.effects.host.options);
   }
 
   #epochs(span: string | number): number {

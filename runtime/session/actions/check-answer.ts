@@ -20,7 +20,7 @@ import { fromWire } from "../../value/wire.ts";
 import { readingOf } from "../journal/readings.ts";
 import { placeOf } from "../role/role-env.ts";
 import { EncodedPayload, encodeAlone, encodePayload, noteNormalized } from "../send/payload.ts";
-import type { Question } from "./asking.ts";
+import type { PromptRequest } from "./asking.ts";
 import { isEmptyEvent } from "./empty-message.ts";
 
 export interface ValidAnswer {
@@ -86,9 +86,9 @@ export class AcceptedAnswer {
  * Validates an answer to a prompt, and encodes it.
  * @throws ProtocolError `InvalidInput` with `issues`
  */
-export function* checkAnswer(question: Question, answer: unknown): Task<ValidAnswer> {
-  if (answer instanceof AcceptedAnswer) return yield* takeAccepted(question, answer.checked);
-  const { env, step, state } = question;
+export function* checkAnswer(request: PromptRequest, answer: unknown): Task<ValidAnswer> {
+  if (answer instanceof AcceptedAnswer) return yield* takeAccepted(request, answer.checked);
+  const { env, step, state } = request;
   const { label, writes } = step;
   const where = placeOf(env, label);
   if (writes !== undefined) {
@@ -103,7 +103,7 @@ export function* checkAnswer(question: Question, answer: unknown): Task<ValidAns
   const node = nodeOf(state.frames);
   if (node?.instruction === "Branch")
     requireBranch(
-      { branches: Object.keys(node.branches), open: branchesAt(question) },
+      { branches: Object.keys(node.branches), open: branchesAt(request) },
       answer,
       where,
     );
@@ -114,7 +114,7 @@ export function* checkAnswer(question: Question, answer: unknown): Task<ValidAns
  * Returns the branches that a prompt currently offers, without those whose date has passed or that
  * would exceed their loop's `atMost`. Returns `undefined` if its step is not a choice.
  */
-export function branchesAt({ env, step, state }: Question): readonly string[] | undefined {
+export function branchesAt({ env, step, state }: PromptRequest): readonly string[] | undefined {
   if (step.purpose !== "branch") return undefined;
   const open = openBranches(state, state.session).filter((branch) =>
     isInTime(env.time.epoch(), branchClosesAt(branch, state)),
@@ -126,15 +126,18 @@ export function branchesAt({ env, step, state }: Question): readonly string[] | 
  * Takes an answer that a server has validated and stored. If the schema's output was stored with
  * it, that output is used, and the schema does not run again.
  */
-function* takeAccepted(question: Question, { value, reading }: CheckedAnswer): Task<ValidAnswer> {
+function* takeAccepted(
+  request: PromptRequest,
+  { value, reading }: CheckedAnswer,
+): Task<ValidAnswer> {
   const {
     env,
     step: { label, writes, to },
-  } = question;
+  } = request;
   const answer = restore(value);
   const read = reading === undefined ? undefined : v.parse(readingShape, restore(reading));
   if (writes === undefined || read === undefined || !env.rules.comparesResults)
-    return yield* checkAnswer(question, answer);
+    return yield* checkAnswer(request, answer);
   const { wire, entry } = read;
   const step = to === undefined ? label : addressedStep(label, to);
   env.readings.adopt(

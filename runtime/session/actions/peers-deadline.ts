@@ -34,13 +34,13 @@ import { endOf, latenessOf } from "../../wait/watch.ts";
 import { awaitedOnServer } from "../role/awaited.ts";
 import { nodesOf } from "../role/computed.ts";
 import type { RoleEnv } from "../role/role-env.ts";
-import type { Question } from "./asking.ts";
+import type { PromptRequest } from "./asking.ts";
 
 /** A peer's wait, with the nodes that the peer may have performed before it. */
 type WaitPath = readonly [wait: ScriptNode, before: ScriptBody];
 
 /** The position of the sending role, from which its peers' deadlines are computed. */
-interface SenderPosition extends Pick<Question, "env"> {
+interface SenderPosition extends Pick<PromptRequest, "env"> {
   /** Returns the events that show when the peer finished these calls. */
   readonly eventsIn: (calls: readonly CallingNode[]) => readonly SignedEvent[];
   /** The current loop iteration, on which the length of a wait may depend. */
@@ -64,8 +64,8 @@ export function nextDeadline(env: RoleEnv): number {
   const now = nowOf(time);
   const { nodes, writes, looped } = scriptFacts(script);
   const own = ledger.events({ session: session.id, authors: [device.id] });
-  const sent = new Set(own.map(({ step }) => labelOf(step)));
-  const unsentWrites = writes.filter((node) => !sent.has(node.label) || looped.includes(node));
+  const ownLabels = new Set(own.map(({ step }) => labelOf(step)));
+  const unsentWrites = writes.filter((node) => !ownLabels.has(node.label) || looped.includes(node));
   const labels = unsentWrites.map(({ label }) => label);
   const position = { env, eventsIn: () => [], turn: 0, isAwaited: () => false };
   const ends = Object.values(scripts).flatMap(({ role, steps }) =>
@@ -87,12 +87,12 @@ export function nextDeadline(env: RoleEnv): number {
  * Returns the epoch at which the first peer stops waiting for a prompt's message, or `Infinity` if
  * none waits.
  */
-export function peersDeadline(question: Question): number {
-  const { env, state, watch } = question;
+export function peersDeadline(request: PromptRequest): number {
+  const { env, state, watch } = request;
   const labels = nextMessages(state);
   const position: SenderPosition = {
     env,
-    eventsIn: () => question.callees().flatMap((id) => env.ledger.events({ session: id })),
+    eventsIn: () => request.callees().flatMap((id) => env.ledger.events({ session: id })),
     turn: turnIn(state),
     state,
     isAwaited: (label, iteration) =>
@@ -222,40 +222,60 @@ export function endOfWait(
   const called = calls.length > 0 ? eventsIn(calls) : [];
   const latest = [...events, ...called].reduce((last, { epoch }) => Math.max(last, epoch), -1);
   // Cap the time at the present, because an author's clock may be ahead of this device's.
-  const heard = latest < 0 ? time.epoch() : Math.min(latest, time.epoch());
-  const dated = [
+  const lastEventEpoch = latest < 0 ? time.epoch() : Math.min(latest, time.epoch());
+  const finishedNodes = [
     ...allNodes<ScriptNode>(before.filter(isRaceNode)),
     ...(called.length > 0 ? calls : []),
   ];
   // A member of a family writes its own contribution just before it waits for the others'.
   const earlier = before.at(-1)?.label === wait.label ? before.slice(0, -1) : before;
-  const sent = events.flatMap(({ step, epoch }) => (epoch === latest ? messageLabel(step) : []));
+  const lastEventLabels = events.flatMap(({ step, epoch }) =>
+    epoch === latest ? messageLabel(step) : [],
+  );
   const { start, sleeps } = lastMessageEnd(
-    { env, turn, state, peer, heard, sent, dated },
+    { env, turn, state, peer, lastEventEpoch, lastEventLabels, finishedNodes },
     withoutOtherBranches(earlier, events),
   );
-  const own = totalWaitEpochs([wait], env, turn);
-  // The wait ends at the latest of: its start plus its length, the end that the dates in its own
-  // `delay` give, and its length after any date that its author first waits for in a caller.
+  const timeout = totalWaitEpochs([wait], env, turn);
+  const length = span ?? delay + timeout;
   const deadline = Math.max(
-    afterWaits({ env, turn, state }, start, sleeps) + (span ?? delay + own),
-    ((state && timesOf(wait, state, own).notBefore?.()) ?? 0) + delay,
-    (call?.afterDatesAt?.(wait.label ?? "", peer) ?? 0) + own,
+    afterWaits({ env, turn, state }, start, sleeps) + length,
+    endAfterAuthorsDates({ env, state }, wait, peer, { timeout, delay }),
   );
+  // Stalls and outages extend the deadline only if they come after `since`. A date does not move,
+  // so with dates only the last `length` epochs count, as in the peer's own `deadlineFor`: an
+  // outage on Monday must not extend a wait that ends an hour after Friday noon. Without dates,
+  // count from `start`, because a stall also extends the sleeps before the wait.
+  const since = state?.script.dates ? deadline - length : start;
   const author = "from" in wait ? (wait.from ?? peer) : peer;
-  // Describe the wait and its start, so that `endOf` can add the stalls and outages since then.
-  const awaited = awaitedOnServer(
-    env,
-    [peer, author],
-    state?.script.dates ? deadline - (span ?? delay + own) : start,
-    [wait.label ?? ""],
-  );
+  const awaited = awaitedOnServer(env, [peer, author], since, [wait.label ?? ""]);
+  const timing = { deadline, awaited, backlog: env.backlog };
   // If the peer has skipped an optional message, its start is only an estimate, because the ledger
-  // does not show which outages extended the skipped wait. Prefer the deadline of the running wait,
-  // if this host has it.
-  const lateness = start > heard ? latenessOf({ awaited, backlog: env.backlog }) : undefined;
-  const running = lateness?.endOfWait(session.id, wait.label ?? "");
-  return running ?? endOf({ deadline, awaited, backlog: env.backlog });
+  // does not show which outages extended the skipped wait. If this server runs the peer's wait, its
+  // outage tracker has the exact deadline.
+  const outageTracker = start > lastEventEpoch ? latenessOf(timing) : undefined;
+  return outageTracker?.endOfWait(session.id, wait.label ?? "") ?? endOf(timing);
+}
+
+/**
+ * Returns the epoch until which a peer must wait because the message's author first waits for a
+ * date. A missing date counts as epoch 0.
+ *
+ * For example, the author sleeps until noon and then sends a message with a timeout of 10 minutes.
+ * A peer that begins to wait at 9:00 times out at 12:10, and not at 9:10. The same holds if the
+ * author sleeps in a calling session, and the message is in the call that follows.
+ * @param timeout the wait's length according to its own script
+ * @param delay the extra time that the wait gets from its callers
+ */
+function endAfterAuthorsDates(
+  { env, state }: Pick<SenderPosition, "env" | "state">,
+  wait: ScriptNode,
+  peer: string,
+  { timeout, delay }: { readonly timeout: number; readonly delay: number },
+): number {
+  const endInThisSession = (state && timesOf(wait, state, timeout).notBefore?.()) ?? 0;
+  const authorEntersCall = env.call?.afterDatesAt?.(wait.label ?? "", peer) ?? 0;
+  return Math.max(endInThisSession + delay, authorEntersCall + timeout);
 }
 
 /**
@@ -279,41 +299,42 @@ export function withoutOtherBranches(
 interface PeerProgress extends Pick<SenderPosition, "env" | "turn" | "state"> {
   readonly peer: string;
   /** The epoch of the latest event that the peer wrote or received before its wait. */
-  readonly heard: number;
-  /** The labels of the events at the epoch `heard`. */
-  readonly sent: readonly string[];
+  readonly lastEventEpoch: number;
+  /** The labels of the events that the peer wrote or received at `lastEventEpoch`. */
+  readonly lastEventLabels: readonly string[];
   /**
    * The earlier races, with their steps, and the earlier calls whose events are known. Like a
-   * message, each has ended by `heard`, so the sleeps before it must not be added again.
+   * message, each has ended by `lastEventEpoch`, so the sleeps before it must not be added again.
    */
-  readonly dated: ScriptBody;
+  readonly finishedNodes: ScriptBody;
 }
 
 /**
  * Returns the epoch at which the peer finished its last message among these nodes (`start`), and
- * the sleeps that follow that message. Normally `start` is `heard`. But if the peer let an optional
- * message to this role time out, no event shows that, so `start` is that message's deadline.
+ * the sleeps that follow that message. Normally `start` is `lastEventEpoch`. But if the peer let an
+ * optional message to this role time out, no event shows that, so `start` is that message's
+ * deadline.
  */
 function lastMessageEnd(
   past: PeerProgress,
   nodes: ScriptBody,
 ): { start: number; sleeps: ScriptBody } {
-  const { env, peer, heard, sent, dated } = past;
-  const index = nodes.findLastIndex((node) => "event" in node || dated.includes(node));
+  const { env, peer, lastEventEpoch, lastEventLabels, finishedNodes } = past;
+  const index = nodes.findLastIndex((node) => "event" in node || finishedNodes.includes(node));
   const sleeps = nodes.slice(index + 1).filter((node) => "epochs" in node);
   const node = nodes[index];
   const mayBeOmitted =
     node !== undefined &&
     isEventWrite(node) &&
     node.onTimeout !== undefined &&
-    !sent.includes(node.label) &&
+    !lastEventLabels.includes(node.label) &&
     nodesOf(env.script, node.label).some(isEventWait);
-  if (!mayBeOmitted) return { start: heard, sleeps };
+  if (!mayBeOmitted) return { start: lastEventEpoch, sleeps };
   const before = lastMessageEnd(past, nodes.slice(0, index));
   const since = afterWaits(past, before.start, before.sleeps);
   const deadline = afterWaits(past, since, [node]);
   const now = env.time.epoch();
-  if (deadline > now) return { start: heard, sleeps };
+  if (deadline > now) return { start: lastEventEpoch, sleeps };
   const awaited =
     node.until === undefined ? awaitedOnServer(env, [peer], since, [node.label]) : undefined;
   return {

@@ -156,7 +156,7 @@ function handleOverrun({ env, replay, label, use }: Rerun, attempt: number, hold
     return false;
   }
   const cause = `a function of ${label} uses device, and has not returned on replay`;
-  hold.stall(cause);
+  hold.reportHang(cause);
   const error = new ProtocolError({
     code: "InvalidState",
     reason: "Stalled",
@@ -164,6 +164,6 @@ function handleOverrun({ env, replay, label, use }: Rerun, attempt: number, hold
     todo: "Correct the function, which is called again. If later steps need no state on device, write rerun: false in the choreography's header",
     where: placeOf(env, label),
   });
-  tellError(error, env.effects.device.options);
+  tellError(error, env.effects.host.options);
   return true;
 }

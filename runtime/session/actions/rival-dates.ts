@@ -10,13 +10,13 @@ import type { BlockId } from "../journal/lost-blocks.ts";
 import { nodesOf } from "../role/computed.ts";
 import { blockAt } from "../role/role-env.ts";
 import type { RoleEnv } from "../role/role-env.ts";
-import type { Question } from "./asking.ts";
+import type { PromptRequest } from "./asking.ts";
 
 /**
  * Returns the earliest known date at which another block wins a race around the prompt, including
  * the races around its calls.
  */
-export function rivalDateOf({ env, state, step }: Question): number | undefined {
+export function rivalDateOf({ env, state, step }: PromptRequest): number | undefined {
   const date = firstRivalDate(env, state, step.label);
   return date === Infinity ? undefined : date;
 }

@@ -186,7 +186,14 @@ export class SessionHost {
       ? await this.#rolesToRejoin(session, own)
       : own;
     const roleOptions = open.map((script) =>
-      withOwnOff<DriverOptions>({ ...common, session, script, scripts, inputs, isRunnable: true }),
+      withOwnOff<DriverOptions>({
+        ...common,
+        session,
+        script,
+        scripts,
+        inputs,
+        arePreconditionsChecked: true,
+      }),
     );
     const endings = await Promise.allSettled(
       roleOptions.map((role) => {

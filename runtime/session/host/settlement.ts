@@ -13,7 +13,7 @@ import type { Notifier } from "../../time/notifier.ts";
 import type { WaitOptions } from "../../time/wait-until.ts";
 import { waitUntil } from "../../time/wait-until.ts";
 import type { Callbacks } from "../../wait/callbacks.ts";
-import { ACTION_WITHIN } from "../journal/effects.ts";
+import { ACTION_GRACE_SECONDS } from "../journal/effects.ts";
 import type { Effects, EndedSession, TrackedRole } from "../journal/effects.ts";
 import type { Eraser } from "../undo/erase.ts";
 import { eraseLeftOver, eraseRole, hasStoredUndo, isOverFor } from "../undo/erase.ts";
@@ -87,7 +87,7 @@ export class Settlement {
 
   /** True if a journal with unsettled effects is kept for the next start. */
   get hasUnhandled(): boolean {
-    return this.#someRole(({ isUnhandled }) => isUnhandled);
+    return this.#someRole(({ hasUnsettledEffects }) => hasUnsettledEffects);
   }
 
   /** Checks whether the session has ended, and must be joined again to run its `undo` functions. */
@@ -178,8 +178,8 @@ export class Settlement {
    * stopped.
    */
   hold(): void {
-    if (this.#effects.isHeld) return;
-    this.#effects.isHeld = true;
+    if (this.#effects.holdsNewActions) return;
+    this.#effects.holdsNewActions = true;
     for (const role of this.#effects.roles) role.onHold?.();
   }
 
@@ -198,7 +198,7 @@ export class Settlement {
   async reportUnanswered(): Promise<void> {
     if (this.#effects.keepsJournals) return;
     const { time } = this.#owner;
-    const deadline = { time, epoch: time.epoch() + epochsIn(ACTION_WITHIN, time) };
+    const deadline = { time, epoch: time.epoch() + epochsIn(ACTION_GRACE_SECONDS, time) };
     await waitUntil(() => !this.isBusy, { watch: this.watch, deadline });
     for (const role of this.#effects.roles) role.reportRunning?.();
   }

@@ -63,7 +63,7 @@ const DEPENDENCY = "counted ";
 export class EffectTable {
   readonly options: TableOptions;
   /** The side-effect state of the host, which all its roles share. */
-  readonly device: Effects;
+  readonly host: Effects;
   readonly #rows = new Map<string, Effect>();
   readonly #running = new Set<Effect>();
   /** The actions that are journalled as begun, but have not started yet. */
@@ -80,8 +80,8 @@ export class EffectTable {
   /** The number of reports and writes in progress. */
   #pendingTasks = 0;
 
-  constructor(device: Effects, options: TableOptions) {
-    this.device = device;
+  constructor(host: Effects, options: TableOptions) {
+    this.host = host;
     this.options = options;
     for (const effect of recoverEffects(options.journal)) this.#rows.set(effect.call.key, effect);
   }
@@ -125,7 +125,7 @@ export class EffectTable {
 
   /** True if the role has stopped, and a later run will continue from its journal. */
   get resumes(): boolean {
-    return this.hasStopped && !this.isEndRecorded && this.device.keepsJournals;
+    return this.hasStopped && !this.isEndRecorded && this.host.keepsJournals;
   }
 
   get isSaving(): boolean {
@@ -161,7 +161,7 @@ export class EffectTable {
    */
   began(call: ActionCall, sessions: readonly string[]): Effect {
     const effect = Object.assign(this.#add(call, true), { sessions });
-    this.device.hasBegun = true;
+    this.host.hasBegun = true;
     this.#intended.delete(call.key);
     this.#running.add(effect);
     return effect;
@@ -258,7 +258,7 @@ export class EffectTable {
   used(key: string, sessions: readonly string[]): void {
     // A new answer, unlike a replayed one, must reach the host's storage before the next action
     // starts.
-    this.device.hasNewAnswer ||= !this.wasAwaited(key);
+    this.host.hasNewAnswer ||= !this.wasAwaited(key);
     if (this.#rows.get(key)?.use === "pending")
       this.#update(key, { use: "used", sessions, isJournalled: true });
   }
@@ -406,7 +406,7 @@ export class EffectTable {
 
   /** Lets `close` wait for the promise that a user's function has returned. */
   follow<Value>(returned: Awaitable<Value>): Awaitable<Value> {
-    return this.device.callbacks.follow(this.options.session.id, returned);
+    return this.host.callbacks.follow(this.options.session.id, returned);
   }
 
   /**

@@ -16,7 +16,7 @@ import type { OrphanHandlers } from "./orphan.ts";
 /**
  * The seconds that a running action gets to answer, once its role has ended or its block has lost.
  */
-export const ACTION_WITHIN = 30;
+export const ACTION_GRACE_SECONDS = 30;
 
 /** The state of one role's effects, as its host sees it. */
 export interface TrackedRole {
@@ -35,7 +35,7 @@ export interface TrackedRole {
    * True if `onOrphan` failed or steps are not undone yet, so that the journal stays for the next
    * start.
    */
-  readonly isUnhandled: boolean;
+  readonly hasUnsettledEffects: boolean;
   /** True if the role has a step that may have to be undone. */
   readonly hasUndo: boolean;
   /**
@@ -50,7 +50,7 @@ export interface TrackedRole {
    * outcome. If the journal will be lost, the steps that are not undone are reported too.
    */
   abandon?(): void;
-  /** Called when `Effects.isHeld` becomes true. */
+  /** Called when `Effects.holdsNewActions` becomes true. */
   onHold?(): void;
   /**
    * Reports the running actions as orphans, so that the steps before them can be undone. Unlike
@@ -92,10 +92,11 @@ export class Effects {
    */
   hasBegun = false;
   /** True once the host has stopped starting `once` actions, as it does before it closes. */
-  isHeld = false;
+  holdsNewActions = false;
   /**
    * True if a role has used a new answer of a `once` action since storage was last flushed. The
-   * next action then calls `stored` first, so that a crash in it cannot lose that answer.
+   * next action then calls `flushStorage` first, so that a crash in that action cannot lose the
+   * answer.
    */
   hasNewAnswer = false;
   /**
@@ -153,7 +154,7 @@ export class Effects {
    */
   awaitJoin(options: TrackedRole["options"]): boolean {
     if (this.#joinable === undefined) return false;
-    const role = { options, isBusy: false, isDone: true, isUnhandled: true, hasUndo: true };
+    const role = { options, isBusy: false, isDone: true, hasUnsettledEffects: true, hasUndo: true };
     this.roles.add(role);
     this.#joinable.add(role);
     for (const listener of this.#joinListeners) listener(options.session);
@@ -185,7 +186,7 @@ export class Effects {
   }
 
   /** Flushes the host's storage, and clears `hasNewAnswer`. */
-  stored(): Promise<void> | undefined {
+  flushStorage(): Promise<void> | undefined {
     this.hasNewAnswer = false;
     return this.hosting.flush?.();
   }

@@ -72,15 +72,12 @@ export interface Hold {
    * Records that the repeated call hangs. The replay then stops hiding peers' aborts, so that the
    * session can still be cancelled.
    */
-  readonly stall: (cause: string) => void;
+  readonly reportHang: (cause: string) => void;
   readonly release: () => void;
 }
 
 export class Timeline {
-  /**
-   * The failed actions that wait for an operator's retry. This is unrelated to `stall`, which
-   * reports a function that hangs in a replay.
-   */
+  /** The failed actions that wait for an operator's retry. */
   readonly stalls: Stalls = new Stalls();
   readonly #time: TimeSource;
   readonly #roles = new Set<FollowedRole>();
@@ -124,7 +121,7 @@ export class Timeline {
   }
 
   /** The reason why the replay cannot continue, if a function hangs. */
-  get stall(): string | undefined {
+  get hang(): string | undefined {
     return [...this.#holds.values()].find((cause) => cause !== undefined);
   }
 
@@ -178,7 +175,7 @@ export class Timeline {
    */
   hold(): Hold {
     const hold: Hold = {
-      stall: (cause) => {
+      reportHang: (cause) => {
         this.#holds.set(hold, cause);
         this.#changes.notify();
       },

@@ -15,7 +15,7 @@ import {
   reachDevices,
 } from "../../wait/aborts.ts";
 import type { SessionWait } from "../../wait/aborts.ts";
-import type { Awaited } from "../../wait/lateness.ts";
+import type { AwaitedMessages } from "../../wait/lateness.ts";
 import { endOf, isDue } from "../../wait/watch.ts";
 import type { Watch } from "../../wait/watch.ts";
 import type { StepCollector } from "./step-collector.ts";
@@ -23,7 +23,7 @@ import type { StepCollector } from "./step-collector.ts";
 export type Contributions = readonly Contribution<unknown>[];
 
 /** The collector of one step, or of the first steps of several branches. */
-type Judging = Pick<
+type QuorumCollector = Pick<
   StepCollector,
   "accepted" | "blamed" | "count" | "faulty" | "has" | "uncounted"
 > &
@@ -33,13 +33,13 @@ type Judging = Pick<
 export interface QuorumWait extends Quorum {
   /** The wait's context: the ledger, the clock, the stop signals and the session's aborts. */
   readonly scope: SessionWait;
-  readonly collector: Judging;
+  readonly collector: QuorumCollector;
   readonly deadline: number;
   /**
    * Identifies the awaited messages and the start of the wait. Set if a server's stalls or outages
    * can extend the deadline.
    */
-  readonly awaited?: Awaited | undefined;
+  readonly awaited?: AwaitedMessages | undefined;
   /**
    * Maps the authors whose events are missing to the devices that a timeout error names. They can
    * differ if an author was itself waiting for another device.
@@ -97,7 +97,8 @@ function endBelowQuorum(wait: QuorumWait): QuorumEnd | undefined {
   const equivocation = wait.equivocation();
   if (equivocation !== undefined) return equivocation;
   const { faulty, uncounted } = notCounted(wait);
-  const tally = { counted: collector.count, declined: uncounted.size, absent: faulty.size };
+  // So far only the blamed authors are absent. Those that have aborted are added below.
+  const tally = { counted: collector.count, uncounted: uncounted.size, absent: faulty.size };
   if (!isOptional && waitStatus(wait, tally) === "short") return tooFewError(wait, tally);
   // Report the timeout before any abort, because peers with the same deadline may have aborted a
   // moment earlier.
@@ -122,7 +123,7 @@ function endBelowQuorum(wait: QuorumWait): QuorumEnd | undefined {
  * never arrived.
  */
 function onlyLosesBlock(wait: QuorumWait, tally: Tally): boolean {
-  return wait.scope.isInRace === true && waitStatus(wait, { ...tally, declined: 0 }) === "open";
+  return wait.scope.isInRace === true && waitStatus(wait, { ...tally, uncounted: 0 }) === "open";
 }
 
 /**
@@ -133,7 +134,7 @@ function onlyLosesBlock(wait: QuorumWait, tally: Tally): boolean {
 function notCounted({
   authors,
   collector: { faulty, uncounted },
-}: QuorumWait): Pick<Judging, "faulty" | "uncounted"> {
+}: QuorumWait): Pick<QuorumCollector, "faulty" | "uncounted"> {
   if (authors.length !== 1 || faulty.size + uncounted.size === 0) return { faulty, uncounted };
   const awaited = (devices: ReadonlySet<string>): ReadonlySet<string> =>
     new Set(authors.filter((author) => devices.has(author)));
@@ -146,21 +147,26 @@ function missingFrom({ authors, collector }: QuorumWait): readonly string[] {
 
 /**
  * Builds the error for a quorum that has become impossible, because too many events were rejected
- * or did not count.
+ * or did not count. Its code is:
+ * - `Rejected` if a device is blamed, since the session can be repeated without that device. A wait
+ *   that only loses its race block is an exception, because the blame alone did not end it.
+ * - Otherwise `Disagreement` if an uncounted author is known to hold a different value, which does
+ *   not show which device is wrong.
+ * - Otherwise `Aborted`, with the reason `NoQuorum`.
  */
 function tooFewError(wait: QuorumWait, tally: Tally): ProtocolError {
   const { authors, need, collector, scope } = wait;
   const { uncounted } = notCounted(wait);
-  const able = authors.length - tally.absent - tally.declined;
+  const able = authors.length - tally.absent - tally.uncounted;
   const few = `only ${able} of ${authors.length} devices can still contribute, and ${need} are needed`;
   const { explanation, differs = false, isSealed = false } = collector.explanation ?? {};
   const note = explanation === undefined ? "" : ` (${explanation})`;
   // Put a sealed step's explanation into the advice, because the abort record quotes `what`.
   const [why, local] = isSealed ? ["", note] : [note, ""];
-  const declined = `the contribution of ${[...uncounted].sort().join(", ")} does not count${why}`;
+  const ignored = `the contribution of ${[...uncounted].sort().join(", ")} does not count${why}`;
   const refused = authors.length === 1 ? `the event of ${authors.join("")} was refused` : few;
   const what =
-    uncounted.size === 0 ? refused : authors.length === 1 ? declined : `${few}: ${declined}`;
+    uncounted.size === 0 ? refused : authors.length === 1 ? ignored : `${few}: ${ignored}`;
   const blamed = collector.blamed();
   const withoutBlame = differs
     ? (["Disagreement", "Disagreement", disagreementAdvice] as const)

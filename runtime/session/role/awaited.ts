@@ -4,7 +4,7 @@
  * which it was down or suspended.
  */
 import { membersOf } from "../../event/session.ts";
-import type { Awaited } from "../../wait/lateness.ts";
+import type { AwaitedMessages } from "../../wait/lateness.ts";
 import type { RoleEnv } from "./role-env.ts";
 
 /**
@@ -17,7 +17,7 @@ export function awaitedOnServer(
   peers: readonly string[],
   since: number,
   labels: readonly string[] = [],
-): Awaited | undefined {
+): AwaitedMessages | undefined {
   const isOwn = backlog?.lateness?.isOwn(
     peers.flatMap((role) => membersOf(session.participants, role)),
   );
@@ -30,7 +30,7 @@ export function awaitedOnServer(
 export function pausedByStalls(
   { session }: Pick<RoleEnv, "session">,
   since: number,
-): Awaited | undefined {
+): AwaitedMessages | undefined {
   return Number.isFinite(since)
     ? { session: session.id, labels: [], since, ignoresLateness: true }
     : undefined;

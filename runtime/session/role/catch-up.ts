@@ -13,7 +13,7 @@ import type { RoleEnv } from "./role-env.ts";
  * without seeing them.
  */
 export function hidesAborts({ timeline, device }: RoleEnv, { by }: Aborts): boolean {
-  return timeline.isReplaying && timeline.stall === undefined && !by.includes(device.id);
+  return timeline.isReplaying && timeline.hang === undefined && !by.includes(device.id);
 }
 
 /**

@@ -5,7 +5,7 @@
 import type { WaitTimes } from "../../interpreter/instruction.ts";
 import { epochsIn } from "../../time/durations.ts";
 import { nowOf } from "../../time/time-source.ts";
-import type { Awaited } from "../../wait/lateness.ts";
+import type { AwaitedMessages } from "../../wait/lateness.ts";
 import type { RoleEnv } from "./role-env.ts";
 
 export interface Deadline {
@@ -20,7 +20,7 @@ export interface Deadline {
    * stalls: periods in which the session waits for an operator's retry. If it is `undefined`,
    * neither extends the deadline.
    */
-  readonly awaited: Awaited | undefined;
+  readonly awaited: AwaitedMessages | undefined;
 }
 
 export interface DeadlineOptions {
@@ -34,7 +34,7 @@ export interface DeadlineOptions {
    */
   readonly lastsUntilMinDeadline: boolean;
   /** Builds `Deadline.awaited` for a wait that began at the epoch `since`. */
-  readonly awaitedSince: (since: number) => Awaited | undefined;
+  readonly awaitedSince: (since: number) => AwaitedMessages | undefined;
   /** The deadline, if the wait has already begun. */
   readonly known?: number | undefined;
 }

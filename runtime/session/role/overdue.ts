@@ -7,7 +7,7 @@
  */
 import { allNodes, bodiesIn } from "../../../dsl/projection/script.ts";
 import type { Script, ScriptNode } from "../../../dsl/projection/script.ts";
-import type { Awaited } from "../../wait/lateness.ts";
+import type { AwaitedMessages } from "../../wait/lateness.ts";
 import type { Work } from "../journal/stalls.ts";
 import { awaitedOnServer } from "./awaited.ts";
 import { nodesOf } from "./computed.ts";
@@ -40,7 +40,7 @@ export function stepPathOf({ script, call }: RoleEnv, label: string): Work["path
 }
 
 /**
- * Returns the `Awaited` record of a wait that fails unless the role `from` performs one of the
+ * Returns the `AwaitedMessages` of a wait that fails unless the role `from` performs one of the
  * steps in `labels`. The record lets stalls and outages extend the deadline. If the server plays
  * both roles (`ignoresLateness` is unset) and may stall, it also gets a `stallAuthor` hook, which
  * stalls the slow action of `from` at the deadline.
@@ -51,7 +51,7 @@ export function requiredOnServer(
   from: string,
   since: number,
   labels: readonly string[],
-): Awaited | undefined {
+): AwaitedMessages | undefined {
   const awaited = awaitedOnServer(env, [from], since, labels);
   if (awaited === undefined || awaited.ignoresLateness || !mayStall(env)) return awaited;
   const stallAuthor = (): boolean => {
@@ -78,8 +78,8 @@ export function requiredOnServer(
 export function contributedOnServer(
   env: RoleEnv,
   label: string,
-  awaited: Awaited | undefined,
-): Awaited | undefined {
+  awaited: AwaitedMessages | undefined,
+): AwaitedMessages | undefined {
   if (awaited === undefined || awaited.ignoresLateness || !mayStall(env)) return awaited;
   const stallAuthor = (): boolean =>
     (env.backlog?.lateness?.waitsFor(env.session.id, label) ?? []).some(

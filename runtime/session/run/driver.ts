@@ -155,7 +155,8 @@ export function* beginRole(
 ): Task<{ readonly options: DriverOptions; readonly secret: RoleSecret }> {
   const { script, scripts = {} } = options;
   let session = caller === undefined ? withParsedParams(options.session, script) : options.session;
-  if (options.isRunnable !== true) requireRunnable([script, ...Object.values(scripts)], session);
+  if (options.arePreconditionsChecked !== true)
+    requireRunnable([script, ...Object.values(scripts)], session);
   const secret =
     caller === undefined ? yield* beginSecret(options) : nestedSecret(caller.env.secret, options);
   if (caller === undefined && mayVary(script.params)) {
@@ -462,7 +463,7 @@ function reportOwnFailure({ env }: Stages, error: ProtocolError): void {
   // only repeats its reason.
   const hasCause = cause !== undefined && cause !== detail;
   if (hasCause || code === "ActionFailed" || isOwnError(error))
-    tellError(error, env.effects.device.options);
+    tellError(error, env.effects.host.options);
 }
 
 /**

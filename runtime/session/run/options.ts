@@ -38,7 +38,10 @@ export interface RoleOptions {
   readonly drafts?: Drafts | undefined;
   /** Cancels the role. A string reason is written to the ledger, where every participant can read it. */
   readonly signal?: AbortSignal;
-  /** Pauses the role for a shutdown. Nothing is written, so it can resume later. */
+  /**
+   * The host's shutdown signal, which fires when the device is switched off. Unlike `signal`, it
+   * only pauses the role: nothing is written, so the role can resume later.
+   */
   readonly off?: AbortSignal;
   /** Stores the result. The role writes its completion record only after this has returned. */
   readonly save?: (result: unknown) => Awaitable<void>;
@@ -102,7 +105,7 @@ export interface DriverOptions extends RoleOptions {
    */
   readonly renewKey?: typeof renewKey;
   /** Set if the host has already called `requireRunnable` for all of its roles. */
-  readonly isRunnable?: true;
+  readonly arePreconditionsChecked?: true;
   /**
    * True if the device declines the session. The role then has neither actions nor inputs, and runs
    * no `undo`.

@@ -75,7 +75,7 @@ export function* mayAct(
 ): Task<void> {
   const { backlog, effects } = role.env;
   const check = (): ProtocolError | true | undefined => {
-    const isHeld = backlog?.isUnread() === true || (once && effects.device.isHeld);
+    const isHeld = backlog?.isUnread() === true || (once && effects.host.holdsNewActions);
     return sessionEnd(role, label, once ? anyAbort : stopsActions) ?? (isHeld ? undefined : true);
   };
   // Yield after a shutdown, so that the action does not start. The scheduler can drop a task only

@@ -20,7 +20,7 @@ import { ResultCheck } from "../finish/result-check.ts";
 import { vetoesAgainst } from "../finish/veto.ts";
 import { journalledDeadlines } from "../journal/deadlines.ts";
 import type { Effect } from "../journal/effect.ts";
-import { ACTION_WITHIN, Effects } from "../journal/effects.ts";
+import { ACTION_GRACE_SECONDS, Effects } from "../journal/effects.ts";
 import { Readings } from "../journal/readings.ts";
 import { EffectTable } from "../journal/effect-table.ts";
 import type { RoleSecret } from "../journal/secret.ts";
@@ -166,7 +166,7 @@ function createActions(
     prepareUndo: (key, site) => stages().settlement.prepareUndo(key, site),
     onPayload: (effect, site) => followMessage(stages(), effect, site),
     requestTallies: () => requestTallies(stages()),
-    audience: {
+    promptHost: {
       progress: options.progress,
       epochMs: options.time.epochMs,
       callees: () => stages().callees.map((callee) => callee.env.session.id),
@@ -208,7 +208,7 @@ export function forgetCallee({ callees }: Stages, callee: Stages): void {
 }
 
 /**
- * Gives the running actions of a lost block or a failed call `ACTION_WITHIN` seconds to answer,
+ * Gives the running actions of a lost block or a failed call `ACTION_GRACE_SECONDS` to answer,
  * before the steps that precede them are undone.
  */
 export function awaitActions(
@@ -216,7 +216,7 @@ export function awaitActions(
   running: readonly Effect[],
 ): void {
   if (running.length === 0) return;
-  const end = time.epoch() + epochsIn(ACTION_WITHIN, time);
+  const end = time.epoch() + epochsIn(ACTION_GRACE_SECONDS, time);
   stops.push(time.at(end, () => effects.stopAwaiting(running)));
 }
 

@@ -119,8 +119,8 @@ export class Commits {
 
   /** The server's final record, after which no commit point counts. */
   get finalRecord(): SignedEvent | undefined {
-    const { device, options } = this.#effects;
-    const { server } = device.hosting.rule;
+    const { host, options } = this.#effects;
+    const { server } = host.hosting.rule;
     if (server === undefined) return undefined;
     return this.#owner.ledger.events({
       session: options.session.id,
@@ -284,7 +284,7 @@ export class Commits {
    */
   #commitEnv(): CommitEnv {
     const { ledger, device } = this.#owner;
-    const { options, device: host } = this.#effects;
+    const { options, host } = this.#effects;
     return {
       ledger,
       device,

@@ -9,7 +9,7 @@ import type { Task } from "../../task.ts";
 import { backoff } from "../../time/backoff.ts";
 import { recordSettled } from "../journal/effect.ts";
 import type { Effect } from "../journal/effect.ts";
-import { ACTION_WITHIN } from "../journal/effects.ts";
+import { ACTION_GRACE_SECONDS } from "../journal/effects.ts";
 import { Doubts } from "./doubts.ts";
 import { completedElsewhereError, undoFailedError, outcomeUnknownError } from "./reports.ts";
 import { awaitChange, epochAfter } from "./review-wait.ts";
@@ -67,7 +67,7 @@ export class Compensation {
   get isBusy(): boolean {
     const { due, table } = this.#review;
     if (this.#state === "stopped") return false;
-    if (this.#state === "resting") return table.device.hosting.rule.decider === "server";
+    if (this.#state === "resting") return table.host.hosting.rule.decider === "server";
     return due.size > 0 || this.#doubts.isBusy;
   }
 
@@ -76,8 +76,8 @@ export class Compensation {
    * next process.
    */
   get #isHandingOver(): boolean {
-    const { hosting, isHeld, keepsJournals } = this.#review.table.device;
-    return isHeld && keepsJournals && hosting.rule.decider === "server";
+    const { hosting, holdsNewActions, keepsJournals } = this.#review.table.host;
+    return holdsNewActions && keepsJournals && hosting.rule.decider === "server";
   }
 
   /**
@@ -87,7 +87,7 @@ export class Compensation {
   abandon(): void {
     const { owner, review } = this.#settling;
     if (this.#state === "stopped") return;
-    if (owner.device.id !== review.table.device.hosting.rule.server) return review.endUndoing();
+    if (owner.device.id !== review.table.host.hosting.rule.server) return review.endUndoing();
     const end = epochAfter(this.#settling, SHUTDOWN_WITHIN);
     this.#cancelShutdown ??= owner.time.at(end, () => review.endUndoing());
     review.changes.notify();
@@ -97,7 +97,7 @@ export class Compensation {
   *work(): Task<void> {
     const { table, due } = this.#review;
     // A simulated session does not wait for an action that never answers.
-    const isSimulated = table.device.hosting.settings.maxDoubt !== undefined;
+    const isSimulated = table.host.hosting.settings.maxDoubt !== undefined;
     const isFinished = (): boolean =>
       table.hasStopped && (table.acting.length === 0 || isSimulated);
     const mayStartUndoing = (): boolean =>
@@ -106,7 +106,7 @@ export class Compensation {
       for (;;) {
         // Let running actions answer first, because they are later steps and must be undone first.
         if (table.hasStopped && !mayStartUndoing())
-          yield* this.#wait(mayStartUndoing, ACTION_WITHIN);
+          yield* this.#wait(mayStartUndoing, ACTION_GRACE_SECONDS);
         while (this.undoing !== undefined)
           if (!(yield* due.size > 0 ? this.#settleLatest() : this.#awaitRecords())) return;
         if (isFinished()) return;
@@ -138,10 +138,10 @@ export class Compensation {
     // Make the role's end durable first, so that nothing is undone for an end that a crash could
     // still take back.
     yield* journal.flush();
-    yield* stored(table.device.stored());
+    yield* stored(table.host.flushStorage());
     if (fate.kind === "undo") {
       const end = yield* this.#undo(effect);
-      if (end === "failed" && table.device.keepsJournals) return false;
+      if (end === "failed" && table.host.keepsJournals) return false;
       if (end !== "undone") review.reportAsOrphan(effect);
     } else if (fate.as === "elsewhere")
       reporter.tell(
@@ -183,8 +183,8 @@ export class Compensation {
     for (let attempt = 1; orphan.status === "answered" && due.has(effect); attempt += 1) {
       const failure = yield* undoer.undo(effect.call, orphan);
       if (failure === undefined) return "undone";
-      const isLast = attempt >= table.device.hosting.settings.undoAttempts;
-      reporter.tell(undoFailedError(orphan, failure.cause, !isLast || table.device.keepsJournals));
+      const isLast = attempt >= table.host.hosting.settings.undoAttempts;
+      reporter.tell(undoFailedError(orphan, failure.cause, !isLast || table.host.keepsJournals));
       if (isLast) return "failed";
       this.#enter("resting");
       const pause = backoff(attempt - 1, { first: 1, max: MAX_PAUSE });

@@ -17,8 +17,8 @@ import { CausalPast } from "../role/causal-past.ts";
 import type { Owner } from "./owner.ts";
 import { eventOf, messageOf, messageVerdict } from "./message-counts.ts";
 import type { Message } from "./message-counts.ts";
-import { callVerdict, isRequired } from "./decision.ts";
-import type { Decision, Verdict } from "./decision.ts";
+import { callDecision, isRequired } from "./decision.ts";
+import type { Decision, DecisionOrMissing } from "./decision.ts";
 import { readDependency } from "./dependencies.ts";
 import type { Dependency } from "./dependencies.ts";
 import { laterDecision } from "./later-steps.ts";
@@ -64,7 +64,7 @@ export class Conditions {
   /** The decisions that are final. */
   readonly #settled = new Map<string, Decision>();
   /** The verdicts on calls, by session. Each is valid until that session's next event. */
-  readonly #verdicts = new Map<string, Verdict>();
+  readonly #verdicts = new Map<string, DecisionOrMissing>();
   readonly #subscriptions = new Map<string, () => void>();
   /** A cached `CausalPast` for each session, which the messages of a loop share. */
   readonly #pasts = boundedCache<CausalPast>(8);
@@ -96,7 +96,7 @@ export class Conditions {
    * Returns the verdict on whether an effect counts, or `undefined` if it has no condition or has
    * been settled as kept.
    */
-  verdictAt(key: string): Verdict | undefined {
+  verdictAt(key: string): DecisionOrMissing | undefined {
     const settled = this.#settled.get(key);
     if (settled !== undefined) return settled === "keep" ? undefined : verdictOf(settled);
     const scripted = this.#scriptConditions.get(key);
@@ -107,7 +107,7 @@ export class Conditions {
     if (wasUnsettled(table.options.journal, key))
       return table.all.get(key)?.use === "used" ? undefined : verdictOf(undefined);
     // Without a host, nothing outlives the role to follow its peers' records.
-    const entry = table.device.isHosted ? table.dependencyOf(key) : undefined;
+    const entry = table.host.isHosted ? table.dependencyOf(key) : undefined;
     if (entry === undefined) return undefined;
     const dependency = getOrMake(this.#dependencies, key, () => readDependency(entry));
     return verdictOf(this.#decisionOn(dependency));
@@ -170,11 +170,11 @@ export class Conditions {
    * Combines the verdicts on a step's optional calls and message. The step is undone if any of them
    * does not count, and kept once all do.
    */
-  #verdictByScripts(key: string, scripted: ScriptConditions): Verdict {
+  #verdictByScripts(key: string, scripted: ScriptConditions): DecisionOrMissing {
     const { scope, calls, message } = scripted;
     const verdicts = [
       ...calls.map((call) =>
-        getOrMake(this.#verdicts, call.env.session.id, () => callVerdict(call, call.collectors)),
+        getOrMake(this.#verdicts, call.env.session.id, () => callDecision(call, call.collectors)),
       ),
       ...(message === undefined ? [] : [messageVerdict(scope.env, message)]),
     ];
@@ -202,7 +202,7 @@ export class Conditions {
         ? laterDecision(author, subject)
         : messageVerdict(author, subject).decision;
     const getsNoMoreRecords =
-      table.device.isLedgerFinal || (table.hasStopped && !table.isEndRecorded);
+      table.host.isLedgerFinal || (table.hasStopped && !table.isEndRecorded);
     return decision ?? (getsNoMoreRecords || time.epoch() >= until ? "keep" : undefined);
   }
 
@@ -264,6 +264,6 @@ function sessionsOf({ scope, calls }: ScriptConditions): readonly string[] {
   return [scope, ...calls].map(({ env }) => env.session.id);
 }
 
-function verdictOf(decision: Decision | undefined): Verdict {
+function verdictOf(decision: Decision | undefined): DecisionOrMissing {
   return { decision, missing: [] };
 }

@@ -13,17 +13,18 @@ import type { Role, RoleProgress } from "../finish/role-progress.ts";
 import { progressOf } from "../finish/role-progress.ts";
 import { requiredRoles } from "../role/required-roles.ts";
 
+/** The final fate of a session's side effects. */
 export type Decision = "keep" | "undo";
 
 /** A session's decision, if the records give one yet, with the progress that it follows from. */
-export interface Outlook {
+export interface DecisionWithProgress {
   readonly decision: Decision | undefined;
   /** The progress of the roles whose records decide. */
   readonly deciders: readonly RoleProgress[];
 }
 
-/** A decision, or the devices whose records it waits for. */
-export interface Verdict {
+/** A decision or, while there is none, the devices whose records are still needed for it. */
+export interface DecisionOrMissing {
   readonly decision: Decision | undefined;
   readonly missing: readonly string[];
 }
@@ -39,12 +40,12 @@ export function isRequired(role: Role): boolean {
  * a view only where a server orders the events, because it is exact only there, and peers on
  * earlier releases must reach the same decision
  */
-export function outlookOf(
+export function sessionDecision(
   role: Role,
   view = role.env.hosting.rule.decider === "server"
     ? ledgerViewOf(withoutIdleSteps(role.env))
     : undefined,
-): Outlook {
+): DecisionWithProgress {
   const { participants } = role.env.session;
   const required = requiredRoles(role.env);
   const deciders = (required.length > 0 ? required : Object.keys(participants)).flatMap((name) =>
@@ -68,8 +69,8 @@ export function outlookOf(
  * roles that gather the members' results. A member's session is also undone if all of them end
  * without completing it
  */
-export function callVerdict(role: Role, collectors: readonly string[]): Verdict {
-  const { decision, deciders } = outlookOf(role);
+export function callDecision(role: Role, collectors: readonly string[]): DecisionOrMissing {
+  const { decision, deciders } = sessionDecision(role);
   const collectorProgress = collectors.flatMap((name) =>
     membersOf(role.env.session.participants, name).map((device) =>
       progressOf(role.env, name, device),
@@ -110,7 +111,7 @@ export function serverDecision(role: {
  * server can complete despite any other failure.
  */
 export function failsWithoutServer(role: Role): boolean {
-  return outlookOf(role).deciders.some(({ hasFailed, mustSend }) => hasFailed && mustSend);
+  return sessionDecision(role).deciders.some(({ hasFailed, mustSend }) => hasFailed && mustSend);
 }
 
 /**

@@ -47,7 +47,7 @@ export class Doubts {
    * server plays: it first waits for the server's own roles, which can take days.
    */
   get isBusy(): boolean {
-    const { rule } = this.#settling.review.table.device.hosting;
+    const { rule } = this.#settling.review.table.host.hosting;
     return (
       rule.decider === "server" &&
       runningServerSignal(rule) === undefined &&
@@ -67,7 +67,7 @@ export class Doubts {
   *awaitRecords(): Task<ProtocolError | undefined> {
     const settling = this.#settling;
     const { table, records } = settling.review;
-    const { rule } = table.device.hosting;
+    const { rule } = table.host.hosting;
     // A crash can leave a call without the end record that its decision needs, so write that first.
     for (const { call } of this.effects)
       for (const scope of records.conditions.callsAround(call.key)) endCall(scope);
@@ -132,7 +132,7 @@ export class Doubts {
     };
     const error = inDoubtError(doubt, this.#question());
     reporter.tell(error);
-    const { maxDoubt = Infinity } = table.device.hosting.settings;
+    const { maxDoubt = Infinity } = table.host.hosting.settings;
     const deadline = settling.undoer ? settling.owner.time.epoch() + maxDoubt : Infinity;
     return (yield* awaitChange(settling, this.#isDecided, deadline)) ? undefined : error;
   }

@@ -52,7 +52,7 @@ export function* eraseRole(eraser: Eraser, session: string, role: string): Task<
       .catch(() => undefined);
     return;
   }
-  if (trackedRoles().some(({ isUnhandled }) => isUnhandled)) return;
+  if (trackedRoles().some(({ hasUnsettledEffects }) => hasUnsettledEffects)) return;
   if (wasStored) yield* journal.erase();
   if (wasStored && (yield* isStored(device.erasable, crashCountName(session))))
     yield* settled(device.erasable.erase(crashCountName(session)));

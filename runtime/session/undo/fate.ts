@@ -8,7 +8,7 @@ import type { RolePhase } from "../journal/effect-table.ts";
 import type { Use } from "../journal/effect.ts";
 import type { OutcomeRule } from "../journal/hosting.ts";
 import type { ActionEnd } from "../journal/orphan.ts";
-import type { Verdict } from "./decision.ts";
+import type { DecisionOrMissing } from "./decision.ts";
 
 /**
  * The event that an undecided effect waits for:
@@ -78,17 +78,17 @@ export interface Records {
    * Returns whether the effect's optional calls and optional message count. It is `undefined` if
    * there are none, or they have been settled as counted.
    */
-  count(): Verdict | undefined;
+  count(): DecisionOrMissing | undefined;
   /**
    * Returns the session's decision under the outcome rule, for a role that has failed. It is
    * `unknowable` if no record of it will arrive.
    */
-  session(): Verdict | "unknowable";
+  session(): DecisionOrMissing | "unknowable";
   /**
    * Returns whether the steps after the role's end have succeeded, for a role that has succeeded
    * itself.
    */
-  laterSteps(): Verdict;
+  laterSteps(): DecisionOrMissing;
   /** Returns true if the session is failing, although the role still runs. */
   isEnding(): boolean;
   /**

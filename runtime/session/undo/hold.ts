@@ -13,7 +13,7 @@ import { hasOnceStep, isOnceInContract, nodesWithin } from "../../monitor/local-
 import { settled } from "../../task.ts";
 import type { Task } from "../../task.ts";
 import { abortedError, abortWatch, checkBeforeRepeat } from "../../wait/aborts.ts";
-import type { Awaited } from "../../wait/lateness.ts";
+import type { AwaitedMessages } from "../../wait/lateness.ts";
 import { waitFor } from "../../wait/watch.ts";
 import { abortCauseOf } from "../role/abort-record.ts";
 import type { Finishing, Hold } from "../finish/complete.ts";
@@ -37,7 +37,7 @@ import { decisiveRoles, requiredRoles } from "../role/required-roles.ts";
 import { placeOf } from "../role/role-env.ts";
 import type { RoleEnv } from "../role/role-env.ts";
 import { requestTallies } from "./message-counts.ts";
-import { isRequired, outlookOf } from "./decision.ts";
+import { isRequired, sessionDecision } from "./decision.ts";
 import { laterStepsHold } from "./dependencies.ts";
 import { waitPaced } from "./paced.ts";
 import type { Scope } from "./scopes.ts";
@@ -120,7 +120,7 @@ function holdForServer(role: Finishing): Hold | undefined {
   const view = ledgerViewOf(env, script.role);
   if (
     !pendingSenders(role, view).some(isClient) &&
-    !(hasUndo && outlookOf(role, view).deciders.some(isStillActing))
+    !(hasUndo && sessionDecision(role, view).deciders.some(isStillActing))
   )
     return undefined;
   return {
@@ -172,7 +172,7 @@ function* awaitMessages(
   role: Finishing,
   label: string,
   deadline: number,
-  awaited?: Awaited,
+  awaited?: AwaitedMessages,
 ): Task<ProtocolError | undefined> {
   const { env, abort } = role;
   let senders: readonly RoleProgress[] = [];
@@ -275,7 +275,7 @@ function* awaitSteps(
   label: string,
   deadline: number,
   areStepsEnough = isRequired(role),
-  awaited?: Awaited,
+  awaited?: AwaitedMessages,
 ): Task<ProtocolError | undefined> {
   const isStillActing = (each: RoleProgress): boolean =>
     areStepsEnough ? !each.hasNoWorkLeft : each.completion === undefined;
@@ -305,12 +305,12 @@ function* awaitDeciders(
   label: string,
   isAwaited: (progress: RoleProgress) => boolean,
   deadline: number,
-  awaited?: Awaited,
+  awaited?: AwaitedMessages,
 ): Task<ProtocolError | "late" | undefined> {
   const { env, abort } = role;
   let missing: readonly string[] = [];
   const check = (): ProtocolError | "over" | undefined => {
-    const { decision, deciders } = outlookOf(role);
+    const { decision, deciders } = sessionDecision(role);
     if (abort.failure !== undefined || decision === "keep") return abort.failure ?? "over";
     const ended =
       deciders.find(({ hasFailed }) => hasFailed) ??

@@ -16,7 +16,7 @@ import { receivingFamilies, pendingSenders } from "../finish/role-progress.ts";
 import { decisiveRoles, requiredRoles } from "../role/required-roles.ts";
 import type { Author } from "./message-counts.ts";
 import type { Decision } from "./decision.ts";
-import { outlookOf } from "./decision.ts";
+import { sessionDecision } from "./decision.ts";
 
 export interface LaterSteps {
   /**
@@ -42,7 +42,7 @@ export function laterStepsOf(role: Role): LaterSteps | undefined {
   if (scripts.some(hasStream)) return undefined;
   const view = ledgerViewOf(env, env.script.role);
   const required = requiredRoles(role.env);
-  const decidersWithSteps = outlookOf(role, view).deciders.filter(
+  const decidersWithSteps = sessionDecision(role, view).deciders.filter(
     ({ hasNoWorkLeft }) => !hasNoWorkLeft,
   );
   const sending = pendingSenders(role, view).filter((each) => !required.includes(each.role));

@@ -19,7 +19,7 @@ import { receiversOf } from "../role/receivers.ts";
 import type { Receiver, Receivers } from "../role/receivers.ts";
 import type { RoleEnv } from "../role/role-env.ts";
 import { REQUEST, tallyStep, writeNote } from "../send/tally.ts";
-import type { Verdict } from "./decision.ts";
+import type { DecisionOrMissing } from "./decision.ts";
 
 /** The role that wrote a message. */
 export interface Author extends Pick<RoleEnv, "ledger" | "device" | "past"> {
@@ -72,7 +72,7 @@ export function eventOf(env: Author, { step, iteration }: Message): SignedEvent 
  * Returns `keep` once a receiver has counted the message, and `undo` once none can. Until then, it
  * lists the devices whose records are missing.
  */
-export function messageVerdict(env: Author, message: Message): Verdict {
+export function messageVerdict(env: Author, message: Message): DecisionOrMissing {
   const { receivers } = message;
   if (receivers === undefined) return { decision: "keep", missing: [] };
   if (receivers === "vote") return voteVerdict(env, message);
@@ -112,7 +112,7 @@ function tallyLists({ payload }: SignedEvent, { author, hash }: SignedEvent): bo
  * Decides on a message with `failover`, for which the author's family votes on whether it arrived
  * in time.
  */
-function voteVerdict(env: Author, { label, iteration }: Message): Verdict {
+function voteVerdict(env: Author, { label, iteration }: Message): DecisionOrMissing {
   const family = membersOf(env.session.participants, env.script.role);
   const voteOf = (member: string, round: number): unknown =>
     recordOf(env, member, voteStep(label, round), iteration)?.payload;

@@ -23,10 +23,10 @@ import {
   failsWithoutServer,
   isRequired,
   missingOf,
-  outlookOf,
+  sessionDecision,
   serverDecision,
 } from "./decision.ts";
-import type { Decision, Verdict } from "./decision.ts";
+import type { Decision, DecisionOrMissing } from "./decision.ts";
 import { LATER_STEPS } from "./dependencies.ts";
 import type { Question, Records } from "./fate.ts";
 import { isSentByMember } from "./follows-server.ts";
@@ -94,10 +94,10 @@ export class EffectRecords {
   reader(): (effect: Effect, isOverdue: boolean) => Records {
     const { conditions, commits } = this;
     const { role, sites } = this.#undoer ?? {};
-    let session: Verdict | "unknowable" | undefined;
-    let laterStepsVerdict: Verdict | undefined;
+    let session: DecisionOrMissing | "unknowable" | undefined;
+    let laterStepsVerdict: DecisionOrMissing | undefined;
     let hasOnlyIdleSteps: boolean | undefined;
-    const { options, device: host } = this.#table;
+    const { options, host } = this.#table;
     const { ledger, device } = this.#owner;
     const env = { ledger, device, session: options.session, hosting: host.hosting };
     // Read the commit points that have arrived since the last pass.
@@ -201,12 +201,12 @@ export class EffectRecords {
    * if it plays a role, and otherwise the peers' records do. The decision is journalled, and
    * durable after the next flush.
    */
-  #sessionDecision(role: Finishing): Verdict | "unknowable" {
+  #sessionDecision(role: Finishing): DecisionOrMissing | "unknowable" {
     if (this.#serverStateAtFailure === "unknown") return "unknowable";
     if (this.#decision === undefined && serverRoles(role.env).length > 0)
       this.#decide(serverDecision(role));
     else if (this.#decision === undefined) {
-      const { decision, deciders } = outlookOf(role);
+      const { decision, deciders } = sessionDecision(role);
       if (decision === undefined) return { decision, missing: missingOf(deciders) };
       this.#decide(decision);
     }

@@ -57,7 +57,7 @@ export class EffectReporter {
    * later answer is still kept, undone or reported.
    */
   reportRunning(running = this.#table.running): void {
-    const { device, isEndRecorded } = this.#table;
+    const { host, isEndRecorded } = this.#table;
     for (const effect of running) {
       if (this.#reportedRunning.has(effect)) continue;
       this.#reportedRunning.add(effect);
@@ -65,14 +65,14 @@ export class EffectReporter {
       // finishes it.
       this.#deliver(
         effect,
-        device.keepsJournals && (effect.call.undo !== undefined || !isEndRecorded),
+        host.keepsJournals && (effect.call.undo !== undefined || !isEndRecorded),
       );
     }
   }
 
   /** Passes an error to `onError`. */
   tell(error: ProtocolError): void {
-    tellError(error, this.#table.device.options);
+    tellError(error, this.#table.host.options);
   }
 
   /**
@@ -82,7 +82,7 @@ export class EffectReporter {
    */
   #deliver(effect: Effect, resumes: boolean): void {
     const table = this.#table;
-    const { options } = table.device;
+    const { options } = table.host;
     const { onOrphan = options.onOrphan } = table.options;
     const orphan = this.orphanOf(effect, resumes);
     const report = (): Awaitable<boolean> =>
@@ -101,7 +101,7 @@ export class EffectReporter {
     const table = this.#table;
     // Flush first. Otherwise a crash could lose the record of the role's end, and the role would
     // resume with an effect that was already reported.
-    const stored = table.device.hosting.flush?.();
+    const stored = table.host.hosting.flush?.();
     this.unhandled.add(key);
     table.track(() =>
       andThen(stored?.then(report, () => false) ?? report(), (isHandled) => {

@@ -69,7 +69,7 @@ export class EffectReview {
   /** Computes an effect's fate, without acting on it. */
   fateOf(effect: Effect, read = this.records.reader()): Fate {
     const { call, end, use, isJournalled } = effect;
-    const { hosting, isLedgerFinal } = this.table.device;
+    const { hosting, isLedgerFinal } = this.table.host;
     const undoIfNotCallable = call.undo === undefined ? "none" : "unavailable";
     const undo = this.canUndo(effect) ? "available" : undoIfNotCallable;
     const state: EffectState = { status: end?.status, use, isJournalled, undo };

@@ -1,7 +1,7 @@
 /**
  * Settles one role's side effects, each of which ends up kept, undone or reported to the
  * application as an orphan. It connects three parts: `EffectTable` lists the unsettled effects,
- * `EffectReview` decides on each, and `Compensation` calls `undo`. The host (`table.device`) reads
+ * `EffectReview` decides on each, and `Compensation` calls `undo`. The host (`table.host`) reads
  * from this object which work is left.
  */
 import { drive } from "../../task.ts";
@@ -70,7 +70,7 @@ export class RoleSettlement implements TrackedRole {
    * True if the journal must stay for the next start, because `onOrphan` has failed or a step may
    * need its `undo`.
    */
-  get isUnhandled(): boolean {
+  get hasUnsettledEffects(): boolean {
     return this.#review.reporter.hasFailed || this.hasUndo;
   }
 
@@ -109,7 +109,7 @@ export class RoleSettlement implements TrackedRole {
 
   /** Registers the role with its host, and begins to settle its effects. */
   start(): void {
-    this.#table.device.add(this);
+    this.#table.host.add(this);
     this.#review.changes.watch(() => this.#changed());
     this.#review.start();
     if (this.#table.hasStopped) this.#changed();
@@ -141,7 +141,7 @@ export class RoleSettlement implements TrackedRole {
   /** Runs work that outlives the role. It never rejects, but reports a failure to `onError`. */
   async inBackground(work: Task<unknown>): Promise<void> {
     const { off } = this.options;
-    const run = this.#table.device.hosting.drive ?? drive;
+    const run = this.#table.host.hosting.drive ?? drive;
     await run(work, off).catch((error: unknown) => {
       if (off?.aborted !== true)
         this.#review.reporter.tell(journalFailedError(this.options, error));
@@ -183,7 +183,7 @@ export class RoleSettlement implements TrackedRole {
     const review = this.#review;
     this.reportRunning();
     table.cutOffSave();
-    if (table.device.keepsJournals) return;
+    if (table.host.keepsJournals) return;
     review.endDoubts([...table.all.values()].filter((effect) => !review.canUndo(effect)));
     this.compensation?.abandon();
   }
@@ -202,7 +202,7 @@ export class RoleSettlement implements TrackedRole {
    * once nothing is left.
    */
   #changed(): void {
-    const { device, isEndRecorded, running } = this.#table;
+    const { host, isEndRecorded, running } = this.#table;
     // The role has ended for good, so report the actions that have exceeded their step's time and
     // may never return.
     if (isEndRecorded)
@@ -214,8 +214,8 @@ export class RoleSettlement implements TrackedRole {
     if (this.isDone) {
       this.close();
       // A role whose end is recorded stays registered until the host erases its journal.
-      if (!isEndRecorded) device.drop(this);
+      if (!isEndRecorded) host.drop(this);
     }
-    device.changes.notify();
+    host.changes.notify();
   }
 }

@@ -71,10 +71,16 @@ export async function prepareAttacks(trial: Trial, options: AttackOptions): Prom
   const run = async (index: number): Promise<AttackReport> => {
     const plan = wanted[index];
     if (plan === undefined) throw new RangeError(`there is no attack ${index}`);
-    const { name, attacker, lies, does } = plan;
+    const { name, attacker, forgedStep, does } = plan;
     const report = await runAttack(plan, trial, baseline, options);
-    const lie = lies === undefined ? {} : { lies };
-    const judgement = judge({ trial, course: report, honest: baseline.ends, attacker, ...lie });
+    const forgery = forgedStep === undefined ? {} : { forgedStep };
+    const judgement = judge({
+      trial,
+      attacked: report,
+      honest: baseline.ends,
+      attacker,
+      ...forgery,
+    });
     return { name, does: `${attacker} ${does}`, ...judgement };
   };
   if (wanted.length > 0) return { count: wanted.length, run };

@@ -55,25 +55,27 @@ export interface Judgement {
 export interface AttackCase {
   readonly trial: Trial;
   /** The observations from the attacked session. */
-  readonly course: SessionReport;
+  readonly attacked: SessionReport;
   /** The roles' outcomes in a session without an attack. */
   readonly honest: readonly End[];
   /** The id of the Byzantine device. */
   readonly attacker: string;
   /** The label of the step whose payload the attacker changed. */
-  readonly lies?: string;
+  readonly forgedStep?: string;
 }
 
 /** Classifies an attacked session by comparing it with the honest one. */
 export function judge(attackCase: AttackCase): Judgement {
-  const { course } = attackCase;
-  const blamed = [...new Set(course.ends.flatMap(blamesOfEnd).map(({ device }) => device))].sort();
-  const noticed = detectionsIn(course);
+  const { attacked } = attackCase;
+  const blamed = [
+    ...new Set(attacked.ends.flatMap(blamesOfEnd).map(({ device }) => device)),
+  ].sort();
+  const noticed = detectionsIn(attacked);
   const wrong = certainHarmIn(attackCase, blamed) ?? possibleHarmIn(attackCase, blamed.length > 0);
   const [harm, why] = wrong ?? ["none"];
   const outcome =
     why === undefined ? describeOutcome(attackCase) : `${describeOutcome(attackCase)}: ${why}`;
-  const [failure] = course.own.flatMap((end) => failureOf(end) ?? []);
+  const [failure] = attacked.own.flatMap((end) => failureOf(end) ?? []);
   const ended = failure === undefined ? {} : { failure };
   return { noticed, blamed, outcome, harm, ...ended };
 }
@@ -89,10 +91,10 @@ const causedByOthers = new Set<ProtocolErrorCode>(["Timeout", "Aborted", "Infeas
 
 /** Finds a violation of the guarantees that must hold whatever the Byzantine device does. */
 function certainHarmIn(
-  { trial, course, attacker }: AttackCase,
+  { trial, attacked, attacker }: AttackCase,
   blamed: readonly string[],
 ): Finding | undefined {
-  const { ends, stuck, proved } = course;
+  const { ends, stuck, proved } = attacked;
   const innocent = [...blamed, ...proved.map(({ device }) => device)].find(
     (each) => each !== attacker,
   );
@@ -107,7 +109,7 @@ function certainHarmIn(
   const results = ends.map(({ device, result }) => ({ device, value: result }));
   if (differing("result", results).length > 0)
     return ["bad", "honest devices have different results"];
-  const broken = trial.holds?.(ends, course.events);
+  const broken = trial.holds?.(ends, attacked.events);
   return broken === undefined ? undefined : ["bad", broken];
 }
 
@@ -116,10 +118,10 @@ function certainHarmIn(
  * forged payload.
  */
 function possibleHarmIn(
-  { trial, course, honest, lies }: AttackCase,
+  { trial, attacked, honest, forgedStep }: AttackCase,
   isBlamed: boolean,
 ): Finding | undefined {
-  const { ends } = course;
+  const { ends } = attacked;
   const returned = ends.filter(({ error }) => error === undefined).length;
   const ranUntilCancelled = ends.length > 0 && ends.every(wasCancelledBySimulator);
   if (returned === 0 && !ranUntilCancelled) return undefined;
@@ -128,33 +130,35 @@ function possibleHarmIn(
     nodes.some((node) => node.label === label && "accept" in node);
   if (ranUntilCancelled) {
     // The simulator cancelled an unbounded loop, so there is no result to compare.
-    if (isBlamed || lies === undefined) return undefined;
+    if (isBlamed || forgedStep === undefined) return undefined;
     return [
       "unclear",
-      hasAccept(lies) ? `the accept check of ${lies} passed it` : `nothing checks ${lies}`,
+      hasAccept(forgedStep)
+        ? `the accept check of ${forgedStep} passed it`
+        : `nothing checks ${forgedStep}`,
     ];
   }
   if (returned < ends.length) return ["unclear", "the others aborted"];
   const result = nodes.find(({ instruction }) => instruction === "Return")?.label;
   // If the result has its own `accept` check, any result that passes is valid.
-  if (isBlamed || (lies !== result && hasAccept(result))) return undefined;
+  if (isBlamed || (forgedStep !== result && hasAccept(result))) return undefined;
   // Without a result, the roles' step values are compared. Those may legitimately differ unless a
   // payload was forged.
-  if (result === undefined && lies === undefined) return undefined;
+  if (result === undefined && forgedStep === undefined) return undefined;
   const text = result === undefined ? factsText : resultText;
   const before = new Map(honest.map((end) => [deviceAndRole(end), text(end)]));
   if (ends.every((end) => text(end) === before.get(deviceAndRole(end)))) return undefined;
-  if (lies === undefined) return ["unclear", "nobody noticed"];
-  return hasAccept(lies)
-    ? ["bad", `the accept check of ${lies} passed it`]
-    : ["unclear", `nothing checks ${lies}`];
+  if (forgedStep === undefined) return ["unclear", "nobody noticed"];
+  return hasAccept(forgedStep)
+    ? ["bad", `the accept check of ${forgedStep} passed it`]
+    : ["unclear", `nothing checks ${forgedStep}`];
 }
 
 /**
  * Says in a few words how many honest roles returned, and whether with the same result as without
  * the attack.
  */
-function describeOutcome({ course: { ends }, honest }: AttackCase): string {
+function describeOutcome({ attacked: { ends }, honest }: AttackCase): string {
   const returned = ends.filter(({ error }) => error === undefined);
   const [first] = returned;
   if (first === undefined)

@@ -15,7 +15,7 @@ export interface Attack {
   /** Returns the script that the attacker runs instead of the honest script. */
   readonly change: (attacker: ByzantineDevice) => Script;
   /** The label of the step whose payload is forged. */
-  readonly lies?: string;
+  readonly forgedStep?: string;
   /** The attack needs an earlier honest session with the same devices and params. */
   readonly isLater?: true;
   /** The attacker runs as two instances with the same keys, each connected to some of the peers. */

@@ -37,7 +37,7 @@ const forEachWrite =
       .filter(isEventWrite)
       .filter(({ label }) => known.payloads.has(label))
       .flatMap((node) =>
-        attacks(node, script, known).map((attack) => ({ ...attack, lies: node.label })),
+        attacks(node, script, known).map((attack) => ({ ...attack, forgedStep: node.label })),
       );
 
 /** Forges one field of a payload. */

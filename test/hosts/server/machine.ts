@@ -91,7 +91,7 @@ export class Machine {
       countOf: (owner) => call(() => tables.countOf(owner)),
       expire: (now) => call(() => tables.expire(now)),
       withoutEndTime: () => call(tables.withoutEndTime),
-      date: (sessions) => call(() => tables.date(sessions)),
+      storeEndTimes: (sessions) => call(() => tables.storeEndTimes(sessions)),
       announceRetention: (seconds, now) => call(() => tables.announceRetention(seconds, now)),
       retentions: () => call(() => tables.retentions()),
       close: () => call(() => (listening.delete(tables), tables.close())),

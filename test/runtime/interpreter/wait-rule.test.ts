@@ -7,7 +7,7 @@ import { shortConditions } from "../../../runtime/verify/short-wait.ts";
 const devices = ["a", "b", "c", "d"];
 
 it.each([
-  // Authors, needed, optional; counted, declined, absent.
+  // Authors, needed, optional; counted, uncounted, absent.
   [3, 2, false, 2, 1, 0, "met"],
   [3, 2, false, 1, 1, 0, "open"],
   [3, 2, false, 1, 1, 1, "short"],
@@ -20,10 +20,10 @@ it.each([
   [1, 1, true, 0, 0, 0, "open"],
   [1, 1, true, 0, 0, 1, "short"],
 ] as const)(
-  "of %i authors, %i needed, optional %s: %i counted, %i declined and %i absent is %s",
-  (size, need, isOptional, counted, declined, absent, status) => {
+  "of %i authors, %i needed, optional %s: %i counted, %i uncounted and %i absent is %s",
+  (size, need, isOptional, counted, uncounted, absent, status) => {
     const quorum = { authors: devices.slice(0, size), need, isOptional };
-    expect(waitStatus(quorum, { counted, declined, absent })).toBe(status);
+    expect(waitStatus(quorum, { counted, uncounted, absent })).toBe(status);
   },
 );
 
@@ -53,12 +53,12 @@ it.each([false, true])(
         const writers = authors.filter((_, at) => logs[at]?.includes("slot") === true);
         if (writers.length >= need) continue;
         const left = logs.filter(([first]) => first === "left").length;
-        const verdicts = isChecked ? ["counted", "declined", "absent"] : ["counted"];
+        const verdicts = isChecked ? ["counted", "uncounted", "absent"] : ["counted"];
         const canRun = lists(verdicts, writers.length).some((states) => {
           const count = (state: string) => states.filter((each) => each === state).length;
           const tally = {
             counted: count("counted"),
-            declined: count("declined"),
+            uncounted: count("uncounted"),
             absent: count("absent") + left,
           };
           return waitStatus(quorum, tally) === "short";

@@ -1,7 +1,7 @@
 /** Compensation in the model checker: the runtime's rules hold, and wrong ones are caught. */
 import { beforeEach, describe, expect, it, vi } from "vitest";
 import { abortCauseOf } from "../../../runtime/session/role/abort-record.ts";
-import type { Decision, Outlook } from "../../../runtime/session/undo/decision.ts";
+import type { Decision, DecisionWithProgress } from "../../../runtime/session/undo/decision.ts";
 import type * as decisions from "../../../runtime/session/undo/decision.ts";
 import type * as holds from "../../../runtime/session/undo/hold.ts";
 import type { VerifyOptions } from "../../../runtime/verify/verify.ts";
@@ -10,7 +10,9 @@ import { compute, end, gather, script, write } from "./scripts.ts";
 import { hear } from "../scripts.ts";
 
 const mistake = {
-  decide: undefined as ((right: Outlook, self: string) => Decision | undefined) | undefined,
+  decide: undefined as
+    | ((right: DecisionWithProgress, self: string) => Decision | undefined)
+    | undefined,
   skipsHold: false,
   /** Where a client goes by the rule of peers. */
   asPeer: "",
@@ -22,19 +24,19 @@ const holdPath = "../../../runtime/session/undo/hold.ts";
 vi.resetModules();
 vi.doMock(decisionPath, async (original) => {
   const real = await original<typeof decisions>();
-  const outlookOf: typeof real.outlookOf = (role) => {
-    const right = real.outlookOf(role);
+  const sessionDecision: typeof real.sessionDecision = (role) => {
+    const right = real.sessionDecision(role);
     return mistake.decide
       ? { ...right, decision: mistake.decide(right, role.env.device.id) }
       : right;
   };
   const serverDecision: typeof real.serverDecision = (role) =>
-    mistake.asPeer === "always" ? real.outlookOf(role).decision : real.serverDecision(role);
+    mistake.asPeer === "always" ? real.sessionDecision(role).decision : real.serverDecision(role);
   const failsWithoutServer: typeof real.failsWithoutServer = (role) =>
     mistake.asPeer === "offline"
-      ? real.outlookOf(role).decision === "undo"
+      ? real.sessionDecision(role).decision === "undo"
       : real.failsWithoutServer(role);
-  return { ...real, outlookOf, serverDecision, failsWithoutServer };
+  return { ...real, sessionDecision, serverDecision, failsWithoutServer };
 });
 vi.doMock(holdPath, async (original) => {
   const real = await original<typeof holds>();
@@ -108,7 +110,10 @@ function broken({ scripts, options }: typeof saga, more: Partial<VerifyOptions> 
   return Object.fromEntries(counterexamples.map(({ property, steps }) => [property, steps]));
 }
 
-function undoOnOwnTimeout({ decision, deciders }: Outlook, self: string): Decision | undefined {
+function undoOnOwnTimeout(
+  { decision, deciders }: DecisionWithProgress,
+  self: string,
+): Decision | undefined {
   const abort = deciders.find(({ device }) => device === self)?.abort;
   return abort && abortCauseOf(abort)?.code === "Timeout" ? "undo" : decision;
 }

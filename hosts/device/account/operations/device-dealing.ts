@@ -43,7 +43,7 @@ export class DeviceDealing {
    * Reshares each of the plan's keys. Members are removed together with the last key, so that they
    * can still deal the earlier keys.
    */
-  async execute({ plan: { params }, isReady, signal }: Execution): Promise<void> {
+  async executePlan({ plan: { params }, isReady, signal }: Execution): Promise<void> {
     const { keeper, ledger, device } = this.#context;
     const remaining = remainingKeys(this.#context, params);
     for (const key of remaining) {
@@ -51,14 +51,18 @@ export class DeviceDealing {
       // after the loop.
       const remove =
         key === remaining.at(-1) && !params.remove.includes(device.id) ? params.remove : [];
-      await this.run(key.keyset, key, { isReady, remove, pace: params.pace, signal });
+      await this.reshareKey(key.keyset, key, { isReady, remove, pace: params.pace, signal });
     }
     const remove = params.remove.filter((id) => ledger.state.member(id) !== undefined);
     if (remove.length > 0) await keeper.change({ remove }, { signal, resumable: true });
   }
 
   /** Reshares one key under the lock, and has the account adopt the new package. */
-  async run(keyset: string, { members, threshold }: Sharing, options: RunOptions): Promise<void> {
+  async reshareKey(
+    keyset: string,
+    { members, threshold }: Sharing,
+    options: RunOptions,
+  ): Promise<void> {
     const { agent, ledger, device } = this.#context;
     const { isReady, remove = [], pace = 1, signal } = options;
     const share = await sourceShare(this.#context, keyset);
@@ -78,6 +82,8 @@ export class DeviceDealing {
       ...present({ signal }),
     });
     await result.catch((error: unknown) => {
+      // The abort step says only that the lock was not granted. If the cause was a difference
+      // between the clocks, report that instead, because a retry fails until they are corrected.
       const isRefusal = error instanceof ProtocolError && error.reason === "AbortStep";
       throw (isRefusal ? keyLockSkew(this.#context, device.id) : undefined) ?? error;
     });

@@ -36,7 +36,7 @@ export class GuardianDealing {
    * as possible. If the user chose these guardians, each dealt key's record of guardians that are
    * still owed a share is cancelled.
    */
-  async execute(execution: Execution): Promise<void> {
+  async executePlan(execution: Execution): Promise<void> {
     const keys = remainingKeys(this.#context, execution.plan.params);
     const results = await Promise.allSettled(keys.map((key) => this.#deal(key, execution)));
     const { params } = execution.plan;

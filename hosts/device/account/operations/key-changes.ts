@@ -150,9 +150,9 @@ export class KeyChanges {
   #execute(execution: Execution): Promise<void> {
     const { params } = execution.plan;
     if (generatesKey(params)) return this.#generation.execute(execution);
-    return (params.operation === "entrust" ? this.#guardianDealing : this.#deviceDealing).execute(
-      execution,
-    );
+    return (
+      params.operation === "entrust" ? this.#guardianDealing : this.#deviceDealing
+    ).executePlan(execution);
   }
 
   async #draftResharing(keyset: string, wanted: NewSharing): Promise<Draft> {

@@ -57,7 +57,10 @@ export interface LinkOffers extends OfferedLink {
   readonly own: Uint8Array;
 }
 
-/** The largest plausible jump between the serial numbers that order the stored links. */
+/**
+ * The largest plausible jump between the serial numbers of the ledger records that store links
+ * (secrets shared with other accounts). The serial numbers order those records.
+ */
 const MAX_SERIAL_GAP = 2 ** 20;
 
 const storedLink = record<Link>({

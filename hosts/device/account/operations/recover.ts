@@ -70,7 +70,7 @@ export class Recoveries {
    */
   #isSuperseded(attempt: Attempt): boolean {
     const { ledger, recoveries, packages } = this.#context;
-    if (packages.isReplaced(attempt.params.packageHash)) return true;
+    if (packages.hasNewerPackage(attempt.params.packageHash)) return true;
     const base = recoveries.baseOf(attempt);
     return base !== undefined && isSuperseded(ledger, attempt, base);
   }

@@ -90,7 +90,7 @@ export class Removals {
       const online = onlineMembers(this.#context);
       if (target === undefined) return;
       recordForcedThreshold(this.#context, keyset, target.threshold);
-      await this.#dealing.run(keyset, target, { isReady: (id) => online.includes(id) });
+      await this.#dealing.reshareKey(keyset, target, { isReady: (id) => online.includes(id) });
     });
   }
 

@@ -120,7 +120,8 @@ export class RecoveryOutcomes {
     // The guardians may have been given new shares since the attempt. Its dealers must then also be
     // enough under the new sharing.
     const { packageHash } = attempt.params;
-    if (!equalBytes(shared.hash, packageHash) && !packages.isReplaced(packageHash)) return false;
+    if (!equalBytes(shared.hash, packageHash) && !packages.hasNewerPackage(packageHash))
+      return false;
     const dealers = recoveries
       .dealersOf(attempt)
       .filter((id) => shared.members.includes(id) && guardiansOf(ledger).includes(id));

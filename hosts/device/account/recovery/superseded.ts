@@ -24,7 +24,8 @@ export function isSuperseded(ledger: Ledger, { params }: Attempt, base: Constitu
   );
   if (survivors.length === 0) return false;
   return (
-    hasSuccessor(ledger, base) || lossSigners(ledger, base).some((id) => survivors.includes(id))
+    hasSuccessor(ledger, base) ||
+    provenLossSigners(ledger, base).some((id) => survivors.includes(id))
   );
 }
 
@@ -41,10 +42,12 @@ function hasSuccessor(ledger: Ledger, base: Constitution): boolean {
 }
 
 /**
- * Returns the devices that have signed a report of a lost device under `base`. Such reports apply
- * only to an account with three voters.
+ * Returns the devices whose signatures prove that a lost device was removed from `base`. They sign
+ * the successor configuration, so this rebuilds that successor for each report, and has `lossProof`
+ * verify the signatures against it. Nothing is changed. A report that lacks either remaining
+ * voter's signature yields no device. Such reports apply only to an account with three voters.
  */
-function lossSigners(ledger: Ledger, base: Constitution): readonly string[] {
+function provenLossSigners(ledger: Ledger, base: Constitution): readonly string[] {
   if (base.voters.length !== 3) return [];
   return lossReports.read(ledger).flatMap((report) => {
     const { on, lost } = report.payload;

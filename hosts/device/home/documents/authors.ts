@@ -28,7 +28,7 @@ export interface AuthorsOptions {
    * posted. The fence is then not saved: if the old log is restored later, the device's honest
    * messages in it must still count.
    */
-  readonly isBlank?: (id: string) => boolean;
+  readonly isFenceProvisional?: (id: string) => boolean;
 }
 
 /**
@@ -83,7 +83,7 @@ export class LogAuthors {
     );
     return [
       ...this.#fencedInEarlierRead,
-      ...added.filter((id) => this.#options.isBlank?.(id) !== true),
+      ...added.filter((id) => this.#options.isFenceProvisional?.(id) !== true),
     ];
   }
 
@@ -182,14 +182,14 @@ export class LogAuthors {
   restart(): void {
     this.#fencedInEarlierRead = this.fenced;
     this.#fencedBeforeCursor.clear();
-    this.forgetStrangers();
+    this.forgetUnknownAuthors();
   }
 
   /**
    * Forgets that a message had an unknown author, so that a change of members causes no second
    * read.
    */
-  forgetStrangers(): void {
+  forgetUnknownAuthors(): void {
     this.#constitutionAtUnknownAuthor = undefined;
   }
 

@@ -36,7 +36,7 @@ interface EvictionOptions {
    * Returns true if a recovery would obtain the current log's data key. Until then, older logs must
    * keep their changes.
    */
-  readonly isKeyKept: () => boolean;
+  readonly isKeyRecoverable: () => boolean;
 }
 
 export class Eviction {
@@ -123,12 +123,12 @@ export class Eviction {
    * was deleted.
    */
   async #repostAndDelete(log: DocumentLog, segment: Segment): Promise<boolean> {
-    const { current, isKeyKept } = this.#options;
+    const { current, isKeyRecoverable } = this.#options;
     const liveParts = partsIn(segment).filter(({ id }) => !this.#isRemoved(id));
     // Keep a segment with part of an upload that another device may still complete.
     if (log === current && [...segment.uploads].some(({ isOpen }) => isOpen)) return false;
     // Move changes out of an old log only if a recovery could decrypt them in the current one.
-    if (log !== current && liveParts.length > 0 && !(this.#isKeyRecoverable ||= isKeyKept()))
+    if (log !== current && liveParts.length > 0 && !(this.#isKeyRecoverable ||= isKeyRecoverable()))
       return false;
     const heads = new Map<string, string[]>();
     for (const { id, part } of liveParts) {

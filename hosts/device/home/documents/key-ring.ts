@@ -91,7 +91,7 @@ export class KeyRing {
    * not arrive in time, so that edits can be saved. An inviter of version 0.3 hands over no keys,
    * and the other devices may be offline.
    */
-  requireOne(): void {
+  generateInterimIfOverdue(): void {
     const { account, time } = this.#open;
     if (this.all.length > 0 || this.currentIds.length === 0) return;
     if (time.epoch() >= (this.#interimAt ??= time.epoch() + FIRST_KEY_WAIT_EPOCHS)) {

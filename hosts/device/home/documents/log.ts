@@ -194,7 +194,7 @@ export class DocumentLog {
 
   /** Removes and returns the unverified parts, once the user has decided on them. */
   takeUnverified(): readonly DocumentPart[] {
-    this.#authors.forgetStrangers();
+    this.#authors.forgetUnknownAuthors();
     return this.unverified.splice(0);
   }
 

@@ -165,9 +165,9 @@ export class DocumentLogs {
    * it does not finish, or the device crashes, each log is read again from its start: a cursor past
    * the deleted messages would show neither the log's size nor that a removed document's tombstone
    * is missing.
-   * @param isKeyKept returns true if a recovery would obtain the current data key
+   * @param isKeyRecoverable returns true if a recovery would obtain the current data key
    */
-  async evict(current: DocumentLog, isKeyKept: () => boolean): Promise<boolean> {
+  async evict(current: DocumentLog, isKeyRecoverable: () => boolean): Promise<boolean> {
     const open = this.#openDevice;
     const library = this.#library;
     const { old } = this;
@@ -177,7 +177,7 @@ export class DocumentLogs {
       library.save(rewindPositions(this.#positions()));
       this.#isEvicting = true;
       await open.storage.disk.settle();
-      isDone = await new Eviction({ library, current, old, mayContinue, isKeyKept }).run();
+      isDone = await new Eviction({ library, current, old, mayContinue, isKeyRecoverable }).run();
       return isDone;
     } finally {
       if (this.#isEvicting && !isDone) this.readAgain();
@@ -230,8 +230,11 @@ export class DocumentLogs {
     const last = before?.position ?? this.#library.positions.logs[key.id];
     const isResumed = before === undefined && !isFromStart;
     const position = isResumed ? last : last && { cursor: "", bytes: 0, fenced: last.fenced };
-    const isBlank = (id: string): boolean => this.#mayHaveLostDatabase(id);
-    this.#logs.set(key.id, new DocumentLog({ ...this.#options, key, logs, position, isBlank }));
+    const isFenceProvisional = (id: string): boolean => this.#mayHaveLostDatabase(id);
+    this.#logs.set(
+      key.id,
+      new DocumentLog({ ...this.#options, key, logs, position, isFenceProvisional }),
+    );
     this.mayHaveLost ||= before !== undefined && before.logs !== logs;
     if (key.id !== this.#currentId && !this.keepsOld) return;
     if (!isResumed) this.#startSurvey();

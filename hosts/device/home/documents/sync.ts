@@ -248,7 +248,7 @@ export class DocumentSync {
     else if (former.update(logs.knowsMembers)) logs.mayHaveLost = true;
     if (obstacles.mayRead) logs.update(keys.all, keys.currentIds);
     else logs.close();
-    if (obstacles.mayRead && logs.knowsMembers) keys.requireOne();
+    if (obstacles.mayRead && logs.knowsMembers) keys.generateInterimIfOverdue();
     this.#unverified.update(this.#logsToVerify, this.editors?.ask);
     library.compact();
     this.#save();
