@@ -110,7 +110,8 @@ export function missingParams({ scripts, begin }: Trial): ProtocolError | undefi
 }
 
 /**
- * Returns the trial after checking that it has the actions and params that it needs.
+ * Returns the trial (simulation fixture) after checking that it has the actions and params that it
+ * needs.
  * @throws ProtocolError `InvalidInput` if actions or params are missing
  */
 export function requireRunnableTrial(trial: Trial): Trial {

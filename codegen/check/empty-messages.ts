@@ -10,7 +10,7 @@ import type { SourceCode } from "../read/source.ts";
 import type { Risk } from "./risks.ts";
 
 /**
- * A step that is probably not meant to happen unconditionally, with the consequence for the
+ * An empty message that is always sent but probably not meant to be, with the consequence for the
  * warning's text.
  */
 interface Suspect {

@@ -194,8 +194,8 @@ class WaitAnalysis {
   }
 
   /**
-   * Tracks waits into and out of a call. Steps that run during the callee's own waits are reported
-   * where the callee is declared.
+   * Tracks which roles are unaware of a `wait`'s end, into and out of a call. Steps that run during
+   * the callee's own waits are reported where the callee is declared.
    */
   #afterCall(step: Extract<Step, { readonly callee: Callee }>, before: Unaware): Unaware {
     const { callee, roles } = step;

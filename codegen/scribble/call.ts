@@ -180,7 +180,10 @@ interface Entry {
   readonly call: ProtocolCall;
   /** False if the call is recursive, so that `call` is an existing frame. */
   readonly isNew: boolean;
-  /** True if the call is in tail position, and so are all calls between it and `call`. */
+  /**
+   * True if the `do` call is in tail position, and so are all calls between it and the frame
+   * `call`.
+   */
   readonly isTail: boolean;
 }
 

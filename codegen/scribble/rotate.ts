@@ -15,7 +15,7 @@ type Rec = Extract<FlowNode, { readonly kind: "rec" }>;
  * of `continue` alone. The checker rejects any that remain.
  */
 const MAX_REWRITES = 16;
-/** The protocol size at which rotation stops, since each rotation copies steps. */
+/** The protocol size, in nodes, at which loop rotation stops, since each rotation copies steps. */
 const MAX_NODES = 2000;
 
 export function rotateLoops(nodes: readonly FlowNode[]): readonly FlowNode[] {
@@ -42,8 +42,8 @@ interface Change {
 function rotateLoop(rec: Rec): readonly Change[] {
   const isJump = ({ nodes }: NodeBlock): boolean =>
     nodes.length === 1 && jumpsTo(rec.target, nodes[0]);
-  // Rotate only a choice at the loop's top level or in tail position. Elsewhere, the copy could
-  // leave the loop in the middle of the branch.
+  // Rotate the loop only around a choice at its top level or in tail position. Elsewhere, the
+  // copied steps could leave the loop in the middle of the branch.
   const choice = [...rec.nodes, ...tailsOf(rec.nodes)].find(
     (node): node is Choice =>
       node.kind === "choice" && node !== rec.nodes[0] && node.branches.some(isJump),

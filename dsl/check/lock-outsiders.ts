@@ -90,7 +90,8 @@ class OutsiderWalk<Code> {
         return [];
       case "parallel": {
         const ends = step.blocks.map(({ steps }) => this.sequence(steps, before));
-        // Any one block can win a race, so the outsiders of every block remain.
+        // Any one block can win a race, so a role that is unaware of the lock after any block stays
+        // so.
         if (step.first !== undefined) return distinct(ends.flat());
         // All blocks run, so a role that did not know that the lock is held stays an outsider only
         // if no block informs it.
@@ -111,8 +112,8 @@ class OutsiderWalk<Code> {
   }
 
   /**
-   * Records a violation if `actor` is an outsider, and removes it from the list so that it is
-   * reported once.
+   * Records a violation if `actor` is an outsider, a role that does not know yet that the lock is
+   * held. Removes it from `outsiders`, so that it is reported once.
    */
   #recordIfEarly(step: GlobalStep<Code>, actor: string, outsiders: Outsiders): Outsiders {
     const early = outsiders.find(({ role }) => role === actor);

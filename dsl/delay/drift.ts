@@ -44,7 +44,10 @@ export class Drift<Leaf> {
   readonly #kinds: RoleKinds;
   readonly #behind: ReadonlyMap<string, ReadonlyMap<string, Span<Leaf>>>;
 
-  /** Builds the matrix from `entry`. Without `entry`, all roles start at the same time. */
+  /**
+   * Builds the matrix of bounds, where `entry(a, b)` is how far role `a` can be behind `b`. Without
+   * `entry`, all roles start at the same time.
+   */
   constructor(kinds: RoleKinds, entry?: (a: string, b: string) => Span<Leaf>) {
     const roles = Object.keys(kinds);
     const at = (a: string, b: string): Span<Leaf> =>

@@ -277,7 +277,9 @@ function isSameDate(a: DateMark, b: DateMark): boolean {
   return a.key === b.key && a.earlier === b.earlier;
 }
 
-/** Returns the time that `dates` has after `date`, or `undefined` if it lacks that date. */
+/**
+ * Returns the duration that follows `date` in `dates`, or `undefined` if that date is not listed.
+ */
 function spanAfterDate<Leaf>(
   dates: readonly AfterDate<Leaf>[],
   date: DateMark,

@@ -117,8 +117,9 @@ export function isStep({ instruction, from, only }: AnyNode): boolean {
 type LoopProgress = "same" | "next" | "entered";
 
 /**
- * The abstract state of the walk: each step that the role may have taken last, prefixed by the
- * loop's progress since then, as in `"next Ask"`. The label is empty before the role's first step.
+ * The abstract state of `IterationWalk`: each step that the role may have taken last, prefixed by
+ * the loop's progress since then, as in `"next Ask"`. The label is empty before the role's first
+ * step.
  */
 type Before = ReadonlySet<string>;
 

@@ -100,7 +100,7 @@ export type MistakenKeyword = (typeof mistakenKeywords)[number];
 
 /** A syntax error in a session type. `fault` selects the rule and the message. */
 export class NotationError extends ProtocolError {
-  /** The number of the rule that is broken. */
+  /** The number of the AURA rule that the session type breaks. */
   readonly rule: Faults[keyof Faults][0];
   /** The offending text in the session type. */
   readonly written: string;

@@ -102,7 +102,7 @@ export class PostgresErrors {
     });
   }
 
-  /** Returns the error for a call that missed its deadline. */
+  /** Returns the error for a database call that missed its deadline. */
   silent(standby: StandbyState): ProtocolError {
     const also = standby === "none" ? "" : ", as well as its synchronous standby";
     return this.with({

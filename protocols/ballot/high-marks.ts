@@ -48,13 +48,17 @@ export interface Skip {
 export interface HighMark {
   /** The ledger step that holds the votes on the counter or lock. */
   readonly step: string;
-  /** The counter's or lock's floor, minus the values passed over by skips. */
+  /**
+   * The floor above which the counter or lock issues values, minus the values passed over by skips
+   * (the jumps made when votes may have been lost).
+   */
   readonly offset: number;
 }
 
 /**
- * The most skips per device. Together with `MAX_AGE` and `MAX_OFFSET`, it keeps 1,024 Byzantine
- * devices from using up the 2^48 values.
+ * The most skips per device. A skip passes over counter values or lock tokens whose votes may have
+ * been lost. Together with `MAX_AGE` and `MAX_OFFSET`, this limit keeps 1,024 Byzantine devices
+ * from using up the 2^48 values.
  */
 export const MAX_SKIPS: number = 2 ** 13;
 export const MAX_AGE: number = 2 ** 45;

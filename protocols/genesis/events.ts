@@ -25,7 +25,7 @@ export const CommitGenesis = event(
 
 /** A member's sharing of its own random secret. The key is the sum of all members' secrets. @tier advanced */
 export interface DealGenesis extends Dealing {
-  /** Proof that the member knows its secret. */
+  /** Proof that the member knows the random secret that it contributes to the key. */
   readonly proof: Uint8Array;
 }
 

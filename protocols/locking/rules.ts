@@ -119,8 +119,8 @@ export function lastReleased(ledger: Ledger, operation: string, device: string):
 }
 
 /**
- * Returns true if a request or grant has no effect any more: its holder has released the token,
- * granted or not, or was removed from the account.
+ * Returns true if a lock request or grant has no effect any more: its holder has released the
+ * fencing token, granted or not, or was removed from the account.
  */
 export function isVoid(
   ledger: Ledger,

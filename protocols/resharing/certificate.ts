@@ -42,8 +42,8 @@ export const packageCertificate = record<PackageCertificate>({
 });
 
 /**
- * Returns the public package that a description defines, or `undefined` if the description is
- * malformed.
+ * Returns the threshold key's public package that a description defines, or `undefined` if the
+ * description is malformed.
  */
 export function describedPackage(
   account: string,

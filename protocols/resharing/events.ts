@@ -104,7 +104,7 @@ export const BeginResharing = event("BeginResharing", beginResharing, "device");
 
 /** The proposer announces that the account has adopted the new package. @tier advanced */
 export interface CompleteResharing extends FinalizeResharing {
-  /** The fencing token of the lock under which the package was made. */
+  /** The fencing token of the lock under which the key's new public package was made. */
   readonly token: number;
 }
 

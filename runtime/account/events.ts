@@ -58,7 +58,8 @@ interface AccountPayloads {
   /** A vote for the next constitution. */
   readonly AdoptConstitution: SuccessorPayload;
   /**
-   * A vote to raise the generation of presence tickets to `to`, which revokes all earlier tickets.
+   * A vote to raise the generation of presence tickets (devices' short-lived bearer tokens) to
+   * `to`, which revokes all earlier tickets.
    */
   readonly BumpSessionEpoch: { readonly to: number };
   /**

@@ -6,7 +6,9 @@
 /** An item's sort key: its position, with ties broken by hash. */
 export interface Ordered {
   readonly position: number;
-  /** The hash of the item's event or ballot, in hex. */
+  /**
+   * The hash of the item's event or ballot (tally of votes), in hex. It breaks ties in the order.
+   */
   readonly hash: string;
 }
 

@@ -249,7 +249,7 @@ export class AccountState implements AccountView {
       : this.#recount(changedDependencies);
   }
 
-  /** Restarts from another roster. */
+  /** Derives the account's state again from another roster (trusted starting membership). */
   adopt(roster: AccountRoster): AccountChange {
     return this.#recount(this.authority.adopt(roster));
   }

@@ -57,8 +57,8 @@ export function causalHistory(random: Random, length: number): readonly SignedEv
  */
 export function accountHistory(random: Random, length: number): readonly Uint8Array[] {
   const made = Array.from({ length }, () => oneOf(random, makers)(random));
-  // Keep one of two rival successors short of a quorum. If both were elected, the state would
-  // depend on the order of arrival.
+  // Keep one of two rival membership changes short of a quorum. If both were elected, the state
+  // would depend on the order of arrival.
   const withheld = new Set(rivalChains[random.of(1, 4)]?.votes.slice(1).map(({ bytes }) => bytes));
   // Always include the votes for the first successor, because most other events have no effect
   // without it.

@@ -32,7 +32,7 @@ const COMMITMENT_BYTES = 2 * ELEMENT_BYTES;
 /** One signer's nonce commitment, published in round one. */
 export interface FrostCommitment {
   readonly identifier: number;
-  /** Two points, hiding and binding: 64 bytes. */
+  /** The commitments to the signer's hiding and binding nonces: two curve points, 64 bytes. */
   readonly commitment: Uint8Array;
 }
 

@@ -121,7 +121,8 @@ function renewalMessage(root: Uint8Array): Uint8Array {
 }
 
 /**
- * Returns the key pair and Merkle path for one height.
+ * Returns the voting key pair and Merkle path for one height, the sequence number of a membership
+ * configuration.
  * @throws ProtocolError `InvalidState` if the height's key is erased, or beyond the last
  */
 export function heightKey(secret: VotingSecret, height: number) {

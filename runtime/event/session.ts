@@ -165,7 +165,10 @@ const originShapes = Object.freeze({
 });
 const limits = Object.freeze({ maxBytes: 256 * 1024, maxDepth: 32 });
 
-/** A session decoded from its origin. Its params have not been parsed by their schema. */
+/**
+ * A session decoded from its origin, the payload of its opening event. Its params have not been
+ * parsed by their schema.
+ */
 export type OpenedSession = Omit<Session, "account" | "origin">;
 
 /**

@@ -8,7 +8,8 @@ import type { InstructionResult, Pinnable, Step } from "./instruction.ts";
 import { failed, pinnableAt } from "./request.ts";
 
 /**
- * Returns the reason why these contributions cannot be pinned, or `undefined` if they are a quorum.
+ * Returns the reason why these contributions to a collect are too few to pin (fix as those that
+ * count for everyone), or `undefined` if they are a quorum.
  */
 export function pinShortfall(pinned: unknown, { collect, quorum }: Pinnable): string | undefined {
   if (!Array.isArray(pinned) || pinned.length >= quorum) return undefined;

@@ -39,7 +39,10 @@ export interface Refusal {
   readonly detail: string;
 }
 
-/** A refusal that depends on the membership. With `mayChange`, later events may lift it. */
+/**
+ * A refusal to admit an event that depends on its author's membership. With `mayChange`, later
+ * events may lift it.
+ */
 interface AuthorRefusal extends Refusal {
   readonly mayChange: boolean;
 }

@@ -55,11 +55,14 @@ export class AuthorChains {
   readonly #former = new Map<string, ValidChain>();
   /** Returns the nearest event, going back from a hash, that compaction has not dropped. */
   readonly #nearestKept: (hash: string | undefined) => string | undefined;
-  /** Events whose successor is archived or expired, so they are not chain ends. */
+  /**
+   * Events whose successor in their author's hash chain is archived or expired, so they are not
+   * chain ends.
+   */
   readonly succeeded = new Set<string>();
   /**
-   * Caches the chain length at each end of an author that has several, because counting it reads
-   * the author's whole history.
+   * For an author whose hash chain has several ends, caches the length at each, because counting it
+   * reads the author's whole history.
    */
   readonly lengths = new Map<string, number>();
 

@@ -117,7 +117,8 @@ export function advertiseFormat(device: Device, ledger: Ledger, off?: AbortSigna
 }
 
 /**
- * Appends the advertisement unless it exists. Returns false if the attempt must be repeated later.
+ * Appends the event that advertises this device's supported format, unless it exists. Returns false
+ * if the attempt must be repeated later.
  */
 function tryToAdvertise({ id, signing }: Device, ledger: Ledger): boolean {
   const member = ledger.state.member(id);

@@ -8,7 +8,10 @@
 import { labelled } from "../crypto/hash.ts";
 import type { SortedTable } from "./archive/table.ts";
 
-/** The hashes with one prefix, if they are few enough to be digested together. */
+/**
+ * A leaf of the Merkle tree: the hashes with one prefix, if they are few enough to be digested
+ * together.
+ */
 interface Leaf {
   readonly kind: "leaf";
   readonly members: string[];

@@ -11,7 +11,7 @@ import type { SortedTable } from "./archive/table.ts";
 interface SharedSetOptions {
   /** Hashes of the events in memory. */
   readonly hashes: Iterable<string>;
-  /** The archived and the expired events. */
+  /** The hashes of the archived and the expired events. */
   readonly tables: readonly SortedTable[];
   /** All events of a session. */
   readonly eventsOf: (session: string) => readonly SignedEvent[];

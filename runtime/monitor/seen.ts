@@ -12,7 +12,7 @@ interface Chain {
    * event.
    */
   readonly before: ChainPosition | undefined;
-  /** Nonce of the last event. */
+  /** The nonce (author's sequence number) of the chain's last event. */
   last: number;
   /** The slots that this chain's valid events fill, with each event's nonce and hash. */
   readonly slots: Map<string, { readonly nonce: number; readonly hash: string }>;

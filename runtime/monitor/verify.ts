@@ -54,7 +54,7 @@ export type EvidenceRefusal =
   | "WrongSession"
   /** Part of the event's causal past is missing. */
   | "Incomplete"
-  /** The evidence contains duplicates, or events outside the causal past. */
+  /** The evidence contains duplicates, or events outside the accused event's causal past. */
   | "Irrelevant";
 
 /**
@@ -134,7 +134,10 @@ function verifyOrder(order: Order, { roster, scripts = {} }: Judging): EvidenceV
   return proved(device, code, rule);
 }
 
-/** Runs the events through admission on a fresh ledger of the account. */
+/**
+ * Appends the evidence's events to a fresh ledger of the account, and stops at the first that it
+ * refuses.
+ */
 function admit(events: readonly Uint8Array[], roster: AccountRoster) {
   const ledger = new MemoryLedger(roster);
   const admitted: SignedEvent[] = [];

@@ -6,7 +6,10 @@ import { wallClock } from "../time/wall-clock.ts";
 /** The name of the database's only object store, which holds the chunks of files. */
 export const PARTS = "parts";
 
-/** An opening that takes longer than this is checked for being blocked. */
+/**
+ * If opening the IndexedDB database takes longer than this, the attempt is checked for being
+ * blocked.
+ */
 const SLOW_MS = 1000;
 /**
  * How long an attempt to open the database may stay blocked. A failed reconnection (`again`) ends a

@@ -11,13 +11,13 @@ export interface Wording {
   readonly completed: (role: string) => string;
   readonly aborted: (role: string, reason: string) => string;
   readonly cooldown: (until: number) => string;
-  /** The text for a payload or params without fields. */
+  /** A receipt's text for a payload or params without fields. */
   readonly empty: string;
   /** The text for an object without fields inside another value. */
   readonly emptyObject: string;
   readonly equivocation: (step: string, iteration: number) => string;
   /**
-   * Describes two events with one sequence number.
+   * Describes a fork: two events of one author with the same sequence number.
    * @param position of the two events in their author's chain, from 1
    */
   readonly fork: (position: number) => string;

@@ -55,7 +55,7 @@ export function* removeStripped(
   mayOmit: MayOmit,
 ): Task<Path | undefined> {
   const experiments = new Experiments(schema, input, output, mayOmit);
-  // If even the unchanged input gives another output, no experiment can show anything.
+  // If the schema's output differs even for the same input, removing fields can show nothing.
   if (!(yield* experiments.isSame())) return undefined;
   const { groups, arrays } = candidatesIn(input, output, yield* fieldReads(schema, input));
   for (const items of arrays) yield* experiments.truncate(items);

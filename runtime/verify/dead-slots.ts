@@ -49,7 +49,7 @@ export class DeadSlots {
     return world.map((id) => this.#without(id, ~live));
   }
 
-  /** The slots in the conditions of all moves that can follow the state `id`. */
+  /** The slots (event names) that are tested by any move that can follow the device state `id`. */
   #testableFrom(player: number, id: number, depth: number): Slots {
     const known = this.#testable[player]?.get(id);
     if (known !== undefined) return known;

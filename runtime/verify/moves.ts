@@ -627,7 +627,10 @@ export class Planner {
     return { when, act, go: (runner, all) => runner.answer(all, path, result) };
   }
 
-  /** Applies the model's `timeouts` setting to moves that happen at a deadline. */
+  /**
+   * Applies the model's `timeouts` setting to moves that happen at a deadline: drops them, keeps
+   * them, or marks them as late.
+   */
   #atDeadline(plans: readonly PlannedMove[]): readonly PlannedMove[] {
     switch (this.#setting.timeouts) {
       case "none":

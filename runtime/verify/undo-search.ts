@@ -154,7 +154,7 @@ export class UndoSearch {
   }
 
   /**
-   * Runs the search.
+   * Searches the model for violations of the compensation properties.
    * @returns false if it stopped at the state limit
    */
   run(): boolean {

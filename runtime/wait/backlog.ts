@@ -16,8 +16,8 @@ export type BacklogScope = Pick<SessionState, "id" | "participants">;
  */
 export interface Backlog {
   /**
-   * Returns true while events are outstanding. It must become false after a bounded time, even if
-   * the relay does not answer.
+   * Returns true while the relay or server has events that this device has not applied. It must
+   * become false after a bounded time, even if the relay does not answer.
    */
   isUnread(): boolean;
   /** Calls `wake` when `isUnread` may have changed. Returns a function that unsubscribes. */

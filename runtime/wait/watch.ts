@@ -38,8 +38,8 @@ export interface WaitScope {
  */
 export interface Watch<Answer, Late> extends WaitScope {
   /**
-   * Runs before each check, to decide which of the newly arrived events count. It may pause, for
-   * example for an asynchronous schema.
+   * Runs before each `check`, to decide which of the newly arrived events count towards the wait.
+   * It may pause, for example for an asynchronous schema.
    */
   readonly judge?: () => Task<unknown>;
   /** Returns the wait's result, or `undefined` to keep waiting. */

@@ -67,7 +67,10 @@ import { dueShareReports } from "./key-change/missing-shares.ts";
 import { startHighMarks } from "./recovery-set/lost-history.ts";
 import { warnOfUnit } from "./calls.ts";
 
-/** The internals that `Home` needs: the operations' shared context, and the fields below. */
+/**
+ * The internals of `AccountDevice` that `Home` needs: the context that the account's operations
+ * share, and further components.
+ */
 type Parts = KeyContext & {
   /** Adopts the new membership after a recovery. */
   readonly outcomes: Recoveries["outcomes"];

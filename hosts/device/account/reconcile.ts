@@ -33,7 +33,7 @@ export interface DueWork extends Pick<PendingWork, "subject" | "waitingFor"> {
    * with backoff for as long as the work stays due.
    */
   readonly run?: (() => Promise<unknown>) | undefined;
-  /** A cause of failure that the ledger shows, so that every member can report it. */
+  /** A reason why the work fails that the ledger shows, so that every member can report it. */
   readonly obstacle?: ProtocolError | undefined;
 }
 

@@ -250,7 +250,10 @@ export class RecoveryLog {
     return fits(proposeResharing, payload) ? payload.keyset : undefined;
   }
 
-  /** Returns the resharing sessions nested in the attempt, in which the guardians deal. */
+  /**
+   * Returns the resharing sessions nested in a recovery attempt, in which the guardians deal shares
+   * to the new devices.
+   */
   resharingsOf({ id, leader }: Attempt): readonly LoggedSession<ResharingParams>[] {
     return this.#packages.resharings
       .all()

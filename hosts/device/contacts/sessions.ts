@@ -111,8 +111,8 @@ export class Sessions {
   }
 
   /**
-   * Handles the messages that an earlier process stored for later. It runs once, before any message
-   * from the inbox.
+   * Handles the contacts' messages that an earlier process stored for later. It runs once, before
+   * any message from the inbox.
    */
   retryKept(): Promise<void> {
     const { newer, requests, onError } = this.#options;

@@ -35,7 +35,7 @@ export const SEALED = ".sealed";
 const bytes = v.custom<Uint8Array>(isBytes, "not bytes");
 const shape = v.strictObject({
   by: v.picklist(["machine", "passphrase"]),
-  /** The key itself, or the salt of the passphrase. */
+  /** The key store's encryption key itself, or the salt of its passphrase. */
   value: bytes,
   /** An empty plaintext encrypted under the key, used to detect a wrong key or passphrase. */
   check: bytes,

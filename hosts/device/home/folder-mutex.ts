@@ -34,7 +34,9 @@ export interface MutexWaitOptions {
 /** The state of the call that holds a folder's mutex. */
 interface Holder {
   isInUse: boolean;
-  /** Waiting calls with a sequence number up to this one have exceeded their grace period. */
+  /**
+   * Calls that wait for the mutex with a sequence number up to this one have exceeded `GRACE_MS`.
+   */
   overdue: number;
 }
 

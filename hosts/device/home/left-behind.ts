@@ -184,8 +184,9 @@ function reachesVoter({ ledger, device, network }: OpenDevice): boolean {
 }
 
 /**
- * Returns true if nothing under way would bring this device up to date with an announcement: it is
- * not still reading the relay, and knows of no confirmed loss or recovery that it has yet to adopt.
+ * Returns true if nothing under way would bring this device up to date with an announced removal of
+ * a member: it is not still reading the relay, and knows of no confirmed loss or recovery that it
+ * has yet to adopt.
  */
 function cannotCatchUp(open: OpenDevice): boolean {
   const { relay, ledger, account } = open;

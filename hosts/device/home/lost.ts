@@ -37,7 +37,7 @@ export interface LossStatus {
   readonly lost: string;
   /** Ids of the device that reported the loss and of the one that has to confirm it. */
   readonly survivors: readonly string[];
-  /** Whether both survivors have signed. */
+  /** Whether both surviving devices have signed the lost device's removal. */
   readonly confirmed: boolean;
   /** On a guardian, the epoch at which it will adopt the membership without the lost device. */
   readonly followsAt?: number;
@@ -212,10 +212,10 @@ export class Losses {
   }
 
   /**
-   * Signs the constitution without the lost device, unless the report has ended, a loss is already
-   * confirmed, or this device has witnessed a report that still stands. The reporter signs last and
-   * then erases its voting key for this height, so that it cannot also vote for a competing
-   * constitution.
+   * Signs the constitution without the lost device, unless the report of the loss has ended, a loss
+   * is already confirmed, or this device has witnessed a report that still stands. The reporter
+   * signs last and then erases its voting key for the current constitution, so that it cannot also
+   * vote for a competing one.
    */
   #sign(loss: Loss, next: Constitution): void {
     const open = this.#open;

@@ -81,7 +81,10 @@ export class Starts {
     return loggable({ ...started.run, result });
   }
 
-  /** Writes the missing aborts, and schedules another attempt if the disk still fails. */
+  /**
+   * Writes the pending aborts of sessions whose start failed for lack of storage, and schedules
+   * another attempt if the disk still fails.
+   */
   retry(): void {
     const time = inSeconds(this.#open.clock);
     this.#cancelTimer?.();

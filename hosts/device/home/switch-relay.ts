@@ -84,8 +84,8 @@ function recordSwitches(open: OpenDevice): void {
 }
 
 /**
- * Posts the `left` note at the former relay, which may be gone for good. After a failure, the next
- * `Home.open` tries again.
+ * Tells the members at the former relay that this device has left it, by posting the `left` note
+ * there. That relay may be gone for good. After a failure, the next `Home.open` tries again.
  */
 async function notifyFormerRelay(
   open: OpenDevice,

@@ -17,7 +17,10 @@ export interface BacklogSource {
   readonly isBehind: () => boolean;
   /** Returns true if the answer to a read may be queued behind other data on a slow link. */
   readonly isCongested?: () => boolean;
-  /** Reads again from the current position. The source is behind until the answer is applied. */
+  /**
+   * Reads from the relay again at the current position. `isBehind` is true until the answer is
+   * applied.
+   */
   readonly check: () => void;
   /** Replaces the connection if it is down or silent. */
   readonly revive: () => void;

@@ -41,7 +41,10 @@ export interface Signals {
 const PIECE_BYTES = 65_535;
 /** An unreachable STUN server delays the end of gathering. After this many epochs, the candidates so far are sent. */
 const GATHER_WITHIN = 5;
-/** The values of a piece's header byte, which says whether more pieces of the message follow. */
+/**
+ * The values of the header byte of a piece of a WebRTC message, which says whether more pieces
+ * follow.
+ */
 const LAST = 0;
 const MORE = 1;
 const MAX_PIECES = (2 * MAX_FRAME_BYTES) / PIECE_BYTES;

@@ -70,7 +70,7 @@ const UNSTORED_FIELDS = new Set(["device", "entropy", "signal", "account", "epoc
 const HOLD_SECONDS = 30;
 
 export class SessionPrompts {
-  /** True if an answer has just been delivered, and its role has not run since. */
+  /** True if the answer to a prompt has just been delivered, and its role has not run since. */
   isHandingOver = false;
   /**
    * Each role's position in its script, which shows whether it can still reach an answer's step.

@@ -122,7 +122,7 @@ export class RoleRunner {
     void this.#play();
   }
 
-  /** The roles' state, as input for the state machine. */
+  /** The roles' state, as input for the session's state machine. */
   get report(): RolesReport {
     const { context, replica, before } = this.#scope;
     const state = this.#state;

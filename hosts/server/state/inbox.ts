@@ -73,7 +73,10 @@ export const EMPTY_INBOX: Inbox = {
 };
 
 export const MAX_EARLY_ANSWERS = 100;
-/** The limit on the total size of early answers, which every write of the manifest includes. */
+/**
+ * The limit on the total size of answers whose prompts have not opened yet. Every write of the
+ * session's manifest includes them.
+ */
 const MAX_EARLY_LENGTH = 4 * 1024 * 1024;
 /** The number of unanswered, closed prompts whose ids are remembered. */
 const MAX_MISSED = 32;
@@ -156,7 +159,7 @@ export function mayChoose({ key, promptId }: Pick<Reply, "key" | "promptId">): b
   return key === undefined || promptId !== undefined;
 }
 
-/** Returns true if the answer with this ticket was refused as too late. */
+/** Returns true if the answer to a prompt with this ticket (answer id) was refused as too late. */
 export function isRefused({ inbox }: Manifest, ticket: string): boolean {
   return inbox?.refused?.includes(ticket) === true;
 }
@@ -297,7 +300,10 @@ export function withRefused(
   return withRefusedTickets(withAnswer(inbox, asUnused(answer, isSecondAnswer)), [answer.ticket]);
 }
 
-/** Records tickets as refused, so that a repeat of those answers is also refused as too late. */
+/**
+ * Records tickets (ids of answers to prompts) as refused, so that a repeat of those answers is also
+ * refused as too late.
+ */
 export function withRefusedTickets(inbox: Inbox, added: readonly string[]): Inbox {
   const tickets = new Set(inbox.tickets);
   const refused = [...(inbox.refused ?? []), ...added].filter((each) => tickets.has(each));

@@ -308,7 +308,7 @@ export interface Route {
   readonly decisions: readonly { readonly choice: string; readonly branch: string }[];
   /** The source of the message's value: a prompt, nothing, or a function. An abort is `empty`. */
   readonly payload: "asked" | "empty" | "computed";
-  /** The message's `until` date, at which the route closes. */
+  /** The message's `until` date, after which this path through the choice cannot be chosen. */
   readonly until?: number | undefined;
 }
 

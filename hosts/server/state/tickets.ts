@@ -6,8 +6,8 @@
 import type { Inbox } from "./manifest.ts";
 
 /**
- * The lengths of keyed and random tickets, by which the two are told apart. Earlier releases gave
- * all tickets the keyed length.
+ * The lengths of tickets (ids of answers to prompts), which tell those hashed from an idempotency
+ * key from random ones. Earlier releases gave all tickets the keyed length.
  */
 export const TICKET_BYTES = { keyed: 12, random: 8 } as const;
 

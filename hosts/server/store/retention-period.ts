@@ -107,7 +107,8 @@ export class RetentionPeriod {
 }
 
 /**
- * Returns the retention that applied at the time of the latest announcement, or 0 if there is none.
+ * Returns the retention period for ended sessions that applied when a process last recorded its own
+ * in the store, or 0 if none has.
  */
 async function lastRetention(tables: SessionTables): Promise<number> {
   const all = await tables.retentions();

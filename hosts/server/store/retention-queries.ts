@@ -64,7 +64,10 @@ const ANNOUNCED = "SELECT name, value FROM aura_session_settings WHERE name LIKE
 const expiry = v.object({ expires: v.number() });
 const settings = v.array(v.object({ name: v.string(), value: v.string() }));
 
-/** Returns the `expires` value for a session that ended at the given time. */
+/**
+ * Returns the value of the `expires` column for a session that ended at the given time. It encodes
+ * the end time, not the time of deletion.
+ */
 export function endMark(endedAt: number): number {
   return OFFSET + endedAt;
 }

@@ -69,8 +69,8 @@ export interface SessionWrite {
 
 export interface StoredSeat {
   /**
-   * A hash of the client's resumption token, or else a list's index key prefixed with
-   * `SessionTables.service`.
+   * The key by which this row indexes a session: a hash of a client's resumption token, or else a
+   * key for listing sessions, prefixed with `SessionTables.service`.
    */
   readonly token: string;
   /** A hash of the user's id. */

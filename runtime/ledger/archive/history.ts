@@ -22,7 +22,10 @@ import {
 import { type Replica, firstNeeded, stepsInSameUnit } from "./finished.ts";
 import { KEY_BYTES, SortedTable } from "./table.ts";
 
-/** An event's hash and that of its author's previous event: the content of a leaf. */
+/**
+ * An event's hash and that of its author's previous event: the content of the leaf that remains
+ * when the event expires.
+ */
 export type Link = Pick<SignedEvent, "hash" | "previous">;
 
 /** Access to the ledger's in-memory events. None of these calls notifies a subscriber. */
@@ -109,7 +112,10 @@ export class History {
       for (const segment of this.archive.matching({ step, iteration })) this.unarchive(segment);
   }
 
-  /** Moves every segment with an affected event back into memory. This reads the whole archive. */
+  /**
+   * Moves every archive segment with an event that matches `isAffected` back into memory. This
+   * reads the whole archive.
+   */
   unarchiveWhere(isAffected: (event: SignedEvent) => boolean): void {
     for (const segment of this.archive.segments.values())
       if (this.archive.read(segment).some(isAffected)) this.unarchive(segment);

@@ -65,7 +65,10 @@ export function entriesOf(decode: () => DecodedChange | null | undefined): reado
   });
 }
 
-/** Checks an entry's key and size, so that an oversized value is not even hashed. */
+/**
+ * Checks the key and size of an entry in the ledger's Automerge document, so that an oversized
+ * value is not even hashed.
+ */
 function fits(key: string, { length }: { readonly length: number }): boolean {
   return (
     isEntryKey(key) &&

@@ -84,8 +84,8 @@ export function recover(
 }
 
 /**
- * Returns the number of refused records that the state file still counted as admitted. A later
- * membership change has retracted them, so they are not lost.
+ * Returns the number of stored events that the ledger now refuses, but that the state file still
+ * counted as admitted. A later membership change has retracted them, so they are not lost.
  */
 function countRetracted(
   state: StoredState | undefined,

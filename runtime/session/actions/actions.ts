@@ -469,9 +469,9 @@ export class Actions {
   }
 
   /**
-   * Delays a new call until the host's replay has ended. In a race, it also waits for the timers
-   * that expired before the call was due. An attempt that a restart interrupted waits for all
-   * overdue timers.
+   * Delays a new call of an action until the host's replay has ended. In a race, it also waits for
+   * the timers that expired before the call was due. An attempt that a restart interrupted waits
+   * for all overdue timers.
    */
   *#awaitTimeline(step: Compute, call: string, attempt = 1): Task<void> {
     const {

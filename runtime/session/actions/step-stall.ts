@@ -102,7 +102,8 @@ export class StepStall {
   }
 
   /**
-   * Stalls the call: journals the failure, and notifies the host.
+   * Makes the failed call wait for an operator's retry: journals the failure, and notifies the
+   * host.
    * @param failure its `since` is the epoch of the first attempt. After the retry, deadlines are
    * extended by the time since then
    */

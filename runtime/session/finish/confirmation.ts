@@ -20,7 +20,7 @@ import type { RoleEnv } from "../role/role-env.ts";
  */
 interface AgreedEvent {
   readonly event: SignedEvent;
-  /** The epoch until which peers can object to the event. */
+  /** The epoch until which peers can reveal that they saw another version of the event. */
   readonly deadline: number;
 }
 

@@ -21,7 +21,9 @@ export class EndRecords {
   /** The devices that play a role in the session. */
   readonly #players: ReadonlySet<string>;
   /**
-   * The abort records that count. They are cached, because every wait reads them after every event.
+   * The abort records that take effect: normally those whose causal past has arrived, and whose
+   * author has not completed the role. They are cached, because every wait reads them after every
+   * event.
    */
   #aborts: readonly SignedEvent[] | undefined;
   /** All abort records, including those whose causal past is incomplete. */

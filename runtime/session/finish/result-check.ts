@@ -225,7 +225,10 @@ export class ResultCheck {
     return commitment;
   }
 
-  /** Reads the commitments that have arrived. */
+  /**
+   * Compares the peers' newly arrived commitments (hashes of their computed values) with this
+   * role's own.
+   */
   *read(): Task<void> {
     for (const peer of this.#peers)
       if (peer.status === "pending") peer.status = yield* this.#compareWith(peer);

@@ -71,7 +71,9 @@ interface Cooldown {
   readonly node: ScriptNode;
   readonly device: string;
   readonly role: string;
-  /** The steps that the sleeping device writes only once the cooldown is behind it. */
+  /**
+   * The steps that the waiting device writes only after its cooldown, a `wait` that can be vetoed.
+   */
   readonly laterSteps: ReadonlySet<string>;
 }
 

@@ -134,7 +134,10 @@ export class Settlement {
       await drive(this.#erase(session), off);
   }
 
-  /** Settles all sessions that are over, including those of roles that crashed just after their last record. */
+  /**
+   * Undoes or reports the unsettled side effects of all sessions that are over, including those of
+   * roles that crashed just after their last record.
+   */
   settleEnded(): Task<void> {
     return eraseLeftOver({ ...this.#owner, effects: this.#effects });
   }

@@ -91,7 +91,7 @@ export class EffectTable {
     return this.#rows;
   }
 
-  /** The rows whose actions are running. */
+  /** The side effects whose actions are running. */
   get running(): readonly Effect[] {
     return [...this.#running];
   }

@@ -88,8 +88,8 @@ const SETTLED = "";
  */
 const DISCARDED = "discarded ";
 /**
- * The value of the `DISCARDED` entry for a step of a failed optional call. For a lost block, the
- * value is the block's key.
+ * The value of the `DISCARDED` journal entry for a step of a failed optional call. For a block that
+ * lost its race, the value is the block's key.
  */
 const FAILED_CALL = "1";
 const blockShape = v.object({

@@ -27,8 +27,8 @@ export interface TrackedRole {
    */
   readonly isBusy: boolean;
   /**
-   * True if the role has stopped, and nothing more will be done about its effects before the next
-   * start.
+   * True if the role has stopped, and nothing more will be done about its side effects until the
+   * host restarts.
    */
   readonly isDone: boolean;
   /**
@@ -149,8 +149,8 @@ export class Effects {
   }
 
   /**
-   * Keeps an ended role's journal until the application joins its session again. Returns false if
-   * this host takes no such joins.
+   * Keeps an ended role's journal until the application joins its session again to supply the
+   * `undo` functions. Returns false if this host takes no such joins.
    */
   awaitJoin(options: TrackedRole["options"]): boolean {
     if (this.#joinable === undefined) return false;

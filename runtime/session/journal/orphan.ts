@@ -44,7 +44,7 @@ export type Orphan = ActionEnd & {
 };
 
 export interface OrphanHandlers {
-  /** Receives each action whose answer is in no result. */
+  /** Receives each orphan: an action whose return value is in no session's result. */
   readonly onOrphan?: ((orphan: Orphan) => Awaitable<void>) | undefined;
   /** Receives an error with the reason `Orphaned` if `onOrphan` throws, or is absent for a `once` action. By default it is logged. */
   readonly onError?: ((error: ProtocolError) => void) | undefined;

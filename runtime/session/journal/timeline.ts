@@ -95,8 +95,8 @@ export class Timeline {
   /** The clock's time at which the `behind` phase began. */
   #behindSince = 0;
   /**
-   * The base of `position`: the logical `epoch` that the session has caught up to, and the clock's
-   * time `at` that moment. From there, both advance together.
+   * The base of `position`, the session's logical time: the `epoch` that it has caught up to, and
+   * the clock's time `at` that moment. From there, both advance together.
    */
   #reached = { epoch: 0, at: 0 };
   /** The latest deadline that the queue has let fire, as an epoch. */
@@ -221,8 +221,9 @@ export class Timeline {
   }
 
   /**
-   * Queues an entry, and waits until the replay is over and all earlier entries are released, or
-   * until the role stops. It returns at once in the `live` phase.
+   * Queues work while the session catches up after a restart or suspension, and waits until the
+   * replay is over and all earlier work is released, or until the role stops. It returns at once in
+   * the `live` phase.
    * @param due the epoch at which the work was due. It is clamped between `position` and the clock,
    * so 0 queues at the current position, and `Infinity` behind all overdue work
    * @param waitOf returns the signals and aborts that end the wait

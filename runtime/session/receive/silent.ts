@@ -3,7 +3,10 @@
  */
 import type { RoleEnv } from "../role/role-env.ts";
 
-/** Replaces each missing author that cannot have reached its next write by the devices that it waits for. */
+/**
+ * Finds the devices that really delay a step: replaces each missing author that cannot have reached
+ * its next write by the devices that it waits for.
+ */
 export function silentBehind(
   missing: readonly string[],
   { monitor, ledger, session, device }: RoleEnv,

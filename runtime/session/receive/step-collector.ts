@@ -54,7 +54,7 @@ export interface CollectorOptions {
   readonly judge: Judge;
   /** Wraps each call of `judge` whose verdict the role needs. It may repeat a call that throws. */
   readonly awaitVerdict?: (hash: string, judge: () => Awaitable<Verdict>) => Task<Verdict>;
-  /** Makes new verdicts durable. */
+  /** Makes new verdicts on the step's events durable. */
   readonly flush?: () => Task<void>;
   /** Called when the step's accepted events or its blamed authors may have changed. */
   readonly onChange?: (collector: StepCollector) => void;

@@ -12,7 +12,7 @@ import type { InterpreterState, ScriptSession } from "../../interpreter/instruct
 import { isInterrupt } from "../../interpreter/race.ts";
 import type { RoleEnv } from "./role-env.ts";
 
-/** The epochs allowed for actions and message delivery. */
+/** The epochs that an estimate of a session's duration allows for actions and message delivery. */
 const MARGIN = 60;
 
 /** The epochs allowed for a wait or a loop whose length is a callee's parameter. */

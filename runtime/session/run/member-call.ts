@@ -61,7 +61,10 @@ export class MemberCall {
     return this.end?.kind === "SubProtocol" && !("isAbsent" in this.end) && !this.#isOverruled;
   }
 
-  /** True if the session failed because a receiver continued without one of its messages. */
+  /**
+   * True if this member's nested session failed because a receiver continued without one of its
+   * messages.
+   */
   get isUncounted(): boolean {
     return this.end !== undefined && "isUncounted" in this.end;
   }

@@ -65,8 +65,8 @@ export class StreamRun {
   }
 
   /**
-   * Moves to the next segment if necessary, and returns the step to perform. Call it before each
-   * instruction.
+   * Moves an unbounded loop to its next segment (nested session) if necessary, and returns the step
+   * to perform. Call it before each instruction.
    */
   *prepare(step: Step): Task<Step> {
     if ((this.#instructionCount += 1) % INSTRUCTIONS_PER_YIELD === 0) yield* pause(this.stages);

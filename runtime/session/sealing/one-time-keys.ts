@@ -93,7 +93,10 @@ const MAX_KEPT_KEYS = 8;
 /** The keys that this process has erased. Erasing all old keys again after each session would eventually take seconds. */
 const erasedKeys = new WeakMap<Ledger, Set<string>>();
 
-/** Erases the keys that no open session names, except the latest. Call it after a session. */
+/**
+ * Erases this device's one-time sealing keys that no open session uses, except the latest. Call it
+ * after a session.
+ */
 export function* eraseKeys(owner: KeyOwner, session: Session): Task<void> {
   const { device, ledger } = owner;
   if (fixedKeys.has(ledger) || session.sealingKeys?.[device.id] === undefined) return;

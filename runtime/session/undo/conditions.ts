@@ -186,8 +186,8 @@ export class Conditions {
   }
 
   /**
-   * Decides on a journalled dependency of a step without `undo`. The step is kept if no record
-   * decides in time.
+   * Decides whether to keep the side effect of a step without `undo`, by one of its journalled
+   * conditions. The effect is kept if no ledger record decides in time.
    */
   #decisionOn({ session, script, subject, until }: Dependency): Decision | undefined {
     const { ledger, device, time } = this.#owner;
@@ -226,8 +226,8 @@ export class Conditions {
   }
 
   /**
-   * Reads a step's conditions from the scripts, and subscribes to the sessions that decide them.
-   * Returns true if the step has any.
+   * Reads from the scripts the optional calls and message that a step's side effect depends on, and
+   * subscribes to the sessions that decide them. Returns true if the step has any.
    */
   #trackConditions(key: string, site: Site): boolean {
     const scope = this.#undoer?.scopes.get(site.session.id);

@@ -123,7 +123,7 @@ function voteVerdict(env: Author, { label, iteration }: Message): DecisionOrMiss
     { size: family.length, majority: majorityOf(family) },
   );
   if ("outcome" in consensus) return { decision: consensus.outcome ? "keep" : "undo", missing: [] };
-  // Without an outcome, no role has continued with the message.
+  // If the vote has no outcome, no role has continued with the message.
   const missing = family.filter((member) => !endOf(env, env.script.role, member).hasEnded);
   return { decision: missing.length === 0 ? "undo" : undefined, missing };
 }

@@ -198,8 +198,8 @@ export class RoleSettlement implements TrackedRole {
   }
 
   /**
-   * Reacts to a change in the effects: starts the wait for missing records, and closes this object
-   * once nothing is left.
+   * Reacts to a change in the role's side effects: starts the wait for the ledger records that
+   * decide them, and closes this object once all are settled.
    */
   #changed(): void {
     const { host, isEndRecorded, running } = this.#table;

@@ -11,7 +11,10 @@ import { actionContext } from "../actions/action-context.ts";
 import type { Site } from "../journal/effect.ts";
 import type { RoleEnv } from "../role/role-env.ts";
 
-/** The key prefix of a site's journal entry. The action's journal key follows it. */
+/**
+ * The key prefix of the journal entry for a site, one execution of a step that may have to be
+ * undone. The action's journal key follows it.
+ */
 const SITE = "undo at ";
 /** The key prefix of a journalled value, which several sites may share. */
 const VALUE = "undo value ";

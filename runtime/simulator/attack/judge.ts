@@ -35,7 +35,7 @@ export interface SessionReport {
  */
 type Harm = "bad" | "unclear" | "none";
 
-/** The verdict on one attack. */
+/** The outcome of one simulated attack: its detection, the devices blamed, and any harm. */
 export interface Judgement {
   /** The signs by which honest devices detected the attack. Empty if it went undetected. */
   readonly noticed: readonly string[];

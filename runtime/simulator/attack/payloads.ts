@@ -40,7 +40,7 @@ const forEachWrite =
         attacks(node, script, known).map((attack) => ({ ...attack, forgedStep: node.label })),
       );
 
-/** Forges one field of a payload. */
+/** The attacks that forge one field of a payload. */
 const lie = forEachWrite((node, script, { payloads, devices }) =>
   forgeriesOf(node.event, payloads.get(node.label), devices).map(({ name, does, forge }) => ({
     name: `lie:${node.label}.${name}`,

@@ -81,8 +81,8 @@ export class Hold {
   }
 
   /**
-   * Schedules a new check. Call it after a role has acted, because the role may have ended or have
-   * an earlier deadline.
+   * Schedules a new check of whether the simulated fault can end. Call it after a role has acted,
+   * because the role may have ended or have an earlier deadline.
    */
   review(): void {
     this.#planAt(this.#world.scheduler.epoch + 1);

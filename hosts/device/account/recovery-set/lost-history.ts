@@ -205,8 +205,8 @@ function forgetfulVoters(ledger: Ledger, kind: SkipKind, next: Constitution): re
 }
 
 /**
- * Returns the voters that a recovery has added since the last voted change. They may never have
- * synced with a surviving device.
+ * Returns the voters that a recovery has added since the last membership change that was voted on.
+ * They may never have synced with a surviving device.
  */
 function votersAddedByRecovery(ledger: Ledger): readonly string[] {
   const { state } = ledger;

@@ -117,8 +117,8 @@ export class RecoveryOutcomes {
     if (!recoveries.isCommitted(attempt)) return false;
     const shared = packages.ofGuardians(recoveries.keysetOf(attempt) ?? "");
     if (shared === undefined) return false;
-    // The guardians may have been given new shares since the attempt. Its dealers must then also be
-    // enough under the new sharing.
+    // The guardians may have been given new shares since the recovery attempt. Those that dealt in
+    // it must then also meet the new threshold.
     const { packageHash } = attempt.params;
     if (!equalBytes(shared.hash, packageHash) && !packages.hasNewerPackage(packageHash))
       return false;
@@ -260,8 +260,8 @@ export class RecoveryOutcomes {
   }
 
   /**
-   * Returns true if this device dealt, received or finalized shares in the attempt, and so has
-   * verified the key package itself.
+   * Returns true if this device dealt, received or finalized shares in the recovery attempt, and so
+   * has verified the key package itself.
    */
   #hasTakenPart(attempt: Attempt): boolean {
     const { ledger, recoveries, device } = this.#context;

@@ -132,7 +132,10 @@ export class LogAuthors {
     return this.#constitution.voters.some(({ id }) => this.#fencedBeforeCursor.has(id));
   }
 
-  /** Records the devices that a fence names. Returns false if the message is not a fence. */
+  /**
+   * Records the devices named by a fence, the marker in a document log after which a removed
+   * device's messages are ignored. Returns false if the message is not a fence.
+   */
   readFence(message: Uint8Array): boolean {
     if (!this.#isFence(message)) return false;
     const { open, key } = this.#options;
@@ -186,8 +189,8 @@ export class LogAuthors {
   }
 
   /**
-   * Forgets that a message had an unknown author, so that a change of members causes no second
-   * read.
+   * Forgets that a message had an unknown author, so that a change of members does not cause the
+   * document log to be read again.
    */
   forgetUnknownAuthors(): void {
     this.#constitutionAtUnknownAuthor = undefined;

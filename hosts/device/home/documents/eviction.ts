@@ -119,8 +119,8 @@ export class Eviction {
   }
 
   /**
-   * Posts again the changes that only this segment holds, and then deletes it. Returns true if it
-   * was deleted.
+   * Posts again the document changes that only this segment (page) of the relay's log holds, and
+   * then deletes it. Returns true if it was deleted.
    */
   async #repostAndDelete(log: DocumentLog, segment: Segment): Promise<boolean> {
     const { current, isKeyRecoverable } = this.#options;

@@ -113,7 +113,8 @@ export class PartHistory {
   }
 
   /**
-   * Adds a part. Returns false if it was dropped as redundant, or because the document was removed.
+   * Adds a part (a chunk of Automerge changes) to the document's history. Returns false if it was
+   * dropped as redundant, or because the document was removed.
    * @param isLocal true if the part comes from the `Repo`, which knows this history, so that the
    * part's base is present
    */

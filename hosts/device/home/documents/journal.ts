@@ -30,7 +30,7 @@ import { tryDecoding, tryOpening } from "./sealed.ts";
 /** How far the device has read the log of one data key. */
 export interface LogPosition {
   readonly cursor: string;
-  /** The size of the log up to the cursor. */
+  /** The size of the relay's document log up to the cursor. */
   readonly bytes: number;
   /**
    * The removed devices whose fence (the marker after which their messages are ignored) has been

@@ -43,7 +43,10 @@ export class KeyRing {
   #announcedCount = 0;
   /** The epoch in which the wait for the missing keys began, or was last restarted. */
   #missingSince = -Infinity;
-  /** The epoch of the next attempt to generate an interim key. */
+  /**
+   * The epoch of the next attempt to generate an interim data key, a stand-in that lets edits be
+   * saved until the account's keys arrive.
+   */
   #interimAt: number | undefined;
 
   /** @param wake schedules a sync step, at once or in the given epoch */

@@ -37,7 +37,10 @@ type ObstacleKind = keyof typeof OBSTACLES;
 export class Obstacles {
   readonly #open: OpenDevice;
   readonly #logs: DocumentLogs;
-  /** Caches one error object for each kind of obstacle, so that it is reported once. */
+  /**
+   * Caches one error object for each kind of obstacle to syncing documents, so that it is reported
+   * once.
+   */
   readonly #errors = new Map<ObstacleKind, ProtocolError>();
   #isRemoved: boolean;
 

@@ -36,8 +36,8 @@ export interface Segment {
 }
 
 /**
- * Returns the parts that the log loses when this segment is deleted, given that the earlier
- * segments are gone.
+ * Returns the chunks of document changes that the relay's log loses when this segment (page of
+ * messages) is deleted, given that the earlier segments are gone.
  */
 export function partsIn(segment: Segment): readonly DocumentPart[] {
   return [...segment.uploads].flatMap(({ start, parts }) => (start === segment ? parts : []));

@@ -344,9 +344,10 @@ export class Uploader {
   }
 
   /**
-   * Returns true if an eviction is safe and worthwhile. With old logs, all documents must fit in
-   * the space that the logs take now. A single log must be sure to shrink, and either hold removed
-   * documents or be small enough to repost in one message.
+   * Returns true if an eviction, which rewrites the relay's document logs in place to free quota,
+   * is safe and worthwhile. With logs of old data keys, all documents must fit in the space that
+   * the logs take now. A single log must be sure to shrink, and either hold removed documents or be
+   * small enough to repost in one message.
    */
   #mayEvict(): boolean {
     const { open, library, logs } = this.#options;

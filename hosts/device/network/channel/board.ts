@@ -319,8 +319,8 @@ export class Board {
   }
 
   /**
-   * Returns the members' forwards of an announced key. They must match its commitment, so a member
-   * cannot pass on a different key.
+   * Returns the notices in which members pass on an announced channel key. They must match its
+   * commitment, so a member cannot pass on a different key.
    */
   #forwardsOf({ left, commitment }: ChannelNotice): readonly ChannelNotice[] {
     const { members } = this.#reader.ledger.state.constitution;
@@ -391,8 +391,9 @@ export class Board {
   }
 
   /**
-   * Returns true if a voter signed the announcement. If any member could announce, the new device
-   * of a recovery could move the guardians to a channel where they would not hear the owner's veto.
+   * Returns true if a voter signed the announcement of a new channel key. If any member could
+   * announce, the new device of a recovery could move the guardians to a channel where they would
+   * not hear the owner's veto.
    */
   #isByVoter(announcement: ChannelNotice): boolean {
     return this.#isSignedByOneOf(this.#reader.ledger.state.constitution.voters, announcement);

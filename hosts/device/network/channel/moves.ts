@@ -81,7 +81,10 @@ export class Moves {
     return has("departure") && applies ? last.to : undefined;
   }
 
-  /** Builds the signed, encrypted announcements for the old relay and the new one. */
+  /**
+   * Builds the signed, encrypted announcements of the account's move, for the old relay and the new
+   * one.
+   */
   announce(from: string, to: string, epoch: number): Readonly<Record<Move["kind"], Uint8Array>> {
     const { device, relayChannel } = this.#options;
     const serial = Math.max(epoch, (this.#validMoves()[0]?.serial ?? 0) + 1);

@@ -50,8 +50,8 @@ const GRACE_EPOCHS = 4;
  */
 const MAX_PEERS = 128;
 /**
- * The most channels opened to one peer in one round. Crossing open and close messages would
- * otherwise echo forever.
+ * The most channels opened to one peer in one round of greetings. Crossing open and close messages
+ * would otherwise echo forever.
  */
 const MAX_ATTEMPTS = 2;
 const ADDRESS_BYTES = 16;

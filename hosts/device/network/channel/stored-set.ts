@@ -48,13 +48,13 @@ export interface SetContents {
   /** Returns the ledger's events that currently belong to the set. */
   readonly events: () => readonly SignedEvent[];
   /**
-   * Returns the epochs within which to check the set again after this event, or `undefined` if the
-   * event cannot change the set.
+   * Returns the number of epochs within which to compare the stored set with the relay's log after
+   * this event, or `undefined` if the event cannot change the set.
    */
   readonly delayAfter: (event: SignedEvent) => number | undefined;
   /**
-   * Returns true if the event must reach the relay even over the quota. The other missing events
-   * are sent with it.
+   * Returns true if the event must reach the relay even over the quota. The other events that the
+   * relay lacks are sent with it.
    */
   readonly isUrgent?: (event: SignedEvent) => boolean;
   readonly position?: PositionStore<SetPosition>;
@@ -127,7 +127,7 @@ export class StoredSet {
     this.#read();
   }
 
-  /** True if the relay has every event of the set. */
+  /** True if the relay's log has every ledger event that belongs to this stored set. */
   get isComplete(): boolean {
     return (
       this.isCurrent &&

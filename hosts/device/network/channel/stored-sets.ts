@@ -37,7 +37,10 @@ export class StoredSets {
     this.#stopWatching = options.relay.onFallback?.(() => this.close());
   }
 
-  /** True if both logs have been read to their end. */
+  /**
+   * True if both relay logs, of the membership votes and of the other recovery records, have been
+   * read to their end.
+   */
   get isCurrent(): boolean {
     return this.#all.every(({ isCurrent }) => isCurrent);
   }
