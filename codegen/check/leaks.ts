@@ -21,7 +21,7 @@ import { readText } from "../files/text-file.ts";
 
 /** An import that leads from a role's protocol to a file with other roles' code. */
 interface Leak {
-  /** The role whose protocol module has the leak. */
+  /** The role whose generated protocol module loads other roles' code. */
   readonly role: Role;
   /** The import declaration, in a generated module, at which the import chain starts. */
   readonly first: ts.Node;

@@ -27,7 +27,7 @@ interface Around {
   readonly role: string;
   /** A commit point of the role that can precede the steps being checked. */
   readonly commit?: Step | undefined;
-  /** A side effect of the role that can follow the sequence. */
+  /** A side effect of the role that can follow the sequence of steps being checked. */
   readonly effect?: Step | undefined;
   /** The first messages of all branches, which cannot be made optional. */
   readonly firsts: ReadonlySet<Step>;

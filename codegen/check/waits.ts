@@ -64,8 +64,8 @@ function adviceFor(role: string, { optional, isParallel }: OpenWait): string {
 }
 
 /**
- * A data-flow analysis that follows the steps in order, tracks the unaware roles, and collects in
- * `early` the steps in which one of them acts.
+ * A data-flow analysis that follows the steps in order, tracks the roles that are unaware that a
+ * `wait` has ended, and collects in `early` the steps in which one of them acts.
  */
 class WaitAnalysis {
   /**
@@ -76,8 +76,8 @@ class WaitAnalysis {
   readonly #roles: readonly string[];
   readonly #option: WaitOption;
   /**
-   * The roles that are unaware at a loop's `again` steps, by the loop's label. The loop is analysed
-   * again until that set stops growing.
+   * The roles that are unaware of a `wait`'s end at a loop's `again` steps, by the loop's label.
+   * The loop is analysed again until that set stops growing.
    */
   readonly #unawareAtAgain = new Map<string, Unaware>();
 
@@ -87,8 +87,8 @@ class WaitAnalysis {
   }
 
   /**
-   * Analyses `steps`, given the roles that are unaware before them, and returns those that are
-   * unaware afterwards.
+   * Analyses `steps`, given the roles that are unaware of a `wait`'s end before them, and returns
+   * those that are unaware afterwards.
    */
   sequence(steps: Steps<unknown>, unaware: Unaware): Unaware {
     return steps.reduce((now, step) => this.#after(step, now), unaware);
@@ -182,9 +182,9 @@ class WaitAnalysis {
   }
 
   /**
-   * Records `step` as early if `role` is unaware, unless the step's code mentions the optional
-   * message that would inform the role, and so presumably checks for it. Returns `unaware` without
-   * the role, so that it is reported once.
+   * Records `step` as early if `role` is unaware that a `wait` has ended, unless the step's code
+   * mentions the optional message that would inform the role, and so presumably checks for it.
+   * Returns `unaware` without the role, so that it is reported once.
    */
   #recordIfEarly(step: Step, unaware: Unaware, role = ownerOf(step) ?? ""): Unaware {
     const open = unaware.get(role);

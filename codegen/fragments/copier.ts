@@ -29,7 +29,9 @@ export interface TopLevelName {
   readonly uses: Uses;
 }
 
-/** The setting in which a piece of code is copied. */
+/**
+ * The setting in which code is copied out of a fragment, a function that returns a choreography.
+ */
 export interface Context {
   /** The fragment call whose arguments the code sees, or `undefined` for module-level code. */
   readonly frame: Frame | undefined;

@@ -174,8 +174,8 @@ function withUndeclared(declared: ReadonlyMap<string, string>): Arguments["roleO
 /** The result of resolving a Scribble `do` call: the frame that it enters or returns to. */
 interface Entry {
   /**
-   * A new frame or, for a recursive call, the frame further up the stack that has the same protocol
-   * and arguments.
+   * A new frame on the stack of Scribble `do` calls or, for a recursive call, the earlier frame
+   * that has the same protocol and arguments.
    */
   readonly call: ProtocolCall;
   /** False if the call is recursive, so that `call` is an existing frame. */

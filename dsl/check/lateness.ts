@@ -257,7 +257,10 @@ class TimeWalk<Code> {
     });
   }
 
-  /** Checks the deadline of a message step for each receiver, and returns the lags after it. */
+  /**
+   * Checks the deadline of a message step for each receiver, and returns how far each role can lag
+   * behind the others after it.
+   */
   #afterMessage(step: EventStep<Code>, lags: Lags, context: WalkContext): Lags {
     const receivers = receiversOf(step, context.roles);
     const [author, ...waiting] = [step.by, ...receivers].map((role) => playerOf(role, context));
@@ -305,8 +308,8 @@ class TimeWalk<Code> {
     context: WalkContext,
     author = ownerOf(step) ?? "",
   ): void {
-    // The header's `within` already allows for the author's lag, and the other two have no length
-    // to compare.
+    // The header's `within` already allows for the author's lag, and `until` and `interrupts` have
+    // no length to compare.
     if ("isHeadWithin" in step || "until" in step || "interrupts" in step) return;
     const spans = "failover" in step ? FAILOVER_WITHIN_FACTOR : 1;
     const literalWithin = numberOf(step.within);

@@ -54,7 +54,7 @@ export interface StepDelay<Code> {
    * callee, `span` is added to the delay that the callee computes itself.
    */
   readonly path: readonly string[];
-  /** The receiver that waits. */
+  /** The receiver that adds this delay to its timeout. */
   readonly role: string;
   /** The length of the delay. */
   readonly span: Time<Code>;
@@ -460,8 +460,8 @@ class DelayWalk<Code> {
   }
 
   /**
-   * Finds a drift that holds at the start of every iteration, and walks the body once from it to
-   * record the delays.
+   * Finds a drift (a bound on how late each role is relative to the others) that holds at the start
+   * of every iteration, and walks the loop's body once from it to record the delays.
    */
   #afterLoop(
     rec: Rec<unknown>,

@@ -21,7 +21,10 @@ export interface TimedStep<Leaf> {
   readonly maxWait: (role: string) => Span<Leaf>;
 }
 
-/** Returns the drift after a message step that does not fail. */
+/**
+ * Returns the drift, the bound on how late each role is relative to the others, after a message
+ * step that does not fail.
+ */
 export function afterEvent<Leaf>(drift: Drift<Leaf>, timed: TimedStep<Leaf>): Drift<Leaf> {
   const isOptional = timed.step.verb !== "abort" && timed.step.onTimeout !== undefined;
   return isOptional ? afterOptional(drift, timed) : drift.arrive(arrivalTiming(drift, timed));

@@ -15,8 +15,8 @@ export interface Factor<Leaf> {
   /** Identifies the amount. Factors with the same key have the same value. */
   readonly key: string;
   /**
-   * The expression with which a generated script computes the factor in a session. Absent if a
-   * script cannot evaluate it.
+   * The expression with which a generated script computes this factor of a duration in a session.
+   * Absent if a script cannot evaluate it.
    */
   readonly expression?: Delay<Leaf>;
   /**

@@ -54,7 +54,7 @@ export type Delay<Leaf> =
  * @tier internal
  */
 export interface DateDelay<Leaf> {
-  /** A name in the script's `dates`. */
+  /** The name, in the script's `dates`, of the date from which the delay is measured. */
   readonly date: string;
   /** The label of a loop, set if the date belongs to an earlier iteration of that loop. */
   readonly earlier?: string;

@@ -146,7 +146,10 @@ class KnowledgeWalk<Code> {
     return after;
   }
 
-  /** Returns the analysis result for the value that `step` defines. */
+  /**
+   * Returns what is known about the value that `step` defines, such as which roles know it and
+   * whether devices agree on it.
+   */
   #valueDefinedBy(
     step: Exclude<
       GlobalStep<Code>,

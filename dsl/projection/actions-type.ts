@@ -154,7 +154,9 @@ type PassingInParts<Parts> =
     ? PassingRoles<Steps, never> | PassingInParts<Init>
     : never;
 
-/** The roles of `G` that pass an action. */
+/**
+ * The roles of the choreography `G` for which the application must pass a function in `actions`.
+ */
 type PassingIn<G> =
   G extends ChoreographyType<HeadType, unknown, infer Steps, unknown, string>
     ? PassingRoles<Steps, never>
@@ -524,7 +526,7 @@ type CalleeEntry<S extends AnySite, P extends AnyRoleView> =
 
 /** A role's entry for a call whose `inputs` it passes. */
 interface InputsEntry<S extends AnySite, P extends AnyRoleView> {
-  /** Computes this role's `device` in the callee. */
+  /** Computes this role's private inputs (`device`) for the called choreography. */
   readonly inputs: (
     context: ValuesKnownTo<P["role"], S["step"]["label"], P["contract"]> &
       WithMember<EachIn<At<S["step"], "given">>>,

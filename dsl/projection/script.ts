@@ -408,7 +408,7 @@ export type CallingNode = CallNode<
   Shared & {
     /** With `"absent"`, the caller continues without a result if the callee aborts. */
     readonly onAbort?: "absent";
-    /** Computes this role's `device` in the callee. */
+    /** Computes this role's private inputs (`device`) for the called choreography. */
     readonly inputs?: (context: never) => unknown;
     /**
      * The family whose members each get a session of their own. A role that takes part in all of

@@ -282,7 +282,7 @@ export interface SessionRest extends LabelsByVerb<string, Form> {
   readonly to: unknown;
   /** The role mapping, if the session type gives one for this call, or else `unknown`. */
   readonly roles: unknown;
-  /** The event's name that the long form gives, or `string`. */
+  /** The event name given in the step's long form in the session type, or `string`. */
   readonly event: string;
   /** The branches, blocks or loop body, as a list of `ItemsPart`. It is `Nil` for a simple step. */
   readonly parts: unknown;

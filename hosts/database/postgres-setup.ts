@@ -26,7 +26,7 @@ import type { StorePlace, StoreTables } from "./postgres-schema.ts";
  * A kind of data loss, detected when one table's rows refer to rows that are missing from another.
  */
 interface Loss extends Fault {
-  /** An SQL condition that is true if the loss has happened. */
+  /** An SQL condition that is true if the store has suffered this loss of rows. */
   readonly when: string;
   /**
    * True if the store must refuse to open after this data loss. Otherwise the loss is reported as a

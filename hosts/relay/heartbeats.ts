@@ -48,8 +48,8 @@ export class Heartbeats {
   }
 
   /**
-   * Reports a gap here and to the other processes. Call it for each connection to the database,
-   * since broadcasts may have been lost in both directions.
+   * Reports possibly lost broadcasts here and to the other relay processes. Call it for each
+   * connection to the database, since they may have been lost in both directions.
    */
   noteConnection(): void {
     this.#name = newName();

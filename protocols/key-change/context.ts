@@ -49,7 +49,7 @@ export interface KeyPlan {
   readonly keys: readonly PlannedKey[];
   /** Members who leave the account. */
   readonly remove: readonly string[];
-  /** The devices whose consent is requested. */
+  /** The devices that are asked to consent to the key change. */
   readonly asked: readonly string[];
   /** The sequence number of the membership configuration that the plan was made under. */
   readonly height: number;

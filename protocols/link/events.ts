@@ -40,7 +40,11 @@ export const DescribeLink = event(
   "device",
 );
 
-/** The peer's blinded link key times a participant's share, with a proof. @tier advanced */
+/**
+ * A participant's contribution to a secret shared with another account: that account's blinded link
+ * key times the participant's key share, with a proof.
+ * @tier advanced
+ */
 export interface EvaluateLink {
   readonly element: Uint8Array;
   readonly proof: Uint8Array;

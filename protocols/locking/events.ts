@@ -29,7 +29,10 @@ export const ShowGrant = event("ShowGrant", shownVote, "device");
 /** The holder announces that it has the lock, and attaches the deciding votes. @tier advanced */
 export const HoldOperationLock = event("HoldOperationLock", shownVotes, "device");
 
-/** The holder was not granted the lock, and asks again. @tier advanced */
+/**
+ * The role `holder` announces that it was not granted the lock, and asks the voters again.
+ * @tier advanced
+ */
 export const RetryOperationLock = event("RetryOperationLock", nothing, "device");
 
 /** The holder announces that it has released the lock with this token. @tier advanced */

@@ -12,7 +12,9 @@ import type { Schema } from "../../runtime/schema.ts";
  * @tier advanced
  */
 export interface MemberKeys {
-  /** Hex hash of the constitution that the current key belongs to. */
+  /**
+   * Hex hash of the constitution (membership configuration) that the current data key belongs to.
+   */
   readonly constitution: string;
   /** The current data key, 32 bytes. */
   readonly present: Uint8Array;

@@ -23,7 +23,7 @@ interface Reservation {
 export interface Counter {
   /** The highest value issued so far; 0 at first. */
   readonly value: number;
-  /** The latest reservations, oldest first. */
+  /** The latest reservations of the counter's values, oldest first. */
   readonly latest: readonly Reservation[];
 }
 

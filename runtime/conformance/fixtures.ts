@@ -146,7 +146,7 @@ export interface Adoption {
 }
 
 /**
- * Returns the successor that results from a change, with the votes that adopt it.
+ * Returns the membership configuration that results from a change, with the votes that adopt it.
  * @param last the hashes of each removed member's last valid events, by member id
  */
 export function adopted(

@@ -271,7 +271,7 @@ function toLibraryPublic({
   };
 }
 
-/** Copies of the hiding and the binding half. */
+/** Splits a pair of FROST nonces or commitments into copies of its hiding and its binding half. */
 function halves(bytes: Uint8Array): readonly [Uint8Array<ArrayBuffer>, Uint8Array<ArrayBuffer>] {
   return [
     Uint8Array.from(bytes.subarray(0, ELEMENT_BYTES)),

@@ -134,7 +134,10 @@ class LedgerWatcher implements Watcher {
     this.#markIfEquivocal(event);
   }
 
-  /** Marks the event's slot as equivocal if the ledger has conflicting events in it. */
+  /**
+   * Marks the event's slot (its author, step and iteration) as equivocal if the ledger has
+   * conflicting events in it.
+   */
   #markIfEquivocal(event: SignedEvent): boolean {
     const { author } = event;
     const slot = slotOf(event);

@@ -305,7 +305,7 @@ export type Instruction =
       readonly kind: "AwaitBranch";
       readonly label: string;
       readonly from: string;
-      /** The member of the `from` family that is selected to decide. */
+      /** The member of the `from` family that is selected to decide the choice. */
       readonly only?: string;
       readonly alternatives: readonly Alternative[];
     })

@@ -14,7 +14,7 @@ import type { Position } from "./position.ts";
 import { scriptFacts } from "./script-facts.ts";
 import { arrivalAt, latestAfterAgain, turnIn } from "./turns.ts";
 
-/** The step to look for. */
+/** The step whose reachability is being checked. */
 export interface Target {
   /** The labels of the calls around the step, and then its own. */
   readonly path: readonly string[];

@@ -35,7 +35,7 @@ interface ValidChain {
  * running from two copies of its state.
  */
 interface Ends {
-  /** Hashes of the events that have no known successor. */
+  /** Hashes of the author's events that have no known successor in its hash chain. */
   readonly open: Set<string>;
   /** Hashes that a known event names as `previous`, but that have not arrived yet. */
   readonly followed: Set<string>;
@@ -147,14 +147,17 @@ export class AuthorChains {
   }
 
   /**
-   * Marks all authors' ends for recomputation. Call it after events have been deleted in bulk, as
-   * by compaction or expiry.
+   * Marks the ends of all authors' hash chains for recomputation. Call it after events have been
+   * deleted in bulk, as by compaction or expiry.
    */
   relink(): void {
     for (const author of this.#ends.keys()) this.invalidateEnds(author);
   }
 
-  /** Marks an author's ends for recomputation, after one of its events was retracted. */
+  /**
+   * Marks the ends of an author's hash chain for recomputation, after one of its events was
+   * retracted.
+   */
   invalidateEnds(author: string): void {
     this.#stale.add(author);
     this.lengths.clear();

@@ -40,7 +40,10 @@ export interface KeptNote<Payload> {
   readonly keepers: readonly string[];
 }
 
-/** A copied event, and the verdict on its signature once its author's key is known. */
+/**
+ * A copy of a note that must outlast its author, and the verdict on its signature once that
+ * author's key is known.
+ */
 interface Copied {
   readonly event: SignedEvent;
   isSigned?: boolean;

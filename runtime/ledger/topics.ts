@@ -12,7 +12,10 @@ export type EventListener = (event: SignedEvent) => void;
 export interface Scope {
   /** Hex id of the session. */
   readonly session: string;
-  /** Path of a step. If absent, the scope covers all steps. */
+  /**
+   * The path of the step to subscribe to. If absent, the subscription covers all steps of the
+   * session.
+   */
   readonly step?: string | undefined;
 }
 

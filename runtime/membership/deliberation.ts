@@ -28,7 +28,7 @@ export interface Deliberation {
   readonly quorum: number;
   /** The voters' consensus messages under this constitution. */
   readonly said: readonly Support[];
-  /** The proposed successors, by hash. */
+  /** The proposals for the next membership configuration, by hash. */
   readonly proposed: ReadonlyMap<string, Constitution>;
   /** Hashes of the proposals that this device's user has agreed to. */
   readonly wanted: ReadonlySet<string>;

@@ -90,8 +90,8 @@ export interface Loss {
   /** The successor that the witness has signed. */
   readonly witnessed: Constitution | undefined;
   /**
-   * The roster to adopt, once both survivors have signed the removal. If both had already voted for
-   * another change, the roster has that change instead.
+   * The roster to adopt, once both surviving voters have signed the removal of the lost third. If
+   * both had already voted for another change, the roster has that change instead.
    */
   readonly outcome: AccountRoster | undefined;
 }

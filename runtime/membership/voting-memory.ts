@@ -145,7 +145,10 @@ export class VotingMemory {
     await this.#secrets.save(LAST_VOTE_ENTRY, fromHex(hash));
   }
 
-  /** Returns the hashes that {@link abandon} has stored. */
+  /**
+   * Returns the last hashes of the abandoned branches of this device's event chain, as
+   * {@link abandon} stored them.
+   */
   async abandonedEnds(): Promise<readonly string[]> {
     return (await loadValues(this.#secrets, ABANDONED_ENTRY, endsSchema, DAMAGED))?.hashes ?? [];
   }

@@ -460,7 +460,10 @@ function emptyResult(isCollected: boolean): InstructionResult {
 class DistinctStates {
   readonly #places: AtInstruction[] = [];
 
-  /** Adds a state, and returns whether it is new or earlier than the equivalent one. */
+  /**
+   * Adds an interpreter state, and returns whether it is new or has an earlier epoch than the
+   * equivalent one.
+   */
   add(here: LocalState): boolean {
     const frame = here.step.state.frames.at(-1);
     const { kind } = here.step.instruction;
@@ -493,7 +496,8 @@ class DistinctStates {
 }
 
 /**
- * The states at one instruction of the script. Usually there is one, for which no key is computed.
+ * The interpreter states that a peer can be in at one instruction of its script. Usually there is
+ * one, for which no deduplication key is computed.
  */
 interface AtInstruction {
   readonly frame: StackFrame | undefined;

@@ -27,7 +27,7 @@ export type Rule = keyof typeof rules;
 /** @tier advanced */
 export interface Violation {
   readonly code: Rule;
-  /** The rule, in plain words. */
+  /** The rule that the event breaks, in plain words. */
   readonly rule: string;
   /** Device id of the event's author. */
   readonly device: string;

@@ -18,7 +18,10 @@ interface Chain {
   readonly slots: Map<string, { readonly nonce: number; readonly hash: string }>;
 }
 
-/** The position of one event in its author's chains. */
+/**
+ * The position of one event in its author's event chains, of which there are several if the author
+ * has forked.
+ */
 export interface ChainPosition {
   /** The chain that holds the event. */
   readonly line: Chain;

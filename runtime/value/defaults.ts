@@ -38,14 +38,14 @@ export function* addDefaults(
   }
 }
 
-/** A field that the output has and the input lacks. */
+/** A field that a schema's output has and its input lacks, and so may be a default. */
 interface Missing {
   /** The object in the schema's input that lacks the field. */
   readonly owner: Record<string, unknown>;
   readonly key: string;
   readonly path: readonly string[];
   readonly value: unknown;
-  /** Takes the field out of the input again after a failed try. */
+  /** Removes the field from the input again, if parsing with it did not confirm it as a default. */
   readonly restore: () => void;
 }
 

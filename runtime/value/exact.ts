@@ -80,7 +80,7 @@ interface InstanceRecord {
    * mutation.
    */
   readonly latest: string;
-  /** True if the role's own code has mutated the instance. */
+  /** True if the role's own code has mutated the class instance. */
   readonly isTouched: boolean;
 }
 

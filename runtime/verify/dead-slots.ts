@@ -13,8 +13,8 @@ type GlobalState = readonly number[];
 type Slots = bigint;
 
 /**
- * The set of all slots. It is the safe answer if an automaton is too large to explore, as for a
- * role that cannot count its iterations.
+ * The set of all slots (event names). It is the safe answer to which ones a device can still test,
+ * if its automaton is too large to explore, as for a role that cannot count its iterations.
  */
 const ALL: Slots = -1n;
 const MAX_MOVES = 50_000;

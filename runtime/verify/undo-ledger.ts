@@ -26,8 +26,8 @@ export interface Entry extends ModelEvent {
    */
   readonly name: string;
   /**
-   * The author's position among the deciders. `index` is the entry's position among that author's
-   * entries.
+   * The author's position among the deciders, the roles whose records decide whether steps are
+   * undone. `index` is the entry's position among that author's entries.
    */
   readonly decider: number;
   readonly index: number;

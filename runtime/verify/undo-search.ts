@@ -59,8 +59,8 @@ interface Ledger {
   /** The highest number of effective commit points in any causally closed part of the ledger. */
   commits: number;
   /**
-   * The undo that happens with the fewest effective commit points in view. If that is fewer than
-   * `commits`, the role has undone a committed step.
+   * The undo whose role has seen the fewest effective commit points (messages that make earlier
+   * steps final). If that is fewer than `commits`, the role has undone a committed step.
    */
   undone?: Undone | undefined;
   /**
@@ -210,7 +210,10 @@ export class UndoSearch {
     return true;
   }
 
-  /** Adds the ledger with one more entry to `next`, or merges into it if another order has reached it. */
+  /**
+   * Adds the model ledger with one more entry to `next`, or merges into it if another order of
+   * entries has reached it.
+   */
   #extend(ledger: Ledger, entry: Entry, next: Map<string, Ledger>): void {
     const entries = ledger.entries.map((own, at) => (at === entry.decider ? [...own, entry] : own));
     const key = entries.map((own) => own.at(-1)?.hash).join();
@@ -358,7 +361,10 @@ export class UndoSearch {
     ];
   }
 
-  /** Checks whether the decider at this position waits for the others before it completes. */
+  /**
+   * Checks whether the decider at this position waits for the others before it completes. A decider
+   * is a role whose records decide whether steps are undone.
+   */
   #mustWait({ deciders }: UndoRun, at: number): boolean {
     return deciders[at]?.hasUndo === true || this.#deciders[at]?.rule.alwaysHolds === true;
   }

@@ -20,7 +20,10 @@ export interface Interruption {
    * session's end.
    */
   readonly grace: () => number;
-  /** Returns true if the grace period must end at once. */
+  /**
+   * Returns true if the grace period that a user's promise gets after the session's end must end at
+   * once.
+   */
   readonly isUrgent: () => boolean;
   /** Aborts the role, and returns its first error. */
   readonly abort: (error: ProtocolError) => ProtocolError;

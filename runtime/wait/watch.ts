@@ -15,7 +15,8 @@ import { afterStalls, stalledTime } from "./stall-periods.ts";
 export interface WaitScope {
   readonly ledger: Ledger;
   /**
-   * The ids of the role's session and of its callers. Each event in one of them triggers a check.
+   * The ids of the role's session and of its callers. Each event in one of them makes a wait check
+   * its condition again.
    */
   readonly sessions: readonly string[];
   readonly time: TimeSource;

@@ -20,8 +20,8 @@ export interface ExportedDocument {
   /** The document's history, as opaque chunks of Automerge changes. */
   readonly parts: readonly Part[];
   /**
-   * Chunks whose place in the history is unknown, because the changes that they build on are
-   * missing or inside a snapshot.
+   * Chunks of Automerge changes whose place in the document's history is unknown, because the
+   * changes that they build on are missing or inside a snapshot.
    */
   readonly detached: readonly Part[];
 }

@@ -35,8 +35,8 @@ interface SyncState {
    */
   asked: readonly string[];
   /**
-   * The number of consecutive messages after which the `Repo` and the library were still out of
-   * sync.
+   * The number of consecutive messages after which the `Repo` was still out of sync with the
+   * device's own copy of the document.
    */
   stalls: number;
   /**
@@ -128,7 +128,10 @@ export class RepoPeer {
     else this.port.unavailable(id);
   }
 
-  /** Sends the parts that the `Repo` lacks, which makes it open the document if it has not yet. */
+  /**
+   * Sends the document's changes that the `Repo` lacks, which makes it open the document if it has
+   * not yet.
+   */
   update(id: string): void {
     const state = this.#syncState(id);
     const history = this.#library.documents.get(id);

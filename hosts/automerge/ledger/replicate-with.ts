@@ -24,7 +24,10 @@ import { LedgerEntries, checkLedger } from "./ledger-entries.ts";
 
 /** @tier advanced */
 export interface ReplicateWithOptions {
-  /** Paces repairs and retries: at most one round in each epoch. Defaults to the wall clock, with epochs of a second. */
+  /**
+   * Paces retries and the repair of deleted or overwritten ledger entries: at most one round in
+   * each epoch. Defaults to the wall clock, with epochs of a second.
+   */
   readonly time?: TimeSource;
 }
 

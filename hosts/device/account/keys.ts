@@ -128,7 +128,7 @@ export class AccountKeys {
   }
 
   /**
-   * Returns the constitution's entry for the key.
+   * Returns the membership configuration's entry for the named threshold key.
    * @throws ProtocolError `InvalidState` if the account has no key with this name
    */
   require(keyset: string): GroupKey {

@@ -149,7 +149,7 @@ export interface RemovalOptions extends KeyChangeOptions {
 export interface KeyChange {
   /** The call that proposes it: `makeKey`, `replaceKey`, `reshare`, `removeDevice` or `entrust`. */
   readonly operation: "make" | "replace" | "reshare" | "remove" | "entrust";
-  /** Id of the device that proposes it. */
+  /** Id of the device that proposes the key change. */
   readonly proposer: string;
   /** The affected keys. */
   readonly keys: readonly {

@@ -150,7 +150,10 @@ export class Reconciler {
     void Promise.resolve().then(() => this.#drain());
   }
 
-  /** Schedules a pass that ignores backoff, because the cause of a failure may be gone. */
+  /**
+   * Schedules a reconciliation pass that ignores backoff, because the cause of a failure may be
+   * gone.
+   */
   retry(): void {
     for (const attempts of this.#attempts.values()) attempts.retryAt = 0;
     this.wake();

@@ -169,7 +169,8 @@ export class OpenSession {
       this.update();
     }
     const { events, dropped } = this.stored.party;
-    // A party that has heard nothing from this device repeats its invitation until it gets a request.
+    // A party that has heard nothing from this device repeats its invitation until it gets a
+    // request for events.
     const needsFirstRequest = sent > 0 && has === 0 && outbox?.hasAsked === false;
     if (!needsFirstRequest && sent <= unbrokenCount(events, to.id, dropped)) return;
     if (!this.#mayRequestEvents()) this.#mustRequestOnJoining = true;

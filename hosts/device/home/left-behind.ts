@@ -18,7 +18,10 @@ import { guardiansOf } from "../account/sharing.ts";
 import { isUnheardSinceRestore } from "../account/recovery-set/lost-history.ts";
 import { voterIds } from "../account/calls.ts";
 
-/** Epochs to wait for the votes or proof of a removal after its announcement. */
+/**
+ * Epochs to wait for the votes or proof of a member's removal, after the resulting key rotation is
+ * announced.
+ */
 const PROOF_WAIT = 10;
 /**
  * Epochs to wait for an online device to send the latest channel key, and to post the account's
@@ -51,8 +54,8 @@ export function leftBehindError(open: OpenDevice, ahead: readonly string[]): Pro
 }
 
 /**
- * Returns the entry for `status().pending` if this device has missed a change, or lacks the latest
- * channel key.
+ * Returns the entry for `status().pending` if this device has missed a membership change, or lacks
+ * the relay channel's latest key.
  */
 export function pendingMembership(open: OpenDevice): readonly PendingWork[] {
   const error = missedChangeError(open);

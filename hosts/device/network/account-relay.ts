@@ -42,7 +42,7 @@ export class RelayConnection implements BacklogSource {
    * connected.
    */
   #next: { readonly url: string; readonly client: NegotiatedClient } | undefined;
-  /** The clients that `lend` has given out and that are still in use. */
+  /** The relay clients that `lend` has given out and that are still in use. */
   readonly #lent = new Set<{ readonly client: NegotiatedClient }>();
   #following: Promise<void> | undefined;
   #cancelTimer: (() => void) | undefined;

@@ -119,8 +119,8 @@ export class RelayBacklog {
   }
 
   /**
-   * Returns true if the device should wait for the relay. It asks the relay again if its last
-   * answer is too old.
+   * Returns true if the device should wait for messages that the relay may still hold for it. It
+   * asks the relay again if its last answer is too old.
    */
   isUnread(): boolean {
     if (this.#state.kind === "gave-up") this.#retryIfRelayIsBack(this.#state.wasConnected);

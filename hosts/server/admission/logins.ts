@@ -37,7 +37,7 @@ export interface Place {
   readonly roles: readonly string[];
 }
 
-/** The seat that a returning client claims to have had. */
+/** The seat (a client's stored place in a session) that a returning client claims to have had. */
 export interface SeatClaim extends Place, Pick<Seat, "token" | "credential"> {
   /**
    * A tag computed from the seat's token and its owner by `ownerTag`. The client stores it too, so

@@ -20,7 +20,7 @@ import type { ServedPrompt } from "../options/workflow-types.ts";
 
 interface Filter {
   readonly id: string | undefined;
-  /** The hash of the id of the user whose entries are listed. */
+  /** The hash of the id of the user whose prompts or sessions are listed. */
   readonly owner: string | undefined;
   readonly limit: number;
   /** The id of the previous page's last entry. */

@@ -185,8 +185,8 @@ export class SessionLedger {
   }
 
   /**
-   * Brings the roles' ledger up to date with the log, as far as their intake allows, and returns
-   * it.
+   * Brings the ledger that the server's roles read up to date with the stored log, except for
+   * events that they may not see yet, and returns it.
    */
   #syncRolesLedger(): PartyLedger {
     const { intake, onForwarded: onEvent } = this.#options;

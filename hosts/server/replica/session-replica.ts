@@ -141,7 +141,7 @@ export class SessionReplica {
     this.touch();
   }
 
-  /** Requests a write, even if nothing has changed. */
+  /** Requests a write of the session to the store, even if nothing has changed. */
   touch(): void {
     if (this.#isClosed()) return;
     this.#writes.wanted += 1;

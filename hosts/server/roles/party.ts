@@ -387,8 +387,8 @@ export class ServerParty {
   }
 
   /**
-   * Writes the roles' abort record. Without it they could still resume, and so would report no
-   * orphans.
+   * Writes the roles' abort record. Without it they could still resume, and so would not report
+   * their side effects as orphans.
    */
   async #abort(invitation: AnyInvitation, ending: Ending): Promise<undefined> {
     this.cancel(ending);

@@ -72,7 +72,7 @@ export class SessionDriver implements SessionCopy {
    * (`leaving`), idle with suspended roles (`cached`), or discarded (`gone`).
    */
   residency: Report["residency"] | "cached" | "gone" = "resident";
-  /** The number of calls in progress, which keep the session in memory. */
+  /** The number of calls in progress on this session, which keep it in memory. */
   calls = 0;
   /** The number of store reads that found this process's copy of the session out of date. */
   newsCount = 0;

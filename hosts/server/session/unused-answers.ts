@@ -61,7 +61,10 @@ export class UnusedAnswers {
     return step?.once ?? true;
   }
 
-  /** Undoes or reports an unused answer. Rejects if that must be retried. */
+  /**
+   * Passes a stored answer that no prompt took to its step's `undo`, or to `onOrphan`. Rejects if
+   * that must be retried.
+   */
   async settle(answer: StoredAnswer, call: Call): Promise<void> {
     const { context, replica } = this.#copy;
     // If this process lacks the protocol version that the session runs, the current version's

@@ -138,7 +138,10 @@ export function seatOf(seats: readonly Seat[], token: string): Seat | undefined 
     : { ...successor, token, credential: undefined };
 }
 
-/** Gives a borrowed seat back to the client with this token, unless the session has begun. */
+/**
+ * Gives a seat in a room back to the displaced client with this token, unless the session has
+ * begun.
+ */
 export function withSeatReclaimed(manifest: Manifest, token: string): Manifest {
   const isLent = ({ displaced }: Seat): boolean => displaced?.token === token;
   if (!isGathering(manifest)) return manifest;
@@ -162,7 +165,8 @@ export function advanceGathering(given: Manifest, venue: Venue, now: number): Ma
   const { sizes, deadline } = given.room;
   if (manifest.seats.length === 0 && manifest.start === undefined)
     return withEnding({ reason: "Disconnected", why: "everyone left the room" })(manifest);
-  // Do not begin with an offline client that has no folder, since it may be gone for good.
+  // Do not begin with an offline client that does not store its session, since it may be gone for
+  // good.
   const ready = withSeatsVacated(manifest, (seat) => !seat.isDurable && isAway(seat, now));
   const rolesBelow = (bound: "min" | "max"): readonly string[] =>
     sizes.filter((size) => seatsWithRole(ready.seats, size.role).length < size[bound]).map(roleOf);

@@ -268,7 +268,10 @@ export function routeReply(
   return isRepeated && turn === undefined ? "unnamed" : first;
 }
 
-/** Returns true if the inbox is below its limits on the number and size of answers. */
+/**
+ * Returns true if a session's inbox of answers to prompts is below its limits on their number and
+ * size.
+ */
 export function hasCapacity({ answers }: Inbox): boolean {
   const length = answers.reduce((sum, { value }) => sum + value.length, 0);
   return answers.length < MAX_EARLY_ANSWERS && length < MAX_EARLY_LENGTH;

@@ -48,8 +48,8 @@ export function isStalled({ stall }: Manifest): boolean {
 }
 
 /**
- * Returns the stall that `service.list` shows. A session whose version this process lacks also
- * counts as stalled.
+ * Returns why the server cannot run a session, as `service.list` shows it. A session whose version
+ * this process lacks also counts as stalled.
  */
 export function stallOf(manifest: Manifest, served: AnyProtocol): Stall | undefined {
   const lacksVersion =

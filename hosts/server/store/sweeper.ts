@@ -61,7 +61,7 @@ export class Sweeper {
     void detached(() => this.#run());
   }
 
-  /** Schedules a sweep for the time at which an unloaded session is due. */
+  /** Schedules a sweep of the store for the time at which an unloaded session must be woken. */
   expect(due: number): void {
     if (due >= this.#nextSweepAt) return;
     this.#nextSweepAt = Math.max(due, this.#options.time.epoch() + 1);

@@ -68,7 +68,10 @@ export class EventLog {
     this.#append(joinBytes(events.map((event) => this.#codec.encode("event", event))));
   }
 
-  /** Appends the leaves of compacted sessions durably. Throws if it cannot. */
+  /**
+   * Durably appends the leaves of compacted sessions, which identify the events that their
+   * snapshots cover. Throws if it cannot.
+   */
   appendClosed(closed: readonly ClosedSession[]): void {
     if (closed.length === 0) return;
     this.#append(joinBytes(closed.map((each) => this.#codec.encode("closed", encodeClosed(each)))));

@@ -100,7 +100,7 @@ interface LoadedLedger {
   readonly ledger: StoredLedger;
   /** The counts of events that the replay restored, refused or found missing. */
   readonly found: Recovered;
-  /** The checkpoint, if it was used. */
+  /** The checkpoint (a saved index of verified events), if the ledger was loaded from it. */
   readonly resumed: Checkpoint | undefined;
 }
 

@@ -13,8 +13,8 @@ import { DEVICE_ID, EVENT_LIMITS, SESSION_ID } from "../../event/envelope.ts";
 /** The maximum number of hash prefixes that one frame compares. */
 export const MAX_PARTS = 64;
 /**
- * The maximum number of hashes listed for one prefix. `MAX_HASHES` limits those that one frame
- * lists or requests.
+ * The maximum number of event hashes that a sync frame lists for one hash prefix. `MAX_HASHES`
+ * limits those that one frame lists or requests.
  */
 export const MAX_LISTED = 64;
 export const MAX_HASHES = 512;
@@ -133,7 +133,10 @@ export function unpackHashes(packed: Uint8Array): readonly string[] {
   return unpack(packed, HASH_BYTES);
 }
 
-/** Splits a frame's byte string into the hex leaves of a closed session. */
+/**
+ * Splits a frame's byte string into hex leaves, each of which identifies an event in a closed
+ * session's snapshot.
+ */
 export function unpackLeaves(packed: Uint8Array): readonly string[] {
   return unpack(packed, LEAF_BYTES);
 }

@@ -24,8 +24,9 @@ export class Views {
   readonly labels = new Set<string>();
 
   /**
-   * Records whether a step's value is a View. Call it after each instruction. A message with
-   * `failover` is never a View, because a vote decides for all devices whether it counts.
+   * Records whether a step's value is a View, one that depends on message timing. Call it after
+   * each instruction. A message with `failover` is never a View, because a vote decides for all
+   * devices whether it counts.
    */
   record(step: Step): void {
     const node = nodeOf(step.state.frames);

@@ -239,9 +239,9 @@ export function progressMarks(body: ScriptBody, role: string): readonly string[]
 }
 
 /**
- * Returns the labels of a role's messages inside a race, unless it is the arbiter or has trailing
- * blocks. These messages are not owed, since their block may lose, but each proves that the role's
- * steps before the race are done.
+ * Returns the labels of a role's messages inside a race, unless it is the arbiter or a block can
+ * win before the role has finished its steps there. These messages are not owed, since their block
+ * may lose, but each proves that the role's steps before the race are done.
  */
 function raceMarks(node: RaceNode, role: string): readonly string[] {
   if (node.first === role || trailingBlocks(node).length > 0) return [];

@@ -63,8 +63,8 @@ interface Peer {
   readonly role: string;
   readonly isRequired: boolean;
   /**
-   * The outcome of the comparison with this peer: `pending` until its record arrives, and `unknown`
-   * if none is possible.
+   * The outcome of comparing results with this peer: `pending` until its record arrives, and
+   * `unknown` if no comparison is possible.
    */
   status: "pending" | "same" | "differs" | "unknown";
 }
@@ -149,9 +149,10 @@ export class ResultCheck {
   }
 
   /**
-   * Writes the exact hash, if any value needs it. Call before the confirmation. The hash is
-   * encrypted to the other devices if the commitment is (`sealed`). The entry `touched` warns them
-   * that this role has mutated an instance that a shared computation then returned.
+   * Writes the exact hash of the values that all devices compute, if any value needs it. Call
+   * before the role's confirmation record. The hash is encrypted to the other devices if the coarse
+   * hash is (`sealed`). The entry `touched` warns them that this role has mutated an instance that
+   * a shared computation then returned.
    */
   *writeExact({ sealed }: Commitment, writer: EventWriter): Task<void> {
     const env = this.#env;

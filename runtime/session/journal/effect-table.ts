@@ -428,8 +428,8 @@ export class EffectTable {
   }
 
   /**
-   * Adds a row for a call. If it replaces the row of an earlier attempt, it keeps that attempt's
-   * outcome as `earlier`.
+   * Adds a row to the table of side effects for one call of an action. If it replaces the row of an
+   * earlier attempt, it keeps that attempt's outcome as `earlier`.
    */
   #add(call: ActionCall, once: boolean): Effect {
     const replaced = this.#rows.get(call.key);

@@ -43,7 +43,7 @@ export class Readings {
   readonly #recorded = new Set<string>();
 
   /**
-   * Creates the readings of one role in one session.
+   * Creates the journal of schema outputs (readings) for one role in one session.
    * @param accepted the readings of answers that the host has accepted, as in `SharedRun`
    */
   constructor(secret: RoleSecret, session: string, accepted = new Map<string, string>()) {
@@ -79,8 +79,8 @@ export class Readings {
   }
 
   /**
-   * Parses a value. If a journalled or adopted reading exists, it takes precedence. Otherwise a
-   * successful output is journalled.
+   * Parses a value with its schema. An output that was journalled, or that the host computed when
+   * it validated a person's answer, takes precedence. Otherwise a successful output is journalled.
    */
   #read(key: string, ...[schema, value]: Parameters<Parser>): Parsed {
     const { journal } = this.#secret;

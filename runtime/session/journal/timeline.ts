@@ -101,7 +101,10 @@ export class Timeline {
   #reached = { epoch: 0, at: 0 };
   /** The latest deadline that the queue has let fire, as an epoch. */
   #releasedUntil = -Infinity;
-  /** The running attempts of actions in races that started during the current `behind` phase. */
+  /**
+   * The running attempts of actions in races that started while the roles were catching up on
+   * overdue deadlines (the current `behind` phase).
+   */
   readonly #lateAttempts = new Set<Task<unknown>>();
   /** Cancels the timer that advances the queue when a busy role's time limit is up. */
   #cancelTimer: (() => void) | undefined;
@@ -323,7 +326,10 @@ export class Timeline {
     this.#reached = { epoch, at: nowOf(this.#time) };
   }
 
-  /** Releases queue entries for as long as the roles are idle. */
+  /**
+   * Releases the queued overdue deadlines and new steps in time order, for as long as the roles are
+   * idle.
+   */
   #advanceQueue(): void {
     this.#cancelTimer?.();
     this.#cancelTimer = undefined;

@@ -63,7 +63,7 @@ function selectEntries(
     const entry = fieldOf(entries, label);
     const callee = calleesAt([script], label)[0];
     const callees = calleesAt(all, label);
-    // A callee has its own params, so only its `inputs` function gets the replaced ones.
+    // A callee has its own params, so only its `inputs` function gets the caller's replaced params.
     if (callee !== undefined) {
       const inputs = fieldOf(entry, "inputs");
       const takesInputs = nodesAt([script], label).some(

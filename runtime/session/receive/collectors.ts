@@ -75,7 +75,10 @@ export class Collectors {
   readonly #branches = new Map<StepCollector, BranchCollector[]>();
   /** The collectors of the choices whose decider took two branches at once. */
   readonly #contradictory = new Set<BranchCollector>();
-  /** The collectors of values that all devices must agree on. */
+  /**
+   * The collectors (validators of one step's incoming events) for values that all devices must
+   * agree on.
+   */
   readonly #agreed = new Set<StepCollector>();
   /** The collectors that blame a device. Empty in an honest session. */
   readonly #faulty = new Set<StepCollector>();

@@ -70,8 +70,8 @@ export function asPin(
           }));
     },
     judge: (value, author, hash) => {
-      // A pin below its quorum blames nobody, because honest devices of earlier releases pin
-      // whatever has arrived.
+      // A pin (a broadcast that fixes which contributions count) below its quorum blames nobody,
+      // because honest devices of earlier releases pin whatever has arrived.
       const explanation = pinShortfall(value, pins());
       if (explanation !== undefined) return { accepted: false, explanation };
       const pendingChecks = isCollected(value) ? value.map(requireAccepted).filter(isPromise) : [];

@@ -178,7 +178,10 @@ export class StepCollector {
     for (const event of this.events()) if (authors.has(event.author)) this.take(event);
   }
 
-  /** Judges the pending events that are due. Returns true if there were any. */
+  /**
+   * Accepts, rejects or ignores each pending event that `isDue` selects. Returns true if there were
+   * any.
+   */
   judge(isDue: (event: SignedEvent) => boolean = () => true): Task<boolean> {
     return this.#judgePending(isDue, this.#options.awaitVerdict);
   }

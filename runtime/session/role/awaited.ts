@@ -26,7 +26,10 @@ export function awaitedOnServer(
     : pausedByStalls({ session }, since);
 }
 
-/** Marks a timer as extended by stalls, but not by the server's lateness. */
+/**
+ * Marks a timer as extended while the session waits for an operator's retry, but not by the
+ * server's downtime.
+ */
 export function pausedByStalls(
   { session }: Pick<RoleEnv, "session">,
   since: number,

@@ -87,7 +87,8 @@ export class CausalPast {
   }
 
   /**
-   * Clears the cache after an event is retracted. Returns true if a cached result depended on it.
+   * Clears the cache of complete causal pasts after an event is retracted, if a cached result
+   * depended on that event. Returns true in that case.
    */
   forget(hash: string): boolean {
     const wasComplete = this.#complete.has(hash);

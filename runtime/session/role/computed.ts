@@ -77,8 +77,8 @@ export class ComputedValues {
   }
 
   /**
-   * Marks a payload as computed if its schema transformed it, and returns true in that case. Call
-   * it before a user's function can mutate the payload.
+   * Marks a payload as computed by this device if its schema transformed it, and returns true in
+   * that case. Call it before a user's function can mutate the payload.
    * @param value the payload after parsing
    * @param wire the payload as the event holds it
    */

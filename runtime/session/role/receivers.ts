@@ -37,7 +37,7 @@ function findReceivers(
   { session: { participants }, scripts, script: own }: RoleEnv,
   label: string,
 ): Receivers {
-  // Without every role's script the receivers are unknown, so the message always counts.
+  // Without every role's script the receivers are unknown, so the message always counts as used.
   if (!Object.keys(participants).every((role) => role in scripts)) return undefined;
   const nodes = Object.values(scripts).flatMap(({ role, steps }) =>
     scriptFacts({ steps }).nodes.map((node) => ({ role, node })),

@@ -17,7 +17,10 @@ const MAX_BUSY = 2;
 
 export class RaceTurns {
   readonly #wait: SessionWait;
-  /** The blocks that are replaying or judging events, each with the time at which it began. */
+  /**
+   * The race's blocks that are replaying or validating events, each with the time at which it
+   * began.
+   */
   readonly #busy = new Map<string, number>();
   /** The blocks that are waiting to act, in order. */
   readonly #queue: { readonly block: string }[] = [];
@@ -45,7 +48,7 @@ export class RaceTurns {
     if (isAtRest && this.#busy.delete(block)) this.#changes.notify();
   }
 
-  /** Stops all further blocks from acting, because one has ended. */
+  /** Stops all further blocks of the race from acting, because one has ended. */
   close(): void {
     this.#isClosed = true;
   }

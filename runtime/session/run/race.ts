@@ -522,7 +522,7 @@ export class Race {
     return true;
   }
 
-  /** Returns the blocks that can still win, as far as this role knows. */
+  /** Returns the blocks that can still win the race, as far as this role knows. */
   #viableLanes(): readonly Lane[] {
     this.#stopLostLanes();
     return this.#lanes.filter(({ block, failure }) => !block.isLost && failure === undefined);

@@ -130,8 +130,8 @@ export class Commits {
   }
 
   /**
-   * Returns the stamp of one action, which is the same in a replay. It is durable after the
-   * journal's next flush.
+   * Returns an action's stamp, its entry in the vector clock that commit points cover. It is the
+   * same in a replay, and durable after the journal's next flush.
    */
   stamp(key: string, thread: string): Clock {
     const known = this.#stampAt(key);

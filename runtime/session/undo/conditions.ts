@@ -86,7 +86,10 @@ export class Conditions {
     }
   }
 
-  /** Starts tracking a step's conditions. Call it before an action with an `undo`. */
+  /**
+   * Starts tracking the conditions that can undo a step although its role succeeds, such as the
+   * failure of an optional call. Call it before an action with an `undo`.
+   */
   add(key: string, site: Site): void {
     if (!this.#scriptConditions.has(key) && this.#trackConditions(key, site))
       this.#record(key, ENTRIES.open);

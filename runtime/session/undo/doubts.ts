@@ -16,7 +16,10 @@ import { awaitChange, epochAfter } from "./review-wait.ts";
 import type { Settling } from "./review-wait.ts";
 import { endCall } from "./scopes.ts";
 
-/** The seconds that peers get to answer an abort, before a doubt is reported. */
+/**
+ * The seconds that peers get to answer an abort, before the application is told that side effects
+ * can be neither kept nor undone.
+ */
 const ANSWER_WITHIN = 2;
 /** The seconds that a web client waits for the server's decision. */
 const SERVER_WITHIN = 10;
@@ -25,7 +28,8 @@ export class Doubts {
   readonly #settling: Settling;
 
   /**
-   * Creates the wait for one group of steps.
+   * Creates the wait for the records that decide whether to keep or undo the side effects of one
+   * group of steps.
    * @param settling with an `undoer` for the steps that can be undone, and without one for the
    * others
    */
@@ -33,7 +37,10 @@ export class Doubts {
     this.#settling = settling;
   }
 
-  /** The effects in doubt that belong to this object's group of steps. */
+  /**
+   * The side effects that cannot yet be kept or undone, in this object's group of steps: either
+   * those that can be undone, or the others.
+   */
   get effects(): readonly Effect[] {
     const { review, undoer } = this.#settling;
     return [...review.doubts.keys()].filter(

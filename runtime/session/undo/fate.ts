@@ -80,8 +80,8 @@ export interface Records {
    */
   count(): DecisionOrMissing | undefined;
   /**
-   * Returns the session's decision under the outcome rule, for a role that has failed. It is
-   * `unknowable` if no record of it will arrive.
+   * Returns whether the session's outcome keeps or undoes the side effects of a role that has
+   * failed. It is `unknowable` if no record of that decision will arrive.
    */
   session(): DecisionOrMissing | "unknowable";
   /**

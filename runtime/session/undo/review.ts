@@ -109,7 +109,7 @@ export class EffectReview {
     this.endDoubts(this.table.all.values());
   }
 
-  /** Reports an effect that was due to be undone as an orphan instead. */
+  /** Reports a side effect that was due to be undone to `onOrphan` instead. */
   reportAsOrphan(effect: Effect): void {
     if (this.due.delete(effect)) this.reporter.report(effect);
     this.changes.notify();

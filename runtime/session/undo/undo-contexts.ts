@@ -25,7 +25,9 @@ const VALUE = "undo value ";
  */
 type References = Readonly<Record<string, string>>;
 
-/** A site as the journal holds it, with references in place of values. */
+/**
+ * One execution of an undoable step as the journal holds it, with references in place of values.
+ */
 interface StoredSite extends Pick<KnownSite, "role" | "call" | "to" | "nonce"> {
   /** The id of the step's session. */
   readonly id: string;
@@ -48,7 +50,10 @@ interface StoredSite extends Pick<KnownSite, "role" | "call" | "to" | "nonce"> {
   }[];
 }
 
-/** A site in memory, either from this run or recovered from the journal. */
+/**
+ * One execution of an undoable step with its values, in memory: either from this run or recovered
+ * from the journal.
+ */
 interface KnownSite extends Site {
   /** The nonce of this device's next event in the step's session, at the time the action began. */
   readonly nonce: number;
@@ -60,7 +65,10 @@ export class Sites {
   readonly #env: RoleEnv;
   /** The order in which the actions began, by journal key. */
   readonly #ranks = new Map<string, number>();
-  /** The sites of this run's actions. Those of earlier runs are read from the journal. */
+  /**
+   * This run's executions of undoable steps, with their values. Those of earlier runs are read from
+   * the journal.
+   */
   readonly #sites = new Map<string, KnownSite>();
   /**
    * The journal key of each value, so that a value is journalled once however many steps have it.
@@ -227,7 +235,7 @@ export class Sites {
   }
 }
 
-/** Returns the journal keys of all values that a site refers to. */
+/** Returns the journal keys of all values that a stored execution of an undoable step refers to. */
 function valueKeysOf({ session, facts, turns }: StoredSite): readonly string[] {
   return [session, facts, ...turns.map(({ last }) => last ?? {})].flatMap((keys) =>
     Object.values(keys),

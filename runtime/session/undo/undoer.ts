@@ -24,7 +24,7 @@ export class Undoer {
   readonly role: Finishing;
   /** The contexts of the actions that may have to be undone. */
   readonly sites: Sites;
-  /** The sessions, outermost or nested, in which those actions ran. */
+  /** The sessions, outermost or nested, in which the role's undoable actions ran. */
   readonly scopes: Scopes;
   /** The steps that have an `undo`, by the name in `ActionCall.undo`. */
   readonly #steps: ReadonlyMap<string, UndoableStep>;

@@ -80,7 +80,7 @@ export function judge(attackCase: AttackCase): Judgement {
   return { noticed, blamed, outcome, harm, ...ended };
 }
 
-/** A severity, and the reason for it. */
+/** The severity of an attack's harm, and the reason for it. */
 type Finding = readonly [Harm, string];
 
 /**

@@ -169,7 +169,10 @@ export class Faults {
     }
   }
 
-  /** The next epoch in which a held fault can end, or `undefined` if none is held. */
+  /**
+   * The next epoch in which a held fault, one that lasts for a number of deadlines, can end, or
+   * `undefined` if none is held.
+   */
   get due(): number | undefined {
     return this.#holds.size === 0 ? undefined : Math.min(...[...this.#holds].map(({ due }) => due));
   }

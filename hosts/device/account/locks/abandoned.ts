@@ -35,7 +35,8 @@ export class AbandonedLocks {
     try {
       this.#sweep(true);
     } catch (error) {
-      // The device must open even if it cannot write. A restored one starts again once it has caught up.
+      // The device must open even if it cannot write. A restored one releases its unused locks once
+      // it has caught up.
       onError(error);
     }
     const stop = this.#keeper.ledger.subscribe(({ author, step }) => {

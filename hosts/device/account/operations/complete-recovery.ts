@@ -38,7 +38,10 @@ export class RecoveryCompletion {
     context.reconciler.add({ kind: "session-epoch", due: () => this.#dueTicketRevocation() });
   }
 
-  /** Waits until all follow-up work of the latest recovery is done. */
+  /**
+   * Waits until the latest recovery's follow-up work is done: fetching the other keys from the
+   * guardians, and revoking the lost devices' tickets.
+   */
   async completed(signal?: AbortSignal): Promise<void> {
     const { members } = this.#context.recoveries.latest()?.newDevices ?? {};
     // A device on version 0.1 (format 1) leaves a recovery's follow-up work to its application.

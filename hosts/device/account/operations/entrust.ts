@@ -281,8 +281,8 @@ export class Entrusting {
   }
 
   /**
-   * Returns the key's offline holders if too few are online to deal it, and otherwise an empty
-   * list.
+   * Returns the key's offline holders if too few are online to reshare it to the guardians, and
+   * otherwise an empty list.
    */
   #absentDealers(keyset: string): readonly string[] {
     const { members: devices = [], threshold: count = 0 } = dealersFor(this.#context, keyset) ?? {};

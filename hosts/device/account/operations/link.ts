@@ -51,7 +51,11 @@ export interface OfferedLink {
   readonly publicKey: Uint8Array;
 }
 
-/** The other account's offer and key, with this account's offer. @tier advanced */
+/**
+ * The offers from which two accounts compute a link, their shared secret: the other account's offer
+ * and key, with this account's offer.
+ * @tier advanced
+ */
 export interface LinkOffers extends OfferedLink {
   /** The `offer` that `offerLink` returned on this device. */
   readonly own: Uint8Array;

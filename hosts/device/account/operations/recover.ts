@@ -115,8 +115,8 @@ export class Recoveries {
   }
 
   /**
-   * Cancels the sponsor's run as soon as it cannot succeed (vetoed, refused or superseded), instead
-   * of waiting for it to expire.
+   * Cancels the run of a recovery's sponsor, the guardian that started it, as soon as it cannot
+   * succeed (vetoed, refused or superseded), instead of waiting for it to expire.
    * @returns a signal that fires when this device's run has ended
    */
   supervise(run: SessionRun<unknown>, attempt: Attempt): AbortSignal {

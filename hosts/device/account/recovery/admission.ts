@@ -95,8 +95,8 @@ export function beforeAdmission(ledger: Ledger): AccountRoster | undefined {
 }
 
 /**
- * Returns a pending entry for a new device that has not yet seen its recovery session. It lists all
- * guardians, since only the session says which one is the sponsor.
+ * Returns an entry for `status().pending` for a new device that has not yet seen its recovery
+ * session. It lists all guardians, since only the session says which one started the recovery.
  */
 export function pendingOpening({ ledger, device, recoveries }: KeyContext): readonly PendingWork[] {
   const before = beforeAdmission(ledger);

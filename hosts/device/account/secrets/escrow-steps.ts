@@ -58,8 +58,9 @@ export class EscrowSteps {
   readonly #context: KeyContext;
   readonly #keys: DataKeys;
   /**
-   * The escrow that each data key must have, by data key id and group key. Escrows are
-   * deterministic, so a published one is checked by comparing it with this.
+   * The escrow that each data key must have (its encryption to a recoverable threshold key), by
+   * data key id and group key. Escrows are deterministic, so a published one is checked by
+   * comparing it with this.
    */
   readonly #expected = new Map<string, Escrow>();
   /** Caches whether each escrow's proof is valid, by the hash of its note. */

@@ -63,8 +63,8 @@ export class LogAuthors {
    */
   #fencedInEarlierRead: readonly string[];
   /**
-   * The hash of the constitution under which a message had an unknown author. After a change of
-   * membership, that author may be known.
+   * The hash of the membership configuration under which a message in the document log had an
+   * unknown author. After a change of membership, that author may be known.
    */
   #constitutionAtUnknownAuthor: string | undefined;
 

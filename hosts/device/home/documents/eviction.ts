@@ -145,8 +145,9 @@ export class Eviction {
   }
 
   /**
-   * Returns the local parts of a document up to `heads` that must be posted again, omitting those
-   * that the relay also has in a later segment.
+   * Returns the local parts (chunks of changes) of a document up to `heads` that must be posted
+   * again before a log segment is deleted, omitting those that the relay also has in a later
+   * segment.
    */
   #partsToRepost(log: DocumentLog, id: string, heads: readonly string[]): readonly DocumentPart[] {
     const { library, current } = this.#options;

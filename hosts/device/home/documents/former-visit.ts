@@ -50,8 +50,8 @@ export class FormerVisit {
   #hasAnswered = false;
   #lastHeardAt: number;
   /**
-   * The epoch since which the account's current relay has been connected. Earlier silence may only
-   * mean that this device was offline.
+   * The epoch since which the account's current relay has been connected. Earlier silence from the
+   * former relay may only mean that this device was offline.
    */
   #onlineSince = Infinity;
   readonly #stop: (() => void) | undefined;

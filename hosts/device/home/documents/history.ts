@@ -21,7 +21,10 @@ const MAX_PARTS = 1000;
  * concurrent change may build on one of them.
  */
 const RECENT_HASHES = 16;
-/** Bounds `#awaitingBaseAtRelay`. Beyond it, the oldest parts are forgotten. */
+/**
+ * The most parts (chunks of changes) that `#awaitingBaseAtRelay` holds. Beyond it, the oldest are
+ * forgotten.
+ */
 const MAX_AWAITING_BASE = 256;
 
 export class PartHistory {
@@ -148,7 +151,7 @@ export class PartHistory {
     this.#markPosted();
   }
 
-  /** Returns everything that the relay lacks, merged into one part. */
+  /** Returns all of the document's changes that the relay lacks, merged into one chunk. */
   unsent(): Part {
     if (this.#posted.size === 0) return this.whole();
     const parts = this.parts.filter((part) => !this.#posted.has(part));

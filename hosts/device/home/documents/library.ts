@@ -97,7 +97,9 @@ export class DocumentLibrary {
     this.#update(id, (one) => one.offer(part));
   }
 
-  /** Records that the relay's current log has the part. */
+  /**
+   * Records that the relay's current log has this part (chunk of Automerge changes) of a document.
+   */
   confirm({ id, part }: DocumentPart): void {
     this.#update(id, (one) => one.confirm(part));
     this.#idsWithNewPostedHeads.add(id);

@@ -89,7 +89,8 @@ export class DocumentLog {
    */
   hadUnverified = false;
   /**
-   * True while another device's eviction is in progress, during which this device posts nothing.
+   * True while another device is rewriting the document logs in place to free quota, during which
+   * this device posts nothing.
    */
   isEvictedByOther = false;
   /**
@@ -390,7 +391,7 @@ export class DocumentLog {
       this.close();
       this.#options.wake();
     }
-    // Adopt the size that the batch announces after a deletion.
+    // Adopt the log size that the batch announces after a deletion.
     if (this.unverified.length === 0)
       this.bytes = Math.min(this.bytes, batch.remaining ?? Infinity);
     return batch;

@@ -132,8 +132,8 @@ export class DocumentLogs {
   }
 
   /**
-   * Chooses the current log, opens the logs of new keys or of a new relay, and applies the pages
-   * that have arrived.
+   * Chooses the document log to write to, opens the logs of new data keys or of a new relay, and
+   * applies the pages that have arrived.
    * @param currentIds the ids of the keys that may encrypt now. The smallest is chosen, so that
    * devices that rotated at once agree.
    */

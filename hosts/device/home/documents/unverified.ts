@@ -43,8 +43,8 @@ export class UnverifiedChanges {
   }
 
   /**
-   * Drops the unverified changes that the device already has, and sets `error` if others remain for
-   * too long.
+   * Drops the document changes by removed or unknown authors that the device already has, and sets
+   * `error` if others remain for too long.
    */
   update(logs: readonly DocumentLog[], ask: Ask | undefined): void {
     for (const log of logs) log.unverified = this.#withoutKnownParts(log.unverified);

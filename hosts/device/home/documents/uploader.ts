@@ -65,7 +65,9 @@ export interface UploaderOptions {
 }
 
 export class Uploader {
-  /** The quota error, from the relay's first refusal until it has all changes. */
+  /**
+   * The quota error, from the relay's first refusal of an upload until it has all document changes.
+   */
   error: ProtocolError | undefined;
   /** Counts the quota refusals that freeing space did not resolve. */
   refusals = 0;

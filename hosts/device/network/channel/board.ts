@@ -69,13 +69,15 @@ export class Board {
   /** The requests for the current channel key that members have posted. */
   readonly #requests: KeyRequest[] = [];
   /**
-   * The temporary sealing keys of this device's requests for the channel key, by the number of
-   * former members.
+   * The temporary encryption keys of this device's requests for the relay channel's key, by the
+   * number of members removed so far.
    */
   readonly #ownRequests = new Map<number, { readonly name: string; readonly secret: Uint8Array }>();
   /** Caches whether each announcement of a new channel key has a valid signature. */
   readonly #isSigned = new Map<ChannelNotice, boolean>();
-  /** Hashes of the ledger events that are on the board. */
+  /**
+   * Hashes of the ledger events that are on the board, the relay log of key-rotation announcements.
+   */
   readonly #posted = new Set<string>();
   /**
    * Events read from the relay's key-rotation log that `nextSecret` has yet to pass to the ledger.

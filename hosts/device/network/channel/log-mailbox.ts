@@ -370,8 +370,9 @@ export class LogMailbox {
   }
 
   /**
-   * Saves the cursor with the events that the log may still lack. Nothing is saved while a refill
-   * is needed or those events are too many.
+   * Saves the read cursor of the mailbox's log, with the events that the log may still lack.
+   * Nothing is saved while those are too many, or while peers must be asked to post their events
+   * again.
    */
   #save(): void {
     const { ledger, time, positions } = this.#options;

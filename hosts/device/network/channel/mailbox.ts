@@ -40,8 +40,8 @@ export interface MailboxOptions {
 const MAX_MESSAGES_PER_DOCUMENT = 128;
 
 /**
- * Epochs before a device posts its own event, and (below) another device's event, whose author
- * usually posts it first.
+ * Epochs before a device posts its own event to the relay's mailbox. `OTHERS_AFTER` applies to
+ * another device's event, whose author usually posts it first.
  */
 const OWN_AFTER = 1;
 const OTHERS_AFTER = 5;

@@ -66,8 +66,8 @@ const notice = record<ChannelNotice>({
 });
 
 /**
- * The context for signing and reading announcements. `logId` identifies the board, to which
- * signatures are bound.
+ * The context for signing and reading announcements of a new relay channel key. `logId` identifies
+ * the relay log that holds them, to which signatures are bound.
  */
 export interface NoticeReader {
   readonly device: Device;

@@ -101,7 +101,9 @@ export class StoredSet {
    */
   readonly #notYetAdmitted = new Set<string>();
   #cursor: string;
-  /** The epochs of the first and the last refusal since the last successful append. */
+  /**
+   * The epochs at which the relay first and last refused an append, since the last successful one.
+   */
   #refused: { readonly first: number; readonly last: number } | undefined;
   #timer: { readonly epoch: number; readonly cancel: () => void } | undefined;
   #stopReading: (() => void) | undefined;
