@@ -24,8 +24,8 @@ export interface BudgetOptions {
 }
 
 /**
- * One use of a budget: the application or account to charge (`on`), the session, and the current
- * epoch.
+ * One use of a key share, as counted by a budget: the application or account to charge (`on`), the
+ * session, and the current epoch.
  * @tier advanced
  */
 export interface Spending {

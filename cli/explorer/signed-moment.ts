@@ -67,7 +67,7 @@ export function momentOf(event: ReceiptEvent, scene: SignedScene): Moment {
 interface EventSession {
   /** The call path that prefixes the names of the session's steps, such as `Stay.`. */
   readonly prefix: string;
-  /** The session's own steps, labelled without the prefix. */
+  /** The session's own steps, labelled without the call path (`prefix`). */
   readonly steps: readonly ShownStep[];
   /**
    * For a call: the top-level role that plays each of the callee's roles. `players` lists those

@@ -27,7 +27,9 @@ export interface Seat {
 export type Entry = Seat | string;
 
 interface Cast {
-  /** The card of the terminal that starts the session: the earliest one still present. */
+  /**
+   * The contact card of the terminal that starts the session: the earliest one still in the lobby.
+   */
   readonly starter: string;
   readonly participants: Participants;
   readonly params: unknown;

@@ -147,7 +147,7 @@ class WaitAnalysis {
         // Only one block of a race counts, so a step may deliberately cut short a wait in another
         // block.
         if (isRace(step)) {
-          // The arbiter's record tells the race's roles that a date has come.
+          // The record of the race's winner tells the race's roles that a date has come.
           const arbiterKnowsDate = this.#option === "until" && !union(ends).has(step.first);
           return without(union(ends), arbiterKnowsDate ? rolesIn(step, this.#roles) : []);
         }

@@ -112,7 +112,7 @@ export class CanonicalCode {
     return [...this.#reached.keys()].map((node) => originOf(node).file);
   }
 
-  /** Returns the imports that the trees use, but whose code could not be read. */
+  /** Returns the imports that the digested code uses, but whose own code could not be read. */
   unread(): readonly UnreadImport[] {
     return [...this.#unread.values()];
   }

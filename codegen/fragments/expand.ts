@@ -29,7 +29,10 @@ const singleRoleOptions: ReadonlySet<string> = new Set([
   "inputs",
 ]);
 
-/** The expanded source of one instance, in parts. */
+/**
+ * The source of the hand-written choreography that is equivalent to one call of a fragment (a
+ * function that returns a choreography), in parts.
+ */
 export interface Expansion {
   /**
    * The protocol's name: `declaredName`, usually with a suffix that tells this instance from

@@ -71,7 +71,10 @@ export interface EventOptions<
   readonly payload?: (
     context: PayloadContext<H, Facts, By, Beside>,
   ) => E extends unknown ? Awaitable<InputOf<E>> : never;
-  /** After a restart, the journalled answer is used and the function is not called again. */
+  /**
+   * Marks the step's action as a side effect: after a restart, its journalled answer is used and it
+   * is not called again.
+   */
   readonly once?: true;
   /** Calls the function again if it throws. */
   readonly retry?: Retry;
@@ -295,7 +298,10 @@ export interface CollectOptions<
   readonly payload?: (
     context: OwnContext<H, Facts, By>,
   ) => E extends unknown ? Awaitable<InputOf<E>> : never;
-  /** After a restart, the journalled answer is used and the function is not called again. */
+  /**
+   * Marks the step's action as a side effect: after a restart, its journalled answer is used and it
+   * is not called again.
+   */
   readonly once?: true;
   /** Calls the function again if it throws. */
   readonly retry?: Retry;

@@ -161,7 +161,11 @@ type AllEndInJump<Parts> =
 
 type Optional<Facts> = { readonly [R in keyof Facts]: Partial<Facts[R]> };
 
-/** The facts after parallel blocks: the intersection of the facts of all blocks. @tier internal */
+/**
+ * The values that each role knows after parallel blocks: the intersection of the `Facts` types of
+ * all blocks.
+ * @tier internal
+ */
 export type ParallelFacts<Parts, B> =
   Parts extends Snoc<infer Init, ItemsPart<infer L, unknown>>
     ? FactsIn<B[L & keyof B]> & ParallelFacts<Init, B>

@@ -33,8 +33,8 @@ export function checkLockOutsiders<Code>(global: GlobalType<Code>): readonly Pro
 }
 
 /**
- * Follows the steps in order, tracks the outsiders of each held lock, and collects in `early` the
- * steps in which one of them acts.
+ * Follows the steps in order, tracks each held lock's outsiders (the roles that do not yet know
+ * that it is held), and collects in `early` the steps in which one of them acts.
  */
 class OutsiderWalk<Code> {
   /**

@@ -105,8 +105,8 @@ interface Frame<Code> {
    */
   readonly inherited: (path: readonly string[], role: string) => Time<Code>;
   /**
-   * The drift at each early exit: at `again` (by loop label), at an abort (`ABORTED`), and where
-   * the enclosing optional call fails (`FAILED`).
+   * The drift (how far each role can lag behind each other) at each early exit: at `again` (by loop
+   * label), at an abort (`ABORTED`), and where the enclosing optional call fails (`FAILED`).
    */
   readonly exits: Map<string, RoleDrift<Code>>;
   /**

@@ -96,7 +96,7 @@ export interface HeadType {
   readonly supplies: Supplied<string>;
   /** The standard context of a role's action (`ActionContext`), without step values. */
   readonly own: unknown;
-  /** The part of `own` that is the same on every device. */
+  /** The part of an action's standard context (`own`) that is the same on every device. */
   readonly common: unknown;
   readonly abort: AbortEvent;
 }

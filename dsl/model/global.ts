@@ -130,7 +130,7 @@ export interface Check {
   readonly verb: "check";
   readonly label: string;
   readonly at: string;
-  /** Label of the earlier step. */
+  /** The label of the earlier step whose event the `check` looks for. */
   readonly of: string;
 }
 

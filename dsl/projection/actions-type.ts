@@ -608,8 +608,8 @@ type FactsAt<S, P extends RoleFacts> = S extends AnySite
   : never;
 
 /**
- * Picks `Labels` from the facts of `Part`. Unlike `Pick`, it does not take the facts as a type
- * argument.
+ * Picks `Labels` from the values that the role knows at the end of the chain `Part`. Unlike `Pick`,
+ * it does not take those values as a type argument.
  */
 type KnownBefore<Part, P extends RoleFacts, Labels extends keyof KnownIn<Part, P>> = {
   readonly [L in Labels]: KnownIn<Part, P>[L];

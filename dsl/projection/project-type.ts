@@ -118,7 +118,7 @@ export interface EnvType<Loops, Staying extends string> {
   readonly staying: Staying;
 }
 
-/** The environment at the top level, outside any loop. */
+/** The projection's environment at the top level of a choreography, outside any loop. */
 export type Outside = EnvType<Nil, never>;
 
 /**

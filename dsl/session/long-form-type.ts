@@ -72,8 +72,8 @@ export type LongEvent<
   : Wrong<"noDotBeforeBlocks">;
 
 /**
- * Adds `Event` to the last item. It is an error if the name is invalid or the item already has an
- * event.
+ * Adds the event name `Event` to the last item parsed from a session type. It is an error if the
+ * name is invalid or the item already has an event.
  */
 type WithEvent<
   IsValidName extends boolean,

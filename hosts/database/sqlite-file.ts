@@ -446,7 +446,8 @@ export class SqliteFile {
       if (this.#sqlite.isOpen()) this.exec(`PRAGMA wal_checkpoint(${mode})`);
       this.#uncheckpointedBytes = 0;
     } catch {
-      // The commits stay safe in the log, and the next write will hit and report the same problem.
+      // Ignore a failed checkpoint. The commits stay safe in the write-ahead log, and the next
+      // write will hit and report the same problem.
     }
   }
 

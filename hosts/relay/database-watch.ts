@@ -40,7 +40,9 @@ const SUMMARY = `
 
 /** The database's accounts, recorded purges and identity, as last read. */
 interface Snapshot extends Credentials<AccountRow> {
-  /** The result of `SUMMARY`, as JSON. */
+  /**
+   * The result of the query `SUMMARY` as JSON, which changes with any credential change or purge.
+   */
   readonly summary: string;
   /** An id that the database shares only with its backups. */
   readonly id: string | undefined;

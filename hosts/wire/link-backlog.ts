@@ -53,8 +53,8 @@ export class LinkBacklog {
   }
 
   /**
-   * Marks events as unread, because the connection was lost or replaced, or the peer has announced
-   * more.
+   * Records that more of the peer's events may be in flight, because the connection was lost or
+   * replaced, or the peer has announced more.
    */
   expect(): void {
     this.#expectations += 1;

@@ -63,7 +63,10 @@ export interface HighMark {
 export const MAX_SKIPS: number = 2 ** 13;
 export const MAX_AGE: number = 2 ** 45;
 export const MAX_OFFSET: number = 2 ** 47;
-/** The most high marks in one ledger note. */
+/**
+ * The most high marks in one ledger note. A high mark raises the floor above which a counter's
+ * values or a lock's tokens are issued.
+ */
 export const MAX_MARKS = 64;
 
 export const skipNotes: NoteType<Skip> = noteType(

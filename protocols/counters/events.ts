@@ -11,7 +11,7 @@ const count = integer({ min: 0, max: 2 ** 48 - 1 });
 /** The requester proposes to reserve counter values, starting at `first`. @tier advanced */
 export interface ProposeCount {
   readonly first: number;
-  /** The first epoch in which a range may no longer be used. */
+  /** The first epoch in which a reserved range of counter values may no longer be used. */
   readonly expires: number;
 }
 

@@ -35,7 +35,7 @@ export interface PlannedKey extends Holders {
   readonly keyset: string;
   /** The key as it was when the plan was made. Absent for `make`. */
   readonly before?: KeyBefore;
-  /** The guardians who receive a newly generated key afterwards. */
+  /** The guardians who get recovery shares of the key after it has been newly generated. */
   readonly guardians?: Holders;
 }
 

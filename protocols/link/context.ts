@@ -48,7 +48,10 @@ export interface LinkDevice {
   /** Unix time, in seconds. */
   readonly now: () => number;
   readonly approve: (linking: Linking, asking: Asking) => Awaitable<Verdict>;
-  /** The link to make. Only the coordinator passes it. */
+  /**
+   * The request for the link (a secret shared with another account) to make. Only the coordinator
+   * passes it.
+   */
   readonly request?: LinkRequest;
 }
 

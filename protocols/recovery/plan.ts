@@ -21,7 +21,7 @@ export interface RecoveryPlan {
   readonly add: Readonly<Record<string, VotingKey>>;
   /** Ids of the devices that are lost. */
   readonly remove: readonly string[];
-  /** The key's threshold among the new devices. */
+  /** The recovered key's threshold among the new devices. */
   readonly threshold: number;
   /** The guardians' minimum cooldown, in epochs. */
   readonly cooldown: number;

@@ -18,7 +18,10 @@ import { waitUntil } from "../../runtime/time/wait-until.ts";
  */
 export const APPROVED_WITHOUT_SHARE = "it accepts the event and has no key share";
 
-/** Resolves with the judge's verdict, or with a rejection when `signal` fires. */
+/**
+ * Resolves with the verdict of `judge`, the receiver of an event that is being threshold-signed, or
+ * with a rejecting verdict when `signal` fires.
+ */
 export async function endorsementBy(
   judge: string,
   signing: Session,

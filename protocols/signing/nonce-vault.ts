@@ -95,7 +95,8 @@ export class NonceVault {
 }
 
 /**
- * Returns in-memory marks, which are lost on a restart. For tests, and for devices without a disk.
+ * Returns an in-memory record of spent signing nonces, which is lost on a restart. For tests, and
+ * for devices without a disk.
  * @tier advanced
  */
 export function memoryMarks(): BurnMarks {

@@ -17,7 +17,10 @@ interface Masking {
   readonly device: { readonly unsealed?: UnsealedStatement };
 }
 
-/** Masks or unmasks the share of one signer in one attempt. */
+/**
+ * Masks or unmasks one signer's signature share in one attempt, so that ledger readers cannot test
+ * guesses of an encrypted statement against it.
+ */
 export function maskShare(
   context: Masking & { readonly turn: number },
   signer: string,

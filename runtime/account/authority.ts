@@ -58,7 +58,9 @@ interface Candidacy {
  */
 export class Authority {
   #roster: AccountRoster;
-  /** Constitution → successor → votes. */
+  /**
+   * The votes for each proposed successor of a constitution, by constitution and then by successor.
+   */
   readonly #candidacies = new Map<string, Map<string, Candidacy>>();
   /**
    * The constitutions under which votes are admitted, by hash. It includes both sides of a fork.

@@ -55,7 +55,7 @@ interface LockState {
 export class LockBook {
   readonly #steps = new OrderedFold<LockStep, LockState>({ token: 0 }, applyStep);
 
-  /** The latest lock that was granted, held or not. */
+  /** The latest grant of this lock, whether or not it is still held. */
   get latest(): OperationLock | undefined {
     return this.#steps.state.lock;
   }

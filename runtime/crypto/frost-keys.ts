@@ -14,7 +14,7 @@ export interface FrostPublic {
   readonly verifyingShares: readonly Uint8Array[];
 }
 
-/** A share of the key. */
+/** One signer's secret share of a FROST threshold key. */
 export interface FrostSecret {
   /** The share's number, from 1. */
   readonly identifier: number;

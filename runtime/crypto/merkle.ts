@@ -8,9 +8,9 @@ import { concatBytes, equalBytes, sha256 } from "./hash.ts";
  * A leaf's position in a Merkle tree, and the sibling hashes on its path to the root, lowest first.
  */
 export interface InclusionProof {
-  /** The leaf's index, from 0. */
+  /** The leaf's index in the Merkle tree, from 0. */
   readonly index: number;
-  /** The number of leaves in the tree. */
+  /** The number of leaves in the Merkle tree. */
   readonly size: number;
   /** The sibling hashes, 32 bytes each. */
   readonly path: readonly Uint8Array[];

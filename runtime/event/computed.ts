@@ -18,8 +18,8 @@ export const TEXT_DIGITS = 32;
 export const hashesShape = byName(v.string());
 
 /**
- * The record's payload. `sealed` holds the hashes of values that may depend on a secret, encrypted
- * to each receiver.
+ * The payload of `SessionComputed`: the hashes of values that a device computed locally. `sealed`
+ * holds those of values that may depend on a secret, encrypted to each receiver.
  */
 const computedShape = v.strictObject({
   hashes: hashesShape,

@@ -44,7 +44,10 @@ export interface TextLogs {
    */
   readonly written?: (() => Promise<void>) | undefined;
   has(name: string): boolean;
-  /** Flushes a text to disk. A process that was killed may have appended to it without a sync. */
+  /**
+   * Flushes the stored text `name`, such as a journal, to disk. A process that was killed may have
+   * appended to it without a sync.
+   */
   sync(name: string): void;
 }
 

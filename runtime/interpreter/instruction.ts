@@ -274,7 +274,8 @@ export type Instruction =
        */
       readonly firsts?: readonly FirstEvent[];
       /**
-       * Set if the step can end before this value is ready. The driver then answers `Overtaken`.
+       * Set if the step can end before the function's result is ready. The driver then answers
+       * `Overtaken`.
        */
       readonly open?: OpenStep;
     })

@@ -21,7 +21,9 @@ export class Position {
     this.inner = [];
   }
 
-  /** Adds a position inside the current node. */
+  /**
+   * Adds and returns the position of a parallel block or a call inside the script's current node.
+   */
   enter(block?: Position["block"]): Position {
     const position = new Position(block);
     this.inner = [...this.inner, position];

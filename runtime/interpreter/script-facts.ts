@@ -19,7 +19,7 @@ export interface ScriptFacts {
   readonly calls: readonly CallingNode[];
   /** The script's nodes that are inside loops. */
   readonly looped: ScriptBody;
-  /** The races, and the nodes inside them. */
+  /** The script's races, and the nodes inside them. */
   readonly raced: ScriptBody;
   /**
    * The script's nodes, with those of called scripts each after its call. The other lists omit

@@ -17,9 +17,9 @@ export function pinShortfall(pinned: unknown, { collect, quorum }: Pinnable): st
 }
 
 /**
- * If the instruction would compute a pin that is below its quorum, returns the result to answer it
- * with instead: `Overtaken` skips an optional pin, and `Failed` aborts on any other. Otherwise
- * returns `undefined`.
+ * A pin is a broadcast that fixes which contributions of a collect count. If the instruction would
+ * compute one that is below its quorum, returns the result to answer it with instead: `Overtaken`
+ * skips an optional pin, and `Failed` aborts on any other. Otherwise returns `undefined`.
  */
 export function shortPin({ state, instruction }: Step): InstructionResult | undefined {
   if (instruction.kind !== "Compute" || instruction.names !== undefined) return undefined;

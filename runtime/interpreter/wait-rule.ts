@@ -21,7 +21,7 @@ export interface Quorum {
 
 /** The number of a step's authors in each state. The rest have not answered yet. */
 export interface Tally {
-  /** Authors whose event was accepted. */
+  /** The number of authors whose event for the step was accepted. */
   readonly counted: number;
   /**
    * Authors whose event arrived but was ignored without blame, for example because `accept`

@@ -44,8 +44,8 @@ interface SnapshotComparison {
    */
   readonly isWhole: boolean;
   /**
-   * The events that replicas still compare: those that survive compaction or are outside the
-   * snapshot. All events, if the snapshot's leaves are unknown.
+   * The session's events that replicas still compare when they sync: those that survive compaction
+   * or are outside the snapshot. All events, if the snapshot's leaves are unknown.
    */
   readonly kept: readonly SignedEvent[];
 }

@@ -171,7 +171,8 @@ export class AccountKeeper {
   }
 
   /**
-   * Casts a vote on behalf of a session, after the keeper's queued work.
+   * Casts this device's vote on behalf of a lock or counter session, after the keeper's queued
+   * work.
    * @param choose returns the motion to vote for, or `undefined` to abstain. A motion is a decision
    * that needs no user, such as a lock grant. No other vote is cast while `choose` runs
    * @returns this device's vote in the motion's ballot, which may be an earlier one; `undefined` if

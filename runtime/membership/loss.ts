@@ -35,7 +35,10 @@ import { votedBy } from "./proceedings.ts";
  */
 interface LossSignature extends HeightKey {
   readonly report: string;
-  /** The lost device's last valid events. They determine the successor. */
+  /**
+   * The lost device's last valid events. They determine the next constitution, which removes that
+   * device.
+   */
   readonly last: readonly string[];
   readonly signature: Uint8Array;
 }

@@ -22,7 +22,7 @@ export interface Proposal {
   readonly next: Constitution;
   /** New members, and devices that had no vote and get one. */
   readonly added: readonly Member[];
-  /** The members that would leave. */
+  /** The members that the proposal would remove from the account. */
   readonly removed: readonly FormerMember[];
   /** The group keys that the proposal would add or change. */
   readonly keys: readonly GroupKey[];

@@ -248,8 +248,8 @@ export class SessionMonitor {
     const after = this.#progress.get(line) ?? new Map<number, ProgressByRole>();
     this.#progress.set(line, after.set(point.nonce, breaksRule ? before : result));
     const slot = slotKey(event.step, event.iteration);
-    // Record only the first event in a slot. If a second replaced it, the verdict on a peer that
-    // saw only the first would depend on the order of judging.
+    // Record only an author's first event for a step and iteration. If a second replaced it, the
+    // verdict on a peer that saw only the first would depend on the order of judging.
     if (!breaksRule && inSlot(point, slot) === undefined) {
       line.slots.set(slot, { nonce, hash: event.hash });
     }
@@ -359,8 +359,8 @@ export class SessionMonitor {
   }
 
   /**
-   * Returns the view that tells the state search which waits the author could pass, given the
-   * events that it had seen.
+   * Returns a view of the events that the author had seen, which tells the search of its
+   * interpreter states which waits it could pass.
    */
   #viewOfPast(author: string, seen: Seen): SeenWorld {
     const { session, get, narrow } = this.#options;

@@ -23,7 +23,7 @@ interface Chain {
  * has forked.
  */
 export interface ChainPosition {
-  /** The chain that holds the event. */
+  /** The author's chain of events that holds this one. An author that has forked has several. */
   readonly line: Chain;
   readonly nonce: number;
 }

@@ -292,8 +292,8 @@ function deliveryOf(condition: Condition, one: string) {
 }
 
 /**
- * Checks whether a condition depends on deliveries. A condition with an upper bound tests a lock or
- * a shared decision, which is read globally instead.
+ * Checks whether a move's condition depends on which events were delivered to the device. A
+ * condition with an upper bound tests a lock or a shared decision, which is read globally instead.
  */
 function needsDelivery({ most }: Condition): boolean {
   return most === undefined;

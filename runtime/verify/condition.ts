@@ -13,8 +13,8 @@ export interface Trait {
 }
 
 /**
- * Checks whether a device satisfies a trait. Its first written slot that is in `slots` or `without`
- * decides.
+ * Checks whether a device of the model satisfies a trait: it has written an event in `slots` before
+ * any in `without`.
  */
 export function hasTrait(
   { written }: { readonly written: readonly string[] },

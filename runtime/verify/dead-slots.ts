@@ -25,7 +25,7 @@ export class DeadSlots {
   readonly #names: readonly string[];
   readonly #isKept: (slot: string) => boolean;
   readonly #bits = new Map<string, Slots>();
-  /** The slots that a device can still test, by player and device state. */
+  /** The slots (event names) whose presence a device can still test, by player and device state. */
   readonly #testable: Map<number, Slots>[];
   readonly #removable = new Map<number, Slots>();
   /** Caches `#without`: the resulting state id, by state id and removed slots. */
@@ -77,7 +77,8 @@ export class DeadSlots {
   }
 
   /**
-   * Returns the id of the state `id` without the given slots, except those that a property reads.
+   * Returns the id of the device state `id` without the given slots (names of written events),
+   * except those that a checked property reads.
    */
   #without(id: number, slots: Slots): number {
     const dead = this.#removableIn(id) & slots;

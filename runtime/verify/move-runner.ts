@@ -42,7 +42,8 @@ export interface Act {
   /** For a race between parallel blocks, the block that the deciding role records as the winner. */
   readonly winner?: string;
   /**
-   * For a read, the slot and its possible authors, from which the trace names the actual senders.
+   * For a read, the awaited event's name (`slot`) and its possible authors, from which the trace
+   * names the actual senders.
    */
   readonly heard?: { readonly slot: string; readonly among: readonly string[] };
 }

@@ -71,7 +71,7 @@ export class PartialOrderReduction {
   }
 
   /**
-   * Checks whether a device may still write a slot that the condition asks for. `anyMayAbort` is
+   * Checks whether a device may still write an event that the condition asks for. `anyMayAbort` is
    * true if the condition asks for an abort, and any running device may still abort.
    */
   #mayGet(state: DeviceState, { slots, without = [] }: Condition, anyMayAbort: boolean): boolean {

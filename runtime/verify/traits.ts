@@ -8,7 +8,7 @@ import { hasTrait } from "./condition.ts";
 import type { Condition } from "./condition.ts";
 
 interface CachedCondition {
-  /** The positions of the devices in the condition's `among`. */
+  /** The indexes, among the model's devices, of those that the condition counts (`among`). */
   readonly players: readonly number[];
   /** The cached answers, by device state id. Conditions with the same trait share this array. */
   readonly known: (boolean | undefined)[];

@@ -85,9 +85,9 @@ export class UndoSearch {
   readonly #roles: readonly ModelRole[];
   readonly #deciders: readonly ModelRole[];
   /**
-   * The confirmations of the roles that are not deciders, in a session without a server. A missing
-   * confirmation only delays a completion, so assuming that all have arrived still allows every
-   * order.
+   * In a session without a server, the confirmations of finished steps from the roles that do not
+   * decide on `undo`. A missing confirmation only delays a completion, so assuming that all have
+   * arrived still allows every order.
    */
   readonly #assumedConfirmations: readonly ModelEvent[];
   readonly #hasRequiredRole: boolean;

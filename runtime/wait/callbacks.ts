@@ -110,7 +110,10 @@ export class Shutdown {
     return this.#closed;
   }
 
-  /** Marks the tracked functions that await the current call. Returns true if there are any. */
+  /**
+   * Marks the application's running functions that await the current call of `close`. Returns true
+   * if there are any.
+   */
   #markCallers(): boolean {
     const { hosts, onChange } = this.#options;
     const running = hosts().flatMap((host) => [...host.running]);

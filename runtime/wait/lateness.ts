@@ -81,7 +81,7 @@ export class Lateness {
   #probe: { readonly at: number; readonly cancel: () => void } | undefined;
 
   /**
-   * Starts from the stored `earlier` outages.
+   * Starts tracking the server's outages, beginning with the stored `earlier` ones.
    * @param parties the participant ids under which the server plays its roles
    */
   constructor(time: TimeSource, parties: readonly string[], earlier: readonly Outage[] = []) {

@@ -19,7 +19,8 @@ export interface Status {
 export class StatusIndex {
   readonly #run: ShownRun;
   /**
-   * The indexes of each lane's moments, in order. `#waits` holds each lane's waits in the same way.
+   * The indexes of the moments (actions) of each lane (one device in one role), in order. `#waits`
+   * holds each lane's waits in the same way.
    */
   readonly #moments: readonly (readonly number[])[];
   readonly #waits: readonly (readonly ShownWait[])[];

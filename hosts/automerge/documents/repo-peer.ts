@@ -160,7 +160,10 @@ export class RepoPeer {
     }
   }
 
-  /** Adds the changes in a sync message to the library, as one part. */
+  /**
+   * Adds the changes in a sync message to the device's own copy of the document, as one part (chunk
+   * of history).
+   */
   #store(id: string, state: SyncState, { heads, shared, chunks }: SyncMessage): void {
     const history = this.#library.documents.get(id);
     const isKnown = history?.knows(heads) === true;

@@ -175,7 +175,7 @@ export class StoredSession {
   readonly #time: TimeSource;
   readonly #values = new Map<string, Uint8Array>();
   readonly #writing: WriteBehind<Uint8Array>;
-  /** The bytes of the current values. */
+  /** The total size in bytes of the values in `#values`. */
   #size = 0;
   /** The bytes of the values in the log that were overwritten or deleted. */
   #waste = 0;

@@ -123,7 +123,8 @@ export class Packages {
   }
 
   /**
-   * Returns the devices' key package with this hash, from the notes or from a finished resharing.
+   * Returns the devices' key package (the public side of one sharing of a key) with this hash, from
+   * ledger notes or from a finished resharing.
    */
   find(hash: Uint8Array): PublicPackage | undefined {
     const found =

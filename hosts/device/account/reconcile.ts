@@ -18,7 +18,7 @@ import { waitUntil } from "../../../runtime/time/wait-until.ts";
 export interface PendingWork {
   /** The kind of work, such as `reshare`, `guardians` or `session-epoch`. */
   readonly kind: string;
-  /** The key, secret or session concerned. */
+  /** The key, secret or session that the pending work concerns. */
   readonly subject: string;
   /** Ids of the members that must come online, answer or upgrade first. */
   readonly waitingFor: readonly string[];

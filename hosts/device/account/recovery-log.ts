@@ -85,8 +85,8 @@ export class RecoveryLog {
    */
   isCommitted(attempt: Attempt): boolean {
     const { ledger } = this.#context;
-    // A sponsor on version 0.1, which sets no expiry, can still roll back after the commit point,
-    // so its session must have completed.
+    // A sponsor (the guardian that starts a recovery) on version 0.1, which sets no expiry, can
+    // still roll back after the commit point, so its session must have completed.
     if (attempt.expires === undefined && ledger.state.session(attempt.id)?.status !== "Completed")
       return false;
     return (

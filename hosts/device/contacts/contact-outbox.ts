@@ -166,7 +166,8 @@ export class ContactOutbox {
       .slice(count)
       .filter(({ type, author }) => type === CONTINUED && author === device.id);
     const isLeftBehind = new Set(segmentEnds.map(({ session }) => session)).size > WINDOW + 2;
-    // Allow no drop while retransmissions are pending, since they refer to events by index.
+    // Let the ledger drop no events while retransmissions are pending, since those refer to events
+    // by index.
     return isLeftBehind ? Infinity : this.#retransmissions.size === 0 ? count : 0;
   }
 

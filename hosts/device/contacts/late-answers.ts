@@ -20,7 +20,7 @@ const MAX_ANSWERS = 256;
 
 interface Answer {
   readonly outbox: ContactOutbox;
-  /** The name under which the request is stored in `KeptMessages`. */
+  /** The name under which the contact's request for lost messages is stored in `KeptMessages`. */
   request?: string | undefined;
 }
 

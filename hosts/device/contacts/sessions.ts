@@ -35,7 +35,7 @@ interface SessionsOptions extends ContactsContext {
 export const RESTORED = "this device was restored from a backup";
 
 export class Sessions {
-  /** The open sessions by tag, oldest first. */
+  /** The open sessions with contacts, by tag (a hash of the session's id), oldest first. */
   readonly open: Map<string, OpenSession> = new Map();
   /**
    * The objects that undo or report each session's side effects. An archived session's stays here

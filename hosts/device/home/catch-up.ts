@@ -59,8 +59,9 @@ export class CatchUp {
   }
 
   /**
-   * Restarts the quiet period for an event by this device or from before it opened. Other events
-   * are ignored, so that a busy account cannot delay the device forever.
+   * Restarts the quiet period that ends a restored device's catch-up, if the event is by this
+   * device or from before it opened. Other events are ignored, so that a busy account cannot delay
+   * the device forever.
    */
   received({ author, epoch }: SignedEvent): void {
     if (author === this.#options.device || epoch < this.#start) this.#quietEpochs = 0;

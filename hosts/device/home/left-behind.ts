@@ -164,7 +164,8 @@ function missedChangeError(open: OpenDevice): ProtocolError | undefined {
       `${what}, and the latest key-rotation announcement no longer lists this device`,
       `If it was removed, join again from a new folder under a new name. If it is still a member, ${ADOPT_ADVICE}`,
     );
-  // The listed devices can post the proof in the new channel, if the relay has the log protocol.
+  // The listed devices can post the proof of the removal in the new channel, if the relay has the
+  // log protocol.
   const helpers = [...members].filter((id) => !guardiansOf(ledger).includes(id));
   if (helpers.length === 0 || relay?.client.logs?.() === undefined)
     return open.error("InvalidState", what, todo);

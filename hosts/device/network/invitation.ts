@@ -148,7 +148,10 @@ export async function invite(context: InviteContext): Promise<DeviceInvitation> 
   const { promise: joined, resolve, reject } = withResolver<string>();
   joined.catch(() => undefined);
   const closing = new AbortController();
-  /** The admission in progress, or the one that succeeded. */
+  /**
+   * The admission of the invited device to the account: the one in progress, or the one that
+   * succeeded.
+   */
   let admission: Promise<unknown> | undefined;
   let admitted: string | undefined;
   const take = async (card: JoinerKeys, gone: Asking): Promise<void> => {
@@ -255,7 +258,7 @@ interface JoinRequestContext extends Pick<
   "device" | "relay" | "roster" | "time" | "dataKeysFor"
 > {
   readonly key: Uint8Array;
-  /** The secret half of the one-time key `key`. */
+  /** The secret half of the invitation's one-time key `key`, which decrypts the join request. */
   readonly opening: Uint8Array;
   /**
    * Admits the device with these keys, unless it is a member already. Throws if the account refuses

@@ -40,7 +40,7 @@ export interface DeviceNetworkOptions {
   readonly time: TimeSource;
   /** Receives the reason when a connection fails or is refused, such as one from a stranger. */
   readonly onRefusal?: (error: unknown) => void;
-  /** Called when `connected` has changed. */
+  /** Called when the network's list of `connected` peers has changed. */
   readonly onChange?: () => void;
   /** The address at which this device accepts direct connections. It is sent to connected peers. */
   readonly address?: string;

@@ -92,7 +92,7 @@ export class SessionLedger {
     return countsOf(known, replica.manifest.dropped?.counts);
   }
 
-  /** True if there are events that the roles have not seen yet. */
+  /** True if the session has events that the server's roles have not seen yet. */
   get isBehind(): boolean {
     return this.#queuedFrames.length > 0 || this.#rolesLedger?.isBehind === true;
   }

@@ -75,7 +75,10 @@ export class RoleRunner {
   readonly #abandoning = new AbortController();
   /** Fires when the lead party has stopped, which its family members wait for. */
   readonly #leadEnd = new AbortController();
-  /** Ends the period of lateness that runs from when the roles were due until they can act. */
+  /**
+   * Ends the outage, which extends deadlines, that runs from when the roles were due until they can
+   * act.
+   */
   #endLateness: () => void;
   #state: RunState = { stage: "playing" };
   #cancelSaveTimeout: (() => void) | undefined;

@@ -358,8 +358,8 @@ export class SessionDriver implements SessionCopy {
   }
 
   /**
-   * Drops a cached copy if its suspended roles have been stopped, or if it has an unwritten change.
-   * A cached copy never writes.
+   * Drops this cached copy of the session if its suspended roles have been stopped, or if it has an
+   * unwritten change. A cached copy never writes.
    */
   #checkCached(): void {
     this.#step = "none";

@@ -262,7 +262,8 @@ export function routeReply(
   if (open.length > 1) return "unnamed";
   const isIterationPast = asked.some((last) => (last.turn ?? 0) >= (turn ?? Infinity));
   if (first === undefined && isIterationPast) return lateOr("closed");
-  // With no prompt open, a reply with a key waits at its slot as an early answer.
+  // With no prompt open, a reply with a key is stored as an early answer, until its step's prompt
+  // opens.
   if (key !== undefined) return first ?? (hasCapacity(inbox) ? (slots[0] ?? "closed") : "full");
   if (first === undefined) return "closed";
   return isRepeated && turn === undefined ? "unnamed" : first;

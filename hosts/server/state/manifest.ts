@@ -205,7 +205,10 @@ export interface Reassignment extends Pick<Assignee, "role" | "owner" | "user"> 
   /** The owner hash of the new user. */
   readonly to: string;
   readonly at: number;
-  /** The tickets of the former user's answers that were in the inbox at the time. */
+  /**
+   * The tickets (ids) of the former user's answers that were in the inbox when the role was
+   * reassigned.
+   */
   readonly tickets: readonly string[];
   /**
    * The number of events per party at the time when the reassigned role had sent the former user's
@@ -281,7 +284,7 @@ export interface StoredPrompt extends Slot {
   readonly form: number;
   /** For a choice: the paths into its open branches. Version 0.3 did not store them. */
   readonly routes?: readonly Route[] | undefined;
-  /** True if this slot has had a prompt before. */
+  /** True if this step of this party's role has had a prompt before. */
   readonly isRepeated: boolean;
   readonly deadline?: number | undefined;
   /**
@@ -325,8 +328,8 @@ export interface StoredAnswer extends Slot, UnusedAnswer {
    */
   readonly call?: string | undefined;
   /**
-   * The ticket of the choice's answer that came in the same call. This answer is valid only for the
-   * prompt that follows that choice.
+   * The ticket (id) of the answer to a choice that was submitted together with this answer. This
+   * answer is valid only for the prompt that follows that choice.
    */
   readonly follows?: string | undefined;
   /** The serialized value of the answer. */

@@ -110,7 +110,10 @@ export function hasPendingHandover({ reassignments = [] }: Manifest): boolean {
   return reassignments.some(({ counts }) => counts === undefined);
 }
 
-/** Returns true if the answer must wait until its role has sent a former user's answers. */
+/**
+ * Returns true if the answer's role was reassigned to another user, and must first send the former
+ * user's answers.
+ */
 export function awaitsHandOver(manifest: Manifest, answer: StoredAnswer): boolean {
   const next = reassignmentsAt(manifest, answer).find(({ counts }) => counts === undefined);
   return next?.tickets.includes(answer.ticket) === false;

@@ -15,8 +15,9 @@ export function propose({ device, params, epoch }: CountContext): ProposeCount {
 }
 
 /**
- * Whether the account's state shows the values as reserved by this session. The expiry is compared
- * too, because an earlier try may have reserved the same values with another expiry.
+ * Whether the account's state shows the proposed counter values as reserved by this session. The
+ * expiry is compared too, because an earlier try may have reserved the same values with another
+ * expiry.
  */
 export function isTaken(context: Proposed): boolean {
   const { first, expires } = valuesOf(context);

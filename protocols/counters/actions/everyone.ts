@@ -16,7 +16,7 @@ export function valuesOf({
     : { first, size: range.size, device, expires };
 }
 
-/** Returns the account event that voters sign to grant the current proposal. */
+/** Returns the account event that voters sign to grant the proposed counter values. */
 export function countOf(context: Proposed): Count {
   const { params, session } = context;
   const { first, size, device, expires } = valuesOf(context);

@@ -84,7 +84,7 @@ export class Archive {
     return place && this.#sessionCache.getOrMake(id, () => new SessionIndex(this.#readAt(place)));
   }
 
-  /** The segment that holds an event or a session. */
+  /** Returns the archive file (segment) that holds an event or a session. */
   segmentOf(table: "events" | "sessions", key: string): Segment | undefined {
     const place = this[table].get(key);
     return place && this.segments.get(viewOf(place).getUint32(0));

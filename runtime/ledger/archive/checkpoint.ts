@@ -19,7 +19,10 @@ export interface Checkpoint {
   readonly lengths: Entries<number>;
   /** The causal depth of each account event in memory. */
   readonly depths: Entries<number>;
-  /** The top levels of the hash tree, by prefix. */
+  /**
+   * The cached digests of the top levels of the hash tree that replicas compare, by event hash
+   * prefix.
+   */
   readonly digests: Entries<Uint8Array>;
   readonly segments: readonly Segment[];
   /**

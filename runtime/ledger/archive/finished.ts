@@ -26,8 +26,8 @@ export interface EventUnit {
   readonly session?: string;
   readonly events: readonly SignedEvent[];
   /**
-   * The epoch from which the unit's age counts: that of its newest event, or `MAX_COUNT` if it must
-   * never expire.
+   * The epoch from which these events' age counts towards expiry: that of the newest one, or
+   * `MAX_COUNT` if they must never expire.
    */
   readonly epoch: number;
   /** Whether these events include a quorum of votes under one constitution. */
@@ -163,7 +163,8 @@ function sessionUnits(
     return isOver(session) && isCallerFinished();
   };
   return [...sessions].flatMap(([session, events]) => {
-    // A session id that is not a hash is reserved for notes.
+    // A session id that is not a hash is reserved for notes: records outside any protocol session,
+    // which are never archived.
     if (!EVENT_HASH.test(session) || state.closedRoot(session) !== undefined) return [];
     const appliedLists = events.filter(({ hash }) => isExpired(hash)).length;
     // A session that holds only applied expiry lists (of events to delete) does not have to end

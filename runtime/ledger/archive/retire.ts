@@ -10,7 +10,8 @@ import type { History } from "./history.ts";
 const RECENT = 64;
 
 /**
- * Moves the finished events, except recent arrivals, from memory to the archive.
+ * Moves the events that the account's state does not depend on, except recent arrivals, from memory
+ * to the archive.
  * @throws the store's error if a write fails; no event has moved then
  */
 export function archiveFinished(history: History, policy: KeepPolicy): void {

@@ -26,7 +26,9 @@ export interface Origin {
   readonly account: string;
   /** The number of times that the ledger had been opened when this file was begun. */
   readonly incarnation: number;
-  /** The file's number among the logs of that opening, from 0. */
+  /**
+   * The file's number among the log files of its `incarnation` (one opening of the ledger), from 0.
+   */
   readonly part: number;
   readonly device: string;
   /**

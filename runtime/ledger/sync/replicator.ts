@@ -43,7 +43,10 @@ export interface ReplicatorOptions {
   readonly every?: {
     readonly time: TimeSource;
     readonly epochs: number;
-    /** Asked before each repetition. Return false to skip it, as when the two sets are known to be equal. */
+    /**
+     * Asked before each periodic comparison of event sets. Return false to skip it, as when the two
+     * sets are known to be equal.
+     */
     readonly isDue?: () => boolean;
   };
 }

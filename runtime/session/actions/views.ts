@@ -38,8 +38,8 @@ export class Views {
   track(label: string, action: Action): Action {
     const labels = this.labels;
     if (labels.size === 0 || labels.has(label)) return action;
-    // Assume a View until the call shows otherwise, because an action replayed from the journal is
-    // not called.
+    // Assume that the result is a View (may differ between devices) until the call shows otherwise,
+    // because an action replayed from the journal is not called.
     labels.add(label);
     const tracked = (context: Facts): unknown => {
       let hasRead = false;

@@ -86,8 +86,8 @@ export class Calls {
       params: WITHHELD_PARAMS,
     });
     const withheld = Object.freeze({ ...published, id, origin });
-    // In an older session format, the other participants may use either id, so `pickCallee` finds
-    // out which.
+    // In an older session format, the other participants may use the nested session's id with
+    // published or with withheld params, so `pickCallee` finds out which.
     const { pickCallee } = env.rules;
     if (pickCallee === undefined) return { session: withheld, call };
     const wait = this.#waitAt(label);

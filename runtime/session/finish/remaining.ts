@@ -37,7 +37,7 @@ export const NOTHING: Remaining = {
   mustAct: false,
   mustSend: false,
 };
-/** An action is left, but no message. */
+/** The remaining work of a role that has an action left, but no message. */
 export const ACTING: Remaining = { ...NOTHING, mayAct: true, mustAct: true };
 /** A message is left on every path. */
 export const SENDING: Remaining = { mayAct: true, maySend: true, mustAct: true, mustSend: true };

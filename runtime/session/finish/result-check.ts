@@ -92,7 +92,10 @@ export class ResultCheck {
    * only in `detail`, or may have differed because a role mutated an instance.
    */
   #isInexact = false;
-  /** The coarse hash that this role has committed to. */
+  /**
+   * The coarse hash of this role's computed values that it has committed to, for comparison with
+   * its peers.
+   */
   #hash: Uint8Array = new Uint8Array();
   #peers: readonly Peer[] = [];
 

@@ -26,7 +26,10 @@ import { errorOfAbortRecord } from "./role-progress.ts";
  */
 type Stage = "running" | "returned" | "following" | "ready" | { readonly error: unknown };
 
-/** The stage of each role that one host plays in a session. */
+/**
+ * Tracks how close to its end each role is that one host plays in a session, so that none completes
+ * while another can still fail.
+ */
 export class Siblings {
   readonly #stages = new Map<string, Stage>();
   readonly #returned = new Set<string>();

@@ -50,7 +50,7 @@ import type { LocalStep, Remaining } from "./remaining.ts";
  */
 export type WorkFilter = "needed" | "all";
 
-/** The outcome of following one path, or of all paths together. */
+/** The result of following one path through a role's script, or all paths together. */
 interface TraceResult {
   /** The work that remains after the role's last event. */
   readonly left: Remaining;

@@ -22,7 +22,10 @@ type StoreCount = (count: Count) => void;
 
 export class RunHistory {
   readonly #store: StoreCount | undefined;
-  /** The run's phase. While the roles replay, their counts are incomplete. */
+  /**
+   * The run's phase. While the roles replay, the record of which messages they continued with is
+   * incomplete.
+   */
   #phase: "replaying" | "live" | "over" = "replaying";
   #source: HistorySource | undefined;
   #stepCounts: readonly StepCount[] = [];

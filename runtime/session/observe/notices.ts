@@ -82,7 +82,7 @@ export class Notices {
   readonly #env: RoleEnv;
   readonly #hooks: NoticesHooks;
   readonly #reported = new Set<string>();
-  /** The value of `changes` when blame was last reported. */
+  /** The value of the counter `collectors.changes` when blame was last reported. */
   #reportedAt = -1;
 
   constructor(env: RoleEnv, hooks: NoticesHooks) {

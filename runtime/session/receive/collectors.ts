@@ -185,7 +185,8 @@ export class Collectors {
   }
 
   /**
-   * Passes an event to the collectors of its slot. Call it for each admitted event of the session.
+   * Passes an event to the collectors that validate its step and iteration. Call it for each
+   * admitted event of the session.
    */
   take(event: SignedEvent): void {
     const slot = slotKey({ label: event.step, iteration: event.iteration });

@@ -78,7 +78,7 @@ export class RaceBlock {
     for (const cleanup of this.#cleanups.splice(0).toReversed()) cleanup();
   }
 
-  /** The epoch at which the block's next step became due. */
+  /** The epoch at which this race block's next step became due. */
   get due(): number {
     return Math.max(this.epoch, this.#start);
   }
@@ -96,8 +96,8 @@ export class RaceBlock {
   }
 
   /**
-   * Waits until neither this block nor a block around it would overtake a rival that should end
-   * first.
+   * Waits until this race block, and each block around it, can start an action or abort without
+   * overtaking a block that should end first.
    */
   *awaitPermission(occasion: Occasion): Task<void> {
     const { awaitPermission, outer } = this.options;

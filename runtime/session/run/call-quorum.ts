@@ -91,7 +91,7 @@ export function* collectCalls(
 }
 
 interface Quorum extends ReplyLimit {
-  /** The number of sessions that must complete. */
+  /** The number of family members whose nested sessions must complete. */
   readonly need: number;
   /** Called when a member's session ends. */
   readonly listeners: Set<() => void>;

@@ -27,7 +27,10 @@ export interface Checkpoint {
   readonly entry: number;
   /** The values that the next iteration reads as `last`. */
   readonly last: Facts;
-  /** The epochs of the script's dates that were known before the segment, by name. */
+  /**
+   * The epochs of the script's dates that were known before this segment of the stream began, by
+   * name.
+   */
   readonly earlierDates?: DatesByName | undefined;
   /**
    * The values that all roles computed in segment 0 and must agree on. They are stored because a

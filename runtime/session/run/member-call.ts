@@ -77,7 +77,7 @@ export class MemberCall {
   }
 
   /**
-   * Runs the member's session.
+   * Runs one family member's nested session of a call with `each`.
    * @param hadCompleted in a replay of the collecting role, whether the session had completed
    * before the restart
    */

@@ -11,7 +11,10 @@ import type { RaceBlock } from "../role/race-block.ts";
 import type { RoleEnv } from "../role/role-env.ts";
 
 export interface Timespan {
-  /** The epoch from which the block keeps the race open. Absent while it waits for its interrupt. */
+  /**
+   * The epoch from which the block keeps the race open. Absent while it waits for its interrupt, a
+   * first message without a deadline.
+   */
   openedAt?: number | undefined;
   /** The epoch at which the block timed out or failed, unless that was before a restart. */
   failedAt?: number | undefined;

@@ -70,8 +70,8 @@ interface Lane extends Track, Timespan {
 }
 
 /**
- * The epochs allowed for the causal past of the winner's record to arrive, and for peers to show
- * that they have a different record.
+ * The epochs allowed for the causal past of the record that names a race's winner to arrive, and
+ * for peers to show that they have a different record.
  */
 const RECORD_WITHIN = 60;
 

@@ -72,7 +72,8 @@ export interface Stages extends Finishing {
 }
 
 /**
- * Builds a role's stages, and subscribes them to the ledger.
+ * Builds a role's stages, the objects that call its actions and receive and write its events, and
+ * subscribes them to the ledger.
  * @param caller the stages of the calling role, for a nested session
  * @param undoable the steps with an `undo`, for an outermost role that has some
  */
@@ -201,7 +202,10 @@ export function closeStages(stages: Stages): void {
   if (stages.caller === undefined) endEffects(stages);
 }
 
-/** Closes a completed call, and removes it from its caller's confirmation. */
+/**
+ * Closes a completed call, and removes it from the calls whose events the caller compares with its
+ * peers at its end.
+ */
 export function forgetCallee({ callees }: Stages, callee: Stages): void {
   callees.splice(callees.indexOf(callee), 1);
   closeStages(callee);
@@ -295,7 +299,10 @@ function roleEnv(options: DriverOptions, secret: RoleSecret, caller: RoleEnv | u
   };
 }
 
-/** Feeds the session's events to the stages as the ledger admits or retracts them. */
+/**
+ * Feeds the session's events to a role's components (`Stages`) as the ledger admits or retracts
+ * them.
+ */
 function subscribe({
   options,
   env,

@@ -45,7 +45,8 @@ export class StreamRun {
    */
   readonly #thread: Thread | undefined;
   /**
-   * The streams that the role may enter. After the first change of segment, only the current one.
+   * The streams (unbounded loops) that the role may enter. After the first change of segment, only
+   * the current stream.
    */
   #streams: readonly Stream[];
   /**

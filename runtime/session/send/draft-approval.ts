@@ -112,7 +112,10 @@ export class Drafts {
     };
   }
 
-  /** Waits for a verdict on a draft. Returns `undefined` if the signal fires first. */
+  /**
+   * Waits for a verdict from this device's roles on an event that the account is asked to
+   * threshold-sign. Returns `undefined` if the signal fires first.
+   */
   async judge(event: GroupEvent, signal: AbortSignal): Promise<DraftVerdict | undefined> {
     let verdict: DraftVerdict | undefined;
     const hasVerdict = async (): Promise<boolean> => {

@@ -119,7 +119,7 @@ export class Thread {
   }
 
   /**
-   * Merges the clocks of the messages with which the role continues.
+   * Merges in the vector clocks of side effects from the messages with which the role continues.
    * @param isAwaited false for a `check`, which does not wait. A message that it finds may be older
    * than this role's own messages, so `told` does not apply to it
    */

@@ -143,7 +143,10 @@ export class Commits {
     return stamp;
   }
 
-  /** Frees the stamps of actions that are settled. */
+  /**
+   * Frees the stamps (vector clock entries) of side effects that have been kept, undone or
+   * reported.
+   */
   prune(): void {
     for (const key of this.#stamps.keys())
       if (!this.#effects.all.has(key)) this.#stamps.delete(key);
@@ -222,8 +225,8 @@ export class Commits {
   }
 
   /**
-   * Notes a commit point once both its message and its clock record are present. They can arrive in
-   * either order.
+   * Notes a commit point (a message that makes earlier side effects final) once both the message
+   * and the record of its vector clock are on the ledger. They can arrive in either order.
    */
   #noteCommitPoint({ session, author, iteration, step: given }: SignedEvent): void {
     const step = clockedStep("commit", given) ?? given;

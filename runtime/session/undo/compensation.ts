@@ -39,7 +39,7 @@ export class Compensation {
   readonly #undoer: Undoer;
   readonly #doubts: Doubts;
   #state: State = "working";
-  /** The effects that are due to be settled, oldest first. */
+  /** The side effects that are due to be undone or reported, oldest first. */
   #dueInOrder: Effect[] = [];
   /** Cancels the shutdown timer. Set while a server that is shutting down still undoes steps. */
   #cancelShutdown: (() => void) | undefined;

@@ -61,7 +61,7 @@ export class Conditions {
   readonly #scriptConditions = new Map<string, ScriptConditions>();
   /** The parsed conditions of the steps without an `undo`. */
   readonly #dependencies = new Map<string, Dependency>();
-  /** The decisions that are final. */
+  /** The final decisions to keep or undo a side effect. */
   readonly #settled = new Map<string, Decision>();
   /** The verdicts on calls, by session. Each is valid until that session's next event. */
   readonly #verdicts = new Map<string, DecisionOrMissing>();
@@ -151,7 +151,8 @@ export class Conditions {
   }
 
   /**
-   * Frees the conditions of effects that have left the table. Call it after the sites are pruned.
+   * Frees the undo conditions of side effects that have left the effect table. Call it after
+   * `undoer.sites` is pruned.
    */
   prune(): void {
     for (const map of [this.#scriptConditions, this.#dependencies, this.#settled])

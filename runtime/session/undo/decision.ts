@@ -34,7 +34,8 @@ export function isRequired(role: Role): boolean {
 }
 
 /**
- * Returns the decision that the deciders' records give so far, with each decider's progress.
+ * Returns whether the session's side effects are kept or undone according to the ledger so far,
+ * with the progress of each role whose records decide that.
  * @param view a snapshot of the ledger, with which each role is traced through its loops, choices
  * and calls. Without it, a role's remaining work is estimated from its last message. The default is
  * a view only where a server orders the events, because it is exact only there, and peers on

@@ -68,14 +68,15 @@ export class Doubts {
   }
 
   /**
-   * Waits until no effect is in doubt, or one can be undone. Returns an error if the time limit
-   * passes first.
+   * Waits until the peers' ledger records leave no side effect in doubt, or one can be undone.
+   * Returns an error if the time limit passes first.
    */
   *awaitRecords(): Task<ProtocolError | undefined> {
     const settling = this.#settling;
     const { table, records } = settling.review;
     const { rule } = table.host.hosting;
-    // A crash can leave a call without the end record that its decision needs, so write that first.
+    // A crash can leave a nested call without the end record that decides whether its side effects
+    // are kept, so write that first.
     for (const { call } of this.effects)
       for (const scope of records.conditions.callsAround(call.key)) endCall(scope);
     if (settling.undoer !== undefined && !this.isBusy) yield* table.options.journal.flush();
@@ -121,8 +122,9 @@ export class Doubts {
   }
 
   /**
-   * Waits for the peers' records, and reports an `InDoubt` error if they do not come soon. Returns
-   * that error only if a simulated role's time limit passes.
+   * Waits for the peers' ledger records that decide whether side effects are kept, and reports an
+   * `InDoubt` error if they do not come soon. Returns that error only if a simulated role's time
+   * limit passes.
    */
   *#awaitPeers(): Task<ProtocolError | undefined> {
     const settling = this.#settling;

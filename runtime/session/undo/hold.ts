@@ -99,8 +99,9 @@ function* holdForPeers(
 }
 
 /**
- * Returns a server's hold. If the session has side effects, it waits for the last message. With an
- * `undo`, it also waits for the clients' last side effects.
+ * Returns a server role's hold: its wait between its script's return and its completion. If the
+ * session has side effects, it waits for the last message. With an `undo`, it also waits for the
+ * clients' last side effects.
  */
 function holdForServer(role: Finishing): Hold | undefined {
   const { env } = role;
@@ -297,8 +298,8 @@ function* awaitReceivers(
 }
 
 /**
- * Waits until the session is decided as kept, or `isAwaited` holds for no decider. Returns the
- * error if the session fails, and `"late"` at the deadline.
+ * Waits until the session's side effects are known to be kept, or `isAwaited` holds for none of the
+ * roles that decide that. Returns the error if the session fails, and `"late"` at the deadline.
  */
 function* awaitDeciders(
   role: Finishing,

@@ -32,7 +32,7 @@ import type { Question, Records } from "./fate.ts";
 import { isSentByMember } from "./follows-server.ts";
 import type { Undoer } from "./undoer.ts";
 
-/** The journal key of the session's decision. */
+/** The journal key of the decision whether the session's side effects are kept or undone. */
 const DECISION = "undo decision";
 
 /**

@@ -192,7 +192,10 @@ export class RoleSettlement implements TrackedRole {
     this.#review.reporter.reportRunning();
   }
 
-  /** Decides again on the effects that wait for records or are in doubt. */
+  /**
+   * Decides again whether to keep, undo or report the side effects that wait for peers' ledger
+   * records or are in doubt.
+   */
   review(): void {
     this.#review.run();
   }

@@ -203,7 +203,10 @@ export class Sites {
     return key;
   }
 
-  /** Returns the site of an action, from memory or else from the journal. */
+  /**
+   * Returns the site of an action (one execution of its step, with the values for its `undo`), from
+   * memory or else from the journal.
+   */
   at(key: string): KnownSite {
     return this.#sites.get(key) ?? this.#recover(key);
   }

@@ -75,7 +75,7 @@ export class Hold {
     this.review();
   }
 
-  /** The epoch of the next check of the waiting roles. */
+  /** The epoch at which this fault next checks the waiting roles' deadlines. */
   get due(): number {
     return this.#due;
   }

@@ -232,8 +232,8 @@ export class Consent {
   }
 
   /**
-   * Returns true if the plan asks for exactly this key, holders and threshold, and the key has not
-   * changed since.
+   * Returns true if the planned key change asks for exactly the key, holders and threshold of
+   * `request`, and the key has not changed since.
    */
   #covers(plan: KeyPlan, request: Resharing, isNewKey: boolean): boolean {
     const currentKey = this.#context.keys.entryOf(request.keyset);

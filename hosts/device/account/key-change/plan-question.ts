@@ -199,8 +199,8 @@ export class PlanQuestion {
 }
 
 /**
- * Builds the proposal that would follow from a plan, to show to `policy.change`. It has the current
- * package hashes, since no key has been reshared yet.
+ * Builds the proposal that would follow from a planned key change, to show to `policy.change`. It
+ * has the keys' current package hashes, since no key has been reshared yet.
  */
 export function previewProposal(
   context: KeyContext,

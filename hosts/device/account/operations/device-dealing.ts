@@ -21,7 +21,7 @@ import type { Resharings } from "./reshare.ts";
 import { keyLockSkew } from "../locks/refusal.ts";
 
 interface RunOptions {
-  /** Returns true for a device that may be invited to deal or to vote. */
+  /** Returns true for a device that may be invited to reshare its key share or to vote. */
   readonly isReady: DutyTest;
   /** The members to remove in the same change of the constitution. */
   readonly remove?: readonly string[];

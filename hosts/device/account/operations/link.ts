@@ -87,7 +87,10 @@ export class Links {
     this.#encryption = encryption;
   }
 
-  /** Takes part in the links that other devices of the account coordinate. */
+  /**
+   * Joins the sessions in which another of this account's devices sets up a link, a secret shared
+   * with another account.
+   */
   respond(): void {
     const context = this.#context;
     const { agent, keys, policy, device, signal } = context;

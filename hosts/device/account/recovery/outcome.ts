@@ -272,9 +272,9 @@ export class RecoveryOutcomes {
   }
 
   /**
-   * Returns the attempt's base according to the guardians' endorsements. An attempt by version 0.1,
-   * recognised by having no expiry, has no endorsements, so this device assumes its own
-   * constitution, without the admitted devices.
+   * Returns the constitution that a recovery attempt started from, according to the guardians'
+   * endorsements. An attempt by version 0.1, recognised by having no expiry, has no endorsements,
+   * so this device assumes its own constitution, without the admitted devices.
    */
   #knownBase(attempt: Attempt): Constitution | undefined {
     const assumed = this.#baseIfJustAdmitted(attempt) ?? this.#context.ledger.state.constitution;

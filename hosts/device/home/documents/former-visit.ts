@@ -108,7 +108,10 @@ export class FormerVisit {
     );
   }
 
-  /** True if logs remain unread and the relay counts as gone for good: see `LAST_WAIT`. */
+  /**
+   * True if the former relay still has unread document logs, and has been silent long enough to
+   * count as gone for good: see `LAST_WAIT`.
+   */
   get isGone(): boolean {
     return !this.isAtEnd && this.#now >= this.#goneAt;
   }

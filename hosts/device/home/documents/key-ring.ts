@@ -37,7 +37,9 @@ export class KeyRing {
   #loads = 0;
   /** The ids of the data keys that the ledger mentions and this device lacks, joined by commas. */
   #missingIds = "";
-  /** True if a missing key will arrive eventually, from another device or after a resharing. */
+  /**
+   * True if a missing data key will arrive eventually, from another device or after a resharing.
+   */
   #expectsMoreKeys = true;
   /** The number of data keys that the ledger had announced when the keys were last loaded. */
   #announcedCount = 0;

@@ -260,8 +260,8 @@ export class DocumentLogs {
   }
 
   /**
-   * Adds a log's new parts to the library. They count as posted only if they come from the current
-   * log, or `keepsOld` is true.
+   * Adds a relay log's new changes to the local documents. They count as posted, and so need no
+   * upload, only if they come from the current data key's log, or `keepsOld` is true.
    */
   #read(log: DocumentLog): void {
     const countsAsPosted = log.key.id === this.#currentId || this.keepsOld;

@@ -68,7 +68,10 @@ export function sizeOf(parts: readonly Part[]): number {
   );
 }
 
-/** Returns the combined heads of the parts. A few may be ancestors of others. */
+/**
+ * Returns the combined heads (hashes of the latest changes) of these chunks of a document's
+ * history. A few may be ancestors of others.
+ */
 export function headsOf(parts: readonly Part[]): readonly string[] {
   const heads = new Set<string>();
   for (const part of parts) advance(heads, part);

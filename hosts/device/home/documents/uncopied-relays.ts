@@ -48,8 +48,8 @@ export function uncopiedRelays({ account, relay, time }: OpenDevice): readonly U
 }
 
 /**
- * Rewrites under this device's name the notes that removed devices wrote, because the relay keeps
- * only members' notes.
+ * Rewrites under this device's name the `UncopiedRelay` notes that removed devices wrote, because
+ * the relay keeps only members' notes.
  */
 export function adoptUncopied({ account }: OpenDevice): void {
   for (const { id, sealed, leftAt, removed, isByVoter } of unfetchedNotes(partsOf(account)))

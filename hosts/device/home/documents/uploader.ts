@@ -391,8 +391,8 @@ export class Uploader {
   }
 
   /**
-   * Returns true if the old logs may be deleted, because a recovery could read the current log even
-   * if this device is lost.
+   * Returns true if the document logs of earlier data keys may be deleted, because a recovery could
+   * read the current key's log even if this device is lost.
    */
   #mayRetire(): boolean {
     const { library, logs } = this.#options;

@@ -206,13 +206,16 @@ export class Board {
     );
   }
 
-  /** Asks the other devices for the current channel key, if `kept` is out of date. */
+  /**
+   * Asks the other devices for the relay channel's current key, if this device's key `kept` is out
+   * of date.
+   */
   async requestKey(kept: ChannelSecret): Promise<void> {
     if (!this.hasMovedFrom(kept)) return;
     const { ledger, device } = this.#reader;
     const left = ledger.state.constitution.former.length;
-    // A recovery's new device also posts its latest sealing key here, since a guardian that has
-    // left the old channel may lack it.
+    // A recovery's new device also posts its latest sealing (public encryption) key on the board,
+    // since a guardian that has left the old channel may lack it.
     if (!this.#ownRequests.has(left) && isNewcomer(ledger, device.id))
       this.#post(this.#lastSealingKeyEvent(device.id));
     await this.#request(left);
@@ -275,7 +278,7 @@ export class Board {
 
   /**
    * Posts the membership votes, so that a member that was offline past the relay's retention learns
-   * who may sign announcements.
+   * who may sign key-rotation announcements.
    */
   postMembership(): void {
     const { ledger } = this.#reader;

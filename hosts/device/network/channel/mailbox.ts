@@ -59,7 +59,7 @@ export class Mailbox {
     this.#options.onError?.(error),
   );
   readonly #documents: RelayLog[] = [];
-  /** Hashes of all events that are in the mailbox. */
+  /** Hashes of all events that are in the mailbox at the relay. */
   readonly #posted = new Set<string>();
   /**
    * Maps the hash of each event still to be posted to the mailbox to the epoch from which it is
@@ -87,8 +87,9 @@ export class Mailbox {
    */
   isLoaded = false;
   /**
-   * The epoch of the connection, or of the last message with events from before it. It is cleared
-   * once the mailbox has caught up.
+   * The start of the quiet period after which the mailbox counts as caught up: the epoch of the
+   * connection, or of the last message with events from before it. It is cleared once that period
+   * has passed.
    */
   #quietSince: number | undefined;
   #connectedAt = 0;

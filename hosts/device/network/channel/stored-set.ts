@@ -45,7 +45,10 @@ export interface SetContents {
    * removed device that has the key.
    */
   readonly isPermanent: boolean;
-  /** Returns the ledger's events that currently belong to the set. */
+  /**
+   * Returns the ledger's events that currently belong to this set, which the relay keeps without
+   * expiry.
+   */
   readonly events: () => readonly SignedEvent[];
   /**
    * Returns the number of epochs within which to compare the stored set with the relay's log after

@@ -45,7 +45,10 @@ export class StoredSets {
     return this.#all.every(({ isCurrent }) => isCurrent);
   }
 
-  /** True if the relay has every event of both sets. */
+  /**
+   * True if the relay has every event of both logs: the membership votes, and the other records
+   * that a recovery needs.
+   */
   get isComplete(): boolean {
     return this.#all.every(({ isComplete }) => isComplete);
   }
