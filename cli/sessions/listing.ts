@@ -47,7 +47,7 @@ interface Ranked {
 interface Group {
   count: number;
   kept: Ranked[];
-  /** The rank at and above which a session cannot be among those shown. */
+  /** The sort rank at and above which a session cannot be among those that the listing shows. */
   cutOff: number;
 }
 

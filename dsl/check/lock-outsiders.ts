@@ -45,7 +45,10 @@ class OutsiderWalk<Code> {
   readonly #roles: readonly string[];
   /** False in a callee, whose own locks are checked where it is declared. */
   readonly #isRoot: boolean;
-  /** The outsiders at the `again` steps of each enclosing loop, by the loop's label. */
+  /**
+   * The roles that do not know that a lock is held at the `again` steps of each enclosing loop, by
+   * the loop's label.
+   */
   readonly #agains = new Map<string, Outsiders>();
 
   constructor(roles: readonly string[], isRoot: boolean) {
@@ -53,7 +56,10 @@ class OutsiderWalk<Code> {
     this.#isRoot = isRoot;
   }
 
-  /** Returns the outsiders that remain after `steps`, given those before. */
+  /**
+   * Returns the outsiders (roles that do not know that a lock is held) that remain after `steps`,
+   * given those before.
+   */
   sequence(steps: Steps<Code>, outsiders: Outsiders): Outsiders {
     return steps.reduce((now, step) => this.#after(step, now), outsiders);
   }

@@ -79,8 +79,8 @@ export class Drift<Leaf> {
   }
 
   /**
-   * Adds the pseudo-role `copy` at the current time of `role`. Since it takes no steps, the drift
-   * against it measures elapsed time.
+   * Adds the pseudo-role `copy` at the current time of `role`. Since it takes no steps, another
+   * role's lag behind it measures elapsed time.
    */
   withCopy(role: string, copy: string): Drift<Leaf> {
     const original = (name: string): string => (name === copy ? role : name);

@@ -208,7 +208,9 @@ type Reversed<Steps, Out> = Steps extends AnySteps
   ? Reversed<Steps["init"], StepAfter<Out, Steps["last"], Steps["beside"]>>
   : Out;
 
-/** The union of the sites of all `Steps`, at any depth. */
+/**
+ * The union of the sites (steps with their position in the contract) of all `Steps`, at any depth.
+ */
 type SitesIn<Steps, In extends AnyScope, Before, Turns> = CollectSites<
   Reversed<Steps, Nil>,
   In,
@@ -255,8 +257,8 @@ type CollectAfterComposite<List, In extends AnyScope, Before, Turns, Found, Inne
 type LabelAt<S> = S extends AnySite ? S["step"]["label"] : never;
 
 /**
- * The sites in a choice, parallel or loop. A choice is also a site itself, since its role may pass
- * `decide`.
+ * The sites (steps with their position in the contract) in a choice, parallel or loop. A choice is
+ * also a site itself, since its role may pass `decide`.
  */
 type SitesInside<Step, Beside, In extends AnyScope, Before, Turns> = Step extends {
   readonly branches: infer Parts;

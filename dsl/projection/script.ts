@@ -555,7 +555,10 @@ export interface Stream {
   readonly optional?: readonly string[];
   /** The labels of this role's steps in the stream. */
   readonly steps: readonly string[];
-  /** The labels of the steps that can be this role's first in a segment. */
+  /**
+   * The labels of the steps that can be this role's first in a segment, one of the nested sessions
+   * in which an unbounded loop runs.
+   */
   readonly firsts: readonly string[];
   /**
    * Set if the role cannot always count the loop's iterations. It then moves to the stream's next

@@ -148,8 +148,8 @@ export class DatabaseWatch {
     const isDifferentDatabase = (now.id ?? before.id) !== before.id;
     if (isRestored && !isDifferentDatabase) await this.#reapply(before, now);
     await this.#journal?.reconcile();
-    // After a restore, read the reapplied changes back. Keep the incarnation that was handled, so
-    // that the next check notices a second restore.
+    // After a restore, read the reapplied changes back. Keep the database instance id
+    // (`incarnation`) that was handled, so that the next check notices a second restore.
     this.#lastSnapshot = isRestored
       ? { ...(await this.#readSnapshot()), incarnation: now.incarnation }
       : now;

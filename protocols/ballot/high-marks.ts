@@ -30,7 +30,10 @@ export const SKIP_SIZE: Readonly<Record<SkipKind, number>> = {
 
 export interface Skip {
   readonly kind: SkipKind;
-  /** How many skips of this kind the author has made. */
+  /**
+   * How many skips (jumps past values that may already have been issued) the author has made for
+   * this `kind`.
+   */
   readonly count: number;
   /**
    * The account's age in epochs if every voter may have forgotten earlier skips (jumps past all

@@ -48,6 +48,9 @@ export interface CountedValues {
   readonly size: number;
   /** Id of the device that reserved the values. */
   readonly device: string;
-  /** The epoch from which the values may no longer be used. Absent if they do not expire. */
+  /**
+   * The epoch from which the reserved counter values may no longer be used. Absent if they do not
+   * expire.
+   */
   readonly expires?: number;
 }

@@ -33,7 +33,7 @@ interface KeyBefore {
 
 export interface PlannedKey extends Holders {
   readonly keyset: string;
-  /** The key as it was when the plan was made. Absent for `make`. */
+  /** The key as it was when the key change was planned. Absent for the operation `make`. */
   readonly before?: KeyBefore;
   /** The guardians who get recovery shares of the key after it has been newly generated. */
   readonly guardians?: Holders;

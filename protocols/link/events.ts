@@ -7,7 +7,11 @@ import { abortPayload, bytes, record } from "../../runtime/schema.ts";
 import { signedOffer } from "./offer.ts";
 import type { SignedOffer } from "./offer.ts";
 
-/** The other account's link key, blinded. @tier advanced */
+/**
+ * The coordinator's request in the link protocol: the other account's public link key, blinded, to
+ * which the devices apply their shares.
+ * @tier advanced
+ */
 export interface AskForLink {
   readonly element: Uint8Array;
   /**

@@ -67,7 +67,9 @@ export interface RecoveryRequest {
   readonly add: readonly string[];
   /** Ids of the devices reported as lost. */
   readonly remove: readonly string[];
-  /** The key's threshold among the new devices. The code does not cover it. */
+  /**
+   * The key's threshold among the new devices. The confirmation code (`code`) does not cover it.
+   */
   readonly threshold: number;
   /** Epochs in which the owner's devices can veto. */
   readonly cooldown: number;

@@ -452,7 +452,7 @@ export interface LedgerState {
 }
 
 /**
- * The driver's answer to an instruction.
+ * The answer to an interpreter's instruction from the driver, the code that performs it.
  * @tier advanced
  */
 export type InstructionResult =

@@ -14,7 +14,10 @@ import type { Ledger } from "./ledger.ts";
 import { noteType } from "./notes.ts";
 import type { Note, NoteType } from "./notes.ts";
 
-/** The payload of a note that holds copies of other notes. */
+/**
+ * The payload of a note (a signed record outside any session) that holds copies of other notes, so
+ * that they outlast their author's removal.
+ */
 export interface Copies {
   /** Hash of the latest constitution (membership configuration) that the copying member knows. */
   readonly constitution: string;
@@ -31,7 +34,10 @@ export const copies: NoteType<Copies> = noteType(
   record<Copies>({ constitution: text({ max: 64 }), events: list(bytes()) }),
 );
 
-/** A note that is known from the ledger itself, from copies, or from both. */
+/**
+ * A note (a signed record outside any session) that is known from the ledger itself, from members'
+ * copies, or from both.
+ */
 export interface KeptNote<Payload> {
   readonly note: Note<Payload>;
   /** Whether the original note is admitted on this ledger, and not only a copy. */

@@ -90,7 +90,10 @@ export interface Loss {
   readonly isWithdrawn: boolean;
   /** Whether the witness has cancelled the report. */
   readonly isRefused: boolean;
-  /** The successor that the witness has signed. */
+  /**
+   * The next constitution, without the lost device, as signed by the witness: the survivor that did
+   * not report the loss.
+   */
   readonly witnessed: Constitution | undefined;
   /**
    * The roster to adopt, once both surviving voters have signed the removal of the lost third. If

@@ -42,7 +42,9 @@ export interface PlannedMove {
   readonly act?: Act;
   /** The branch that the move takes, as `protocol: choice: branch`. */
   readonly branch?: string;
-  /** The slot of the shared decision that the move makes. */
+  /**
+   * The slot (event name) of the decision that the move makes, if the devices share that decision.
+   */
   readonly decides?: string;
   /** Performs the move on the device's root position, and returns the next one. */
   readonly go: (runner: MoveRunner, place: Place) => Place;

@@ -10,7 +10,10 @@ import type { Condition } from "./condition.ts";
 interface CachedCondition {
   /** The indexes, among the model's devices, of those that the condition counts (`among`). */
   readonly players: readonly number[];
-  /** The cached answers, by device state id. Conditions with the same trait share this array. */
+  /**
+   * Caches whether each device state, by id, has the trait that the condition tests. Conditions
+   * with the same trait share this array.
+   */
   readonly known: (boolean | undefined)[];
 }
 

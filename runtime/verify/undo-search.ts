@@ -178,8 +178,8 @@ export class UndoSearch {
   }
 
   /**
-   * Explores a run's ledgers in order of size, so that each has inherited the conclusions of all
-   * its parts before it is checked.
+   * Explores a run's possible ledgers in order of size, so that each has inherited the conclusions
+   * of the smaller ledgers that it contains before it is checked.
    * @returns false if it stopped at the state limit
    */
   #explore(run: UndoRun): boolean {

@@ -12,7 +12,7 @@ export interface AbortCause {
   readonly author: string;
   readonly reason: ProtocolErrorReason;
   readonly detail: string | undefined;
-  /** The record's text, for messages. */
+  /** The abort record's text, for error messages. */
   readonly sentence: string;
   /**
    * Set if the record quotes another device's abort, from which `reason` and `detail` then come.

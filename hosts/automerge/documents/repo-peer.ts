@@ -207,7 +207,8 @@ export class RepoPeer {
   }
 
   /**
-   * Sends the undelivered parts, and claims the hashes `asked` in addition to this peer's heads.
+   * Sends the `Repo` the document changes that it may lack, and reports the hashes `asked` as heads
+   * in addition to this peer's own.
    */
   #send(id: string, state: SyncState, asked: readonly string[] = []): void {
     const history = this.#library.documents.get(id);

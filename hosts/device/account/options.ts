@@ -151,7 +151,7 @@ export interface KeyChange {
   readonly operation: "make" | "replace" | "reshare" | "remove" | "entrust";
   /** Id of the device that proposes the key change. */
   readonly proposer: string;
-  /** The affected keys. */
+  /** The threshold keys that the proposed change affects. */
   readonly keys: readonly {
     /** The key's name. */
     readonly keyset: string;

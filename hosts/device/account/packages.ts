@@ -41,7 +41,7 @@ interface GuardianRecord {
   readonly certificate: PackageCertificate;
   /** Orders the guardians' packages of one key. The package with the highest serial is current. */
   readonly serial: number;
-  /** Guardians who belonged to the account at the time and were given no share. */
+  /** Guardians who belonged to the account when the key was dealt, and were given no share. */
   readonly excluded: readonly string[];
 }
 

@@ -153,8 +153,8 @@ export class RecoveryLog {
   awaitingKey(keyset: string): AdoptedRecovery | undefined {
     const recovery = this.latest();
     const entry = this.#context.keys.entryOf(keyset);
-    // A resharing gives the key's entry a new fencing token, so the same token means that there has
-    // been none.
+    // A resharing gives the key's entry a new fencing token, so the same token means no resharing
+    // since the recovery.
     const isUnchanged =
       entry &&
       recovery?.base.keys.some((key) => key.keyset === keyset && key.token === entry.token);

@@ -13,8 +13,8 @@ import { lastDue } from "./routing.ts";
 import type { StoredPartyLedger } from "./stored-party-ledger.ts";
 
 /**
- * The most answers in progress. Above it the oldest is dropped, and its contact repeats the request
- * when it next connects.
+ * The most answers in progress to contacts that ask about ended sessions. Above it the oldest is
+ * dropped, and its contact repeats the request when it next connects.
  */
 const MAX_ANSWERS = 256;
 

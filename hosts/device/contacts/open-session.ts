@@ -44,8 +44,8 @@ export class OpenSession {
    */
   #awaitsCleanup = false;
   /**
-   * True if events may have been lost before this device joined, so that it must request them on
-   * joining. An invitation alone must not make it send anything.
+   * True if the session's events may have been lost before this device joined it, so that it must
+   * request them on joining. An invitation alone must not make it send anything.
    */
   #mustRequestOnJoining = false;
   #wasJoined = false;

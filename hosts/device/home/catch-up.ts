@@ -32,7 +32,10 @@ interface CatchUpOptions {
    * that it waits for (`need`) may have changed.
    */
   readonly onChange: () => void;
-  /** Called at the end of the quiet period, and after each further one until `close` is called. */
+  /**
+   * Called when a restored device has received none of its missing events for a quiet period, and
+   * after each further such period until `close` is called.
+   */
   readonly onDone: () => void;
 }
 

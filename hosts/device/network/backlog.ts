@@ -50,7 +50,7 @@ const REVIVE_AFTER_MS = 3000;
  * after a piece of a longer backlog.
  */
 const MAX_SILENCE_MS = { unreachable: 5000, silent: 10_000, piece: 20_000 };
-/** The longest total wait in milliseconds, for a backlog that never ends. */
+/** The longest total wait for the relay's backlog, in milliseconds, in case it never ends. */
 const MAX_WAIT_MS = 600_000;
 
 /**

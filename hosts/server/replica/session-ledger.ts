@@ -44,7 +44,10 @@ export type Intake = "all" | "noAborts" | "none";
 interface SessionLedgerOptions {
   readonly context: SessionContext;
   readonly replica: SessionReplica;
-  /** Returns the roles' current intake, or `undefined` while no role runs in this process. */
+  /**
+   * Returns which of the clients' events the server's roles may see now, or `undefined` while no
+   * role runs in this process.
+   */
   readonly intake: () => Intake | undefined;
   /** Called when the roles receive an event that arrived through another process. */
   readonly onForwarded: () => void;

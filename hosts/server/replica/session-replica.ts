@@ -258,8 +258,8 @@ export class SessionReplica {
   }
 
   /**
-   * Writes the draft with the new events and secrets. After a conflict it reads the newer version
-   * instead, or drops a copy that is new or speculative.
+   * Stores the session's changed manifest with the new events and secrets. After a conflict it
+   * reads the newer version instead, or drops this process's copy if that is new or speculative.
    */
   async #write(): Promise<void> {
     const { context, record, refusal, onGone, onWritten } = this.#options;

@@ -37,7 +37,7 @@ export interface Format0Ledger extends Format0Origin {
   readonly problems: readonly FileProblem[];
 }
 
-/** Enough for the first record of a log, which lists at most 64 devices. */
+/** Enough bytes for the first record of a ledger's log file, which lists at most 64 devices. */
 const ORIGIN_BYTES = 16 * 1024;
 
 /**

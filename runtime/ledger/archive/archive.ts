@@ -180,7 +180,10 @@ function packIntoSegments(units: readonly EventUnit[]): readonly EventUnit[][] {
   return batches;
 }
 
-/** Summarises the account events of a segment, with one range per step and type. */
+/**
+ * Summarises the account events of an archive segment, with one range of iterations per step and
+ * type.
+ */
 function stepRanges(units: readonly EventUnit[]): readonly StepRange[] {
   const ranges = new Map<string, StepRange>();
   for (const { events, hasQuorum } of units.filter(({ session }) => session === undefined)) {

@@ -48,8 +48,8 @@ export class CheckpointSchedule {
   }
 
   /**
-   * Restarts the count after a checkpoint attempt, even a failed one, so that a full disk is not
-   * retried at every event.
+   * Restarts the count of new events after a checkpoint attempt, even a failed one, so that a full
+   * disk is not retried at every event.
    */
   reset(): void {
     const { history, state } = this.#ledger;

@@ -203,7 +203,7 @@ function deadlineGetter(request: PromptRequest): () => Prompt["deadline"] {
   };
 }
 
-/** Wraps a watch's result, to distinguish the end of the step from an answer. */
+/** Wraps the result of a wait for the step's end, to distinguish it from the person's answer. */
 function asStepEnd(over: unknown): { readonly over: unknown } | undefined {
   return over === undefined ? undefined : { over };
 }

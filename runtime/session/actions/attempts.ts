@@ -43,7 +43,7 @@ type RetryState = v.InferOutput<typeof stateShape>;
 type RetriedStep = Extract<Instruction, { readonly kind: "Compute" }>;
 
 interface RetriedCall {
-  /** The journal key of the answer. */
+  /** The journal key of the action's return value. */
   readonly key: string;
   readonly label: string;
   readonly retry: Retry;

@@ -79,7 +79,7 @@ function findStops(unsent: readonly string[], scripts: ScriptsByRole): StopsByRo
       return [role, walk.stops] as const;
     });
     if (missing.size > known) continue;
-    // A stop in the current iteration of a loop comes before any in the next one.
+    // A step that blocks a role in a loop's current iteration comes before any in the next one.
     for (const [role, found] of walks)
       if (found.length > 0 && !stops.has(role)) stops.set(role, found);
     if (foundLoops.size === blockedLoops.size) return stops;

@@ -28,7 +28,7 @@ export interface ValidAnswer {
   readonly answer: unknown;
   /** The form that is journalled: a payload's wire form, or else the answer itself. */
   readonly stored: unknown;
-  /** The value that the role continues with. */
+  /** The value that the role continues with after the person's answer. */
   readonly value: unknown;
 }
 

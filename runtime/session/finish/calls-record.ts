@@ -16,8 +16,8 @@ interface Caller {
 }
 
 /**
- * Writes the record of the role's calls, unless a participant runs a release whose monitor would
- * report it as a fault.
+ * Writes the number of the role's completed calls to the ledger, unless a participant runs a
+ * release whose monitor would report that record as a fault.
  */
 export function recordCalls({ env, writer, callees }: Caller): void {
   const { ledger, session, script, rules } = env;

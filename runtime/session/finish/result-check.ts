@@ -169,7 +169,8 @@ export class ResultCheck {
   }
 
   /**
-   * Returns the steps whose values may differ between devices although the comparison has passed.
+   * Returns the steps whose values may differ between devices although the devices' result hashes
+   * have matched.
    */
   uncompared(): readonly string[] {
     const partlyCompared = [...this.#needsExactHash].flatMap(([label, isComplete]) =>

@@ -19,7 +19,7 @@ import type { Place } from "./place.ts";
 /** The call or stream through which a session was opened. */
 interface Caller {
   readonly scope: HistoryScope;
-  /** The label of the call, or of the stream's loop. */
+  /** The label of the call, or of the unbounded loop, that opened the nested session. */
   readonly label: string;
   readonly iteration: number;
   /**
@@ -90,7 +90,7 @@ export class HistoryScope {
       : undefined;
   }
 
-  /** Judges an event, and notes its place. */
+  /** Checks an event against its author's script, and notes its position in that script. */
   follow(event: SignedEvent): Conformance {
     const conformance = this.monitor.judge(event);
     this.#placer?.judge(event);

@@ -141,7 +141,10 @@ export class EffectTable {
     this.#listeners.push(listener);
   }
 
-  /** Checks that this row is current: neither removed nor replaced by a later attempt's. */
+  /**
+   * Checks that a side effect's row is still in the table: neither removed nor replaced by a later
+   * attempt's.
+   */
   has(effect: Effect): boolean {
     return this.#rows.get(effect.call.key) === effect;
   }

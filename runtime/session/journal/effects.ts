@@ -185,7 +185,10 @@ export class Effects {
     this.#joinable = undefined;
   }
 
-  /** Flushes the host's storage, and clears `hasNewAnswer`. */
+  /**
+   * Flushes the host's storage, so that a crash cannot lose an action's answer, and clears
+   * `hasNewAnswer`.
+   */
   flushStorage(): Promise<void> | undefined {
     this.hasNewAnswer = false;
     return this.hosting.flush?.();

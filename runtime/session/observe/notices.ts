@@ -72,7 +72,10 @@ export type Observer = (notice: Notice) => void;
 
 interface NoticesHooks {
   readonly observe: Observer | undefined;
-  /** The source of blame. `changes` increases whenever the blame may have changed. */
+  /**
+   * Supplies the faults for which the role blames other devices. `changes` increases whenever they
+   * may have changed.
+   */
   readonly collectors: { readonly changes: number; blamed(): readonly Blame[] };
   /** Called whenever the role begins to wait, even without an observer. */
   readonly onWaiting: () => void;

@@ -18,7 +18,10 @@ import { pinnedContributions } from "../role/pin-value.ts";
 import type { CollectorOptions } from "./step-collector.ts";
 import type { Readings } from "../journal/readings.ts";
 
-/** The context that `asPin` needs to validate one step's pins. */
+/**
+ * The context that `asPin` needs to validate one step's pins, the broadcasts that fix which
+ * contributions of a `collect` count.
+ */
 interface Pinning {
   /**
    * Returns the `collect` that the pin refers to. It is a function because the pin may begin a

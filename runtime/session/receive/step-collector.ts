@@ -71,7 +71,7 @@ interface Judged {
 
 /** Two different payloads from one author. */
 interface Equivocation {
-  /** The hashes of the two events. */
+  /** The hashes of the author's two conflicting events. */
   readonly evidence: readonly string[];
   /**
    * True once the causal past of one of the two conflicting events is complete. Until then, this

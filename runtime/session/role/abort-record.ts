@@ -22,7 +22,10 @@ import type { AbortCause } from "../../wait/aborts.ts";
 type ParsedAbort = Omit<AbortCause, "author"> & {
   /** The code of the author's error. */
   readonly code: string;
-  /** True if the record has the tag `[undo]`. */
+  /**
+   * True if the abort record has the tag `[undo]`, which asks every role to record its end because
+   * the author has steps to undo.
+   */
   readonly hasUndo: boolean;
 };
 

@@ -74,7 +74,8 @@ export function requireUnfinished(options: RoleOptions, { isNew }: RoleSecret): 
 }
 
 /**
- * The roles that have a context, each with a function that returns true if that context is paused.
+ * The roles that a `ProtocolContext` has reserved, each with a function that returns true if that
+ * context is paused.
  */
 const claims = new WeakMap<Ledger, Map<string, () => boolean>>();
 

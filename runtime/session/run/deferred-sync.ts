@@ -45,7 +45,7 @@ function* syncAtEachPause<Result>(
       try {
         if (journal.isUnsynced) yield* journal.flush();
       } catch {
-        // A failed sync is tried again, and reported, before the next effect.
+        // A failed journal sync is tried again, and reported, before the next side effect.
       }
       yield next.value;
     }

@@ -81,7 +81,7 @@ export class EventWriter {
     const nonce = ledger.nextNonce(device.id, session.id);
     const epoch = Math.max(time.epoch(), this.#lastEpoch);
     const written = writeEvent({ ledger, past, counted, device, session, epoch, ...content });
-    // An event with a lower nonce was already in the slot.
+    // A lower nonce means that this device had already written the step's event.
     if (written.nonce >= nonce) onWritten();
     return written;
   }

@@ -34,7 +34,7 @@ export function stampOf(secret: string, thread: string, count: number): string {
   return digits + shortHash(secret, thread, digits);
 }
 
-/** Returns the entries of a clock that were stamped with this secret. */
+/** Returns the entries of a vector clock whose stamps were derived from this secret. */
 export function ownPart(secret: string, clock: Clock): Clock {
   const isOwn = ([thread, stamp]: readonly [string, string]): boolean =>
     stamp === stampOf(secret, thread, Number.parseInt(stamp.slice(0, COUNT_DIGITS), 16));
@@ -51,7 +51,7 @@ export function merged(clock: Clock, other: Clock): Clock {
   return later.length === 0 ? clock : { ...clock, ...Object.fromEntries(later) };
 }
 
-/** Reads the clock in a record, without its malformed entries. */
+/** Reads the vector clock of side effects from a ledger record, without its malformed entries. */
 export function clockIn(record: SignedEvent | undefined): Clock {
   const entries = Object.entries(isComputedPayload(record?.payload) ? record.payload.hashes : {});
   const valid = entries.filter((entry) => /^[0-9a-f]{20},[0-9a-f]{32}$/.test(entry.join()));

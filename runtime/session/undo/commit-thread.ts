@@ -65,7 +65,7 @@ export class Thread {
     return child;
   }
 
-  /** Merges in the past of a thread that has ended. */
+  /** Merges in the side-effect clocks of a thread, such as a parallel block's, that has ended. */
   join({ own, heard, told }: ThreadPast): void {
     const { past } = this;
     const more = Object.entries(told).map(
@@ -87,8 +87,8 @@ export class Thread {
   };
 
   /**
-   * Returns a writer that writes the thread's clock just before the message. Call it before the
-   * message's last flush of the journal.
+   * Returns a writer that records this thread's vector clock of side effects just before a message.
+   * Call it before the message's last flush of the journal.
    */
   sending(role: Finishing, label: string, state?: InterpreterState): Outlet["writer"] {
     const commits = "commits" in (nodeOf(state?.frames ?? []) ?? {});

@@ -81,7 +81,10 @@ export class Commits {
   readonly #journal: Journal;
   readonly #config: CommitConfig;
   readonly #onChange: () => void;
-  /** The stamps of this run's unsettled actions, by journal key. */
+  /**
+   * The vector-clock stamps of this run's actions whose side effects are not yet settled, by
+   * journal key.
+   */
   readonly #stamps = new Map<string, Clock>();
   /**
    * The commit points that have been seen, each with its clock, but are not yet known to have taken

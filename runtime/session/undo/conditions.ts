@@ -55,8 +55,8 @@ export class Conditions {
   readonly #undoer: Undoer | undefined;
   readonly #onChange: () => void;
   /**
-   * The conditions that come from the scripts. This map and the next two are keyed by the action's
-   * journal key.
+   * For each side effect, the conditions in the scripts that can require its undo although its role
+   * succeeds. This map and the next two are keyed by the action's journal key.
    */
   readonly #scriptConditions = new Map<string, ScriptConditions>();
   /** The parsed conditions of the steps without an `undo`. */

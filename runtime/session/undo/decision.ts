@@ -19,7 +19,10 @@ export type Decision = "keep" | "undo";
 /** A session's decision, if the records give one yet, with the progress that it follows from. */
 export interface DecisionWithProgress {
   readonly decision: Decision | undefined;
-  /** The progress of the roles whose records decide. */
+  /**
+   * The progress of the roles whose ledger records decide whether the session's side effects are
+   * kept or undone.
+   */
   readonly deciders: readonly RoleProgress[];
 }
 
@@ -126,8 +129,8 @@ function decisionOf(
 ): Decision | undefined {
   if (deciders.some(({ hasFailed }) => hasFailed)) return "undo";
   if (!deciders.every((each) => each.hasNoWorkLeft || each.hasEnded)) return undefined;
-  // A completion counts only if it follows every decider's last message, because an early one says
-  // nothing about later steps.
+  // A role's completion decides the outcome only if it follows every decider's last message,
+  // because an early one says nothing about later steps.
   const isDecisiveCompletion = (completer: RoleProgress, { hash }: SignedEvent): boolean =>
     deciders.every(({ lastMessage, abort, hasNoWorkLeft }) => {
       if (lastMessage !== undefined && !past.isBefore(lastMessage.hash, hash)) return false;

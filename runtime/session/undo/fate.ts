@@ -66,8 +66,8 @@ export interface Records {
   /** True if the host has stopped waiting for missing records. */
   readonly isOverdue: boolean;
   /**
-   * True if the role failed while only the server's record could decide: a client had no
-   * connection, or the server was repeating its `save`.
+   * True if the role failed while only the server's end record could decide the session's outcome:
+   * a client had no connection, or the server was repeating its `save`.
    */
   readonly isLeftToServer: boolean;
   /** Returns true if a commit point has made the effect final. */
@@ -75,8 +75,8 @@ export interface Records {
   /** Returns the devices that may have sent a commit point after the effect, or still may. */
   committers(): readonly string[];
   /**
-   * Returns whether the effect's optional calls and optional message count. It is `undefined` if
-   * there are none, or they have been settled as counted.
+   * Returns whether the other roles continued with the side effect's optional calls and optional
+   * message. It is `undefined` if there are none, or that has already been confirmed.
    */
   count(): DecisionOrMissing | undefined;
   /**
@@ -147,7 +147,10 @@ export function reversalOf({ undo, status }: Pick<EffectState, "undo" | "status"
   return undo === "available" && status !== "threw" ? UNDO : REPORT;
 }
 
-/** Returns the fate of an effect whose role is still running. */
+/**
+ * Decides, for a side effect whose role is still running, whether to keep it, undo it, report it or
+ * wait.
+ */
 function fateWhileRunning(effect: EffectState, records: Records): Fate {
   const { use } = effect;
   const reversal = reversalOf(effect);

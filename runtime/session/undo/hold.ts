@@ -229,8 +229,8 @@ function simulationDeadline({ env }: Finishing): number {
 }
 
 /**
- * Returns the hold of a role with something to undo in an optional call. The wait is bounded, so
- * that the caller can continue without a peer that is gone.
+ * Returns the hold (the wait before completing) of a role with something to undo in an optional
+ * call. The wait is bounded, so that the caller can continue without a peer that is gone.
  * @param scope the call, if it has a step with an `undo`. With `each`, the collector's own deadline bounds the wait
  */
 export function callHold(role: Finishing, scope: Scope | undefined): Hold | undefined {
@@ -267,7 +267,7 @@ function* awaitCallee(role: Finishing, label: string): Task<ProtocolError | unde
 }
 
 /**
- * Waits until the deciding roles have no steps left.
+ * Waits until the roles that decide the session's outcome have no steps left.
  * @param areStepsEnough if false, also waits for them to complete. A role that is not a decider
  * needs that, because its own completion would not keep the session
  */

@@ -59,7 +59,8 @@ export function laterStepsOf(role: Role): LaterSteps | undefined {
       required.includes(name)
         ? !remainingAfter(script, [label], view.over).mayAct
         : !remainingAfter(script, [label], unneeded).maySend;
-    // A step with `toEach` has one event for each receiver, so its label alone shows nothing.
+    // A step with `toEach` has one event for each receiver, so its label alone does not show that
+    // the step is finished.
     const addressed = new Set(
       scriptFacts(script).nodes.flatMap((node) => ("toEach" in node ? node.label : [])),
     );

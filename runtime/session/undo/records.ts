@@ -145,8 +145,8 @@ export class EffectRecords {
   }
 
   /**
-   * True if the role failed while only the server's record could decide: a client had no
-   * connection, or the server was repeating its `save`.
+   * True if the role failed while only the server's end record could decide the session's outcome:
+   * a client had no connection, or the server was repeating its `save`.
    */
   get isLeftToServer(): boolean {
     return (

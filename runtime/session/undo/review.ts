@@ -34,7 +34,10 @@ export class EffectReview {
    * `waiting`, they have a time limit or are reported to the application.
    */
   readonly doubts = new Map<Effect, FateOf<"doubt">>();
-  /** The effects that wait for records or for another action. */
+  /**
+   * The side effects whose keeping or undoing waits for peers' ledger records or for another
+   * action.
+   */
   readonly waiting = new Set<Effect>();
   /**
    * Calls the role's `undo` functions. Absent if the role has none, or its host cannot call them
@@ -95,7 +98,10 @@ export class EffectReview {
     if (hasChanged) this.changes.notify();
   }
 
-  /** Stops waiting for the records that these effects lack. */
+  /**
+   * Stops waiting for the peers' ledger records that would decide whether these side effects are
+   * kept.
+   */
   endDoubts(effects: Iterable<Effect>): void {
     for (const effect of effects) this.#overdue.add(effect);
     this.run();

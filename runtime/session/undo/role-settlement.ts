@@ -28,7 +28,10 @@ export class RoleSettlement implements TrackedRole {
   readonly compensation: Compensation | undefined;
   readonly #table: EffectTable;
   readonly #review: EffectReview;
-  /** Waits for the peers' records that decide on effects without an `undo`. */
+  /**
+   * Waits for the peers' ledger records that decide whether side effects without an `undo` are kept
+   * or reported.
+   */
   readonly #doubts: Doubts;
   /** Set while the wait of `#doubts` runs in the background. */
   #doubting: Promise<void> | undefined;

@@ -97,8 +97,8 @@ export class Hold {
   }
 
   /**
-   * Counts an expiring deadline, or ends the hold. The scheduler runs this before the epoch's
-   * deadlines, so the expiring waits are still visible.
+   * Counts an expiring deadline towards the fault's duration, or ends the fault. The scheduler runs
+   * this before the epoch's deadlines, so the expiring waits are still visible.
    */
   #check(): void {
     const world = this.#world;

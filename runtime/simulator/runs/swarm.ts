@@ -142,8 +142,8 @@ function aimedFaults(
 ): readonly DeviceFault[] {
   if (notAimed.has(kind)) return [];
   const chance = new Chance(seed, "swarm", "aimed", kind);
-  // A fault held past a deadline nearly always changes the run, so draw fewer. Delays are the
-  // mildest kind.
+  // A fault that lasts past a deadline nearly always changes the run, so generate fewer of them.
+  // Delays are the mildest kind.
   if (!chance.happens(kind === "delay" ? 0.85 : share * share)) return [];
   return Array.from({ length: chance.between(1, kind === "delay" ? 3 : 2) }, () => {
     const most = kind === "delay" ? devices.length : kind === "partition" ? devices.length - 1 : 1;

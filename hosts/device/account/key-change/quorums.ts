@@ -73,7 +73,10 @@ export function answersTo(
  */
 type Duty = "deals" | "votes" | "receives";
 
-/** A requirement that `count` of the `devices` perform a duty. */
+/**
+ * A requirement that `count` of the `devices` perform a duty in a key change: dealing, voting or
+ * receiving a share.
+ */
 export interface Quorum {
   readonly duty: Duty;
   readonly devices: readonly string[];

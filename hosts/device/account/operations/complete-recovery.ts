@@ -179,7 +179,8 @@ export class RecoveryCompletion {
     const votesBeforeRecovery = votes.filter(
       (vote) => vote.height < recovery.constitution.height && vote.to <= sessionEpoch,
     );
-    // The target is one above the highest value that was reached by votes from before the recovery.
+    // Raise `sessionEpoch` to one above the highest value that was reached by votes from before the
+    // recovery.
     const to = Math.max(0, ...votesBeforeRecovery.map((vote) => vote.to)) + 1;
     if (sessionEpoch >= to) return [];
     const waitingFor = idsOf(constitution.voters).filter(

@@ -235,8 +235,8 @@ function writeSkip(author: Author, kind: SkipKind, next?: Constitution): void {
   skipNotes.write(author, {
     kind,
     count: Math.min(skipsIn(ledger, kind, device.id).count + 1, MAX_SKIPS),
-    // If every voter may have forgotten earlier skips, this one could just repeat a floor. The
-    // account's age, which only grows, is then added to the floors too.
+    // If every voter may have forgotten earlier skips, this skip could repeat values already
+    // issued. So also skip by the account's age, which only grows.
     age: forgetful.length === voterIds(author).length ? accountAge(author) : 0,
     constitution: next?.hash ?? "",
   });

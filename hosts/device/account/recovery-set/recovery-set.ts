@@ -279,8 +279,8 @@ export class RecoverySet {
   }
 
   /**
-   * Writes this member's copies of the records. With nothing to copy, it writes an empty note,
-   * which acknowledges the current constitution.
+   * Writes this member's copies of the records that a recovery needs. With nothing to copy, it
+   * writes an empty note, which acknowledges the current constitution.
    */
   #copy(): void {
     const constitution = this.#context.ledger.state.constitution.hash;

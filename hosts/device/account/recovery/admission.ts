@@ -20,7 +20,10 @@ const MARK = "sponsor-admission";
 export class SponsorAdmission {
   readonly #context: KeyContext;
   #isInProgress = false;
-  /** False once the marker is known to be absent, which saves reading the storage on every pass. */
+  /**
+   * False once the stored marker of an unfinished admission is known to be absent, which saves
+   * reading the storage on every pass.
+   */
   #mayHaveMark = true;
 
   constructor(context: KeyContext) {
@@ -45,8 +48,8 @@ export class SponsorAdmission {
   }
 
   /**
-   * Returns the work for a marker that is left over: to roll the admission back if no open or
-   * committed session follows from it, and otherwise to erase the marker.
+   * Returns the work left by an interrupted admission of a recovery's new device: to roll it back
+   * if no open or committed session follows from it, and otherwise to erase its stored marker.
    */
   async #due(): Promise<readonly DueWork[]> {
     const { device, ledger, recoveries, time, onRoster } = this.#context;
@@ -66,8 +69,8 @@ export class SponsorAdmission {
         );
       const before =
         constitution.hash === toHex(mark) && !hasSession ? changedBack(roster) : undefined;
-      // After a rollback, keep the marker. The next run erases it, once the rolled-back roster is
-      // stored.
+      // After a rollback, keep the admission's marker. The next run erases it, once the rolled-back
+      // roster is stored.
       if (before === undefined) await device.erasable.erase(MARK);
       else onRoster?.(before);
     };

@@ -21,7 +21,10 @@ export interface AuthorsOptions {
    * start.
    */
   readonly position: LogPosition | undefined;
-  /** Returns true if no device will ever post this removed device's fence in this log. */
+  /**
+   * Returns true if no device will ever post this removed device's fence, the marker after which
+   * its messages in this document log are invalid.
+   */
   readonly lacksFence?: (id: string) => boolean;
   /**
    * Returns true if the relay may have lost its database before this removed device's fence was

@@ -187,7 +187,10 @@ export class PartHistory {
     this.#changesAtRequest = this.#changeCount;
   }
 
-  /** Holds a snapshot, whose heads this history knows, until `dueSnapshot` returns it. */
+  /**
+   * Holds a snapshot of the document, whose heads this history knows, until `dueSnapshot` returns
+   * it.
+   */
   offer(snapshot: Part): void {
     this.#offeredSnapshot = snapshot;
   }
@@ -283,8 +286,8 @@ export class PartHistory {
   }
 
   /**
-   * Marks the waiting parts as posted, but only those whose base the relay has too, since it may
-   * have lost that base.
+   * Marks the waiting chunks of changes as posted, but only if the relay also has the changes that
+   * they build on, since it may have lost those.
    */
   #confirmWaiting(): void {
     for (;;) {

@@ -73,7 +73,7 @@ export class DocumentLog {
   bytes: number;
   /** The number of pieces read that do not belong to this device's current upload. */
   foreignPieces = 0;
-  /** The epoch in which the last piece of another author was read. */
+  /** The epoch in which this device last read a piece of another device's upload. */
   lastForeignAt: number = -Infinity;
   /** The ids of new documents that some device has announced it will post. */
   readonly announced: Set<string> = new Set();

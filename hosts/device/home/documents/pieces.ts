@@ -39,7 +39,7 @@ export interface Piece {
   /** A random id that all pieces of one batch share. */
   readonly upload: string;
   readonly index: number;
-  /** The number of pieces in the batch. */
+  /** The number of pieces into which the uploaded batch of changes was cut. */
   readonly count: number;
   /** The length before compression. `data` is compressed if it is shorter than this. */
   readonly length: number;

@@ -449,8 +449,8 @@ export class Uploader {
   }
 
   /**
-   * Posts the parts in batches. Returns true only if all were read back and the connection was not
-   * interrupted meanwhile.
+   * Posts document changes to the relay's log in batches. Returns true only if all were read back
+   * and the connection was not interrupted meanwhile.
    */
   async #postAll(log: DocumentLog, all: readonly DocumentPart[]): Promise<boolean> {
     const { interruptions } = log;

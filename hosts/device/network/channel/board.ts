@@ -58,7 +58,10 @@ export class Board {
    * account's first channel key, and carried along as `boardKey` after a rotation.
    */
   readonly #key: Uint8Array;
-  /** The relay channel of the board itself, whose key never changes. */
+  /**
+   * The relay channel of the board (the log of key-rotation announcements) itself. Its key never
+   * changes.
+   */
   readonly relayChannel: RelayChannel;
   readonly #log: RelayLog;
   readonly #lastNotice: BoardOptions["lastNotice"];
@@ -286,7 +289,8 @@ export class Board {
   }
 
   /**
-   * Returns true if this device has the current channel key, and the board does not announce it.
+   * Returns true if this device has the current channel key, and the relay's log of key rotations
+   * does not announce it.
    */
   lacksNotice(kept: ChannelSecret): boolean {
     const { former } = this.#reader.ledger.state.constitution;

@@ -75,8 +75,9 @@ export class Moves {
       moves.some(
         ({ kind, serial, to }) => kind === wanted && serial === last.serial && to === last.to,
       );
-    // A device normally follows a departure. If this relay has the arrival too, the old and new
-    // URLs lead to the same relay. Then only a device at a URL that was moved away from switches.
+    // A device normally follows an announced move away from this relay. If this relay has the
+    // arrival announcement too, the old and new URLs lead to the same relay. Then only a device at
+    // a URL that was moved away from switches.
     const applies = !has("arrival") || moves.some(({ from }) => from === hashUrl(url));
     return has("departure") && applies ? last.to : undefined;
   }

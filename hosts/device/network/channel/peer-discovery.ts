@@ -32,7 +32,7 @@ export interface PeerDiscoveryOptions {
   readonly onConnect?: () => void;
 }
 
-/** The length of a greeting round, in epochs. */
+/** The length of a round of peer discovery's greetings (presence messages), in epochs. */
 const ROUND_EPOCHS = 5;
 /**
  * A peer that stays silent for this many rounds is dropped. Counting rounds instead of time ignores
@@ -179,8 +179,8 @@ export class PeerDiscovery {
   };
 
   /**
-   * Greets all peers and requires each to be heard again, since greetings and notices may have been
-   * lost in both directions.
+   * Greets all peers and requires each to be heard again, since greetings and the relay's
+   * disconnection notices may have been lost in both directions.
    */
   #recheckPeers(): void {
     for (const peer of this.#peers.values()) {

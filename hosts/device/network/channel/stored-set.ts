@@ -23,7 +23,7 @@ import type { RelayChannel } from "./relay-channel.ts";
 export interface SetPosition {
   readonly channel: string;
   readonly cursor: string;
-  /** Abbreviated hashes of the events up to the cursor. */
+  /** Abbreviated hashes of the events that the relay's log holds up to the cursor. */
   readonly held: readonly string[];
 }
 
@@ -150,7 +150,7 @@ export class StoredSet {
     this.#wake(1);
   }
 
-  /** Posts all events that the log lacks, without delay. */
+  /** Posts all of the set's events that the relay's log lacks, without delay. */
   flush(): void {
     if (!this.#mayPost()) return;
     this.#post(this.#missing(this.#contents.events()));
