@@ -32,7 +32,7 @@ export class Recorder implements Onlooker {
    * AUTHOR" for the latest send, and "SESSION STEP AUTHOR ITERATION".
    */
   readonly #sendMoments = new Map<string, number>();
-  /** The number of iterations of each step that each lane has received. */
+  /** The number of iterations of each step that each lane (one device in one role) has received. */
   readonly #receiveCounts = new Map<string, number>();
 
   constructor(cast: Cast) {

@@ -115,7 +115,7 @@ export function unexportedInstance(option: Term, site: Site): Frame | undefined 
  * @throws ProtocolError `NotProjectable` if expanding it would require running user code
  */
 export function expand(outermostCall: Frame, naming: InstanceNaming, site: Site): Expansion {
-  // A fragment may return an instance of another.
+  // Loop, because a fragment may return a call of another fragment.
   for (let frame: Frame | undefined = outermostCall; frame !== undefined;) {
     const result = resultOf(frame.fragment);
     requireValidArguments(frame, outermostCall, new Evaluator(site.graph));

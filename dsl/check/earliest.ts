@@ -39,7 +39,7 @@ function timesAfterStep(step: GlobalStep<unknown>, times: Times): Times | undefi
       return mapTimes(times, (role, at) => (asleep.includes(role) ? at + span : at));
     }
     case "rec":
-      // Further iterations only add time.
+      // Walk the loop's body once, since further iterations only add time.
       return earliestEnds(step.steps, times);
     case "again":
     case "abort":

@@ -76,8 +76,8 @@ export class Lags {
   }
 
   /**
-   * Returns the lags after one member of `family` has timed out after `span` epochs, while the
-   * other members did not wait.
+   * Returns how far the roles can lag behind each other after one member of `family` has timed out
+   * after `span` epochs, while the other members did not wait.
    */
   timeOutAtOne(family: string, span: number): Lags {
     return this.#map((a, b, lag) => (a === family && b === family ? lag + span : lag));

@@ -38,7 +38,10 @@ interface WalkContext {
   readonly roles: readonly string[];
   /** Maps each role of this choreography to the role that plays it in the outermost one. */
   readonly players: Readonly<Record<string, string>>;
-  /** The lags at the `again` steps of each enclosing loop, by the loop's label. */
+  /**
+   * How far the roles can lag behind each other at the `again` steps of each enclosing loop, by the
+   * loop's label.
+   */
   readonly agains: Map<string, Lags>;
   /** The callee's name. Absent for the outermost choreography. */
   readonly name?: string;

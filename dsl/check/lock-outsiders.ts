@@ -128,8 +128,8 @@ class OutsiderWalk<Code> {
   }
 
   /**
-   * Returns the outsiders after an `acquire`, which adds the roles that take no part in it, or a
-   * `release`, which removes those of its lock.
+   * Returns the outsiders, the roles that do not know that a lock is held, after a step. An
+   * `acquire` adds the roles that take no part in it, and a `release` removes those of its lock.
    */
   #afterLockStep(step: Acquire<Code> | Release<Code>, before: Outsiders): Outsiders {
     const players = Object.values(step.roles);

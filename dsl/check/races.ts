@@ -113,7 +113,7 @@ export function checkRaces<Code>(global: GlobalType<Code>): readonly Problem<Cod
     ...unstoppableSteps(race),
     ...readOutside(race, steps),
   ]);
-  // A step in nested races is reported once.
+  // Report a step only once, even if it is in nested races.
   return [
     ...new Map(problems.map((problem) => [problem.at, problem])).values(),
     ...misplacedInterrupts(steps),
@@ -171,7 +171,7 @@ function unusableInterrupts<Code>(race: Race<Code>): readonly Problem<Code>[] {
     });
 }
 
-/** Reports each last step of a block in which the arbiter takes no part. */
+/** Reports each step that ends a race's block without the race's arbiter taking part in it. */
 function unseenEndings<Code>(race: Race<Code>): readonly Problem<Code>[] {
   const { first: role, blocks } = race;
   return blocks.flatMap(({ label, steps }) =>

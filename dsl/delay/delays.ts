@@ -121,8 +121,8 @@ interface Frame<Code> {
    */
   readonly interruptible?: Time<Code>;
   /**
-   * Collects the delays. It is `undefined` in walks that only measure, such as the search for a
-   * loop's bound.
+   * Collects the extra time that each step's receivers must wait. It is `undefined` in walks that
+   * only measure, such as the search for a loop's bound.
    */
   readonly found: Map<string, StepDelay<Code>> | undefined;
   /** Collects the lag at each message, whenever `found` is set too. */

@@ -109,8 +109,8 @@ export class Drift<Leaf> {
       if (!roles.includes(a)) return roles.includes(b) ? span.minus(length) : span;
       const later = span.plus(length);
       if (!roles.includes(b)) return later;
-      // Both sleep, so a fixed length leaves their distance unchanged. With dates, `minus` cancels
-      // a date that both wait for.
+      // Both roles sleep, so a fixed length leaves the drift between them unchanged. With dates,
+      // `minus` cancels a date that both wait for.
       return later.dates.length === 0 ? span : later.minus(length);
     });
   }

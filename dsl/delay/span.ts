@@ -61,7 +61,7 @@ export interface DateMark {
   readonly earlier?: string;
 }
 
-/** A part of a span that ends the given time after `date`. */
+/** A part of a symbolic duration (`Span`) that ends the given time after `date`. */
 type AfterDate<Leaf> = readonly [date: DateMark, span: Span<Leaf>];
 
 /** The most sums that a span keeps. Any more are replaced by a single sum that bounds them all. */
@@ -77,7 +77,7 @@ export class Span<Leaf> {
    * one bounds.
    */
   readonly #sums: readonly Sum<Leaf>[];
-  /** The parts that are relative to a date, with one entry per date. */
+  /** The parts of this duration that are relative to a date, with one entry per date. */
   readonly #dates: readonly AfterDate<Leaf>[];
 
   private constructor(sums: readonly Sum<Leaf>[], dates: readonly AfterDate<Leaf>[] = []) {

@@ -44,7 +44,7 @@ export type Delay<Leaf> =
   | { readonly sum: readonly Delay<Leaf>[] }
   | { readonly product: readonly Delay<Leaf>[] }
   | { readonly max: readonly Delay<Leaf>[] }
-  /** The amount's largest value in the first `turns` iterations. */
+  /** The largest value of an amount, such as a timeout, in a loop's first `turns` iterations. */
   | { readonly largest: Leaf; readonly turns: Delay<Leaf> }
   | DateDelay<Leaf>;
 

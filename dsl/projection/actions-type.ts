@@ -295,7 +295,8 @@ interface Contract<G> {
   /** The standard fields of every action's context, such as `params` and `device`. */
   readonly own: At<Of<G, "head">, "own">;
   /**
-   * The facts at the end of the main chain (under `""`) and of each branch, block and loop body.
+   * The values that each role knows at the end of the main chain (under `""`) and of each branch,
+   * block and loop body.
    */
   readonly parts: Known<"", Of<G, "facts">> &
     ("~facts" extends keyof Of<G, "declared"> ? At<Of<G, "declared">, "~facts"> : unknown);

@@ -209,7 +209,7 @@ export type ProjectedNode<Code> =
       readonly from: string;
       readonly event: Code;
       readonly pins?: string;
-      /** The earlier step was a collect: the value is the contributions so far. */
+      /** Set if the step `of` is a collect. The check's value is then the contributions so far. */
       readonly collected?: true;
     }
   | ProjectedSelect<Code>

@@ -274,7 +274,7 @@ export interface PartEnded extends LabelsByVerb<
 
 /** Any state: the remainder of a session type. @tier internal */
 export interface SessionRest extends LabelsByVerb<string, Form> {
-  /** The state after this step. */
+  /** The remainder of the session type after this step. */
   readonly next: SessionRest;
   /** The role that must take the step, or `string` if the session type leaves it open. */
   readonly by: string;

@@ -113,7 +113,7 @@ export class Notifications {
     this.#changes.notify();
   }
 
-  /** Sends the last notices, and closes the pool. */
+  /** Sends the remaining notices of this process's writes, and closes the connection pool. */
   async close(): Promise<void> {
     this.#isClosed = true;
     this.#poller?.close();

@@ -70,8 +70,8 @@ export function replicaIdentityPart({ name }: Table): StorePart {
 }
 
 /**
- * Returns the parts for a table's primary key and indexes. An index that exists with the wrong
- * definition is dropped and created again.
+ * Returns the schema objects for a table's primary key and indexes. An index that exists with the
+ * wrong definition is dropped and created again.
  */
 export function indexParts({ name, key, indexes = [] }: Table): StorePart[] {
   const exists = (shape: string): string =>

@@ -215,8 +215,8 @@ export class SqliteFile {
           throw unusable(this.#owner, this.#path, noSpaceToGrow(this.#owner));
         return work();
       });
-      // Checkpoint often enough that the reserve can cover a checkpoint if another program fills
-      // the disk.
+      // Checkpoint often enough that the reserved disk space can cover a checkpoint if another
+      // program fills the disk.
       this.#uncheckpointedBytes += bytes;
       if (this.#uncheckpointedBytes > RESERVE_FILE_BYTES / 2) this.#checkpoint("PASSIVE");
       return result;
@@ -387,8 +387,8 @@ export class SqliteFile {
     const owner = this.#owner;
     const opened = this.#sqlite.isOpen() ? this.#logFiles : undefined;
     if (identityOf(path) !== this.#identity) {
-      // Keep the log after this checkpoint, because a move to another disk makes a copy that the
-      // checkpoint does not reach.
+      // Keep the write-ahead log after this checkpoint, because a move to another disk makes a copy
+      // that the checkpoint does not reach.
       if (opened !== undefined && !isLogTakenOver(path, opened)) this.#checkpoint("FULL");
       throw unusable(owner, path, fileReplaced(owner));
     }

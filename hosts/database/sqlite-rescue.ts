@@ -96,7 +96,7 @@ export function closeWithoutCheckpoint(sqlite: SqliteConnection, path: string): 
   try {
     last.batch([["exec", "PRAGMA schema_version"]]);
   } catch {
-    // The read can fail on a stale index, but by then it has taken the lock that is needed.
+    // The read can fail on a stale -shm file, but by then it has taken the lock that is needed.
   }
   sqlite.close();
   last.close();

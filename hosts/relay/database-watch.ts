@@ -159,8 +159,8 @@ export class DatabaseWatch {
   }
 
   async #reapply(before: Snapshot, restored: Snapshot): Promise<void> {
-    // Store the id, since a copy from version 0.2 derives its id from the default token, which may
-    // change next.
+    // Store the database's id, since a backup from version 0.2 derives its id from the default
+    // token, which may change next.
     if (!this.#database.isShared && before.id !== undefined)
       await initSetting(this.#database, "id", before.id);
     if (before.defaultToken !== undefined && before.defaultToken !== restored.defaultToken)

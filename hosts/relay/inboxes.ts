@@ -35,7 +35,7 @@ export class Inboxes {
    * check sees the previous append.
    */
   readonly #appending = new Map<string, Promise<Outcome>>();
-  /** The time at which each guest's last message was answered. */
+  /** The time at which the last message of each guest (a client without a token) was answered. */
   readonly #answeredAt = new WeakMap<Connection, number>();
 
   constructor(context: RelayContext & { readonly logs: Logs }) {

@@ -54,7 +54,7 @@ export class Logs {
     this.#context = context;
   }
 
-  /** True if the last commit failed, and is recent or is being retried. */
+  /** True if the last commit of appended messages failed, and is recent or is being retried. */
   get isFailing(): boolean {
     return this.#context.time.epoch() < this.#failedAt + FAILING_SECONDS || this.#isRetrying;
   }
@@ -127,8 +127,8 @@ export class Logs {
     this.#failedAt = results === undefined ? time.epoch() : -Infinity;
     for (const [at, { message, resolve }] of group.entries())
       resolve(this.#finishAppend(message, results?.[at]));
-    // After a failure, fail the whole queue. Otherwise each waiting group would take a full
-    // deadline to fail.
+    // After a failed commit, fail all queued appends. Otherwise each waiting group would take a
+    // full deadline to fail.
     if (results === undefined)
       for (const { message, resolve } of this.#queue.splice(0))
         resolve(this.#finishAppend(message, undefined));

@@ -14,7 +14,7 @@ import { isEventChange } from "../../runtime/ledger/sync/document.ts";
 
 import { batches } from "../../runtime/ledger/sync/batches.ts";
 
-/** The most CBOR items in a valid message. */
+/** The most CBOR items in a valid automerge-repo message. */
 const MAX_ITEMS = 64;
 /**
  * The size of the pieces of a large sync message. At 128 kbit/s, a piece arrives well within the

@@ -19,9 +19,9 @@ import { integer, list, oneOf, record, text } from "../../runtime/schema.ts";
 export type SkipKind = "counters" | "locks";
 
 /**
- * The number of values or tokens that one skip passes over. For counters it covers several of the
- * largest ranges. For locks it is small enough that voters of version 0.2 still vote for the next
- * token.
+ * The number of counter values or lock tokens that are skipped when votes may have been forgotten,
+ * so that none is issued twice. For counters it covers several of the largest ranges. For locks it
+ * is small enough that voters of version 0.2 still vote for the next token.
  */
 export const SKIP_SIZE: Readonly<Record<SkipKind, number>> = {
   counters: 10_000_000,

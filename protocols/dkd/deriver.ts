@@ -212,8 +212,8 @@ function isSameRequest(one: DkdRequest, other: DkdRequest | undefined): boolean 
 }
 
 /**
- * Ignores the `ProtocolError` of a joined session, so that this device falls back to opening its
- * own.
+ * Ignores the `ProtocolError` of a joined key derivation, so that this device falls back to opening
+ * its own session.
  */
 function ignoreProtocolError(error: unknown): undefined {
   if (!(error instanceof ProtocolError)) throw error;

@@ -17,11 +17,17 @@ export interface LockParams {
   readonly lease: number;
   /** The number of votes needed to grant the lock. */
   readonly quorum: number;
-  /** The maximum number of requests before the requester aborts. */
+  /** The maximum number of requests for the lock before the requester aborts. */
   readonly tries: number;
-  /** A majority of the voters decides instead of the account's quorum. Set `quorum` to that majority. */
+  /**
+   * A majority of the voters grants the lock instead of the account's quorum. Set `quorum` to that
+   * majority.
+   */
   readonly majority?: boolean | undefined;
-  /** The holder expects no rival, so the voters answer its first try at once. Devices of version 0.2 refuse this. */
+  /**
+   * The requester expects no rival for the lock, so the voters answer its first try at once.
+   * Devices of version 0.2 refuse this.
+   */
   readonly uncontended?: boolean | undefined;
 }
 

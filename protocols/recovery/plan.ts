@@ -13,7 +13,9 @@ import type { RecoveryParams } from "./context.ts";
 /** @tier advanced */
 export interface RecoveryPlan {
   readonly ledger: Ledger;
-  /** The guardians' package of the key. */
+  /**
+   * The public package (holders and commitments) of the guardians' shares of the key to recover.
+   */
   readonly shared: PublicPackage;
   /**
    * The new devices' voting keys, by device id. The devices must already be members without a vote.

@@ -8,7 +8,10 @@ import type { Statement } from "./statement.ts";
 
 /** The decrypted parameters of a sealed session. */
 export interface UnsealedStatement extends Omit<Statement, "account"> {
-  /** 32 random bytes, from which the masks are derived. */
+  /**
+   * 32 random bytes that derive the masks which hide the signature and its shares from ledger
+   * readers.
+   */
   readonly mask: Uint8Array;
 }
 

@@ -13,7 +13,10 @@ interface Reservation {
   readonly session: string;
   readonly first: number;
   readonly size: number;
-  /** The epoch from which the values may no longer be used. Absent if they do not expire. */
+  /**
+   * The epoch from which the reserved counter values may no longer be used. Absent if they do not
+   * expire.
+   */
   readonly expires?: number;
   /** Hex hash of the ballot that granted the values. */
   readonly event: string;

@@ -65,7 +65,7 @@ export class LockBook {
     return this.#steps.state.token + 1;
   }
 
-  /** The number of grants and releases in the fold. */
+  /** The number of grants and releases from which the lock's state is computed. */
   get size(): number {
     return this.#steps.size;
   }

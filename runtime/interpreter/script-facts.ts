@@ -11,7 +11,10 @@ import type {
 } from "../../dsl/projection/script.ts";
 import { getOrMake } from "../get-or-make.ts";
 
-/** Each list is in the script's order, includes nested nodes, and excludes those of called scripts. */
+/**
+ * A script's nodes, listed by kind. Each list is in the script's order, includes nested nodes, and
+ * excludes those of called scripts.
+ */
 export interface ScriptFacts {
   readonly nodes: ScriptBody;
   readonly writes: readonly EventWrite[];

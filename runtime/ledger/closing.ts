@@ -106,7 +106,10 @@ export class Closing {
     return leaves !== undefined && !leaves.has(leafOf(event));
   }
 
-  /** Returns the leaves of a session whose events were dropped. */
+  /**
+   * Returns the leaves (each event's hash and its predecessor's) of a session whose events were
+   * dropped.
+   */
   compactedLeaves(session: string): ClosedSession | undefined {
     return closedSession(session, this.#compacted.get(session));
   }

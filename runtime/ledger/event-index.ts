@@ -183,7 +183,10 @@ export class EventIndex {
     return this.#late.has(hash) ? undefined : this.find(hash);
   }
 
-  /** Like {@link get}, but also finds events that their session's snapshot does not cover. */
+  /**
+   * Like {@link get}, but also finds late events: those whose session a snapshot has closed without
+   * them.
+   */
   find(hash: string): SignedEvent | undefined {
     return this.#inMemory.get(hash)?.event ?? this.history.archive.event(hash);
   }
@@ -531,7 +534,10 @@ export class EventIndex {
     return this.history.isPermanent(event) || this.#chains.counts(member, event.hash);
   }
 
-  /** Looks up an event's `previous` hash, in the event itself or in its leaf. */
+  /**
+   * Looks up an event's `previous` hash, in the event itself or in the leaf (pair of hashes) that
+   * remains of a deleted event.
+   */
   readonly #predecessorOf: PredecessorLookup = (hash, author) => {
     const event = this.find(hash) ?? this.#pending.get(hash)?.event;
     if (event === undefined)

@@ -20,7 +20,7 @@ import type { EventBody, SignedEvent } from "../event/envelope.ts";
 export interface Predicate {
   /** Path of the step. */
   readonly step?: string;
-  /** The loop iteration. */
+  /** Matches only the events of this loop iteration. */
   readonly iteration?: number;
   /** The event's declared name, or a list of alternatives. An empty list matches nothing. */
   readonly type?: string | readonly string[];

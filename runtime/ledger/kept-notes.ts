@@ -42,7 +42,7 @@ export interface KeptNote<Payload> {
   readonly note: Note<Payload>;
   /** Whether the original note is admitted on this ledger, and not only a copy. */
   readonly isAdmitted: boolean;
-  /** Ids of the members and removed devices that keep a copy. */
+  /** Ids of the members and removed devices that keep a copy of the note. */
   readonly keepers: readonly string[];
 }
 

@@ -79,7 +79,7 @@ export const lossSignatures = noteType("losses", "LossSigned", signatureSchema);
  * ids.
  */
 export interface Loss {
-  /** Hash of the report event. */
+  /** Hash of the event that reported the device as lost. */
   readonly report: string;
   /** The epoch of the report. */
   readonly reportedAt: number;
@@ -88,7 +88,7 @@ export interface Loss {
   readonly witness: string;
   /** Whether the reporter has cancelled the report. */
   readonly isWithdrawn: boolean;
-  /** Whether the witness has cancelled the report. */
+  /** Whether the witness, the survivor that must confirm the loss, has cancelled the report. */
   readonly isRefused: boolean;
   /**
    * The next constitution, without the lost device, as signed by the witness: the survivor that did

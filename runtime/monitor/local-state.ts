@@ -45,8 +45,8 @@ interface SequentialState {
    */
   readonly cameAt?: number;
   /**
-   * The first instruction that a relaxed search skipped, although the role could not have passed
-   * it.
+   * The first instruction that a relaxed search of the peer's possible states skipped, although its
+   * role could not have passed it.
    */
   readonly passed?: SkippedInstruction;
 }

@@ -131,8 +131,8 @@ export class SessionMonitor {
   }
 
   /**
-   * Checks whether the author was allowed to write this event. Returns `waiting` while part of its
-   * causal past is missing.
+   * Checks whether the author's script allowed it to write this event. Returns `waiting` while part
+   * of its causal past is missing.
    */
   judge(event: SignedEvent): Conformance {
     const toJudge = [event];

@@ -89,7 +89,7 @@ export function seenWorldOf({ session, seen, author, types, get }: AuthorContext
       const uncounted = quorum.authors.length - countPossibleWriters(wait.wanted);
       return waitStatus(quorum, { counted: 0, uncounted, absent: 0 }) === "open" ? "late" : "short";
     },
-    // An arbiter that has forked may have recorded any block as the winner.
+    // An arbiter that has forked its event chain may have recorded any block as the race's winner.
     winners: ({ node, wanted }) =>
       writerEntries(wanted).flatMap(({ point, forked }) =>
         forked

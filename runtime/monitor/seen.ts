@@ -89,8 +89,8 @@ function mergeEntries(a: AuthorEntry, b: AuthorEntry): AuthorEntry {
 }
 
 /**
- * Returns the later of two positions, or `"apart"` if neither follows the other, which shows a
- * fork.
+ * Returns the later of two positions in an author's chain of events, or `"apart"` if neither
+ * follows the other, which shows a fork.
  */
 function later(
   a: ChainPosition | undefined,

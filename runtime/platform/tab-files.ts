@@ -142,7 +142,7 @@ class TabFiles implements Files {
   }
 
   syncFolder(): void {
-    // Nothing to do, as for `sync`.
+    // Nothing to do: `afterWriting` holds back outgoing messages until changes are durable.
   }
 
   rename(from: string, to: string): void {

@@ -121,9 +121,7 @@ function candidatesIn(root: unknown, result: unknown, reads: FieldReads | undefi
 
 /** Experiments on a schema's input, and reverts each change that affects the output. */
 class Experiments {
-  /**
-   * The path of the first field for which the experiments could not tell whether it is stripped.
-   */
+  /** The path of the first input field for which it is unclear whether the schema strips it. */
   undecided: Path | undefined;
   readonly #schema: PayloadSchema<unknown>;
   readonly #input: unknown;

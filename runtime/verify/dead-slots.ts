@@ -33,7 +33,7 @@ export class DeadSlots {
   #exploredMoves = 0;
 
   /**
-   * Starts with empty caches.
+   * Starts with empty caches of the slots (event names) that each device can still test.
    * @param isKept returns true for a slot that a checked property reads
    */
   constructor(automaton: Automaton, names: readonly string[], isKept: (slot: string) => boolean) {
@@ -43,7 +43,10 @@ export class DeadSlots {
     this.#testable = names.map(() => new Map<number, Slots>());
   }
 
-  /** Returns the global state without its dead slots. */
+  /**
+   * Returns the global state without its dead slots: the written events that no device can still
+   * test.
+   */
   removeFrom(world: GlobalState): GlobalState {
     const live = world.reduce((slots, id, player) => slots | this.#testableFrom(player, id, 0), 0n);
     return world.map((id) => this.#without(id, ~live));

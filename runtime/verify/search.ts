@@ -26,7 +26,9 @@ export interface Reductions {
   readonly order?: boolean;
   /** Symmetry reduction: the members of a family are interchangeable. */
   readonly symmetry?: boolean;
-  /** Dead-data reduction: slots that no device can still test are removed. */
+  /**
+   * Dead-data reduction: written events that no device can still test are removed from the state.
+   */
   readonly dead?: boolean;
 }
 

@@ -35,7 +35,10 @@ export interface Entry extends ModelEvent {
   readonly clock: Clock;
 }
 
-/** Each decider's entries, in order. */
+/**
+ * The model ledger's entries, in order, for each decider: a role whose records decide whether steps
+ * are kept or undone.
+ */
 export type Entries = readonly (readonly Entry[])[];
 
 const payloads: Partial<Record<EntryKind, ModelEvent["payload"]>> = {

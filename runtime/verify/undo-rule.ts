@@ -222,7 +222,8 @@ function stubRole(
 }
 
 function asRole(parts: object): Finishing;
-// An unchecked cast: the rules take a whole role, but read only the parts given here.
+// An unchecked cast: the runtime's undo rules take a whole role, but read only the parts given
+// here.
 function asRole(parts: object): object {
   return parts;
 }

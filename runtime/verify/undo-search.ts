@@ -91,7 +91,7 @@ export class UndoSearch {
    */
   readonly #assumedConfirmations: readonly ModelEvent[];
   readonly #hasRequiredRole: boolean;
-  /** The rules' cached answers, by ledger key. */
+  /** The cached answers of the runtime's keep-or-undo rules, by the model ledger's key. */
   readonly #answers = new Map<string, Map<string, string>>();
   /**
    * For each end record, the entries that the rules have looked for in its causal past. Trying
@@ -250,8 +250,8 @@ export class UndoSearch {
       ledger.outcomes = { ...ledger.outcomes, [decision]: step };
     };
     for (const [at, modelRole] of this.#deciders.entries()) {
-      // A decider with nothing to undo keeps nothing by completing, so its completion counts only
-      // once all deciders have completed.
+      // A deciding role with nothing to undo keeps nothing by completing, so its completion means
+      // "keep" only once all deciders have completed.
       const completionMeansKeep = run.deciders[at]?.hasUndo === true || entries.every(hasCompleted);
       if (completionMeansKeep && hasCompleted(entries[at] ?? [])) note("keep", modelRole, "");
     }
@@ -272,8 +272,8 @@ export class UndoSearch {
   }
 
   /**
-   * Records how many commit points take effect in exactly this ledger, and whether a role that has
-   * seen it undoes its steps.
+   * Records how many commit points take effect in exactly this model ledger, and whether a role
+   * that has seen it undoes its steps.
    */
   #recordCommits(ledger: Ledger): void {
     const { entries } = ledger;

@@ -176,8 +176,8 @@ export function isDue(watch: Timing): boolean {
 }
 
 /**
- * Checks whether the extended deadline has passed. The extension is computed only after the
- * original deadline, since it never shortens a wait.
+ * Checks whether a wait's deadline, extended by stalls and server outages, has passed. The
+ * extension is computed only after the original deadline, since it never shortens a wait.
  */
 function isPast(watch: Timing): boolean {
   if (watch.deadline === Infinity) return false;

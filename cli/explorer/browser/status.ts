@@ -9,7 +9,7 @@ import type { Moment, ShownRun, ShownWait } from "../model.ts";
 export interface Status {
   /** The lane's most recent moment. Absent if the lane has done nothing yet. */
   readonly last?: Moment;
-  /** The wait that the lane is in at this moment, if any. */
+  /** The wait that the lane (one device in one role) is in at this moment, if any. */
   readonly wait?: ShownWait;
 }
 

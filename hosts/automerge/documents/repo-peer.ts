@@ -143,8 +143,8 @@ export class RepoPeer {
   }
 
   /**
-   * Finds out whether the `Repo` has these changes, by claiming them as heads. It answers with
-   * those that it shares.
+   * Finds out whether the `Repo` has these changes, by claiming them as heads. The `Repo` answers
+   * with those that it shares.
    */
   ask(id: string, changes: readonly string[]): void {
     const state = this.#syncState(id);

@@ -109,8 +109,8 @@ export class LedgerEntries {
   }
 
   /**
-   * Returns the keys of these sessions' lists that have not been returned before, and remembers
-   * them for `find` and `lacks`.
+   * Returns the entry keys of these closed sessions' lists of event hashes, except those returned
+   * before, and remembers them for `find` and `lacks`.
    */
   newLists(sessions: Iterable<string> = this.#sessions()): readonly string[] {
     return [...sessions].flatMap((session) => {

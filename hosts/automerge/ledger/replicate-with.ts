@@ -219,7 +219,7 @@ class DocumentReplicator {
     this.#step();
   }
 
-  /** Makes the next exchange read the whole document and its history. */
+  /** Makes the next exchange with the ledger read the whole Automerge document and its history. */
   #rewind(): void {
     this.#history = new DocumentHistory();
     this.#hasRefused = this.#mayAdmitRefused = false;

@@ -65,8 +65,8 @@ interface WaitOptions {
 
 interface RetryState {
   /**
-   * The number of attempts so far. Successful ones count too, so that work that stays due backs
-   * off.
+   * The number of attempts at this follow-up work so far. Successful ones count too, so that work
+   * that stays due backs off.
    */
   count: number;
   isRunning: boolean;
@@ -88,7 +88,7 @@ export class Reconciler {
   readonly #followUps: FollowUp[] = [];
   readonly #attempts = new Map<string, RetryState>();
   readonly #changes = new Notifier();
-  /** Calls back whenever `pending` may have changed. */
+  /** Calls back whenever the account's `pending` follow-up work may have changed. */
   readonly watch: Notifier["watch"] = this.#changes.watch;
   /** The entries added with `show`. */
   readonly #shown = new Set<() => PendingWork>();

@@ -63,7 +63,10 @@ export interface SecretRecords {
     readonly leftAt: number;
     readonly removed: readonly string[];
   };
-  /** The documents have been fetched from the `UncopiedRelay` with this id. */
+  /**
+   * The documents have been fetched from the former relay that the `UncopiedRelay` note with this
+   * id names.
+   */
   readonly FetchedRelay: { readonly id: string };
 }
 

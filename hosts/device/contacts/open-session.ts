@@ -29,8 +29,8 @@ export class OpenSession {
   readonly #stopping = new AbortController();
   readonly #outboxes = new Map<Card, ContactOutbox>();
   /**
-   * The parties that were asked whether they know of the abort. The value is true once a party has
-   * confirmed it.
+   * The parties that were asked whether they know that the session was aborted. The value is true
+   * once a party has confirmed it.
    */
   readonly #abortConfirmed = new Map<Card, boolean>();
   /** Called when the session stops being open, because it was archived or discarded. */

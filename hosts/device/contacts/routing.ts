@@ -12,7 +12,10 @@ import { relayOf } from "../../wire/inbox-address.ts";
 import type { Card } from "./card.ts";
 import type { StoredPartyLedger } from "./stored-party-ledger.ts";
 
-/** Returns the index of the last event that `self` must deliver to `to`, or -1 if there is none. */
+/**
+ * Returns the index of the session's last event that `self` must deliver to the contact `to`, or -1
+ * if there is none.
+ */
 export function lastDue(
   { cards, party: { events } }: StoredPartyLedger,
   self: string,

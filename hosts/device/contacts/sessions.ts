@@ -222,7 +222,7 @@ export class Sessions {
     // twice.
     if (events.some((event) => stored.hasForgotten(event))) return;
     stored.receive([opening]);
-    // Ignore the invitation if the ledger has refused that event.
+    // Ignore the invitation if the ledger has refused the opening event.
     if (stored.party.session === undefined) return;
     const session = this.add(stored);
     try {

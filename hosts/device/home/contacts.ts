@@ -127,7 +127,10 @@ export class Contacts {
     return [...this.#sessions.settlements];
   }
 
-  /** Reopens the inboxes and sessions, if the device has ever given out a card. */
+  /**
+   * Reopens the inboxes and the sessions with other accounts, if the device has ever given out its
+   * contact card.
+   */
   resume(): void {
     if (this.#openDevice.storage.store.has(INBOXES_RECORD)) this.#activate();
   }

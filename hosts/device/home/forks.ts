@@ -44,8 +44,8 @@ export function watchForks(open: OpenDevice): void {
     for (const { rival, voters } of open.isClosed ? [] : forksIn(ledger)) {
       if (reported.has(rival.hash) || rival.height <= storage.saved().roster.constitution.height)
         continue;
-      // Save the current roster, so that after a restart the choice does not depend on the order in
-      // which stored events are read.
+      // Save the current roster, so that after a restart the side of the fork does not depend on
+      // the order in which stored events are read.
       storage.save({ roster: ledger.state.roster });
       reported.add(rival.hash);
       const what = `the account has forked: ${voters.join(", ")} voted for a rival membership at height ${rival.height}, which this device ignores`;

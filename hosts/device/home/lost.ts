@@ -31,7 +31,7 @@ import { DAY } from "./options.ts";
 import { OVERRIDE } from "../account/advice.ts";
 import { partsOf } from "../account/device.ts";
 
-/** A reported loss that this device has not adopted. */
+/** A report that a device is lost, whose removal this device has not adopted yet. */
 export interface LossStatus {
   /** Id of the device reported as lost. */
   readonly lost: string;

@@ -68,7 +68,10 @@ interface Waiting {
    */
   hasPieces: boolean;
   isStalled: boolean;
-  /** True if a read was sent for this wait, so that its end shows the relay's current contents. */
+  /**
+   * True if a read was sent to the relay for this wait, so that the read's end shows the relay's
+   * current contents.
+   */
   isChecked: boolean;
   /**
    * Whether the relay connection may still be replaced, and the wait for its backlog restarted

@@ -54,7 +54,7 @@ interface Request {
   readonly signature: Uint8Array;
 }
 
-/** The inviter's answer, once the account has decided. */
+/** The inviter's answer to a new device, once the account has decided whether to admit it. */
 interface Answer {
   /** On success, the roster that includes the new device, and the account's channel secret. */
   readonly joined?: (ChannelSecret & { readonly roster: Uint8Array }) | undefined;

@@ -12,8 +12,8 @@ import { purge } from "./messages.ts";
 import { writeSetting } from "./settings.ts";
 
 /**
- * The least amount by which a credential change raises the sequence number. It exceeds the messages
- * that an account can store between two checks of the credentials.
+ * The least amount by which a credential change raises an account's message sequence number. It
+ * exceeds the messages that an account can store between two checks of the credentials.
  */
 export const CHANGE_STEP = 1_000_000;
 /**

@@ -92,7 +92,7 @@ export class Broadcasts implements SideChannel {
    */
   readonly #queue: (readonly string[])[] = [];
   #queuedPieces = 0;
-  /** Numbers this process's pieces and batches. */
+  /** Numbers the pieces and batches in which this process sends its broadcasts. */
   #counter = 0;
   /** The pieces received so far of an incomplete broadcast, joined. */
   #partial = "";

@@ -26,7 +26,7 @@ import type { ServiceContext } from "../options/context.ts";
 import { MAX_ROOM_NAME } from "../../wire/web-frames.ts";
 import type { Frame } from "../../wire/web-frames.ts";
 
-/** A client that has been authenticated and may take a seat. */
+/** A client that has been authenticated and may join a session. */
 export interface Admitted extends Entrant {
   readonly protocol: AnyProtocol;
   readonly room: string | undefined;

@@ -62,7 +62,9 @@ import { TICKET_BYTES } from "../state/tickets.ts";
 /** The validated arguments of `service.answer`. */
 interface Request extends Omit<Reply, "slots" | "ticket"> {
   readonly value: unknown;
-  /** Random bytes that serve as the answer's ticket if the request has no key. */
+  /**
+   * Random bytes that identify the answer (as its ticket) if the request has no idempotency key.
+   */
   readonly nonce: Uint8Array;
 }
 

@@ -148,7 +148,10 @@ export class SessionReplica {
     this.#options.onChange();
   }
 
-  /** Writes the draft, if it has changes and no read or write is under way. */
+  /**
+   * Writes the session's uncommitted changes to the store, if there are any and no read or write is
+   * under way.
+   */
   commit(): void {
     if (this.status === "dirty") void this.#runIo(() => this.#write());
   }

@@ -291,7 +291,9 @@ export class SessionPrompts {
       .map(({ ticket }) => ticket);
   }
 
-  /** Returns the tickets of early answers whose steps cannot be reached any more. */
+  /**
+   * Returns the ids (tickets) of answers that await a prompt whose step cannot be reached any more.
+   */
   #unreachableEarlyAnswers(): readonly string[] {
     const { answers = [] } = this.#scope.replica.draft.inbox ?? {};
     return answers

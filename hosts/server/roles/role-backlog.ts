@@ -22,7 +22,10 @@ export class RoleBacklog implements Backlog {
   readonly #options: RoleBacklogOptions;
   readonly #releases = new Notifier();
   readonly #heldDeadlines = new Set<number>();
-  /** Ends the current period of lateness. Set while a role is blocked. */
+  /**
+   * Ends the period that is being recorded as the server's lateness, which extends deadlines. Set
+   * while a role is blocked.
+   */
   #endLateness: (() => void) | undefined;
 
   constructor(options: RoleBacklogOptions) {

@@ -84,8 +84,8 @@ export class SessionClients {
     const { manifest } = replica;
     const seat = manifest.seats.find((each) => each.token === token);
     if (seat === undefined) return refuse(socket, this.#options.refusal() ?? SEAT_LOST);
-    // A client of a stored session that has an ending first gets its events. `update` then refuses
-    // it.
+    // If a stored session has ended, its client first gets the events. `update` then sends the
+    // refusal.
     const refusal = context.store.isDurable ? undefined : this.#options.refusal();
     if (refusal !== undefined) return refuse(socket, refusal);
     if (socket.readyState !== socket.OPEN) return this.#markAway(seat.id);

@@ -102,8 +102,8 @@ export function conclusionTime(manifest: Manifest, { store, seconds }: Terms): n
   const phase = phaseOf(manifest);
   if (phase === "gathering" || phase === "stalled" || phase === "ended") return Infinity;
   if (manifest.ending !== undefined) return 0;
-  // An in-memory session with clients sets no such time, because concluding it would also close
-  // their connections.
+  // An in-memory session with clients has no conclusion time, because concluding it would also
+  // close their connections.
   if (!store.isDurable && manifest.seats.length > 0) return Infinity;
   // The session's first event has not arrived yet.
   if (phase === "opening") return activeAt + (room === undefined ? OPEN_SECONDS : RESUME_SECONDS);

@@ -436,7 +436,7 @@ export function withUnused(inbox: Inbox, isLost: (answer: StoredAnswer) => boole
 }
 
 /**
- * Marks an answer to be undone or reported at once.
+ * Marks a prompt's answer that no role will take, so that it is undone or reported at once.
  * @param isSecondAnswer true if its step already has an answer, in which case it is only reported
  */
 function asUnused(answer: StoredAnswer, isSecondAnswer: boolean): StoredAnswer {

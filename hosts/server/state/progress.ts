@@ -12,8 +12,8 @@ import type { PlayingRoles, RolesEnd, RolesReport } from "./report.ts";
 import { undoRetryTime, withoutStall } from "./stall.ts";
 
 /**
- * Records that the ledger has admitted new events. `session` and `stream` are stored only the first
- * time.
+ * Records in a session's manifest that its ledger has admitted new events. `session` and `stream`
+ * are stored only the first time.
  */
 export function withEvents(
   { session, stream, isAborted }: Pick<Manifest, "session" | "stream" | "isAborted">,

@@ -27,8 +27,8 @@ import type { FailedRoles, PlayingRoles } from "./report.ts";
  */
 const SUSPECT_CRASHES = CRASH_LOOP_THRESHOLD - 1;
 /**
- * The backoff policy that staggers suspects. Its jitter gives 5 to 10 seconds, from which
- * `withTakeover` subtracts 5.
+ * The backoff policy that staggers resuming the sessions suspected of crashing the process. Its
+ * jitter gives 5 to 10 seconds, from which `withTakeover` subtracts 5.
  */
 const STAGGER_SECONDS = { first: 10, max: 10 };
 /** How long after a failed attempt a reconnecting client may trigger the next. */

@@ -94,7 +94,10 @@ export class SessionRow {
   readonly tables: SessionTables;
   readonly id: string;
   readonly key: ServerKey;
-  /** The manifest that was last written or read with its log, and its stamp. */
+  /**
+   * The manifest (session state) that was last written, or read with its log, and the stamp that
+   * identifies its write.
+   */
   #lastSeen: { readonly manifest: Manifest; readonly stamp: Uint8Array } | undefined;
   /**
    * The stamp of this object's latest write, which `truncate` passes to prove that the write is

@@ -13,9 +13,10 @@ import { waitFor } from "../../wait/watch.ts";
 import type { CalleeForms } from "../format-rules.ts";
 
 /**
- * Picks which of a call's two possible nested sessions to join: whichever a participant has opened.
- * If none has, it picks `withheld` once all peers are known to support format 2, the caller has
- * aborted, or the wait times out. So this device never publishes the params itself.
+ * Picks which of a call's two possible nested sessions to join, the one that publishes its params
+ * or the one that withholds them: whichever a participant has opened. If none has, it picks
+ * `withheld` once all peers are known to support format 2, the caller has aborted, or the wait
+ * times out. So this device never publishes the params itself.
  * @param patience epochs to wait for a participant whose format is unknown
  */
 export function* pickCalleeSession(

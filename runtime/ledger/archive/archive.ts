@@ -90,7 +90,7 @@ export class Archive {
     return place && this.segments.get(viewOf(place).getUint32(0));
   }
 
-  /** Returns the segments that may hold account events matching the filter. */
+  /** Returns the archive's segments (files) that may hold account events matching the filter. */
   matching({
     step,
     type,

@@ -37,7 +37,7 @@ export function chooseEventsToExpire(
   const chosen: SignedEvent[] = [];
   for (const { session, events } of units) {
     if (chosen.length + events.length <= MAX_LEAVES) chosen.push(...events);
-    // A session that is too long for one list is deleted over several.
+    // A session that is too long for one expiry list is deleted over several.
     else if (chosen.length === 0 && session !== undefined) return events.slice(0, MAX_LEAVES);
   }
   return chosen;

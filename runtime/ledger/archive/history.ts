@@ -44,7 +44,10 @@ export class History {
   readonly archive = new Archive();
   /** The leaves of expired events: each event's hash, then its predecessor's. */
   readonly expired = new SortedTable(LEAF_BYTES);
-  /** The ids of expired sessions, and the hashes of applied expiry lists. */
+  /**
+   * The ids of expired sessions, and the hashes of applied expiry lists (events that name events to
+   * delete).
+   */
   readonly expiredIds = new SortedTable(KEY_BYTES);
   /** The index tables, in the order in which a checkpoint stores them. */
   readonly tables = [this.archive.events, this.archive.sessions, this.expired, this.expiredIds];

@@ -120,8 +120,8 @@ class PeerReplicator implements Replicator {
    */
   readonly #deferred = new Set<string>();
   /**
-   * The requests of all periodic replicators of this ledger, including this one. Empty if this one
-   * is not periodic.
+   * The event requests of all periodic replicators of this ledger, including this one. Empty if
+   * this one is not periodic.
    */
   readonly #allRequests: Set<Requests>;
   readonly #stops: (() => void)[];

@@ -31,7 +31,7 @@ export interface Stop extends Place {
 interface Walk {
   /** The paths of the messages that are assumed never to be sent. */
   readonly unsent: readonly string[];
-  /** The paths of all steps that cannot happen. */
+  /** The paths of all steps that cannot happen without the `unsent` messages. */
   readonly missing: Set<string>;
   /** The loops whose next iteration was known to be blocked at the start of this pass. */
   readonly blockedLoops: ReadonlySet<ScriptNode>;

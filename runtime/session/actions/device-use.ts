@@ -23,7 +23,8 @@ export class DeviceUse {
   }
 
   /**
-   * Calls the function, passing it the callback that its context must invoke when `device` is read.
+   * Calls the user's function, passing it the callback that its context must invoke when `device`
+   * is read.
    */
   observe<Value>(call: (onRead: () => void) => Value): Value {
     const value = call(() => this.#noteRead());

@@ -16,7 +16,7 @@ export class SealedParams {
   readonly #callsWithSealedParams = new Set<string>();
 
   /**
-   * Starts tracking the calls of one script.
+   * Starts tracking which of a script's calls have params that derive from an encrypted value.
    * @param hasSealedParams true if this session's own params derive from a sealed value
    */
   constructor(script: Script, hasSealedParams: boolean) {

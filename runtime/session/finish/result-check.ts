@@ -88,8 +88,9 @@ export class ResultCheck {
    */
   readonly #needsExactHash = new Map<string, boolean>();
   /**
-   * True if the exact comparison with some peer was inconclusive: its hash was missing, differed
-   * only in `detail`, or may have differed because a role mutated an instance.
+   * True if comparing the exact hash of the computed values with some peer was inconclusive: its
+   * hash was missing, differed only in `detail`, or may have differed because a role mutated an
+   * instance.
    */
   #isInexact = false;
   /**
@@ -260,8 +261,9 @@ export class ResultCheck {
   }
 
   /**
-   * Returns a `Disagreement` if a required device differs. If only other devices differ, this
-   * device passes if it is required itself, agrees with a required device, or is in the majority.
+   * Returns a `Disagreement` if a device that is required to agree computed different values. If
+   * only other devices differ, this device passes if it is required itself, agrees with a required
+   * device, or is in the majority.
    */
   verdict(where: ErrorPlace): ProtocolError | undefined {
     const same = this.#peersWithStatus("same");

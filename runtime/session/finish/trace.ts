@@ -116,7 +116,9 @@ export function trace(
 
 /** Walks one role's script, and keeps every path through it that fits the session's events. */
 class Tracer {
-  /** True if the walk was abandoned because it exceeded `MAX_PATHS` or `MAX_GAP`. */
+  /**
+   * True if tracing the role's script was abandoned because it exceeded `MAX_PATHS` or `MAX_GAP`.
+   */
   isCut = false;
   readonly #view: LedgerView;
   readonly #script: Script;

@@ -86,7 +86,9 @@ export class HistoryReader {
     });
   }
 
-  /** Checks that the ledger still holds the message. It drops a stream's old segments. */
+  /**
+   * Checks that the ledger still holds the message, since the ledger drops a stream's old segments.
+   */
   isKept({ event }: Message): boolean {
     return this.source.ledger.get(event.hash) !== undefined;
   }

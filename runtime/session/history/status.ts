@@ -16,8 +16,8 @@ export interface HostKnowledge {
   readonly devices: readonly string[];
   readonly stepCounts: () => readonly StepCount[];
   /**
-   * The source of the counts. Counts `rebuilt` by a replay lack the lost blocks and failed calls,
-   * which a replay skips.
+   * The source of `stepCounts`. Counts `rebuilt` by a replay lack the lost race blocks and failed
+   * calls, which a replay skips.
    */
   readonly origin: "stored" | "rebuilt";
 }

@@ -53,7 +53,8 @@ export function hasCounted({ counted }: StepCount, author: string, iteration: nu
 }
 
 /**
- * Adds one ended wait to the counts. Returns the same list if that changes nothing, as in a replay.
+ * Adds one ended wait to the record of which authors' messages the roles continued with. Returns
+ * the same list if that changes nothing, as in a replay.
  */
 export function withCount(
   stepCounts: readonly StepCount[],

@@ -26,7 +26,7 @@ const MAX_CRASH_PAUSE_SECONDS = 3600;
 /** The fields of an invitation that decide whether it is retried. */
 interface InvitationFields {
   readonly session: Session;
-  /** Set if this device took part before a restart. */
+  /** Set if this device took part in the session before a restart. */
   readonly resumed?: true;
   /** Set if the session has ended, and is joined only to run its `undo` functions. */
   readonly undoes?: true;

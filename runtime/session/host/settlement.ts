@@ -158,7 +158,7 @@ export class Settlement {
     later = (session: string, work: () => void): void => this.#afterRun(session, work),
   ): void {
     const { ledger, off } = this.#owner;
-    // If a write fails, the next start tries again.
+    // If a write fails while settling an aborted session, the next start tries again.
     const follow = (id: string): void =>
       later(id, () => void this.#settleAborted(id).catch(() => undefined));
     for (const { id, status } of recentSessions(ledger)) if (status === "Aborted") follow(id);

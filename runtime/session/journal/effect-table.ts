@@ -86,7 +86,7 @@ export class EffectTable {
     for (const effect of recoverEffects(options.journal)) this.#rows.set(effect.call.key, effect);
   }
 
-  /** The rows by their journal keys, oldest first. */
+  /** The role's unsettled side effects by their journal keys, oldest first. */
   get all(): ReadonlyMap<string, Effect> {
     return this.#rows;
   }

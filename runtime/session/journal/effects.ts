@@ -43,7 +43,10 @@ export interface TrackedRole {
    * until the next start.
    */
   readonly undoing?: "pending" | "unfinished" | undefined;
-  /** True while the role needs a peer's records to learn whether a step is an orphan. */
+  /**
+   * True while the role needs a peer's records to learn whether a side effect is an orphan, which
+   * no result accounts for.
+   */
   readonly awaitsRecords?: boolean;
   /**
    * Prepares for the process to exit: reports the running actions as orphans with an unknown

@@ -62,8 +62,8 @@ export class Readings {
   }
 
   /**
-   * Adopts the reading with which the host accepted an answer, so that none of the host's roles
-   * validates that value again.
+   * Adopts the schema's output (`reading`) with which the host accepted a prompt's answer, so that
+   * none of the host's roles validates that value again.
    */
   adopt(slot: Slot, value: unknown, reading: string): void {
     const key = this.#keyOf(slot, value);
@@ -85,14 +85,15 @@ export class Readings {
   #read(key: string, ...[schema, value]: Parameters<Parser>): Parsed {
     const { journal } = this.#secret;
     const entry = (replayOf(this.#secret) && journal.recovered(key)) ?? this.#accepted.get(key);
-    // Copy an adopted reading into this role's journal, because the journal of the role that
-    // adopted it may be erased first.
+    // Copy a schema output that another role adopted into this role's journal, because that role's
+    // journal may be erased first.
     if (entry !== undefined) this.#record(key, entry);
     if (entry === UNCHANGED) return { value };
     if (entry === OPAQUE) return parseAccepted(schema, value);
     const input = snapshotOf(value);
     const parsed = parse(schema, value);
-    // Prefer a fresh output if it equals the snapshot, which lacks the subclass of a Date or a Map.
+    // Prefer the schema's fresh output if it equals the journalled snapshot, which lacks the
+    // subclass of a Date or a Map.
     if (entry !== undefined)
       return "value" in parsed && snapshotOf(parsed.value) === entry
         ? parsed
@@ -129,5 +130,5 @@ export function shareAdopted({ journal }: RoleSecret, accepted: Map<string, stri
       accepted.set(key.slice(ADOPTED.length), journal.recovered(key) ?? UNCHANGED);
 }
 
-/** The slot of a session's params. */
+/** The stand-in author, step and iteration under which a session's parsed params are journalled. */
 export const PARAMS = { author: "", step: "params", iteration: 0 } as const;

@@ -174,7 +174,8 @@ export class Timeline {
   }
 
   /**
-   * Keeps the queue from advancing, and a replay from ending, until the returned hold is released.
+   * Keeps the queue of overdue deadlines and steps from advancing, and a replay from ending, until
+   * the returned hold is released.
    */
   hold(): Hold {
     const hold: Hold = {

@@ -67,7 +67,10 @@ export interface NoticePlace {
   readonly epoch: number;
 }
 
-/** Receives each notice synchronously. @tier everyday */
+/**
+ * Receives each notice of a role's progress, synchronously.
+ * @tier everyday
+ */
 export type Observer = (notice: Notice) => void;
 
 interface NoticesHooks {
@@ -114,7 +117,7 @@ export class Notices {
     if (!isComplete) warnOnce(warning);
   }
 
-  /** Reports the missing devices before a wait pauses. */
+  /** Before a wait pauses, tells the observer which devices it waits for. */
   waiting(condition: () => WakeCondition): void {
     this.#hooks.onWaiting();
     if (this.#hooks.observe === undefined) return;

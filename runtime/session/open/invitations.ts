@@ -57,8 +57,8 @@ export interface Invitation<Params, Who extends Participants, Device, Result, Ac
    */
   readonly undoes?: true;
   /**
-   * The session with its own params, if it runs an earlier version. `session.params` then has the
-   * current version's defaults added.
+   * The session with its own params, if it runs an earlier version of the protocol.
+   * `session.params` then has the current version's defaults added.
    * @internal
    */
   readonly earlier?: { readonly session: Session; readonly versions: Versions };

@@ -163,7 +163,8 @@ export class Collectors {
     const authors = membersOf(session.participants, wanted.from);
     const events = ledger.events({ session: session.id, step: this.#stepOf(wanted), authors });
     const iteration = at ?? events.reduce((latest, event) => Math.max(latest, event.iteration), 0);
-    // Use a separate key, because a later wait for the step has its own `accept`.
+    // Cache this collector under a separate key, because a later wait for the step has its own
+    // `accept`.
     return this.of({ ...wanted, iteration }, `look ${slotKey({ ...wanted, iteration })}`);
   }
 

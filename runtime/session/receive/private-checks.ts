@@ -35,8 +35,9 @@ import type { QuorumWait } from "./quorum.ts";
 const CHECKS = "checks";
 
 /**
- * Records which quorums this role checks privately. Call it when the outermost role starts: the
- * record covers its calls, which other roles may enter much earlier.
+ * Records on the ledger which quorums this role checks with an `accept` that the other roles cannot
+ * see. Call it when the outermost role starts: the record covers its calls, which other roles may
+ * enter much earlier.
  */
 export function announceChecks(env: RoleEnv, writer: EventWriter): void {
   const { ledger, session, script, device } = env;

@@ -116,7 +116,9 @@ export class StepCollector {
     return this.#firstByAuthor.get(author)?.verdict.accepted === true;
   }
 
-  /** The authors that are blamed. None of their events counts. */
+  /**
+   * The authors that are blamed for a rejected event. None of their events counts towards the step.
+   */
   get faulty(): ReadonlySet<string> {
     return this.#faulty;
   }

@@ -151,7 +151,8 @@ export class MemberCall {
   }
 
   /**
-   * Returns the member's session, or `undefined` for an invalid call, which fails when it is run.
+   * Returns the nested session for this member of the family, or `undefined` for an invalid call,
+   * which fails when it is run.
    */
   *#session(): Task<Session | undefined> {
     const { calls, env } = this.#stages;

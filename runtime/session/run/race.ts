@@ -65,7 +65,7 @@ interface Lane extends Track, Timespan {
   uncounted?: string | undefined;
   /** The interpreter's final state, once the role has finished its part of the block. */
   end?: InterpreterState;
-  /** Resumes the block's task, which then stops if the block has lost. */
+  /** Resumes the task of a race's block, which then stops if the block has lost. */
   wake?: (() => void) | undefined;
 }
 
@@ -467,7 +467,10 @@ export class Race {
       .toSorted((a, b) => a.block.epoch - b.block.epoch)[0];
   }
 
-  /** Records that a block has won or lost. The winner's side effects precede its record, as they would a message. */
+  /**
+   * Records that a race's block has won or lost. The winner's side effects precede its record, as
+   * they would a message.
+   */
   *#writeOutcome({ name, block, thread }: Lane): Task<void> {
     const stages = this.#stages;
     const { label } = this.#race.node;

@@ -60,8 +60,8 @@ export class StreamRun {
     this.#thread = thread;
     const { session, script } = base.env;
     this.stages = this.#base = base;
-    // Only a run that begins outside any segment changes segments. A run that begins inside one is
-    // that of a parallel block, which ends in the same segment.
+    // Only a run that begins outside any segment (a stream's nested session) changes segments. A
+    // run that begins inside one is that of a parallel block, which ends in the same segment.
     this.#streams = session.segment === undefined ? (script.streams ?? []) : [];
   }
 
@@ -92,7 +92,9 @@ export class StreamRun {
     return step;
   }
 
-  /** Completes the last segment. The base session compares the result. */
+  /**
+   * Completes a stream's last segment. The enclosing session compares the result between devices.
+   */
   *#finish(): Task<void> {
     const stages = this.stages;
     const base = this.#base;
@@ -184,8 +186,8 @@ export class StreamRun {
     stages.writer.writeRecord(continuedStep(script.role, stream.loop), StreamContinued, null);
     if (stages !== base) {
       yield* complete(stages, { result: undefined, lastStep: stages.step }, {});
-      // Compare before waiting too, because for the slowest role the ledger may drop the previous
-      // segment at any moment.
+      // Compare the previous segment's values before waiting too, because for the slowest role the
+      // ledger may drop that segment at any moment.
       yield* this.#comparePreviousSegment(stream);
       yield* awaitPeers(base, stream, stages.env, this.#previous?.env, () =>
         sessionEnd(base, stream.loop),

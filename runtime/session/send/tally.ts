@@ -31,7 +31,10 @@ export function tallyStep(role: string, label = "all"): string {
   return `computed.${role}.${label}`;
 }
 
-/** Checks whether any role of the session has asked for tallies. */
+/**
+ * Checks whether any role of the session has asked for tallies: records in which receivers list the
+ * messages that they continued with.
+ */
 export function areTalliesRequested({ ledger, session }: RoleEnv): boolean {
   return ledger.events({ session: session.id, step: REQUEST }).length > 0;
 }

@@ -32,7 +32,7 @@ export interface StepContent {
 }
 
 interface WriterHooks {
-  /** Throws if the role has ended and the slot is still empty. */
+  /** Throws if the role has ended and has not yet written its event for this step and iteration. */
   readonly requireOpen: (step: string, iteration: number, where: ErrorPlace) => void;
   /** Returns the hashes of the events that the role has acted on. */
   readonly counted: () => readonly string[];

@@ -33,7 +33,7 @@ interface CommitConfig {
 }
 
 interface State {
-  /** The number of stamps so far. */
+  /** The number of the role's side effects that have received a stamp (a vector clock entry). */
   readonly count: number;
   /**
    * The role's side effects that precede one of its messages. Only these can be made final by a

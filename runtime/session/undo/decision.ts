@@ -16,7 +16,10 @@ import { requiredRoles } from "../role/required-roles.ts";
 /** The final fate of a session's side effects. */
 export type Decision = "keep" | "undo";
 
-/** A session's decision, if the records give one yet, with the progress that it follows from. */
+/**
+ * The decision to keep or undo a session's side effects, if the records give one yet, with the
+ * roles' progress that it follows from.
+ */
 export interface DecisionWithProgress {
   readonly decision: Decision | undefined;
   /**

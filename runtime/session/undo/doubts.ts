@@ -146,7 +146,10 @@ export class Doubts {
     return (yield* awaitChange(settling, this.#isDecided, deadline)) ? undefined : error;
   }
 
-  /** Applies the application's choice to the effects that the ledger has not decided. */
+  /**
+   * Applies the application's choice, keep or undo, to the side effects that the ledger has not
+   * decided.
+   */
   #choose(effects: readonly Effect[], decision: Decision): void {
     const { review } = this.#settling;
     review.run();

@@ -85,8 +85,8 @@ export interface Records {
    */
   session(): DecisionOrMissing | "unknowable";
   /**
-   * Returns whether the steps after the role's end have succeeded, for a role that has succeeded
-   * itself.
+   * For a role that has succeeded itself, returns whether the session's steps after its last one
+   * have succeeded too.
    */
   laterSteps(): DecisionOrMissing;
   /** Returns true if the session is failing, although the role still runs. */
@@ -197,7 +197,8 @@ function fateAfterEnd(effect: EffectState, records: Records): Fate {
     if (reversal === UNDO) return doubt("count", count.missing);
     return effect.undo === "none" ? wait("records") : REPORT;
   };
-  // Postpones a fate while a silent device may have sent a commit point after the effect.
+  // Postpones keeping or undoing the effect while a silent device may have sent a commit point
+  // after it.
   const unlessCommitted = (fate: Fate): Fate => {
     const missing = records.committers();
     return missing.length > 0 ? doubt("commit", missing) : fate;

@@ -37,8 +37,8 @@ export interface Message {
   readonly step: string;
   readonly iteration: number;
   /**
-   * The receivers that may count the message. It is `"vote"` if the author's family votes on it
-   * instead, and `undefined` if it always counts.
+   * The receivers that may count the message, that is, continue with it. It is `"vote"` if the
+   * author's family votes on it instead, and `undefined` if it always counts.
    */
   readonly receivers: Receivers;
 }

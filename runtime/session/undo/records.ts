@@ -67,7 +67,8 @@ export class EffectRecords {
   #serverStateAtFailure: ServerState | "connected" | undefined;
 
   /**
-   * Starts following a role's conditions and commit points.
+   * Starts following the commit points and other records that decide whether a role's side effects
+   * are kept.
    * @param onChange called when a fact may have changed, for `all` effects or only for those
    * `waiting` for records
    */

@@ -110,7 +110,7 @@ export class RoleSettlement implements TrackedRole {
     );
   }
 
-  /** Registers the role with its host, and begins to settle its effects. */
+  /** Registers the role with its host, and begins to keep, undo or report its side effects. */
   start(): void {
     this.#table.host.add(this);
     this.#review.changes.watch(() => this.#changed());

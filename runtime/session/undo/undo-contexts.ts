@@ -16,7 +16,7 @@ import type { RoleEnv } from "../role/role-env.ts";
  * undone. The action's journal key follows it.
  */
 const SITE = "undo at ";
-/** The key prefix of a journalled value, which several sites may share. */
+/** The journal key prefix of a value in an `undo`'s context, which several steps may share. */
 const VALUE = "undo value ";
 
 /**

@@ -104,7 +104,7 @@ export class Coverage {
   readonly #openingOf: (notice: Notice) => SignedEvent | undefined;
 
   /**
-   * Starts with no path reached.
+   * Starts measuring one run's coverage, with no path of the protocol reached.
    * @param openingOf finds the event that opened a notice's session
    */
   constructor(scripts: ScriptsByRole, openingOf: (notice: Notice) => SignedEvent | undefined) {

@@ -150,8 +150,8 @@ class Expiry {
   #propose(cutoff: number): void {
     const { ledger, time, reconciler } = this.#context;
     const events = chooseEventsToExpire(this.#history, cutoff, keptByAccount(ledger, time.epoch()));
-    // A large batch suggests that more events have expired, so propose again in the next epoch
-    // instead of the next day.
+    // A large expiry list suggests that more events have expired, so propose the next list in the
+    // next epoch instead of the next day.
     this.#nextProposal = time.epoch() + (events.length > MAX_LEAVES / 2 ? 1 : DAY);
     this.#cancelTimer();
     this.#cancelTimer = time.at(this.#nextProposal, () => reconciler.wake());
@@ -159,7 +159,10 @@ class Expiry {
   }
 }
 
-/** Publishes the expiry list for `events`, which are older than the epoch `cutoff`. */
+/**
+ * Publishes an expiry list, which proposes to delete `events`. They are older than the epoch
+ * `cutoff`.
+ */
 function writeExpiryList(
   { ledger, device, time }: AccountContext,
   cutoff: number,

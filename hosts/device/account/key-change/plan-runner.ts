@@ -74,8 +74,8 @@ export class PlanRunner {
   }
 
   /**
-   * Runs a drafted plan to its end. Returns true once it is done, or if there is no draft. Returns
-   * false if it must be proposed again with `asksLeaver`.
+   * Runs a drafted key change to its end. Returns true once it is done, or if there is no draft.
+   * Returns false if it must be proposed again with `asksLeaver`.
    */
   async tryPlan(draft: Draft | undefined, options: ProposalOptions): Promise<boolean> {
     if (draft === undefined) return true;
@@ -288,8 +288,8 @@ export class PlanRunner {
   }
 
   /**
-   * Aborts the plan, so that it is proposed again, if the devices that were asked cannot form the
-   * quorums and a device being removed could complete them.
+   * Aborts a key-change plan, so that it is proposed again, if the devices that were asked cannot
+   * form the quorums and a device being removed could complete them.
    * @param silent devices that have not acknowledged the plan, which count as offline
    */
   #abortIfLeaverNeeded(

@@ -12,8 +12,9 @@ import type { KeyContext } from "./context.ts";
 interface Postponed {
   readonly groupKey: Uint8Array;
   /**
-   * The postponed guardians. An empty list, written when the user chooses the key's guardians
-   * again, cancels every postponement for the key.
+   * The guardians that were offline when the key was dealt, and get their shares later. An empty
+   * list, written when the user chooses the key's guardians again, cancels every postponement for
+   * the key.
    */
   readonly guardians: readonly string[];
 }

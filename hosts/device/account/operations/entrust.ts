@@ -410,8 +410,8 @@ export class Entrusting {
   }
 
   /**
-   * Returns true if a user has refused the same automatic dealing, in which case it is not proposed
-   * again.
+   * Returns true if a user has refused the same automatic resharing to the guardians, in which case
+   * it is not proposed again.
    */
   #wasRefused(key: PlannedKey): boolean {
     return this.#context.plans

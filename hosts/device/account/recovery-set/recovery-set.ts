@@ -67,8 +67,8 @@ export class RecoverySet {
   readonly #context: AccountContext;
   readonly #packages: Packages;
   /**
-   * Caches the entries, since the reconciler reads them after every account event and few events
-   * change them.
+   * Caches the entries of the data that guardians need for a recovery, since the reconciler reads
+   * them after every account event and few events change them.
    */
   #cached: { readonly constitution: string; readonly entries: readonly Entry[] } | undefined;
 

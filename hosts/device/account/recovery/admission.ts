@@ -31,7 +31,10 @@ export class SponsorAdmission {
     context.reconciler.add({ kind: "recovery", due: () => this.#due() });
   }
 
-  /** Stores the marker of an admission in progress. Call it before adopting the roster. */
+  /**
+   * Stores a marker that a recovery's new device is being admitted, so that this can be rolled back
+   * after a crash. Call it before adopting the roster.
+   */
   async begin({ constitution }: AccountRoster): Promise<void> {
     this.#isInProgress = true;
     await this.#context.device.erasable.save(MARK, fromHex(constitution.hash));

@@ -99,7 +99,7 @@ export class RecoveryOutcomes {
   }
 
   /**
-   * Adopts, rolls back or reports the attempt now if that is due, without waiting for the
+   * Adopts, rolls back or reports a recovery attempt now if that is due, without waiting for the
    * reconciler.
    */
   async follow(attempt: Attempt): Promise<void> {

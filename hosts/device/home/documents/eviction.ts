@@ -125,7 +125,7 @@ export class Eviction {
   async #repostAndDelete(log: DocumentLog, segment: Segment): Promise<boolean> {
     const { current, isKeyRecoverable } = this.#options;
     const liveParts = partsIn(segment).filter(({ id }) => !this.#isRemoved(id));
-    // Keep a segment with part of an upload that another device may still complete.
+    // Keep a log segment with part of an upload that another device may still complete.
     if (log === current && [...segment.uploads].some(({ isOpen }) => isOpen)) return false;
     // Move changes out of an old log only if a recovery could decrypt them in the current one.
     if (log !== current && liveParts.length > 0 && !(this.#isKeyRecoverable ||= isKeyRecoverable()))

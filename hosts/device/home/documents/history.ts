@@ -323,7 +323,10 @@ function merged(parts: readonly Part[]): Pick<Part, "changes" | "data"> {
   };
 }
 
-/** Returns the last part's base and a few hashes from before it, newest first. */
+/**
+ * Returns the change hashes that a document's last part builds on, and a few from before it, newest
+ * first.
+ */
 function recentHashes(parts: readonly Part[], except: readonly string[]): readonly string[] {
   const newestFirst = parts
     .slice(-RECENT_HASHES)

@@ -33,7 +33,7 @@ import type { Segment } from "./segments.ts";
 export interface DocumentLogOptions extends AuthorsOptions {
   /** The client for the relay's log service. */
   readonly logs: LogClient;
-  /** Schedules a call of `read`, at once or in the given epoch. */
+  /** Schedules a call of the document log's `read`, at once or in the given epoch. */
   readonly wake: (epoch?: number) => void;
   /** Called whenever a page of messages arrives, as a sign of progress. */
   readonly onPage: () => void;
@@ -65,8 +65,8 @@ export class DocumentLog {
   readonly key: DataKey;
   readonly logs: LogClient;
   /**
-   * The relay's token for the position up to which pages have been applied. Empty at the log's
-   * start.
+   * The relay's token for the position up to which this device has applied the document log. Empty
+   * at the log's start.
    */
   cursor: string;
   /** The size of the log up to the cursor. */
@@ -199,7 +199,10 @@ export class DocumentLog {
     return this.unverified.splice(0);
   }
 
-  /** Applies the pages that have arrived. Call it only while the membership is up to date. */
+  /**
+   * Applies the pages of the document log that have arrived from the relay. Call it only while the
+   * membership is up to date.
+   */
   read({ onGap, onPart }: LogReader): void {
     for (let page = this.#pages[0]; page !== undefined; page = this.#pages[0]) {
       if (page.isGap) {

@@ -7,8 +7,8 @@ import type { Schema } from "../../../../runtime/schema.ts";
 
 export interface Part {
   /**
-   * The latest changes in this part. Together with the changes up to `base`, the data has every
-   * change up to these.
+   * The hashes of the latest changes in this chunk of a document's history. Together with the
+   * changes up to `base`, the data has every change up to these.
    */
   readonly heads: readonly string[];
   /** Ancestors of `heads`: the changes that this part builds on. */

@@ -130,7 +130,9 @@ export class DocumentSync {
     );
   }
 
-  /** An error that keeps changes from being saved or sent, whatever the relay would answer. */
+  /**
+   * An error that keeps document changes from being saved or sent, whatever the relay would answer.
+   */
   get lastingError(): ProtocolError | undefined {
     return this.obstacles.error ?? this.diskError ?? this.logs.outdated;
   }

@@ -95,7 +95,8 @@ export class Uploader {
   #stopAwaitingReconnect: (() => void) | undefined;
   /**
    * True if the detached parts (changes whose predecessors this device lacks) must be posted again.
-   * The library does not track which of them the relay has, so all are posted after a survey.
+   * This device does not track which of them the relay has, so it posts all after a survey, which
+   * reads the relay's log to learn what it holds.
    */
   #mustRepostDetached = false;
   /** True if the relay has refused a batch since space was last freed. */
@@ -107,7 +108,7 @@ export class Uploader {
     this.#options = options;
   }
 
-  /** Ends the backoff after a failure. */
+  /** Ends the backoff after a failed upload. */
   retry(): void {
     if (this.#failures > 0) this.#notBefore = -Infinity;
   }
@@ -208,8 +209,8 @@ export class Uploader {
   }
 
   /**
-   * Runs a task. If the relay refuses it for lack of quota, tries to free space, and sets `error`
-   * if that fails. Any remaining failure starts a backoff.
+   * Runs an upload task. If the relay refuses it for lack of quota, tries to free space, and sets
+   * `error` if that fails. Any remaining failure starts a backoff.
    */
   async #run(task: () => Promise<boolean>): Promise<void> {
     const { open } = this.#options;
@@ -401,7 +402,10 @@ export class Uploader {
     );
   }
 
-  /** Returns true if the relay or the guardians have the escrow of the current data key. */
+  /**
+   * Returns true if the relay or the guardians have the current data key's escrow, the copy that a
+   * recovery can decrypt.
+   */
   #isKeyEscrowed(): boolean {
     const { open } = this.#options;
     const { packages, recoverySet } = partsOf(open.account);

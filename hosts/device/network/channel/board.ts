@@ -410,7 +410,7 @@ export class Board {
 
   #isSignedByOneOf(authors: readonly Member[], announcement: ChannelNotice): boolean {
     const author = authors.find(({ id }) => id === announcement.from);
-    // Reject a serial beyond the number of announcements. Otherwise one with the maximum serial
+    // Reject a serial beyond the number of key announcements. Otherwise one with the maximum serial
     // could never be superseded.
     if (author === undefined || announcement.serial >= this.#announcements.length) return false;
     return getOrMake(this.#isSigned, announcement, () =>

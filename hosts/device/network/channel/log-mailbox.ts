@@ -39,7 +39,7 @@ export interface LogMailboxOptions {
   readonly isRestoring?: () => boolean;
   /** Called whenever the mailbox has been read as far as it can be. */
   readonly onLoaded: () => void;
-  /** Called for each piece of a backlog that has more to come. */
+  /** Called for each piece of the relay's backlog that has more to come. */
   readonly onPiece?: () => void;
   readonly onError: (error: unknown) => void;
 }

@@ -15,7 +15,10 @@ import type { RelayChannel } from "./relay-channel.ts";
 interface Move {
   readonly version: 2;
   readonly author: string;
-  /** The old relay gets a `departure`. The new one gets an `arrival`, which overrides an earlier move away from it. */
+  /**
+   * An account that moves posts a `departure` at its old relay. The new relay gets an `arrival`,
+   * which overrides an earlier move away from it.
+   */
   readonly kind: "departure" | "arrival";
   /** Orders the announced moves between relays. The one with the highest serial is in force. */
   readonly serial: number;

@@ -75,7 +75,10 @@ export interface NoticeReader {
   readonly logId: string;
 }
 
-/** A device id, with a sealing key and that key's name. */
+/**
+ * A recipient of a new relay channel key: its device id, its public encryption key and that key's
+ * name.
+ */
 export interface Recipient {
   readonly to: string;
   readonly key: Uint8Array;
@@ -123,7 +126,9 @@ export function lastOfferOf(ledger: Ledger, to: string): readonly Recipient[] {
     .map((offer) => ({ ...offer, to }));
 }
 
-/** Builds a signed announcement for exactly these recipients. */
+/**
+ * Builds a signed announcement of a new relay channel key, encrypted to exactly these recipients.
+ */
 export async function sealNotice(
   { device, ledger, logId }: NoticeReader,
   { left, serial }: Pick<ChannelNotice, "left" | "serial">,

@@ -113,7 +113,7 @@ export class PeerDiscovery {
   readonly #ownAddress: Uint8Array;
   readonly #topic: RelayTopic;
   readonly #peers = new Map<string, Peer>();
-  /** The number of channels opened to each peer in the current round. */
+  /** The number of channels opened to each peer in the current round of discovery. */
   readonly #attempts = new Map<string, number>();
   #greetedAt = 0;
   /** True if the next round must greet all peers, even if the relay watches this device. */

@@ -38,7 +38,7 @@ export const setPosition: Schema<SetPosition> = record<SetPosition>({
 
 /** Defines one stored set: which of the ledger's events belong to it, and how its log is kept. */
 export interface SetContents {
-  /** The name from which the log's id is derived. */
+  /** The name from which the id of the set's relay log is derived. */
   readonly name: string;
   /**
    * If true, the set of events only grows and nobody can truncate its log at the relay, not even a
@@ -82,7 +82,10 @@ export interface StoredSetOptions {
 const OTHERS_AFTER = 15;
 /** The longest backoff, in epochs, at a relay that refuses appends. */
 const MAX_PAUSE = 600;
-/** The log is compacted when its number of events exceeds twice the set's by more than this. */
+/**
+ * A stored set's log at the relay is compacted when it has more events than twice the set's size
+ * plus this.
+ */
 const SLACK = 32;
 
 export class StoredSet {
@@ -145,7 +148,10 @@ export class StoredSet {
     return this.#refused !== undefined && !this.isComplete;
   }
 
-  /** Schedules a check of the set, for when the roster has changed without an event. */
+  /**
+   * Schedules a check for events that the relay's log lacks, for when the roster has changed
+   * without an event.
+   */
   refresh(): void {
     this.#wake(1);
   }
@@ -257,8 +263,8 @@ export class StoredSet {
     const now = time.epoch();
     this.#timer = undefined;
     this.#read();
-    // Without a connection, stop ticking. The first page of the next connection wakes the set
-    // again.
+    // Without a connection, stop the periodic check. The first page read on the next connection
+    // restarts it.
     if (!this.#logs.isConnected()) this.isCurrent = false;
     if (!this.#mayPost()) return;
     const events = this.#contents.events();
