@@ -172,7 +172,10 @@ export class KeptShares {
     return { name: `returning-${toHex(hash)}`, token: encode(named.token) };
   }
 
-  /** Whether a marker that is still valid protects this share from being erased as superseded. */
+  /**
+   * Whether this share was dealt again under an earlier package's hash, and a stored marker still
+   * protects it from being erased as superseded.
+   */
   async #isRedealt(share: KeyShare): Promise<boolean> {
     const mark = this.#redealMarker(share);
     const stored = mark && (await this.#secrets.load(mark.name));

@@ -36,7 +36,7 @@ export type PublicPackage = {
  * @tier advanced
  */
 export type KeyShare = {
-  /** A scalar, 32 bytes little endian. */
+  /** The member's secret share: a scalar, 32 bytes little endian. */
   readonly secret: Uint8Array;
   readonly publicPackage: PublicPackage;
 };

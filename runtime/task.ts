@@ -54,7 +54,7 @@ export interface WakeCondition {
   readonly epoch: number;
   /** The epoch at which the wait began. */
   readonly since: number;
-  /** The devices whose events are missing. */
+  /** The devices whose events the step still waits for. */
   readonly from: readonly string[];
   /** `have` of the `need` events have arrived. */
   readonly have: number;

@@ -184,7 +184,9 @@ export interface Moment {
   readonly slot?: { readonly label: string; readonly turn: number };
   /** For a send read from a ledger: the device that it is addressed to, if only one. */
   readonly addressee?: string;
-  /** For a blame: the indexes of the moments at which its evidence was signed. */
+  /**
+   * If this moment blames a device: the indexes of the moments at which the evidence was signed.
+   */
   readonly evidence?: readonly number[];
 }
 

@@ -25,7 +25,7 @@ export class Recorder implements Onlooker {
   readonly #moments: Moment[] = [];
   readonly #arrows: Arrow[] = [];
   readonly #waits: OpenWait[] = [];
-  /** The current wait of each lane, by lane index. */
+  /** The current wait of each lane (one device in one role), by lane index. */
   readonly #openWaits = new Map<number, OpenWait>();
   /**
    * The index of the moment at which each event was sent, under three keys: its hash, "SESSION STEP

@@ -12,7 +12,7 @@ import type { Exports } from "./module-exports.ts";
 
 export type ActionsByRole = Readonly<Record<string, unknown>>;
 
-/** The actions and params that command-line flags add to a trial. */
+/** The actions and params that command-line flags add to a trial (a simulation fixture). */
 export interface Additions {
   /** The modules loaded from `--actions`. */
   readonly modules: readonly Exports[];

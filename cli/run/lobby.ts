@@ -89,7 +89,7 @@ export class Lobby {
     return new Lobby(port, relay, signal);
   }
 
-  /** Announces this terminal's card and roles. */
+  /** Announces this terminal's contact card and roles in the lobby. */
   sit(seat: Seat): void {
     this.#card = seat.card;
     this.#append(seat);

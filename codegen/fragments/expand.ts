@@ -59,7 +59,8 @@ export interface Expansion {
    */
   readonly callees: ReadonlyMap<string, Frame>;
   /**
-   * For an instance that no file exports: the source of its type, and the names which that uses.
+   * For a call of a fragment that no file exports: the source of its type, and the names which that
+   * uses.
    */
   readonly type?: { readonly text: string; readonly uses: Uses };
   /** True if the fragment is JavaScript, and so has no type annotations. */

@@ -23,7 +23,10 @@ export interface CodeTarget {
   readonly name: string;
   /** The declaration, or the only member of it that is used. */
   readonly part: ts.Node;
-  /** The key of the declaration's member that holds `part`. */
+  /**
+   * The key of the declaration's member that holds the used code (`part`), such as `fee` for
+   * `config.fee`.
+   */
   readonly member: string | undefined;
   /** The expression that stands for the declaration: `x`, or `namespace.x`. */
   readonly use: ts.Node;

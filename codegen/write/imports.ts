@@ -27,7 +27,10 @@ export const expectedTypeName = "ExpectedScriptType";
 /** The name of the type that fails to compile if the script differs from its expected type. */
 export const checkTypeName = "ScriptIsUpToDate";
 
-/** Maps the names that releases up to 0.3 gave these two types to their current names. */
+/**
+ * Maps the names that releases up to 0.3 gave a script's expected type and its check type to their
+ * current names.
+ */
 export const earlierTypeNames: ReadonlyMap<string, string> = new Map([
   ["ScriptOfToday", expectedTypeName],
   ["ScriptIsOfToday", checkTypeName],

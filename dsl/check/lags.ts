@@ -68,8 +68,8 @@ export class Lags {
   }
 
   /**
-   * Returns the lags after one member of `family` has received an event of `author`, while the
-   * other members did not wait.
+   * Returns the bounds on how far roles lag behind each other after one member of `family` has
+   * received an event of `author`, while the other members did not wait.
    */
   receiveAtOne(family: string, author: string): Lags {
     return this.#map((a, b, lag) => (a === family ? Math.max(lag, this.behind(author, b)) : lag));

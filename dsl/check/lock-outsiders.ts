@@ -88,7 +88,8 @@ class OutsiderWalk<Code> {
         const end = this.sequence(step.steps, before);
         const added = this.#agains.get(step.label)?.filter((each) => !has(before, each)) ?? [];
         this.#agains.delete(step.label);
-        // If an iteration leaves new outsiders for the next one, walk the loop again with them.
+        // If an iteration leaves more roles unaware that a lock is held, walk the loop again with
+        // them.
         return added.length === 0 ? end : this.#after(step, distinct([...before, ...added]));
       }
       case "again":

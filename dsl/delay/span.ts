@@ -177,7 +177,10 @@ export class Span<Leaf> {
     );
   }
 
-  /** Multiplies two spans, ignoring their dates. One of them must be a single sum. */
+  /**
+   * Multiplies two symbolic durations, ignoring their dates. One of them must be a single sum, not
+   * a maximum of several.
+   */
   times(other: Span<Leaf>): Span<Leaf> {
     const product = (a: Sum<Leaf>, b: Sum<Leaf>): Sum<Leaf> =>
       sumOf(
@@ -209,7 +212,7 @@ export class Span<Leaf> {
     return other.isAtMost(this) || (theirs ?? 0) < (own ?? 0) ? other : this;
   }
 
-  /** Returns whether this span is at most `other` for all values of the amounts. */
+  /** Returns whether this symbolic duration is at most `other` for all values of its variables. */
   isAtMost(other: Span<Leaf>): boolean {
     return (
       this.#sums.every((a) => other.#sums.some((b) => isAtMost(a, b))) &&
@@ -220,7 +223,10 @@ export class Span<Leaf> {
     );
   }
 
-  /** Returns an upper bound that is a single sum without negative terms. The dates are dropped. */
+  /**
+   * Returns an upper bound of this duration that is a single sum without negative terms. Parts that
+   * depend on a date are dropped.
+   */
   flattened(): Span<Leaf> {
     const none: Sum<Leaf> = new Map();
     return new Span([this.#sums.filter((sum) => !isAtMost(sum, none)).reduce(termwiseMax, none)]);

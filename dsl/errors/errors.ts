@@ -69,7 +69,7 @@ export interface ErrorPlace {
 export interface AnswerIssue {
   /** The keys that lead to the field. Empty for the answer as a whole. */
   readonly path: readonly PropertyKey[];
-  /** The schema's message. It may quote the answer. */
+  /** The schema's error message. It may quote the refused answer. */
   readonly message: string;
 }
 

@@ -15,7 +15,10 @@ import {
 } from "./global.ts";
 import type { EventStep, GlobalStep, GlobalType, Steps } from "./global.ts";
 
-/** The analysis result for the value of one label. */
+/**
+ * The result of the data-flow analysis for one label's value: who knows it, whether devices agree
+ * on it, and whether it is always defined.
+ */
 interface KnownFact {
   /** The roles that know the value. */
   readonly audience: readonly string[];

@@ -230,7 +230,7 @@ function lengthsOfLoop(step: Rec<unknown>, hasConfirmation: boolean): PathLength
   const outer = new Map([...back].filter(([label]) => label !== step.label));
   if (again === undefined) return { on, back, over };
   const most = numberOf(step.atMost);
-  // A symbolic bound counts in full, because the polynomials have no negative terms.
+  // A symbolic loop bound is not reduced by one, because the polynomials have no negative terms.
   const before =
     most === undefined
       ? times(again, amountTerm(step.atMost, `atMost of '${step.label}'`))

@@ -4,7 +4,7 @@ import type { Duration } from "./duration.ts";
 
 /** Calls an action again if it throws, with the same `idempotencyKey`, until its step or its session is over. @tier everyday */
 export interface Retry {
-  /** The maximum number of calls, including the first. */
+  /** The maximum number of calls of the action, including the first. */
   readonly attempts: number;
   /** The pause after the first failure, which doubles after each further one. A number below 100 counts epochs. Default: `"1s"`. */
   readonly delay?: Duration | number;

@@ -16,7 +16,7 @@ import type { Recursion } from "./script.ts";
 interface AnyNode {
   readonly instruction: string;
   readonly label?: string;
-  /** On a `Branch`, the other role that decides. */
+  /** On a `Branch` instruction, the other role that decides which branch is taken. */
   readonly from?: string;
   /** On a `Branch`, the selector of the family member that decides. Every role evaluates it. */
   readonly only?: unknown;

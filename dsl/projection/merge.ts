@@ -60,7 +60,7 @@ function commonPrefix<Code>(
   return differs === -1 ? a.length : differs;
 }
 
-/** Merges two bodies without a common prefix. */
+/** Merges a role's instructions in two branches, which have no common prefix. */
 function mergeRests<Code>(
   a: ProjectedBody<Code>,
   b: ProjectedBody<Code>,

@@ -18,7 +18,7 @@ export interface StorePart {
   readonly isThere: string;
   /** SQL that creates the object. */
   readonly make: string;
-  /** True if the store would fail or give wrong answers without the object. */
+  /** True if the store would fail or give wrong answers without this schema object. */
   readonly isNeeded: boolean;
 }
 

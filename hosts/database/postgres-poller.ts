@@ -41,7 +41,10 @@ const NOTIFIED_MS = 1000;
  * which poll every key. Recently written keys are also polled between those rounds.
  */
 const KEYS_PER_MS = { polling: 10, notified: 4 };
-/** How long a key counts as recently written. */
+/**
+ * How long a polled session or relay channel counts as recently written, and so is polled more
+ * often.
+ */
 const ACTIVE_MS = 2000;
 const KEYS_PER_STATEMENT = 2000;
 

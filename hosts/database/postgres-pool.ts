@@ -105,7 +105,10 @@ interface Generation {
   readonly sockets: Set<Socket>;
   /** The reject function of each call in progress. */
   readonly calls: Set<(error: Error) => void>;
-  /** Resolves once the attempt to terminate the earlier generations' sessions is over. */
+  /**
+   * Resolves once the attempt to terminate the database sessions of the pools that this one
+   * replaced is over.
+   */
   ready: Promise<void>;
 }
 

@@ -142,7 +142,8 @@ class StoreSetup {
     // move leaves the `oldWrite` function behind, so no process of version 0.2 can be using them.
     const needsNewMark = names.length === 0 || (!isDefault && missing.includes(oldWrite));
     const wantedMark = needsNewMark ? MARKS[isDefault ? "default" : "own"] : mark;
-    // Mark every table if the mark changes, and otherwise only the tables about to be created.
+    // Write the mark, a table's SQL comment, on every table if it changes, and otherwise only on
+    // the tables about to be created.
     const tablesToMark = tables.filter(({ name }) => wantedMark !== mark || !names.includes(name));
     if (wantedMark !== null)
       missing.push(...tablesToMark.map((table) => markPart(table, wantedMark)));

@@ -14,7 +14,7 @@ export interface Session {
   readonly onBusy?: () => void;
   /** Called when the client has sent nothing for 30 seconds, and has not answered a ping. */
   readonly onSilent?: () => void;
-  /** Called with each liveness check. */
+  /** Called with each liveness check of the client's WebSocket. */
   readonly check?: () => void;
   readonly close: () => void;
 }

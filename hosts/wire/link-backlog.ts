@@ -19,7 +19,10 @@ export class LinkBacklog {
   readonly watch: Notifier["watch"] = this.#changes.watch;
   readonly #time: TimeSource;
   readonly #isOpen: () => boolean;
-  /** Cancels the timer of `MAX_SECONDS`. It is set exactly while events count as unread. */
+  /**
+   * Cancels the timer that ends the wait after `MAX_SECONDS`. It is set exactly while the peer's
+   * events count as unread.
+   */
   #cancelTimer: (() => void) | undefined;
   /**
    * Counts the calls of `expect`, which says that the peer's events may be in flight, so that a

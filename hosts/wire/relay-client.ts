@@ -18,7 +18,7 @@ export interface RelayLog {
    * Returns a function that stops reading.
    */
   readonly read: (onMessages: (messages: readonly Uint8Array[]) => void) => () => void;
-  /** Adds a message. It reaches the relay when there is a connection. */
+  /** Appends a message to the relay's log. It reaches the relay when there is a connection. */
   readonly append: (message: Uint8Array) => void;
   /** Sends an appended message without delay, for a client that is about to close. */
   readonly flush: (message: Uint8Array) => void;

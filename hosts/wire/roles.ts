@@ -5,7 +5,7 @@ import type { AnyProtocol } from "../../runtime/session/parties/requirements.ts"
 /** The server's party id in a session with clients. */
 export const SERVER = "server";
 
-/** The role or roles of one side. The other side plays the rest. */
+/** The role or roles that one side, client or server, plays. The other side plays the rest. */
 export type RolesOf<Who> = (keyof Who & string) | readonly (keyof Who & string)[];
 
 /**

@@ -6,7 +6,7 @@ import type { ShownVote, ShownVotes } from "../ballot/shown-vote.ts";
 import { countOf } from "./actions/everyone.ts";
 import type { Proposed } from "./context.ts";
 
-/** Accepts a vote if it supports this session's proposal. */
+/** Accepts a vote if it supports the counter values that this session proposes. */
 export function isForCounter(shown: ShownVote, context: Proposed & Authored): Verdict {
   return countsFor(shown, context, countOf(context).payload);
 }

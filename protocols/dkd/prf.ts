@@ -24,7 +24,7 @@ export interface PrfInput {
   readonly groupKey: Uint8Array;
   /** The application that the key is for. */
   readonly application: string;
-  /** Distinguishes the application's keys. */
+  /** Distinguishes the keys that are derived for one application. */
   readonly context: string;
 }
 

@@ -31,7 +31,7 @@ export function ownPolynomial({ params, participants, entropy }: GenesisContext)
   return drawPolynomial(threshold, entropy("polynomial"));
 }
 
-/** The public side of one member's contribution to the key. */
+/** The public side of one member's contribution to distributed key generation. */
 export interface Part {
   /**
    * Feldman commitments: each coefficient of the polynomial times the base element, starting with

@@ -11,7 +11,7 @@ export interface Link {
   readonly secret: Uint8Array;
   /** 16 bytes to show to the other side, as proof that this account has the secret. */
   readonly shown: Uint8Array;
-  /** The 16 bytes that the other side must show. */
+  /** The 16 bytes that the other account must show, as proof that it has the secret. */
   readonly expected: Uint8Array;
 }
 

@@ -55,7 +55,7 @@ export class CounterBook {
     return this.#claims.size;
   }
 
-  /** Adds the reservation of a decided ballot, or retracts it. */
+  /** Adds a reservation of counter values that a quorum voted for, or retracts it. */
   change(by: { readonly hash: string }, fact: CounterFact, isAdded: boolean): void {
     const claim = claimOf(by.hash, fact);
     if (isAdded) this.#claims.add(claim);
@@ -64,8 +64,8 @@ export class CounterBook {
 }
 
 /**
- * Applies a reservation to the counter. Of two overlapping reservations, the one that starts lower
- * wins and the other is void.
+ * Applies a reserved range of values to the counter. Of two overlapping reservations, the one that
+ * starts lower wins and the other is void.
  */
 function applyReservation(counter: Counter, { reservation }: Claim): Counter {
   if (reservation.first <= counter.value) return counter;

@@ -83,7 +83,7 @@ export function sessionOutcome(
   });
 }
 
-/** Returns the authors of the records, and the accusations in them. */
+/** Returns the authors of a session's end records, and the blames in them. */
 function authorsAndBlames(records: readonly SignedEvent[]) {
   const by = [...new Set(records.map(({ author }) => author))].sort();
   const blamed = plainBlames(records.flatMap(({ payload }) => blamesOf(payload)));

@@ -228,7 +228,7 @@ export class AccountState implements AccountView {
     this.#updateClock(event, isAdded);
   }
 
-  /** Adds an account event, or retracts it. */
+  /** Adds an account event to the account's state, or retracts it. */
   change(event: SignedEvent, fact: AccountFact, isAdded: boolean): AccountChange {
     if (event.authorization.kind !== "vote") {
       this.#updateClock(event, isAdded);

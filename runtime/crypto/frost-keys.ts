@@ -8,7 +8,7 @@ export interface FrostPublic {
   /** The number of signers needed for a signature, from 2 to `size`. */
   readonly threshold: number;
   readonly size: number;
-  /** The Ed25519 public key. */
+  /** The group's Ed25519 public key, which verifies its threshold signatures. */
   readonly groupKey: Uint8Array;
   /** Each share times the base point; the first is that of share 1. */
   readonly verifyingShares: readonly Uint8Array[];

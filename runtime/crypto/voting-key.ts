@@ -38,7 +38,7 @@ export interface VotingSecret {
   readonly from: number;
   readonly height: number;
   readonly seed: Uint8Array;
-  /** The public keys of the current tree, concatenated. */
+  /** The public keys of the current Merkle tree, one for each membership height, concatenated. */
   readonly keys: Uint8Array;
   /**
    * Present after the first Merkle tree of voting keys is used up: that tree's root, followed by

@@ -118,8 +118,9 @@ export interface Pinnable {
    */
   readonly atLeast: number;
   /**
-   * The size that a pin needs in order to count. It exceeds `atLeast` only if the collect may time
-   * out below its quorum: a smaller pin is then no violation, but does not count.
+   * The number of contributions that a pin (a broadcast that fixes them for everyone) must name in
+   * order to take effect. It exceeds `atLeast` only if the collect may time out below its quorum: a
+   * smaller pin is then no violation, but does not count.
    */
   readonly quorum: number;
 }

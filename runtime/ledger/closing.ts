@@ -40,7 +40,8 @@ interface SnapshotComparison {
    */
   readonly loose: readonly SignedEvent[];
   /**
-   * Whether the leaves under the snapshot's root are known, and this replica has all their events.
+   * Whether the Merkle leaves under the snapshot's root are known, and this replica has all their
+   * events.
    */
   readonly isWhole: boolean;
   /**
@@ -59,8 +60,8 @@ const LEAF = /^[0-9a-f]{128}$/;
 const MAX_HASHED = 20_000;
 
 /**
- * A replica's knowledge of closed sessions: which are compacted, and which leaves each snapshot
- * covers.
+ * A replica's knowledge of closed sessions, those that a snapshot covers: which are compacted, and
+ * which Merkle leaves each snapshot has.
  */
 export class Closing {
   readonly #state: Pick<AccountView, "closedRoot">;
@@ -73,9 +74,15 @@ export class Closing {
    * here or sent by a peer.
    */
   readonly #knownLeaves = new Map<string, ReadonlySet<string>>();
-  /** Event hash → the hash of its author's previous event, for every known leaf. */
+  /**
+   * Event hash → the hash of its author's previous event, for every known Merkle leaf of a
+   * snapshot.
+   */
   readonly #previous = new Map<string, string | undefined>();
-  /** Caches the last analysis of each closed session that is not compacted yet. */
+  /**
+   * Caches the last comparison of a session's events with its snapshot, for each closed session
+   * that is not compacted yet.
+   */
   readonly #analyses = new Map<string, SnapshotComparison>();
 
   constructor(state: Pick<AccountView, "closedRoot">) {

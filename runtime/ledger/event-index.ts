@@ -102,7 +102,7 @@ export class EventIndex {
       ends: (author) => this.#chains.endsOf(author),
       isLinked: (event) => this.#isLinked(event),
       load: (event) => {
-        // The end of a chain is never archived, so this event has a successor.
+        // The end of an author's hash chain is never archived, so this event has a successor.
         this.#chains.succeeded.add(event.hash);
         this.#load(event);
       },
@@ -311,7 +311,8 @@ export class EventIndex {
         this.#chains.endsOf(id),
       ),
     );
-    // The chain ends can change only if one of them is removed, or an unseen event fills a gap.
+    // The ends of the authors' hash chains can change only if one of them is removed, or an unseen
+    // event fills a gap.
     if (links.some(({ hash }) => ends.has(hash) || !this.#inMemory.has(hash)))
       this.#chains.relink();
     // Remove the newest first, because the state's ordered folds recompute everything after a

@@ -40,7 +40,10 @@ export const copies: NoteType<Copies> = noteType(
  */
 export interface KeptNote<Payload> {
   readonly note: Note<Payload>;
-  /** Whether the original note is admitted on this ledger, and not only a copy. */
+  /**
+   * Whether the original note, a signed record outside any session, is admitted on this ledger, and
+   * not only another member's copy of it.
+   */
   readonly isAdmitted: boolean;
   /** Ids of the members and removed devices that keep a copy of the note. */
   readonly keepers: readonly string[];

@@ -44,7 +44,7 @@ export interface NoteType<Payload> {
 }
 
 /**
- * Declares a type of note.
+ * Declares a type of note: a signed ledger record that belongs to no protocol session.
  * @param topic names the reserved session: at most 31 ASCII characters, so that its id cannot
  * collide with a hash
  */

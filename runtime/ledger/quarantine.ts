@@ -35,7 +35,7 @@ export const QUARANTINE_REASONS = [
   "BadPayload",
   /** The session is closed by a snapshot that does not cover the event. */
   "Closed",
-  /** The author's nonce is too high. */
+  /** The author's nonce, which numbers its events in the session, has reached the limit. */
   "TooManyEvents",
   /** The signature is not the author's. */
   "BadSignature",

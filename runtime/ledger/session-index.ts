@@ -215,7 +215,7 @@ export interface Fork {
 export class AuthorLog {
   readonly events: SignedEvent[] = [];
   readonly #byNonce = new Map<number, SignedEvent>();
-  /** All events of each nonce that was used more than once. */
+  /** All of the author's events for each nonce that it used more than once. */
   readonly #forked = new Map<number, SignedEvent[]>();
   #next = 0;
 

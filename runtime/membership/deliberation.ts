@@ -112,7 +112,7 @@ class StageTally {
     return [...this.#by.values()].some((devices) => devices.has(device));
   }
 
-  /** Whether the device named this proposal. */
+  /** Whether the device's message in this stage of the consensus named the proposal `choice`. */
   says(device: string, choice: string): boolean {
     return this.#by.get(choice)?.has(device) ?? false;
   }
@@ -126,7 +126,10 @@ class StageTally {
   }
 }
 
-/** The `approved` and `ready` messages of one round. */
+/**
+ * The `approved` and `ready` messages of one round of the consensus on the next membership
+ * configuration.
+ */
 class Round {
   readonly number: number;
   /**

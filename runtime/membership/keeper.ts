@@ -95,7 +95,7 @@ export class AccountKeeper {
   readonly #wanted = new Set<string>();
   /** Hashes of the proposal events that the user has already been asked about or has refused. */
   readonly #asked = new Set<string>();
-  /** Unanswered questions, by the hash of the proposed constitution. */
+  /** The open requests for the user's approval, by the hash of the proposed constitution. */
   readonly #asking = new Map<string, AbortController>();
   /** Hashes of the events that this keeper has proposed. */
   readonly #proposed = new Set<string>();
@@ -250,7 +250,9 @@ export class AccountKeeper {
     for (const question of this.#asking.values()) question.abort();
   }
 
-  /** Appends a proposal, and returns the hash of its event. */
+  /**
+   * Appends a proposal for the next constitution to the ledger, and returns the hash of its event.
+   */
   #propose(
     proposal: ReturnType<typeof successorPayload>,
     expires?: number,

@@ -229,7 +229,7 @@ export class SessionMonitor {
     return missing;
   }
 
-  /** Judges one event, whose parents must already have been judged. */
+  /** Checks one event against its author's scripts. Its parents must already have been judged. */
   #judge(event: SignedEvent): Judged {
     const { author, nonce, parents } = event;
     const seen = mergeSeen(parents.map((hash) => this.#judged.get(hash)?.known));

@@ -14,7 +14,10 @@ interface Chain {
   readonly before: ChainPosition | undefined;
   /** The nonce (author's sequence number) of the chain's last event. */
   last: number;
-  /** The slots that this chain's valid events fill, with each event's nonce and hash. */
+  /**
+   * The slots (iterations of steps) that this chain's valid events fill, with each event's nonce
+   * and hash.
+   */
   readonly slots: Map<string, { readonly nonce: number; readonly hash: string }>;
 }
 
@@ -109,7 +112,10 @@ function isAtOrBefore(first: ChainPosition, second: ChainPosition): boolean {
   return false;
 }
 
-/** Returns the hash of the event with which the author filled a slot, at or before `point`. */
+/**
+ * Returns the hash of the event with which the author filled a slot (one iteration of one step), at
+ * or before `point` in its chain.
+ */
 export function inSlot(point: ChainPosition | undefined, slot: string): string | undefined {
   for (let at = point; at !== undefined; at = at.line.before) {
     const filled = at.line.slots.get(slot);

@@ -87,7 +87,7 @@ function verifyPair({ kind, events }: Pair, { roster }: Judging): EvidenceVerdic
     }
     return proved(device, "Equivocation", "a device never signs conflicting events for one slot");
   }
-  // Two signatures of the same body are not a fork.
+  // Two signatures of the same event body do not prove that the author forked its chain.
   if (
     ledger.forks(session).length === 0 ||
     equalBytes(unsignedBytes(first), unsignedBytes(second))

@@ -13,7 +13,7 @@ export interface OpenedSession extends Omit<Session, "account" | "origin"> {
    * call.
    */
   readonly site: ReturnType<typeof callSiteOf>;
-  /** The devices that have signed the record. */
+  /** The devices that have signed the session's opening record. */
   readonly openers: readonly string[];
 }
 

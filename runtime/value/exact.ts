@@ -71,8 +71,8 @@ const TRACE = /^(?:stack|fileName|sourceURL|(?:line|column)(?:Number)?)$/;
 /** The remembered state of one class instance. */
 interface InstanceRecord {
   /**
-   * The description that is reported: the first, or the one after the last change by a shared
-   * computation.
+   * The instance's description for comparison with other devices: the first, or the one after the
+   * last change by a shared computation.
    */
   readonly first: Description;
   /**
@@ -89,7 +89,7 @@ interface InstanceRecord {
  * each instance's first description.
  */
 export class Describer {
-  /** True once a class instance has been described. */
+  /** True once this describer has met a class instance in a value. */
   hasInstances = false;
   /**
    * True if a shared computation returned an instance that this role had mutated, so that the

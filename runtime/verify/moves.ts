@@ -663,8 +663,8 @@ function modelError(code: "Timeout" | "Aborted", what: string): ProtocolError {
 }
 
 /**
- * Returns the slot that records a shared decision, so that all devices that decide from the same
- * facts agree.
+ * Returns the slot (the model's event name) that records a shared decision, so that all devices
+ * that decide from the same values agree.
  */
 function decisionSlot(
   decision: string,

@@ -140,8 +140,8 @@ function writableLabels(body: ScriptBody): readonly string[] {
 }
 
 /**
- * Checks whether a condition is about a decision that all devices share. The slots of those are
- * JSON arrays.
+ * Checks whether a move's condition is about a decision that all devices share. The slots (event
+ * names) of such decisions are JSON arrays.
  */
 function isDecision({ slots }: Condition): boolean {
   return slots.every((slot) => slot.startsWith("["));

@@ -9,7 +9,7 @@ export interface TraceStep {
   readonly kind: Act["kind"];
   /** The step's path, as in {@link Act}; empty if the act belongs to no step. */
   readonly label: string;
-  /** The devices whose events were read. */
+  /** The devices whose events the acting device read in this step of the trace. */
   readonly from: readonly string[];
   /**
    * Describes the trace step, for display only: the rest of a sentence that starts with the

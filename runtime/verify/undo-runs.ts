@@ -12,7 +12,10 @@ import type { StateSearch } from "./search.ts";
  * on `undo`.
  */
 export interface UndoRun {
-  /** The history of each decider. */
+  /**
+   * The history of each decider: a player whose records decide whether side effects are kept or
+   * undone.
+   */
   readonly deciders: readonly DeviceHistory[];
   /**
    * The players whose records do not decide on `undo`, but that have something to undo, and whose

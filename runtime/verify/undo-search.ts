@@ -495,7 +495,7 @@ export class UndoSearch {
     return this.#askRule(ledger, `hold ${player.name}`, (all) => rule.holdAt(all));
   }
 
-  /** Evaluates a rule on the ledger, and caches the answer under `question`. */
+  /** Evaluates a keep-or-undo rule on the model ledger, and caches the answer under `question`. */
   #askRule(
     { entries, answers }: Ledger,
     question: string,

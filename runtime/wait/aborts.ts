@@ -60,7 +60,7 @@ export const checkBeforeRepeat = "Check what the session has already done before
 /** Advice after a failure with blame. */
 export const repeatWithoutBlamed: string = `${checkBeforeRepeat} without the devices that are blamed`;
 
-/** Advice after a timeout. */
+/** The advice in the error for a wait that timed out. */
 export const reachDevices: string = `Make sure that these devices are reachable. ${checkBeforeRepeat}`;
 
 /**

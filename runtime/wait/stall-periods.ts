@@ -31,7 +31,7 @@ export function withStallPeriod(
   const all: readonly StallPeriod[] = [...before, [from, stalledAt, Math.max(...joined.flat())]];
   const [first, second, ...rest] = all;
   if (all.length <= MAX_PERIODS || first === undefined || second === undefined) return all;
-  // Merge the two oldest periods, so that a timer that spans both keeps its whole extension.
+  // Merge the two oldest stall periods, so that a timer that spans both keeps its whole extension.
   const length = first[2] - first[0];
   return [[second[0] - length, second[1] - length, second[2]], ...rest];
 }

@@ -85,11 +85,14 @@ class DocumentReplicator {
   readonly #incoming = new Map<string, Entry>();
   /** The keys of new ledger entries to write to the document. */
   readonly #outgoing = new Set<string>();
-  /** The sessions with new entries, which may have closed and so need their list written. */
+  /**
+   * The sessions with new entries, which may have closed and so need the list of their event hashes
+   * written to the document.
+   */
   readonly #changedSessions = new Set<string>();
   /**
-   * The keys of entries that were deleted or overwritten in the document, and must be written
-   * again.
+   * The keys of ledger entries that were deleted or overwritten in the Automerge document, and must
+   * be written again.
    */
   readonly #damaged = new Set<string>();
   /**

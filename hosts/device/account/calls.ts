@@ -96,7 +96,7 @@ export class Call {
     return new ProtocolError({ code, ...this.about(what), todo, missing });
   }
 
-  /** Like `error`, with the code `Aborted`. */
+  /** Builds an error about this operation, with the code `Aborted`. */
   aborted(
     reason: ProtocolErrorReason,
     what: string,

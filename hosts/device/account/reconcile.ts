@@ -90,7 +90,10 @@ export class Reconciler {
   readonly #changes = new Notifier();
   /** Calls back whenever the account's `pending` follow-up work may have changed. */
   readonly watch: Notifier["watch"] = this.#changes.watch;
-  /** The entries added with `show`. */
+  /**
+   * The entries of `pending` that were added with `show`, for waits that cannot be derived from the
+   * ledger.
+   */
   readonly #shown = new Set<() => PendingWork>();
   #needsPass = false;
   #isDraining = false;

@@ -99,7 +99,10 @@ export class ContactOutbox {
    * many events this device has sent, so that a receiver with fewer asks for the rest.
    */
   #request: { readonly compares: boolean } | undefined;
-  /** The number of the receiver's events that this device had when it last sent a request. */
+  /**
+   * The number of the receiver's events that this device had when it last sent a request for
+   * missing events.
+   */
   #receivedAtLastRequest: number | undefined;
   /**
    * True once the receiver has sent a request, which shows that it has the invitation and will ask

@@ -25,7 +25,7 @@ export class KeptMessages {
     this.#folder = folder;
   }
 
-  /** Returns the names of the stored messages, in order of arrival. */
+  /** Returns the file names of the stored inbox messages, in order of arrival. */
   names(): readonly string[] {
     return this.#withStorageErrors(() => {
       this.#files.makeFolder(this.#folder);

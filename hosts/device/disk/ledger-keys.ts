@@ -15,7 +15,7 @@ interface StoredKeys {
    * interrupted the rewrite under a newer one.
    */
   readonly keys: readonly Uint8Array[];
-  /** The number of leading keys that may still decrypt, but must not encrypt anything new. */
+  /** The number of oldest ledger keys that may still decrypt, but must not encrypt anything new. */
   readonly retired: number;
 }
 

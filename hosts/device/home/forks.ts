@@ -13,7 +13,7 @@ import { successorIn } from "../../../runtime/account/successor.ts";
 export interface AccountFork {
   /** A constitution that a quorum voted for, in place of the one that this device adopted at that height. */
   readonly rival: Constitution;
-  /** Ids of the devices that voted for the rival. */
+  /** Ids of the devices that voted for the rival constitution. */
   readonly voters: readonly string[];
   /** Hashes of all signed votes at the rival constitution's height, for `ledger.get`. */
   readonly evidence: readonly string[];

@@ -16,7 +16,7 @@ import { noteUncopied } from "./documents/uncopied-relays.ts";
 import type { OpenDevice } from "./lifecycle.ts";
 import { moveNotes } from "../account/recovery-set/recovery-set.ts";
 
-/** The timeout of each step of the move, in epochs. */
+/** The timeout of each step of a move to another relay, in epochs. */
 const STEP_WAIT = 60;
 
 export async function moveRelay(

@@ -155,7 +155,7 @@ export class StatusStore {
     if (this.#open.isClosed) return this.#setTimer();
     for (const subscriber of this.#subscribers) this.#enqueue(subscriber);
     this.#invalidate();
-    // No computation will run to deliver the changes, since nobody reads the status.
+    // Nobody reads the status, so it will not be recomputed. Deliver the changes now instead.
     if (!this.#hasBeenRead) this.#deliver();
   }
 

@@ -81,7 +81,10 @@ interface Waiting {
   mayRestart: boolean;
 }
 
-/** `read` means that the device has applied the relay's last answer and is not waiting. */
+/**
+ * The state of the wait for a relay's backlog. `read` means that the device has applied the relay's
+ * last answer and is not waiting.
+ */
 type State =
   | Waiting
   | { readonly kind: "read" | "closed" }
@@ -174,7 +177,10 @@ export class RelayBacklog {
       });
   }
 
-  /** Discards the relay's earlier answers. Call it for each new connection. */
+  /**
+   * Discards the relay's earlier answers on whether this device has read everything. Call it for
+   * each new connection.
+   */
   noteConnection(): void {
     this.#answeredAt = -Infinity;
     if (this.#state.kind === "gave-up") this.#enter({ kind: "read" });

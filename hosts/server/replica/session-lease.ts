@@ -18,8 +18,8 @@ export class SessionLease {
   /** The time at which the lease expires, as of this process's last write. */
   end: number | undefined;
   /**
-   * The state of this process's claim. It is `assumed` while the roles run before the claim is
-   * stored, during which no side effect begins.
+   * The state of this process's claim on the session's lease. It is `assumed` while the roles run
+   * before the claim is stored, during which no side effect begins.
    */
   claim: "none" | "assumed" | "stored" = "none";
   readonly #context: SessionContext;

@@ -239,7 +239,7 @@ export class SessionReplica {
 
   /**
    * Reads what other processes have written, and applies the pending changes on top. Drops this
-   * copy if it cannot be reconciled with the store.
+   * copy of the session if it cannot be reconciled with the store.
    */
   async #read(): Promise<void> {
     const { record, onGone, onRead } = this.#options;

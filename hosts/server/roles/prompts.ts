@@ -228,7 +228,10 @@ export class SessionPrompts {
     return from <= deadline && deadline <= to;
   }
 
-  /** Holds back the deadlines from `answeredAt` until now, for at most `HOLD_SECONDS`. */
+  /**
+   * Keeps the roles' deadlines between `answeredAt` and now from firing, for at most
+   * `HOLD_SECONDS`.
+   */
   #holdDeadlinesSince(answeredAt: number): void {
     const { context, off, onChange } = this.#scope;
     const from = Math.min(answeredAt, this.#heldDeadlines?.from ?? answeredAt);

@@ -11,7 +11,7 @@ interface RoleBacklogOptions {
   /** Tells whether the clients' connections have messages that have not been read yet. */
   readonly clients: Backlog;
   readonly lateness: Lateness;
-  /** Returns true while the roles must not act at all. */
+  /** Returns true while the server's roles must not act at all. */
   readonly isBlocked: () => boolean;
   /** Returns true if input that was stored before this deadline has yet to reach the roles. */
   readonly mustHoldDeadline: (deadline: number) => boolean;
@@ -35,7 +35,7 @@ export class RoleBacklog implements Backlog {
 
   /**
    * Returns true if the roles must wait, because they are blocked or clients' messages are unread.
-   * Blocking begins a period of lateness.
+   * Blocking begins a period of lateness, which extends deadlines.
    */
   isUnread(): boolean {
     const { clients, isBlocked } = this.#options;

@@ -396,7 +396,7 @@ export class RoleRunner {
     return this.#parties.flatMap(({ progress }) => progress.pauses);
   }
 
-  /** Returns the departures that the ledger does not record yet. */
+  /** Returns the members' calls of `service.leave` that the ledger does not record yet. */
   #departures(): readonly Departure[] {
     const { replica, events } = this.#scope;
     return replica.draft.departures?.filter(({ party }) => !events.hasEnded(party)) ?? [];

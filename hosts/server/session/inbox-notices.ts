@@ -36,8 +36,8 @@ export class InboxNotices {
   readonly #copy: SessionCopy;
   readonly #unused: UnusedAnswers;
   /**
-   * The attempts that have been started and that the stored manifest still shows as due, so that
-   * none starts twice.
+   * The callback attempts that have been started and that the stored manifest still shows as due,
+   * so that none starts twice.
    */
   #begun: ReadonlySet<string> = new Set();
   #runningCount = 0;

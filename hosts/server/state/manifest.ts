@@ -344,7 +344,9 @@ export interface StoredAnswer extends Slot, UnusedAnswer {
    * answer is kept as an early one for the next prompt.
    */
   readonly mayWait?: boolean | undefined;
-  /** The pending `undo` or orphan report. Set once no role can take the answer. */
+  /**
+   * The pending call of `undo` or `onOrphan` for this answer. Set once no role can take the answer.
+   */
   readonly notice?: Notice | undefined;
 }
 

@@ -12,7 +12,7 @@ import { withRolesWoken } from "./lease.ts";
 
 /** The arguments of a `service.reassign` call. */
 export interface Transfer {
-  /** The owner hash of the user who loses the roles. */
+  /** The hashed id of the user who loses the roles. */
   readonly from: string;
   readonly to: Pick<Assignee, "owner" | "user">;
   /** The role to move. By default, all of the user's roles move. */

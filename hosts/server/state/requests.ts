@@ -158,7 +158,7 @@ export function applyRetry(given: Manifest, now: number): Manifest {
   return withRetryBy(now - HOLDER_SECONDS)(withReportsDue(manifest));
 }
 
-/** Applies `service.leave`. */
+/** Applies `service.leave`: adds the departing members to the manifest, and wakes the roles. */
 export function withDepartures(
   manifest: Manifest,
   given: readonly Departure[],

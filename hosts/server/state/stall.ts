@@ -73,7 +73,7 @@ export function storedStall(manifest: Manifest): Stall | undefined {
 
 /** The stall information that clients need to extend their deadlines. */
 export interface StallStatus {
-  /** `"now"` during a stall, or else the time at which the last one ended. */
+  /** `"now"` while the session is stalled, or else the time at which its last stall ended. */
   readonly last?: "now" | number | undefined;
   readonly isPaused: boolean;
   readonly periods: readonly StallPeriod[];

@@ -17,8 +17,8 @@ export interface StoreTraits {
 }
 
 /**
- * The settings of one process's copy of a session, which the pure functions in this folder take
- * beside the manifest.
+ * The settings of one process's copy of a session, which the pure state functions take beside the
+ * manifest (the session's stored state).
  */
 export interface Terms extends Venue {
   readonly store: StoreTraits;

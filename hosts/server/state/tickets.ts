@@ -11,7 +11,7 @@ import type { Inbox } from "./manifest.ts";
  */
 export const TICKET_BYTES = { keyed: 12, random: 8 } as const;
 
-/** The number of most recent keyed answers whose repeats are recognised. */
+/** The number of most recent answers with an idempotency key whose repeats are recognised. */
 const MAX_KEYED = 1000;
 /**
  * The number of random tickets (ids of answers without an idempotency key) to keep beyond one per

@@ -43,7 +43,10 @@ export class MissingKeys {
     return getOrMake(this.#errors, key, () => missingKey(key));
   }
 
-  /** Reports each missing key among these session kinds, unless the previous check already did. */
+  /**
+   * Reports each server key that these session kinds name and this process lacks, unless the
+   * previous check already did.
+   */
   check(kinds: readonly string[]): void {
     const missing = new Set(kinds.filter((kind) => !this.#location.keyOf(kind)).map(publicKeyIn));
     for (const key of missing) if (!this.#reported.has(key)) this.#onError(missingKey(key));

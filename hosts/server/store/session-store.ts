@@ -136,6 +136,9 @@ export interface SessionRecord {
 }
 
 export interface RecordWriteOptions extends WriteOptions {
-  /** Returns the refusal for a client that reconnects after the manifest's ending. */
+  /**
+   * Returns the refusal for a client that reconnects after the session's manifest has recorded an
+   * `ending`.
+   */
   readonly refusal: (manifest: Manifest) => Refusal | undefined;
 }

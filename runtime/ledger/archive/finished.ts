@@ -34,7 +34,7 @@ export interface EventUnit {
   readonly hasQuorum?: boolean;
 }
 
-/** The host's rules for keeping events that would otherwise be finished. */
+/** The host's rules for keeping events in memory that could otherwise be archived. */
 export interface KeepPolicy {
   /** The current epoch. */
   readonly now: number;
@@ -175,8 +175,9 @@ function sessionUnits(
 }
 
 /**
- * Returns the units of account events that have lapsed, and no longer determine a lock or counter.
- * A `CommitSnapshot` unit holds a vote for an expiry list, and so never expires.
+ * Returns the units (groups that are archived together) of account events that have lapsed, and no
+ * longer determine a lock or counter. A `CommitSnapshot` unit holds a vote for an expiry list, and
+ * so never expires.
  */
 function accountUnits(replica: Replica, policy: KeepPolicy): readonly EventUnit[] {
   const { state } = replica;

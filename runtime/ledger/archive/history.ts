@@ -197,8 +197,8 @@ export class History {
   }
 
   /**
-   * Marks events as expired: removes them from memory and keeps their leaves. `ids` are added to
-   * `expiredIds`.
+   * Marks events as expired: removes them from memory and keeps only their leaves (each event's
+   * hash and its predecessor's). `ids` are added to `expiredIds`.
    */
   forget(leaves: readonly string[], ids: readonly string[]): void {
     this.expired.insert(leaves.map(fromHex));

@@ -36,7 +36,7 @@ const header = v.object({
   depths: counts,
   digests: v.array(v.tuple([text, v.custom<Uint8Array<ArrayBuffer>>(isBytes, "not bytes")])),
   segments: v.array(v.object({ id: count, bytes: count, oldest: count, steps })),
-  /** The number of records into which each table is split. */
+  /** The number of records into which each of the checkpoint's index tables is split. */
   tables: v.array(count),
   keyId: text,
   keyFrom: count,

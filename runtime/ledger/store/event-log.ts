@@ -77,7 +77,9 @@ export class EventLog {
     this.#append(joinBytes(closed.map((each) => this.#codec.encode("closed", encodeClosed(each)))));
   }
 
-  /** Begins a file whose header has this roster. If that throws, the next write tries again. */
+  /**
+   * Begins a new log file whose header has this roster. If that throws, the next write tries again.
+   */
   adopt(roster: AccountRoster): void {
     this.#origin = plainOrigin({ ...this.#origin, ...roster });
     this.rotate();

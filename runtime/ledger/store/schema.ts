@@ -37,7 +37,10 @@ export interface Origin {
    */
   readonly constitution: ConstitutionDocument;
   readonly earlier: readonly ConstitutionDocument[];
-  /** Earlier files whose last write failed, each with its valid length. Later bytes are ignored. */
+  /**
+   * Earlier files whose last write failed, each with its valid length. Bytes beyond that length are
+   * ignored.
+   */
   readonly cut: readonly FileLength[];
 }
 

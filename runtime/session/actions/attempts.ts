@@ -61,8 +61,8 @@ export class Attempts {
   readonly #stall: StepStall | undefined;
 
   /**
-   * Creates the tracker for a call, or returns `undefined` if the action's first error ends the
-   * role. Call `close` when the call has ended.
+   * Creates the retry tracker for a call of an action, or returns `undefined` if the action's first
+   * error ends the role. Call `close` when the call has ended.
    */
   static of(
     env: RoleEnv,

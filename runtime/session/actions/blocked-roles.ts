@@ -33,7 +33,10 @@ interface Walk {
   readonly unsent: readonly string[];
   /** The paths of all steps that cannot happen without the `unsent` messages. */
   readonly missing: Set<string>;
-  /** The loops whose next iteration was known to be blocked at the start of this pass. */
+  /**
+   * The loops whose next iteration was known to be blocked by a missing message at the start of
+   * this pass over the script.
+   */
   readonly blockedLoops: ReadonlySet<ScriptNode>;
   /**
    * The `blockedLoops`, plus the loops that a blocked role would repeat (`Again`), as found in this

@@ -189,7 +189,10 @@ export function finalAbort({ env, records }: Finishing, label: string): Protocol
   return aborts.decided ? abortedError(aborts, placeOf(env, label), []) : undefined;
 }
 
-/** Makes the journal durable before the role's last records, and commits to its agreed values. */
+/**
+ * Makes the journal durable before the role's last records, and hashes its result and the values
+ * that all devices must agree on.
+ */
 function* commit(
   { env, results, abort, writer }: Finishing,
   { result, label, lastStep }: ScriptReturn,

@@ -39,7 +39,7 @@ export const NOTHING: Remaining = {
 };
 /** The remaining work of a role that has an action left, but no message. */
 export const ACTING: Remaining = { ...NOTHING, mayAct: true, mustAct: true };
-/** A message is left on every path. */
+/** The summary of a role that has a message left to send on every path. */
 export const SENDING: Remaining = { mayAct: true, maySend: true, mustAct: true, mustSend: true };
 /** The summary of an impossible path. It is the neutral element of `either`. */
 export const NO_PATH: Remaining = { ...NOTHING, mustAct: true, mustSend: true };
@@ -89,7 +89,10 @@ class BackwardWalk {
     this.#sent = sent;
   }
 
-  /** Summarises `body` followed by the work `after`, and adds to `afterLast` on the way. */
+  /**
+   * Summarises the work that a role has left in `body` followed by `after`, and adds to `afterLast`
+   * on the way.
+   */
   body(body: ScriptBody, after: Remaining, loops: Loops): Remaining {
     const local = (node: LocalStep, next: Remaining): Remaining =>
       this.#isAction(node) ? both([next, ACTING]) : next;

@@ -20,7 +20,7 @@ export interface Receiver extends ReceivingRole {
 /** An event read as a message. Its roles have the names of its own session, which may be a call. */
 export interface Message {
   readonly event: SignedEvent;
-  /** The session of the history that the event belongs to. */
+  /** The session that the event belongs to, which may be a nested call. */
   readonly scope: HistoryScope;
   readonly node: EventWrite;
   readonly role: string;

@@ -27,7 +27,7 @@ export interface StepCount extends Wait {
   readonly counted: readonly (readonly [author: string, first: number, last: number])[];
 }
 
-/** The end of one wait on one device. */
+/** The messages with which one device continued at the end of one wait. */
 export interface Count extends Wait, Pick<StepCount, "isRequired"> {
   readonly device: string;
   readonly iteration: number;

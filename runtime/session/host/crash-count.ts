@@ -46,7 +46,9 @@ export class CrashCount {
   }
 }
 
-/** Swallows a storage error, which only loses the count. The role itself reports that failure. */
+/**
+ * Swallows a storage error, which only loses the crash count. The role itself reports that failure.
+ */
 async function unlessFailing<Value>(work: () => Awaitable<Value>): Promise<Value | undefined> {
   try {
     return await work();

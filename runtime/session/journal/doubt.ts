@@ -12,7 +12,7 @@ export interface Doubt {
   readonly role: string;
   /** The finished steps that wait for the decision to keep or undo them. */
   readonly steps: readonly Orphan[];
-  /** The devices whose records are missing. */
+  /** The devices whose records are still needed to decide whether the steps are kept or undone. */
   readonly missing: readonly string[];
   /**
    * Decides the outcome for this role alone, if a peer is permanently lost. The choice is

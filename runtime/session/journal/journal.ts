@@ -47,7 +47,10 @@ export class Journal {
    * that equals the recovered one.
    */
   readonly #replaced = new Set<string>();
-  /** The entries of this run, kept only if the journal may be compacted. */
+  /**
+   * The journal entries that this run of the role has recorded, kept only if the journal may be
+   * compacted.
+   */
   readonly #recorded: Map<string, string> | undefined;
   /** The lines that the next flush writes. */
   readonly #unsaved: string[] = [];
@@ -131,7 +134,7 @@ export class Journal {
   }
 
   /**
-   * Writes all queued entries to storage.
+   * Writes all queued journal entries to storage.
    * @param mayDefer skips the sync: the entries survive a crash of the process, but a power cut
    * perhaps only after the next flush
    */

@@ -11,8 +11,8 @@ import type { Journal } from "./journal.ts";
 import type { RoleSecret } from "./secret.ts";
 
 /**
- * The time limit for one repeated call. It halves with each step that exceeds it, so all such steps
- * together take less than twice as long.
+ * The time limit for an action or check that a replay calls again. It halves with each step that
+ * exceeds it, so all such steps together take less than twice as long.
  */
 const CALL_LIMIT_MS = 5000;
 
@@ -30,7 +30,9 @@ export class Replay {
    */
   readonly #hanging = new Set<string>();
   readonly #sessions = new WeakSet<object>();
-  /** The epoch after which no repeated call is awaited. */
+  /**
+   * The epoch after which the replay stops waiting for the actions and checks that it calls again.
+   */
   #end = Infinity;
 
   /**

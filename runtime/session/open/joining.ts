@@ -75,7 +75,7 @@ export function declineOn<Params, Who extends Participants, Inputs, Result, Acti
   const { protocol, session } = invitation;
   const [script] = Object.values(protocol.scripts);
   if (session.digest !== protocol.digest && script !== undefined) {
-    // If erasing fails, the next start tries again.
+    // If erasing the session's secrets fails, the next start tries again.
     return void host.declineVersion(session, script, reason).catch(() => undefined);
   }
   host.play<Params, Who, Inputs, Result>(protocol, session, {

@@ -89,7 +89,7 @@ export function fairVerdict(
     ...computed.valuesIn(wanted).filter(({ label }) => readsDerived || reads.has(label)),
     { name: "payload", label: "", value: payload },
   ];
-  // Compare each value that the author committed to, or should have committed to.
+  // Compare each value whose hash the author published, or should have published.
   const mustCompare = ({ name, label }: NamedValue): boolean =>
     name in hashes ||
     (name === "payload" ? isTransformed : computed.labels.has(label) && isKnownToAuthor(label));

@@ -44,8 +44,8 @@ export class BranchCollector {
   }
 
   /**
-   * Judges pending events until none is left. An event's ancestors are present when it is judged,
-   * so the earliest decision is never missed.
+   * Judges the branches' pending first events until none is left. An event's ancestors are present
+   * when it is judged, so the earliest decision is never missed.
    */
   *judge(): Task<void> {
     for (let hasJudged = true; hasJudged;) {
@@ -109,7 +109,7 @@ export class BranchCollector {
     return faulty;
   }
 
-  /** The deciders whose event does not count, without blame. */
+  /** The devices that decide the choice, but whose event is ignored without blaming them. */
   get uncounted(): ReadonlySet<string> {
     const uncounted = this.#withoutEvent("uncounted");
     if (uncounted.size > 0) for (const author of this.faulty) uncounted.delete(author);

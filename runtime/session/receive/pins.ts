@@ -37,7 +37,8 @@ interface Pinning {
 }
 
 /**
- * Adapts a collector's options to a pin. An invalid pin blames its author. If this device's `accept` refuses a pinned
+ * Adapts a collector's options to a pin, a broadcast that fixes which contributions count for
+ * everyone. An invalid pin blames its author. If this device's `accept` refuses a pinned
  * contribution, the role aborts without blaming the pin's author, who may have known less.
  */
 export function asPin(

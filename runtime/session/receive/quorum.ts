@@ -22,7 +22,7 @@ import type { StepCollector } from "./step-collector.ts";
 
 export type Contributions = readonly Contribution<unknown>[];
 
-/** The collector of one step, or of the first steps of several branches. */
+/** Validates and gathers the events of one step, or of the first steps of several branches. */
 type QuorumCollector = Pick<
   StepCollector,
   "accepted" | "blamed" | "count" | "faulty" | "has" | "uncounted"

@@ -124,7 +124,7 @@ export class Receiver {
   }
 }
 
-/** Returns the journalled events, if all of them still count. */
+/** Returns the step's events that the journal lists, if all of them are still accepted. */
 function* journalledEvents(
   env: RoleEnv,
   collector: StepCollector,

@@ -123,7 +123,7 @@ export class StepCollector {
     return this.#faulty;
   }
 
-  /** The authors whose event does not count, without blame. */
+  /** The authors whose event for this step is ignored without blaming them. */
   get uncounted(): ReadonlySet<string> {
     return this.#uncounted;
   }
@@ -282,7 +282,7 @@ export class StepCollector {
     return false;
   }
 
-  /** Replaces the author's judged event. */
+  /** Replaces or removes the author's event for this step, with its verdict. */
   #setVerdict(author: string, judged: Judged | undefined): void {
     const had = this.has(author);
     if (judged === undefined) this.#firstByAuthor.delete(author);

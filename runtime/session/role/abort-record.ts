@@ -20,7 +20,7 @@ import { plainBlames, readRecord, truncateReason } from "../../event/record.ts";
 import type { AbortCause } from "../../wait/aborts.ts";
 
 type ParsedAbort = Omit<AbortCause, "author"> & {
-  /** The code of the author's error. */
+  /** The code of the error with which the record's author aborted. */
   readonly code: string;
   /**
    * True if the abort record has the tag `[undo]`, which asks every role to record its end because

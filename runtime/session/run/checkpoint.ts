@@ -18,7 +18,10 @@ import { segmentAround, segmentOf } from "./segment.ts";
 import type { Stages } from "./stages.ts";
 
 export interface Checkpoint {
-  /** The index of the segment, from 0. */
+  /**
+   * The index, from 0, of the segment: the nested session that runs a fixed number of an unbounded
+   * loop's iterations.
+   */
   readonly index: number;
   /**
    * The place in the script at which the role enters the segment, as an index into the stream's

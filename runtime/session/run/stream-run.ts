@@ -36,7 +36,10 @@ const INSTRUCTIONS_PER_YIELD = 64;
 const KEPT_NOTICES = 1000;
 
 export class StreamRun {
-  /** The stages of the current segment, which perform the role's next instruction. */
+  /**
+   * The runtime state of the unbounded loop's current segment (a nested session), which performs
+   * the role's next instruction.
+   */
   stages: Stages;
   /** The runtime state (`Stages`) of the session in which the stream begins. */
   readonly #base: Stages;

@@ -169,7 +169,8 @@ export function* awaitPeers(
   const behind = () =>
     peers.filter(
       ({ role, device }) =>
-        // The end record counts only with its causal past, which has the values to compare.
+        // A peer's record of the segment's end is enough only with its causal past, which has the
+        // values to compare.
         !endRecords(awaited, role, device).some(
           (event) => previous?.past.isComplete(event) ?? true,
         ) &&
@@ -193,7 +194,7 @@ export function* awaitPeers(
     if (end instanceof ProtocolError) throw end;
   }
   const since = nowOf(time);
-  // Only a simulated role has a time limit for a required device.
+  // Only a simulated role limits its wait for a required device to catch up.
   yield* wait(true, since + (base.env.hosting.settings.maxDoubt ?? Infinity));
   if (missing(false).length === 0) return;
   yield* wait(false, keepDeadline("peers", since + CATCH_UP_WITHIN * (session.pace ?? 1)));

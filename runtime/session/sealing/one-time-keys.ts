@@ -26,8 +26,7 @@ export interface KeyOwner extends Pick<RoleEnv, "device" | "ledger"> {
 }
 
 /**
- * Publishes a key, unless the latest one is still usable.
- *
+ * Publishes a one-time encryption key for this device, unless its latest one is still usable.
  * @throws ProtocolError `NotAdmitted` if the device is not a member of the account
  */
 export function* offerKey(owner: KeyOwner): Task<void> {
@@ -39,7 +38,9 @@ export function* offerKey(owner: KeyOwner): Task<void> {
   if (!isUsable) yield* offerNext(owner);
 }
 
-/** Creates a key, stores its secret, and publishes it on the account's ledger. */
+/**
+ * Creates a one-time encryption key, stores its secret, and publishes it on the account's ledger.
+ */
 export function* offerNext({ device, ledger, time }: KeyOwner): Task<void> {
   const secret = device.random(32);
   const key = yield* settled(sealingKeyOf(secret));

@@ -66,8 +66,8 @@ export function* writeHashesBeforeStep(
   const { label: own } = slot;
   if (payload !== undefined) {
     values.push({ name: "payload", label: own, value: payload.value });
-    // Also commit to the wire form, because after a crash before the event, the action may give
-    // another payload.
+    // Also hash the payload's wire form, because after a crash before the event, the action may
+    // give another payload.
     values.push({ name: "wire", label: own, value: payload.wire });
   }
   if (values.length === 0) return;

@@ -172,8 +172,8 @@ export class Thread {
 }
 
 /**
- * Writes the server's final clock, which fixes the commit points that count. Call it just before a
- * role's abort record.
+ * Writes the server's final vector clock, which fixes the commit points (messages that make side
+ * effects final) that have taken effect. Call it just before a role's abort record.
  */
 export function recordFinal({ env, writer, caller }: Finishing, { shared }: Commits): void {
   if (caller === undefined && isServer(env) && !isServerAlone(env))

@@ -94,8 +94,8 @@ export class Commits {
   readonly #unsubscribe: () => void;
   #state: State;
   /**
-   * The devices that may still send a commit point. `catchUp` sets the list, which never changes
-   * once it is empty.
+   * The devices that may still send a commit point, a message that makes earlier side effects
+   * final. `catchUp` sets the list, which never changes once it is empty.
    */
   #missing: readonly string[] | undefined;
 
@@ -156,8 +156,8 @@ export class Commits {
   }
 
   /**
-   * Records the side effects that a message is about to reveal. Call it before the journal's last
-   * flush before the message.
+   * Records the vector clock of the side effects that a message is about to reveal to peers. Call
+   * it before the journal's last flush before the message.
    */
   publish(own: Clock): void {
     const published = merged(this.#state.published, own);
@@ -269,7 +269,9 @@ export class Commits {
     return true;
   }
 
-  /** Returns the entries of a clock that this role's secret authenticates. */
+  /**
+   * Returns the entries of a vector clock of side effects that this role's secret authenticates.
+   */
   #ownStamps(clock: Clock = {}): Clock {
     return ownPart(this.#config.secret, clock);
   }

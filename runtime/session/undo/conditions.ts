@@ -106,7 +106,7 @@ export class Conditions {
     if (scripted !== undefined) return this.#verdictByScripts(key, scripted);
     const table = this.#table;
     // An earlier run left this step undecided, and this run lacks its scripts. Only the role's own
-    // use of the answer then shows that the step counts.
+    // use of the answer then shows that the side effect can be kept.
     if (wasUnsettled(table.options.journal, key))
       return table.all.get(key)?.use === "used" ? undefined : verdictOf(undefined);
     // Without a host, nothing outlives the role to follow its peers' records.

@@ -27,7 +27,7 @@ export interface Dependency extends Pick<Author, "session" | "script"> {
    * success of the other roles' remaining steps.
    */
   readonly subject: Message | LaterSteps;
-  /** The epoch at which the effect is kept if no record has decided. */
+  /** The epoch at which the side effect is kept if no ledger record has decided otherwise. */
   readonly until: number;
 }
 

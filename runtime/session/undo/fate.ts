@@ -63,7 +63,10 @@ export interface Records {
    * means that a shutdown interrupted `save`, the server's function that stores the result.
    */
   readonly phase: RolePhase;
-  /** True if the host has stopped waiting for missing records. */
+  /**
+   * True if the host has stopped waiting for the missing records that would decide whether the side
+   * effect is kept.
+   */
   readonly isOverdue: boolean;
   /**
    * True if the role failed while only the server's end record could decide the session's outcome:

@@ -22,7 +22,10 @@ export type FateOf<Kind extends Fate["kind"]> = Extract<Fate, { readonly kind: K
 export class EffectReview {
   /** The role's side effects that are not settled yet. */
   readonly table: EffectTable;
-  /** The facts from the journal and the ledger on which the fates depend. */
+  /**
+   * The facts from the journal and the ledger that decide whether each side effect is kept, undone
+   * or reported.
+   */
   readonly records: EffectRecords;
   readonly reporter: EffectReporter;
   /** Fires when the table changes, or an effect enters or leaves `due`, `doubts` or `waiting`. */
@@ -44,7 +47,10 @@ export class EffectReview {
    * any more.
    */
   #undoer: Undoer | undefined;
-  /** The effects whose doubt has exceeded the host's time limit. */
+  /**
+   * The side effects that have waited longer than the host's time limit for a decision to keep or
+   * undo them.
+   */
   readonly #overdue = new WeakSet<Effect>();
 
   constructor(owner: Owner, table: EffectTable, undoer: Undoer | undefined) {
@@ -69,7 +75,9 @@ export class EffectReview {
     return this.#undoer?.canUndo(call) === true;
   }
 
-  /** Computes an effect's fate, without acting on it. */
+  /**
+   * Computes whether a side effect is kept, undone, reported or must wait, without acting on that.
+   */
   fateOf(effect: Effect, read = this.records.reader()): Fate {
     const { call, end, use, isJournalled } = effect;
     const { hosting, isLedgerFinal } = this.table.host;

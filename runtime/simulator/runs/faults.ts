@@ -156,8 +156,8 @@ export class Faults {
   }
 
   /**
-   * Handles a role's progress notice: updates the held faults, and starts the aimed faults that the
-   * notice triggers.
+   * Handles a role's progress notice: updates the faults that last for a number of deadlines, and
+   * starts the faults aimed at a step that the notice triggers.
    */
   take(notice: Notice): void {
     for (const hold of this.#holds) hold.review();

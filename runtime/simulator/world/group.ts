@@ -104,8 +104,8 @@ export class SimulatedGroup implements PollingGroup {
   }
 
   /**
-   * Asks each of the devices for its verdict on the event, and adds those that are ready to
-   * `verdicts`.
+   * Asks each of the devices whether it accepts the unsigned event, and adds the answers that are
+   * ready to `verdicts`.
    */
   *#poll(
     event: GroupEvent,

@@ -140,8 +140,8 @@ class Expiry {
   }
 
   /**
-   * Returns true if this device has voted for any expiry list with the same cutoff epoch, which is
-   * the list's `iteration`.
+   * Returns true if this device has voted for any expiry list (a list of old events to delete) with
+   * the same cutoff epoch, which is the list's `iteration`.
    */
   #hasVotedForCutoff({ iteration }: SignedEvent): boolean {
     return this.#ownVotes().some((vote) => vote.iteration === iteration);

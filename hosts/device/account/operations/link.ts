@@ -100,7 +100,8 @@ export class Links {
         params,
         participants: { coordinator },
       } = invitation.session;
-      // Sessions without `managed` were started by the application, which must also answer them.
+      // Link sessions without the param `managed` were started by the application, which must also
+      // answer them.
       if (!("managed" in params)) return;
       if (coordinator === device.id)
         return agent.decline(invitation, "the call that started this session has ended");

@@ -261,7 +261,8 @@ export class RecoverySet {
     const work: DueWork[] = [];
     const uncopied = this.#recordsToCopy();
     const isGuardian = guardiansOf(ledger).includes(device.id);
-    // The subject changes with the work, so that new work does not inherit a backoff.
+    // The work's `subject` changes with the records to copy, so that new work does not inherit a
+    // backoff.
     const subject = `copy of ${(uncopied[0]?.hash ?? hash).slice(0, 16)}`;
     if (
       uncopied.length > 0 ||

@@ -55,7 +55,9 @@ const NOT_ADOPTED = {
 
 export class RecoveryOutcomes {
   readonly #context: KeyContext;
-  /** The outcome already reported to the application, by session id. */
+  /**
+   * The outcome of each recovery that has already been reported to the application, by session id.
+   */
   readonly #outcomes = new Map<string, "adopted" | "rolledBack" | keyof typeof NOT_ADOPTED>();
 
   constructor(context: KeyContext) {
@@ -282,8 +284,8 @@ export class RecoveryOutcomes {
   }
 
   /**
-   * Returns the newest known constitution that the sponsor or a dealing guardian has endorsed as
-   * the attempt's base.
+   * Returns the newest known constitution that the recovery's sponsor (the guardian that started
+   * it) or a dealing guardian has endorsed as its base.
    */
   #endorsedBase(attempt: Attempt): Constitution | undefined {
     const { ledger, recoveries } = this.#context;

@@ -68,8 +68,8 @@ export class DataKeys {
   readonly #context: AccountContext;
   #keys: readonly DataKey[] | undefined;
   /**
-   * The announcements of current keys that the inviter handed over. They stand in for the ledger's
-   * until it announces a key of the current generation.
+   * The announcements (`NewDataKey` records) of current data keys that the inviting device handed
+   * over. They stand in for the ledger's until it announces a key of the current generation.
    */
   #inviterAnnouncements: Handover["current"] = [];
 
@@ -81,7 +81,7 @@ export class DataKeys {
     if (this.#keys !== undefined) return this.#keys;
     const { erasable } = this.#context.device;
     const file = await loadValues(erasable, KEYS_FILE, stored, damaged);
-    // Ignore a damaged file of announcements, since the ledger has them too.
+    // Ignore a damaged file of data-key announcements, since the ledger has them too.
     const handed =
       file &&
       (await loadValues(erasable, ANNOUNCEMENTS_FILE, storedHanded, damaged).catch(

@@ -41,8 +41,9 @@ export class Assembly {
   }
 
   /**
-   * Adds the next piece of the log. Returns the upload's bytes if this piece completes it. A piece
-   * that is out of order or cannot be decompressed discards its upload.
+   * Adds the next piece (one message of an upload) from the document log. Returns the upload's
+   * bytes if this piece completes it. A piece that is out of order or cannot be decompressed
+   * discards its upload.
    */
   add(piece: Piece): Uint8Array | undefined {
     const name = uploadKey(piece);

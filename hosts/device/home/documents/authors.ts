@@ -79,7 +79,10 @@ export class LogAuthors {
     this.#fencedBeforeCursor = new Set(cursor === "" ? [] : fenced);
   }
 
-  /** The ids of the devices whose fences have been seen, to be saved with the read position. */
+  /**
+   * The ids of the removed devices whose fences (markers after which their messages are invalid)
+   * have been seen in the log, to be saved with the read position.
+   */
   get fenced(): readonly string[] {
     const added = [...this.#fencedBeforeCursor].filter(
       (id) => !this.#fencedInEarlierRead.includes(id),

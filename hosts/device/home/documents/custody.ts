@@ -49,7 +49,10 @@ export class DocumentCustody {
   #syncStatus: SyncStatus = { pending: [], isAtRisk: false };
   /** True once syncing has failed to start, so that `#tryStarting` does not try again. */
   #hasFailedToStart = false;
-  /** The epoch from which the unsent changes appear in the status. Absent if there are none. */
+  /**
+   * The epoch from which unsent document changes appear in the account's status. Absent if there
+   * are none.
+   */
   #showAt: number | undefined;
 
   constructor(open: OpenDevice) {

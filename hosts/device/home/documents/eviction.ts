@@ -99,8 +99,9 @@ export class Eviction {
   }
 
   /**
-   * Erases the segments that hold only removed documents and interrupted uploads. This comes first,
-   * because they could otherwise use up the headroom permanently.
+   * Erases the log's segments (pages of messages) that hold only removed documents and interrupted
+   * uploads. This comes first, because they could otherwise permanently use up the relay's
+   * allowance above the quota.
    */
   async #eraseWaste(
     log: DocumentLog,

@@ -220,8 +220,8 @@ export class PartHistory {
   }
 
   /**
-   * Returns true for a part without data which shows that some of the current heads are ancestors
-   * of others.
+   * Returns true for a part (a chunk of Automerge changes) without data which shows that some of
+   * the document's current heads are ancestors of others.
    */
   #shortensHeads({ heads, base, data }: Part): boolean {
     return data.length === 0 && base.some((hash) => this.#heads.has(hash) && !heads.includes(hash));
@@ -302,8 +302,8 @@ export class PartHistory {
   }
 
   /**
-   * Marks as posted each part whose heads the relay has. It goes newest first, so that a posted
-   * part's base marks its ancestors too.
+   * Marks as posted each part (chunk of Automerge changes) whose heads the relay has. It goes
+   * newest first, so that a posted part's base marks its ancestors too.
    */
   #markPosted(): void {
     for (let at = this.parts.length - 1; at >= 0 && this.hasUnsent; at -= 1) {

@@ -123,7 +123,10 @@ export class DocumentLogs {
     return this.knowsMembers && partsOf(this.#openDevice.account).backlog?.isUnread() !== true;
   }
 
-  /** The read positions to save, or `undefined` while reading could not resume at the cursors. */
+  /**
+   * The read positions in the document logs to save, or `undefined` while reading could not resume
+   * at their cursors.
+   */
   get positions(): Positions | undefined {
     const canResume = this.all.every((log) => log.isBetweenUploads);
     return canResume && !this.#isEvicting && !this.all.some((log) => log.needsRereading)
@@ -278,8 +281,8 @@ export class DocumentLogs {
   }
 
   /**
-   * Marks all changes as not posted, so that reading the log shows again which of them the relay
-   * has.
+   * Marks all document changes as missing from the relay, so that reading its log shows again which
+   * of them it has.
    */
   #startSurvey(): void {
     this.isSurveying ||= this.#library.documents.size > 0 || this.#logs.size > 1;

@@ -25,8 +25,8 @@ export type Ask = (id: string, changes: readonly string[]) => boolean;
 
 export class UnverifiedChanges {
   /**
-   * The error that asks the user to accept or discard the changes. It is set once they have
-   * remained for `REPORT_AFTER`.
+   * The error that asks the user to accept or discard document changes by a removed or unknown
+   * device. It is set once they have remained for `REPORT_AFTER`.
    */
   error: ProtocolError | undefined;
   readonly #open: OpenDevice;

@@ -143,7 +143,10 @@ export class StoredSet {
     );
   }
 
-  /** True if events are missing and the last append failed, as when the quota is full. */
+  /**
+   * True if the relay lacks some of the set's events and the last append failed, as when the quota
+   * is full.
+   */
   get isRefused(): boolean {
     return this.#refused !== undefined && !this.isComplete;
   }

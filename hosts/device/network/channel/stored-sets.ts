@@ -20,8 +20,9 @@ interface StoredSetsOptions extends Omit<StoredSetOptions, "relayChannel"> {
 }
 
 /**
- * The two stored sets of an account. There are none at an Automerge sync server, whose mailbox
- * never expires.
+ * The two sets of an account's events that the relay keeps without expiry: the membership votes,
+ * and the other records that a recovery needs. There are none at an Automerge sync server, whose
+ * mailbox never expires.
  */
 export class StoredSets {
   readonly #options: StoredSetsOptions;
