@@ -14,7 +14,10 @@ import type { Quorum } from "../../runtime/interpreter/wait-rule.ts";
 import { flatSteps, nameOf } from "./model.ts";
 import type { ShownRun, ShownStep, ShownWait } from "./model.ts";
 
-/** The parts of a run that are known before its waits are inferred. */
+/**
+ * The parts of a displayed run that are known before the explorer infers what each device waited
+ * for.
+ */
 type RecordedRun = Pick<ShownRun, "lanes" | "moments">;
 
 /** Maps each lane to the index of the moment at which it sent a step's message. */

@@ -56,7 +56,7 @@ export interface StepDelay<Code> {
   readonly path: readonly string[];
   /** The receiver that adds this delay to its timeout. */
   readonly role: string;
-  /** The length of the delay. */
+  /** The time that the receiver waits in addition to the header's `within`. */
   readonly span: Time<Code>;
 }
 
@@ -125,7 +125,10 @@ interface Frame<Code> {
    * only measure, such as the search for a loop's bound.
    */
   readonly found: Map<string, StepDelay<Code>> | undefined;
-  /** Collects the lag at each message, whenever `found` is set too. */
+  /**
+   * Collects, for each message, how much later than its receivers the author can reach it. Used
+   * only if `found` is set too.
+   */
   readonly lags?: StepLag[];
 }
 
@@ -175,8 +178,9 @@ function topLevelScope<Code>(steps: Steps<Code>): Scope<Code> {
  */
 class DelayWalk<Code> {
   /**
-   * The delays found in the previous round. An optional step lasts as long as its delay allows,
-   * which changes later delays, so the walk repeats until they are stable.
+   * The receivers' extra waiting times (delays) that the previous walk found. An optional step
+   * lasts as long as its delay allows, which changes later delays, so the walk repeats until they
+   * are stable.
    */
   #delaysSoFar: ReadonlyMap<string, StepDelay<Code>> = new Map();
   /** The delays that each callee computes for itself, cached by call step. */
@@ -243,7 +247,10 @@ class DelayWalk<Code> {
     return withDelay(own, this.#inherited.get(key)?.(path, role) ?? Span.of(0));
   }
 
-  /** Returns the drift after `steps`, or `undefined` if no path reaches their end. */
+  /**
+   * Returns the drift (how much later each role can be than each other) after `steps`, or
+   * `undefined` if no path reaches their end.
+   */
   #sequence(
     steps: Steps<unknown>,
     drift: RoleDrift<Code>,
@@ -559,7 +566,10 @@ function withDelay<Code>(span: Time<Code>, delay: Time<Code>): Time<Code> {
   return delay.dates.length === 0 ? span.plus(delay) : delay.plus(span).max(span.plus(delay));
 }
 
-/** Adds `drift` to the bound that is kept for the early exit `exit`. */
+/**
+ * Merges `drift`, a bound on how far roles lag behind each other, into the bound that is kept for
+ * the early exit `exit`.
+ */
 function recordExit<Code>({ exits }: Frame<Code>, exit: string, drift: RoleDrift<Code>): void {
   exits.set(exit, drift.atAnyPosition().or(exits.get(exit)));
 }

@@ -102,7 +102,10 @@ export class Drift<Leaf> {
     return this.map((_a, _b, span) => span.atAnyPosition());
   }
 
-  /** Returns the drift after `roles` have slept for `length`. */
+  /**
+   * Returns the bounds on how far each role can be behind each other role after `roles` have slept
+   * for `length`.
+   */
   sleep(roles: readonly string[], length: Span<Leaf>): Drift<Leaf> {
     return this.map((a, b, span) => {
       // If only `b` sleeps, `a` catches up with it.

@@ -28,8 +28,8 @@ export interface Scope<Code> {
   /** Returns whether `amount` belongs to the outermost choreography rather than to a callee. */
   readonly isOwn: (amount: unknown) => amount is AmountCode<Code>;
   /**
-   * Assigns an id to each distinct amount, since live functions have no source text to use as a
-   * key.
+   * Assigns an id to each distinct amount (a timeout or a count), since a function at run time has
+   * no source text to use as a key.
    */
   readonly ids: Map<unknown, number>;
 }

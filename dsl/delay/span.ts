@@ -12,7 +12,10 @@ import { present } from "../support/defined-fields.ts";
 
 /** A symbolic factor of a term: any amount other than a literal number. */
 export interface Factor<Leaf> {
-  /** Identifies the amount. Factors with the same key have the same value. */
+  /**
+   * Identifies the timeout or count that the factor stands for. Factors with the same key have the
+   * same value.
+   */
   readonly key: string;
   /**
    * The expression with which a generated script computes this factor of a duration in a session.
@@ -64,7 +67,10 @@ export interface DateMark {
 /** A part of a symbolic duration (`Span`) that ends the given time after `date`. */
 type AfterDate<Leaf> = readonly [date: DateMark, span: Span<Leaf>];
 
-/** The most sums that a span keeps. Any more are replaced by a single sum that bounds them all. */
+/**
+ * The most sums of which a span (a symbolic duration) is the maximum. Any more are replaced by a
+ * single sum that bounds them all.
+ */
 const MAX_SUMS = 6;
 
 /**
@@ -73,8 +79,8 @@ const MAX_SUMS = 6;
  */
 export class Span<Leaf> {
   /**
-   * The polynomials whose maximum is the part without dates. The constructor drops any that another
-   * one bounds.
+   * The polynomials whose maximum is the part of the duration that depends on no date. The
+   * constructor drops any that another one bounds.
    */
   readonly #sums: readonly Sum<Leaf>[];
   /** The parts of this duration that are relative to a date, with one entry per date. */
@@ -105,7 +111,7 @@ export class Span<Leaf> {
     return new Span([sumOf([term])]);
   }
 
-  /** Returns the span that ends at `date`. */
+  /** Returns the symbolic duration that ends at `date`, whenever it begins. */
   static until<Leaf>(date: DateMark): Span<Leaf> {
     return new Span<Leaf>([new Map()], [[date, Span.of(0)]]);
   }

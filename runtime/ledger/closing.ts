@@ -54,8 +54,8 @@ interface SnapshotComparison {
 const LEAF = /^[0-9a-f]{128}$/;
 
 /**
- * The hashing budget for guessing which events a root covers. Beyond it, the replica waits for a
- * peer to send the leaves.
+ * The hashing budget for guessing which events a closed session's Merkle root covers. Beyond it,
+ * the replica waits for a peer to send the leaves.
  */
 const MAX_HASHED = 20_000;
 
@@ -65,7 +65,7 @@ const MAX_HASHED = 20_000;
  */
 export class Closing {
   readonly #state: Pick<AccountView, "closedRoot">;
-  /** Session id → its leaves, for sessions whose events were dropped. */
+  /** Session id → its Merkle leaves, for sessions whose events compaction has dropped. */
   readonly #compacted = new Map<string, ReadonlySet<string>>();
   /** The event hashes of all compacted sessions. */
   readonly #dropped = new Set<string>();
@@ -100,8 +100,8 @@ export class Closing {
   }
 
   /**
-   * Returns an event's `previous` hash from its leaf, which survives when the event itself is
-   * dropped.
+   * Returns an event's `previous` hash from its Merkle leaf, which survives when compaction drops
+   * the event.
    */
   before(hash: string): string | undefined | typeof unknown {
     return this.#previous.has(hash) ? this.#previous.get(hash) : unknown;
@@ -141,7 +141,10 @@ export class Closing {
     this.#analyses.delete(session);
   }
 
-  /** Discards the leaves learned for a session, after the snapshots that close it have changed. */
+  /**
+   * Discards the Merkle leaves learned for a session, after the snapshots that close it have
+   * changed.
+   */
   forget(session: string): void {
     this.#analyses.delete(session);
     for (const leaf of this.#knownLeaves.get(session) ?? [])
@@ -225,7 +228,8 @@ function guessCoveredLeaves(
 }
 
 /**
- * Generates the candidate sets of late events lazily, because there are many.
+ * Lazily generates the many guesses at which of a closed session's events are late, that is,
+ * missing from its snapshot.
  * @yields the empty set, then each author's last event, then each earlier event, both alone and
  * with the author's later ones
  */

@@ -191,7 +191,10 @@ export class EventIndex {
     return this.#inMemory.get(hash)?.event ?? this.history.archive.event(hash);
   }
 
-  /** The buffer of pending events. The caller of `drain` trims it once the changes are stored. */
+  /**
+   * The buffer of pending events, which are refused now but may be admitted after a membership
+   * change. The caller of `drain` trims it once the changes are stored.
+   */
   get waiting(): PendingEvents {
     return this.#pending;
   }
@@ -380,7 +383,7 @@ export class EventIndex {
     return this.#comparedSet.tree();
   }
 
-  /** Returns the leaves of a session whose events were dropped. */
+  /** Returns the Merkle leaves of a session whose events compaction has dropped. */
   closed(session: string): ClosedSession | undefined {
     return this.#closing.compactedLeaves(session);
   }
@@ -398,8 +401,8 @@ export class EventIndex {
   }
 
   /**
-   * Compacts a session if its snapshot's leaves are known and all their events have arrived.
-   * Returns whether it did.
+   * Compacts a session if the Merkle leaves of the snapshot that closed it are known, and all their
+   * events have arrived. Returns whether it did.
    */
   #compactOne(session: string): boolean {
     const known = this.#closing.isCompacted(session) ? undefined : this.leavesWhenClosed(session);
@@ -428,14 +431,14 @@ export class EventIndex {
    * compacted here.
    */
   leavesWhenClosed(session: string): ClosedSession | undefined {
-    // Called for its side effect: it tries to work out the leaves.
+    // Called for its side effect: it tries to work out the snapshot's Merkle leaves.
     this.#closing.due(session, this.session(session));
     return this.#closing.leavesWhenClosed(session);
   }
 
   /**
-   * Accepts a peer's leaves with {@link Closing.learn}, and retracts the session's events that are
-   * not among them.
+   * Accepts a peer's list of a closed session's Merkle leaves with {@link Closing.learn}, and
+   * retracts the session's events that are not among them.
    */
   learnClosed(closed: ClosedSession): boolean {
     if (!this.#closing.learn(closed)) return false;

@@ -8,9 +8,9 @@ import type { Quorum } from "../interpreter/wait-rule.ts";
 import type { Condition, Trait } from "./condition.ts";
 
 export interface StepSlots {
-  /** The slot of the step's events. */
+  /** The model checker's name for the step's events. */
   readonly slot: string;
-  /** The slot that a device writes when it aborts the session. */
+  /** The name of the event that a device writes when it aborts the session. */
   readonly left: string;
   /** True if an `accept` may reject an event, so that a written event may or may not count. */
   readonly isChecked: boolean;

@@ -26,7 +26,7 @@ import type { Decision } from "../session/undo/decision.ts";
 import { holdOf } from "../session/undo/hold.ts";
 import type { Player, ModelSetting } from "./model-setting.ts";
 
-/** The fields of an event that the rules read. */
+/** The fields of an event that the runtime's undo rules read when the model checker runs them. */
 export type ModelEvent = Pick<
   SignedEvent,
   "author" | "step" | "iteration" | "nonce" | "hash" | "payload"
@@ -162,8 +162,8 @@ export class UndoRule {
 }
 
 /**
- * Builds the stub role that the rules read. It calls `onSelf` whenever a rule reads the role's own
- * script or device.
+ * Builds the stub role on which the model checker runs the runtime's undo rules. It calls `onSelf`
+ * whenever a rule reads the role's own script or device.
  */
 function stubRole(
   setting: ModelSetting,

@@ -60,7 +60,7 @@ const PROBE_SHARE = 1 / 8;
  */
 export class Lateness {
   readonly #changes = new Notifier();
-  /** Calls back when a deadline may have moved closer. */
+  /** Calls back when a deadline that server outages extend may have moved closer. */
   readonly watch: Notifier["watch"] = this.#changes.watch;
   /**
    * Returns the epoch at which the host stored a prompt, or `Infinity` until it has. A host that
@@ -102,7 +102,10 @@ export class Lateness {
     return parties.every((party) => this.#parties.has(party));
   }
 
-  /** Begins an outage, and returns a function that ends it. */
+  /**
+   * Begins an outage, a period in which the server's roles cannot do their work, and returns a
+   * function that ends it.
+   */
   begin(from: number = this.#time.epoch()): () => void {
     const outage = { from: Math.floor(from) };
     this.#ongoing.add(outage);
@@ -158,7 +161,8 @@ export class Lateness {
   }
 
   /**
-   * Registers a running wait, and returns a function that removes it.
+   * Registers a role's running wait, whose deadline the server's outages may extend. Returns a
+   * function that removes it.
    * @param end returns the wait's current deadline
    * @param awaited `undefined` if outages do not extend this wait, which then only helps to detect
    * them

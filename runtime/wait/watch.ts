@@ -62,7 +62,10 @@ export interface Watch<Answer, Late> extends WaitScope {
    * ordinary work.
    */
   readonly order?: DueOrder;
-  /** Subscribes to other sources of change, and returns a function that unsubscribes. */
+  /**
+   * Subscribes to further changes that should wake the wait, and returns a function that
+   * unsubscribes.
+   */
   readonly listen?: (wake: () => void) => () => void;
   /**
    * Set while a user's function runs. Returns true if the function is computing, and false if it

@@ -37,9 +37,11 @@ import { guardiansOf, idsOf, withoutFormer } from "./sharing.ts";
 
 /** The content of a note that records a package dealt to guardians. */
 interface GuardianRecord {
-  /** The package, with the proofs that its holders have their shares. */
+  /** The guardians' public key package, with the proofs that they have their shares. */
   readonly certificate: PackageCertificate;
-  /** Orders the guardians' packages of one key. The package with the highest serial is current. */
+  /**
+   * Orders the sharings of one key among the guardians. The one with the highest serial is current.
+   */
   readonly serial: number;
   /** Guardians who belonged to the account when the key was dealt, and were given no share. */
   readonly excluded: readonly string[];
@@ -53,7 +55,10 @@ export interface GuardianPackage extends PublicPackage, GuardianRecord {
    * guardian with threshold 1 (1-of-1) gives the same package.
    */
   readonly id: Uint8Array;
-  /** Maps each member that has recorded this package to the serial that it recorded. */
+  /**
+   * Maps each member that has recorded this key package on the ledger to the serial number that it
+   * recorded. Serials order a key's packages.
+   */
   readonly recordedBy: ReadonlyMap<string, number>;
 }
 
@@ -192,8 +197,8 @@ export class Packages {
   }
 
   /**
-   * Returns the package's guardians that are still members and have not reported their share
-   * missing.
+   * Returns the guardians in this sharing of a key that are still members and have not reported
+   * their share missing.
    */
   holdersOf(shared: GuardianPackage): readonly string[] {
     const { ledger } = this.#context;
@@ -224,7 +229,10 @@ export class Packages {
     return entry !== undefined && equalBytes(entry.groupKey, groupKey);
   }
 
-  /** Writes a devices' key package to the ledger as a note, unless it is already recorded. */
+  /**
+   * Writes the public package of a key that the devices share to the ledger as a note, unless it is
+   * already recorded.
+   */
   record(shared: PublicPackage): void {
     const { keyset, members, commitments } = shared;
     if (this.#findInNotes(packageHash(shared)) === undefined)
@@ -329,8 +337,8 @@ export class Packages {
   }
 
   /**
-   * Returns the package that a resharing dealt to guardians, if it has a valid certificate and no
-   * note records it yet. Its serial puts it after the key's recorded packages.
+   * Returns the key package that a resharing dealt to guardians, if it has a valid certificate and
+   * no ledger note records it yet. Its serial number puts it after the key's recorded packages.
    */
   #guardianPackageFromSession(
     session: LoggedSession<ResharingParams>,
@@ -346,8 +354,9 @@ export class Packages {
       step: "Propose",
       authors: [session.leader],
     });
-    // A new dealing normally gets a serial above the recorded ones. A session without an expiry is
-    // from version 0.1 and may be older than they are, so its serial is just its proposal's epoch.
+    // A new package for the guardians normally gets a serial above the recorded ones, which makes
+    // it current. A session without an expiry is from version 0.1 and may be older than they are,
+    // so its serial is just its proposal's epoch.
     const earlier =
       session.expires === undefined
         ? []

@@ -40,7 +40,8 @@ export interface Message {
   /** The hash of the session's id, in hex. */
   readonly tag: string;
   /**
-   * The charter, encrypted to the receiver. Absent if the sender expects the receiver to have it.
+   * The signed charter, which carries the session's key, encrypted to the receiver. Absent if the
+   * sender expects the receiver to have it.
    */
   readonly charter?: Uint8Array | undefined;
   /** The list of signed events, encrypted under the session's key. */
@@ -164,8 +165,9 @@ export function readMessage(bytes: Uint8Array): Message | undefined {
 }
 
 /**
- * Decrypts a message's charter. Returns `undefined` if there is none, it belongs to another
- * session, or the starter has not signed it. Throws if it cannot be decrypted.
+ * Decrypts a message's charter, the signed invitation that carries the session's key. Returns
+ * `undefined` if there is none, it belongs to another session, or the session's starter has not
+ * signed it. Throws if it cannot be decrypted.
  */
 export async function charterIn(
   { tag, charter: sealed }: Message,

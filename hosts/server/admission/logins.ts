@@ -139,7 +139,8 @@ export class Logins {
     const isLegacyOwnerless = claim.tag === ownerTag(claim.token) && hadNoOwner(login.user);
     const owner = isLegacyOwnerless ? undefined : login.owner;
     const isOwner = ownerTag(claim.token, owner) === claim.tag;
-    // A seat from version 0.2 has no recorded credential to compare.
+    // A client's seat (its stored place in the session) from version 0.2 has no recorded credential
+    // to compare.
     const isLegacySeat =
       claim.credential === undefined && frame.type === "resume" && frame.login?.user === undefined;
     // Anonymous users can be told apart only by their credentials.

@@ -216,8 +216,8 @@ async function tryAnswer(
   };
   const storing = isLateEffect ? session.answerLate(slot, accepted) : session.answer(accepted);
   const judged = storing.then((outcome) => {
-    // If the answer became late in the meantime, offer it again, so that it is handled as a late
-    // one.
+    // If it has meanwhile become too late for the answer's prompt, offer the answer again, so that
+    // it is stored only to be undone or reported.
     if (outcome === undefined || outcome === "late") return false;
     // Another call has answered the choice, so retry: the step's own prompt may be about to open.
     if (outcome === "closed" && target.step !== request.step) return false;

@@ -43,7 +43,7 @@ interface NewSession<Result> {
 }
 
 /**
- * An operation on a loaded session. It returns `undefined` if that copy left memory before the
+ * An operation on a loaded session. It returns `undefined` if the session left memory before the
  * operation took effect.
  */
 type Work<Result> = (session: ServerSession) => Result | undefined | Promise<Result | undefined>;

@@ -80,7 +80,7 @@ export class SessionPrompts {
   readonly #lateness: Lateness;
   readonly #getOpenPrompts: () => readonly Prompt[];
   readonly #routes = new WeakMap<Prompt, readonly Route[] | undefined>();
-  /** The tickets of the answers that are being delivered to a role. */
+  /** The tickets (ids) of the prompt answers that are being delivered to a role. */
   readonly #delivering = new Set<string>();
   /**
    * The range of deadlines that may not fire yet. Suppose that an answer is stored at 10, a peer's
@@ -92,8 +92,8 @@ export class SessionPrompts {
     | { readonly from: number; readonly to: number; readonly cancel: () => void }
     | undefined;
   /**
-   * The step of the answer that was delivered last. Its next answer waits while a role is still
-   * sending.
+   * The step of the answer that was last delivered to a prompt. That step's next answer waits while
+   * a role is still sending.
    */
   #lastStep: string | undefined;
 
@@ -144,7 +144,8 @@ export class SessionPrompts {
     const { draft } = this.#scope.replica;
     if (!takesAnswers(draft)) return false;
     this.#holdForEarlyAnswer(deadline);
-    // Include early answers while a prompt has just opened, since it may take one of them.
+    // While a prompt has just opened, include the answers that arrived before their prompt, since
+    // it may take one of them.
     const answers =
       this.#unstoredPrompts().length > 0
         ? (draft.inbox?.answers ?? [])
@@ -310,7 +311,7 @@ export class SessionPrompts {
     return [...openPrompts(draft), ...pendingAnswers(draft)].flatMap(({ call }) => call ?? []);
   }
 
-  /** Returns the roles' open prompts that the inbox lacks. */
+  /** Returns the roles' open prompts that the session's stored inbox lacks. */
   #unstoredPrompts(): readonly (readonly [call: string, prompt: Prompt])[] {
     const stored = new Set(this.#storedCalls());
     return [...this.#livePrompts()].filter(([call]) => !stored.has(call));

@@ -234,7 +234,8 @@ export class RoleRunner {
   }
 
   /**
-   * Stops waiting for the actions and the `save` that are still running, and reports the orphans.
+   * Stops waiting for the actions and the `save` that are still running, and reports the orphans
+   * (side effects that no result accounts for).
    */
   abandon(why: string): void {
     for (const party of this.#parties) party.cancel({ reason: "OutcomeUnknown", why });

@@ -203,7 +203,10 @@ export function wasCompletedBy03({ isCompleted, isDone, inbox }: Manifest): bool
   return isCompleted === true && isDone && inbox !== undefined && inbox.missed === undefined;
 }
 
-/** Returns true if a late answer has yet to be undone. */
+/**
+ * Returns true if a late answer, one that no role took and whose step got no other, has yet to be
+ * undone.
+ */
 export function owesUndo({ inbox = EMPTY_INBOX }: Manifest): boolean {
   return inbox.answers.some((answer) => fateOfUnused(answer) === "undo");
 }
@@ -278,7 +281,7 @@ export function hasCapacity({ answers }: Inbox): boolean {
   return answers.length < MAX_EARLY_ANSWERS && length < MAX_EARLY_LENGTH;
 }
 
-/** Adds an answer and its ticket, and closes the prompt that it answers. */
+/** Adds an answer and its ticket (its id) to the inbox, and closes the prompt that it answers. */
 export function withAnswer(inbox: Inbox, answer: StoredAnswer): Inbox {
   const next = {
     ...withoutPrompts(inbox, ({ call }) => call === answer.call),
@@ -536,7 +539,10 @@ function fitsTurn({ turn: own = 0 }: Slot, turn = own): boolean {
   return own === turn;
 }
 
-/** Returns a test for slots with the same party, role and step, in any iteration. */
+/**
+ * Returns a test for whether a prompt or answer has the same party, role and step, in any
+ * iteration.
+ */
 export function isAt({ party, role, step }: Slot): (slot: Slot) => boolean {
   return (slot) => slot.party === party && slot.role === role && slot.step === step;
 }

@@ -56,7 +56,10 @@ export function applyAnswer(manifest: Manifest, reply: CheckedReply): Manifest |
   return withRolesWoken(next, at);
 }
 
-/** Applies an answer to the first message of a branch, which also answers the choice's prompt. */
+/**
+ * Applies a person's answer to the first message of a branch. It also answers the prompt that asks
+ * which branch to take.
+ */
 function applyBranchAnswer(
   manifest: Manifest,
   prompt: StoredPrompt,

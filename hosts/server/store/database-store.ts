@@ -34,7 +34,8 @@ export interface StoreListener extends Required<Omit<TablesListener, "onWarning"
 type DecryptedRow = ManifestRow & Pick<StoredManifest, "kind">;
 
 /**
- * The highest version that the tables can hold. Reading the log after it returns only the manifest.
+ * The highest session version that the tables can hold. Reading a session's log after it returns
+ * only the manifest.
  */
 const NO_ENTRIES = 2 ** 31 - 1;
 /**
@@ -59,7 +60,10 @@ export class DatabaseStore implements SessionStore {
   readonly #missingKeys: MissingKeys;
   /** The kinds (version and key) of stranded sessions that have already been reported. */
   readonly #reportedKinds = new Set<string>();
-  /** The time of the last count, or `-Infinity` until the store has first been opened. */
+  /**
+   * The time at which the open sessions were last counted, or `-Infinity` until the store has first
+   * been opened.
+   */
   #countedAt = -Infinity;
   /** The running or completed work of `indexEarlier`. */
   #indexing: Promise<void> | undefined;

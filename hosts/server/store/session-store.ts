@@ -36,7 +36,7 @@ export interface SessionStore {
   readonly count: number;
   /** Connects to the database, unless that has been done. */
   open(): Promise<unknown>;
-  /** Brings `count` up to date. */
+  /** Updates `count`, the number of sessions that count against `limits.sessions`. */
   recount(): Promise<void>;
   /** Returns the number of open sessions in which this user has a seat. */
   countOf(owner: string): Promise<number>;

@@ -135,7 +135,10 @@ export interface RetentionQueries {
   readonly withoutEndTime: () => Promise<
     readonly (StoredManifest & { readonly expires: number })[]
   >;
-  /** Stores the end times of a page of sessions from `withoutEndTime`. */
+  /**
+   * Stores the end times of sessions that an earlier release ended without one, for a page from
+   * `withoutEndTime`.
+   */
   readonly storeEndTimes: (
     sessions: readonly { readonly id: string; readonly end: number }[],
   ) => Promise<void>;
@@ -211,7 +214,7 @@ export interface SessionTables extends RetentionQueries {
   readonly list: (after: string, limit: number) => Promise<readonly StoredManifest[]>;
   /** Like `list`, for the sessions that have ended but still have work due. */
   readonly unsettled: SessionTables["list"];
-  /** Like `list`, for all sessions. */
+  /** Returns a page of all sessions, open or ended, in the manner of `list`. */
   readonly all: SessionTables["list"];
   /** Returns a page of the index keys in a range, in order. */
   readonly indexed: (range: KeyRange) => Promise<readonly KeyedManifest[]>;

@@ -213,7 +213,7 @@ function asStepEnd(over: unknown): { readonly over: unknown } | undefined {
  * first valid one.
  */
 class OpenPrompt {
-  /** The first valid answer. */
+  /** The first valid answer to this prompt. */
   valid: ValidAnswer | undefined;
   readonly #request: PromptRequest;
   readonly #closing = new AbortController();

@@ -49,9 +49,9 @@ export interface PromptRequest extends PromptHost {
   /** The journal key of the answer. */
   readonly key: string;
   readonly idempotencyKey: string;
-  /** Returns the options that all waits at this step share. */
+  /** Returns the options that all waits at the prompt's step share. */
   readonly wait: () => SessionWait;
-  /** A watch that ends when the answer is not needed any more. */
+  /** A wait condition that ends when the prompt's answer is not needed any more. */
   readonly watch: Watch<unknown, unknown>;
   /** Builds the context that an action would have received, which the prompt shows. */
   readonly context: (signal: () => AbortSignal) => Facts;

@@ -50,7 +50,7 @@ interface RetriedCall {
 }
 
 export class Attempts {
-  /** False once the call has ended, so that no attempt follows. */
+  /** False once the action's call has ended, so that it is not retried. */
   isOpen = true;
   readonly #env: RoleEnv;
   readonly #call: RetriedCall;

@@ -51,7 +51,7 @@ export interface Expected {
  */
 const MAX_SNAPSHOT = 1024 * 1024;
 
-/** An answer as a server stores it until its role runs. */
+/** A prompt's validated answer, as a server stores it until its role runs. */
 export interface CheckedAnswer {
   /** The answer, serialised by `snapshotOf`. */
   readonly value: string;

@@ -148,7 +148,8 @@ function rerunDeadline({ env, replay, label, use }: Rerun, attempt: number): num
 }
 
 /**
- * Handles a repeated call that has exceeded its time limit. Returns true if it must be made again.
+ * Handles a function call that was repeated during a replay and has exceeded its time limit.
+ * Returns true if it must be made again.
  */
 function handleOverrun({ env, replay, label, use }: Rerun, attempt: number, hold: Hold): boolean {
   if (!use.mayLeaveState) {

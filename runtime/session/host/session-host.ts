@@ -293,8 +293,8 @@ export class SessionHost {
   }
 
   /**
-   * Aborts this device's roles in a session whose version it lacks, and reports the effects of an
-   * earlier run.
+   * Aborts this device's roles in a session whose protocol version it lacks, and reports the side
+   * effects of an earlier run.
    * @param script a script from another version of the protocol
    */
   declineVersion(session: Session, script: Script, reason?: string): Promise<void> {

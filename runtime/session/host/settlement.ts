@@ -33,7 +33,7 @@ export class Settlement {
   readonly #running: (session: string) => Promise<unknown> | undefined;
 
   /**
-   * Creates the settlement of one host.
+   * Creates the object that keeps, undoes or reports one host's side effects.
    * @param running returns the result promise of the host's run of a session, if it has one
    */
   constructor(
@@ -85,7 +85,10 @@ export class Settlement {
     return this.#someRole(({ awaitsRecords }) => awaitsRecords);
   }
 
-  /** True if a journal with unsettled effects is kept for the next start. */
+  /**
+   * True if a journal with side effects that are not yet kept, undone or reported is retained for
+   * the next start.
+   */
   get hasUnhandled(): boolean {
     return this.#someRole(({ hasUnsettledEffects }) => hasUnsettledEffects);
   }
@@ -126,7 +129,7 @@ export class Settlement {
     return drive(this.#erase(session));
   }
 
-  /** Settles the session if the ledger shows that it never resumes here. */
+  /** Settles the session's side effects if the ledger shows that it never resumes here. */
   async settleIfOver(session: string): Promise<void> {
     const { ledger, off } = this.#owner;
     const state = ledger.state.session(session);
@@ -142,7 +145,9 @@ export class Settlement {
     return eraseLeftOver({ ...this.#owner, effects: this.#effects });
   }
 
-  /** Settles the sessions that have expired, for which no abort may ever arrive. */
+  /**
+   * Settles the side effects of the sessions that have expired, for which no abort may ever arrive.
+   */
   async settleExpired(): Promise<void> {
     const { ledger, time } = this.#owner;
     for (const { id, status, expires = Infinity } of recentSessions(ledger))

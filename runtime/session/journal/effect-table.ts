@@ -77,7 +77,7 @@ export class EffectTable {
    * it starts or after it fails.
    */
   #save: "running" | "cutOff" | "done" | undefined;
-  /** The number of reports and writes in progress. */
+  /** The number of `onOrphan` reports and journal flushes in progress. */
   #pendingTasks = 0;
 
   constructor(host: Effects, options: TableOptions) {
@@ -158,8 +158,8 @@ export class EffectTable {
   }
 
   /**
-   * Records that an attempt has started, and returns its row, which replaces the row of an earlier
-   * attempt.
+   * Records that an attempt of a `once` action has started, and returns its row in the effect
+   * table, which replaces the row of an earlier attempt.
    * @param sessions the step's session and its callers
    */
   began(call: ActionCall, sessions: readonly string[]): Effect {
@@ -185,7 +185,7 @@ export class EffectTable {
   setAside(attempt: Effect, answer: unknown): void {
     const { key } = attempt.call;
     const effect = this.#rows.get(key);
-    // The row is settled, or a later attempt has an answer, which takes precedence.
+    // The side effect is already settled, or a later attempt has an answer, which takes precedence.
     if (effect === undefined || (effect !== attempt && effect.end?.status === "answered")) return;
     effect.earlier = { status: "answered", answer };
     this.answered(key, answer);
@@ -255,8 +255,8 @@ export class EffectTable {
   }
 
   /**
-   * Records that the role continues with the journalled answer. `sessions` has the step's session
-   * and its callers.
+   * Records that the role continues with an action's journalled answer. `sessions` has the step's
+   * session and its callers.
    */
   used(key: string, sessions: readonly string[]): void {
     // A new answer, unlike a replayed one, must reach the host's storage before the next action
@@ -267,8 +267,8 @@ export class EffectTable {
   }
 
   /**
-   * Checks whether an earlier run got the answer in time. A late answer has no entry under the
-   * action's own key.
+   * Checks whether an earlier run got the action's answer in time. A late answer has no journal
+   * entry under the action's own key.
    */
   wasAwaited(key: string): boolean {
     return this.options.journal.recovered(key) !== undefined;
@@ -346,8 +346,8 @@ export class EffectTable {
   }
 
   /**
-   * Tracks the role's `save`. If it succeeds, the effects are part of a result, whatever happens to
-   * the role.
+   * Tracks the application's `save` of the role's result. If it succeeds, the role's side effects
+   * are part of a result, whatever happens to the role.
    */
   saving(saved: Awaitable<void>): Awaitable<void> {
     if (!isPromise(saved)) return saved;
@@ -386,7 +386,7 @@ export class EffectTable {
     this.#notifyListeners(rows);
   }
 
-  /** Removes a row from memory, but leaves its journal entry for a later run. */
+  /** Removes a side effect's row from memory, but leaves its journal entry for a later run. */
   remove(effect: Effect): void {
     this.#running.delete(effect);
     if (!this.has(effect)) return;

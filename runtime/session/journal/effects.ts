@@ -79,7 +79,10 @@ export interface EffectsOptions extends OrphanHandlers {
 export class Effects {
   readonly options: EffectsOptions;
   readonly hosting: Hosting;
-  /** The roles that are running or reporting, or that have reported and are not erased yet. */
+  /**
+   * The roles that are running or reporting their side effects, or that have reported them and are
+   * not erased yet.
+   */
   readonly roles = new Set<TrackedRole>();
   /**
    * False for a script that runs without a host, where nothing outlives the role to follow its
@@ -129,7 +132,7 @@ export class Effects {
     );
   }
 
-  /** Returns the tracked roles of a session, or only those named `role`. */
+  /** Returns the roles of a session whose side effects are tracked, or only those named `role`. */
   rolesOf(session: string, role?: string): readonly TrackedRole[] {
     return [...this.roles].filter(
       ({ options }) => options.session.id === session && (role ?? options.role) === options.role,
@@ -174,7 +177,7 @@ export class Effects {
     return () => void this.#joinListeners.delete(listener);
   }
 
-  /** Checks whether an ended role of this session waits to be joined again. */
+  /** Checks whether an ended role of this session waits to be joined again, to run its `undo`. */
   isJoinable(session: string): boolean {
     return [...(this.#joinable ?? [])].some(({ options }) => options.session.id === session);
   }

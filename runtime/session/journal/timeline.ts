@@ -45,8 +45,8 @@ const MAX_BUSY_SECONDS_BEFORE_TIMER = 30;
 interface QueueEntry {
   readonly kind: keyof typeof RANKS;
   /**
-   * The epoch at which the entry was due. It is a whole number, because the ends of sleeps are
-   * stored as such.
+   * The epoch at which the queued work was due. It is a whole number, because the ends of sleeps
+   * are stored as such.
    */
   readonly epoch: number;
 }
@@ -81,7 +81,10 @@ export class Timeline {
   readonly stalls: Stalls = new Stalls();
   readonly #time: TimeSource;
   readonly #roles = new Set<FollowedRole>();
-  /** The active holds. The value is the cause if the hold's call hangs. */
+  /**
+   * The active holds, each of which pauses the timeline while a replay repeats a call. The value is
+   * the cause if that call hangs.
+   */
   readonly #holds = new Map<Hold, string | undefined>();
   /**
    * The time at which each running function of the application was first seen, keyed by its
@@ -92,14 +95,17 @@ export class Timeline {
   readonly #onResumed: (() => void)[] = [];
   #phase: "replaying" | "behind" | "live" = "live";
   #queue: QueueEntry[] = [];
-  /** The clock's time at which the `behind` phase began. */
+  /**
+   * The clock's time at which the replay ended and the session began to catch up on overdue work
+   * (the `behind` phase).
+   */
   #behindSince = 0;
   /**
    * The base of `position`, the session's logical time: the `epoch` that it has caught up to, and
    * the clock's time `at` that moment. From there, both advance together.
    */
   #reached = { epoch: 0, at: 0 };
-  /** The latest deadline that the queue has let fire, as an epoch. */
+  /** The epoch of the latest overdue deadline that the catch-up queue has let fire. */
   #releasedUntil = -Infinity;
   /**
    * The running attempts of actions in races that started while the roles were catching up on
@@ -123,7 +129,10 @@ export class Timeline {
     return this.#phase === "replaying";
   }
 
-  /** The reason why the replay cannot continue, if a function hangs. */
+  /**
+   * The reason why the replay after a restart cannot continue, if one of the application's
+   * functions hangs.
+   */
   get hang(): string | undefined {
     return [...this.#holds.values()].find((cause) => cause !== undefined);
   }
@@ -160,7 +169,7 @@ export class Timeline {
   }
 
   /**
-   * Enters the `replaying` phase.
+   * Enters the `replaying` phase, in which the roles run up to the point where they stopped.
    * @param lastActive an epoch that the role had reached before it stopped
    */
   beginReplay(lastActive: number): void {
@@ -212,8 +221,8 @@ export class Timeline {
   }
 
   /**
-   * Enters the `behind` phase if a deadline has passed whose wait has not run yet, as after the
-   * process was suspended.
+   * Starts catching up (the `behind` phase) if a deadline has passed whose wait has not run yet, as
+   * after the process was suspended.
    */
   findOverdue(): void {
     if (this.#phase !== "live" || !this.#isRunning()) return;
@@ -351,9 +360,9 @@ export class Timeline {
   }
 
   /**
-   * Returns the epoch until which the roles' pending work holds up the first queue entry. It is
-   * `Infinity` during a hold or a write to storage. A role that waits for a message or a time holds
-   * up nothing, and the application's code does so only for a limited time.
+   * Returns the epoch until which the roles' pending work holds up the first entry of the catch-up
+   * queue. It is `Infinity` during a `hold` or a write to storage. A role that waits for a message
+   * or a time holds up nothing, and the application's code does so only for a limited time.
    */
   #busyUntil(): number {
     if (this.#holds.size > 0) return Infinity;
@@ -374,14 +383,18 @@ export class Timeline {
     const hasFreshTimer = timers.some(({ epoch }) => epoch > Math.ceil(this.#behindSince));
     if (first !== undefined && this.#lateAttempts.size > 0 && !hasFreshTimer) {
       const span = first.epoch - this.#reached.epoch;
-      // A timer waits for all the time that the action would have had. Any other entry waits only
-      // briefly, because a message or an answer may be meant to interrupt the action.
+      // A queued timer waits for all the time that the late action would have had. Any other queue
+      // entry waits only briefly, because a message or an answer may be meant to interrupt the
+      // action.
       ends.push(this.#reached.at + (first.kind === "timer" ? span : Math.min(span, maxBusyEpochs)));
     }
     return Math.max(...ends);
   }
 
-  /** Releases the earliest queue entries, and returns to `live` once the queue is empty. */
+  /**
+   * Releases the earliest of the queued timers and steps, and returns to the phase `live` once the
+   * queue is empty.
+   */
   #releaseFirst(): void {
     const [first] = this.#queue;
     if (first !== undefined) {

@@ -55,7 +55,8 @@ export interface Checkpoint {
 }
 
 /**
- * The journalled form of a checkpoint. A value that is not plain data has `null` for its snapshot.
+ * The journalled form of a checkpoint, the state that a role carries into a segment of an unbounded
+ * loop. A value that is not plain data has `null` for its snapshot.
  */
 type Stored = Omit<Checkpoint, "last"> & { readonly last: Record<string, string | null> };
 

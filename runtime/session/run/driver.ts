@@ -172,7 +172,9 @@ interface OpenRole<Result> {
   readonly play: (breakpoint?: Breakpoint) => Task<Result>;
 }
 
-/** Builds a role's stages, which subscribe to the ledger. */
+/**
+ * Builds a role's stages, the objects that perform its instructions. They subscribe to the ledger.
+ */
 export function openRole<Result>(
   options: DriverOptions,
   secret: RoleSecret,

@@ -86,7 +86,8 @@ export function openStages(
   const { observe, drafts } = options;
   const env = roleEnv(options, secret, caller?.env);
   const stopped = new AbortController();
-  // For a stream's segment, the stages of the session in which the stream begins.
+  // For a segment of an unbounded loop, the role's runtime state in the session in which the loop
+  // begins.
   const base = env.session.segment && caller;
   const views = new Views();
   const collectors: Collectors = new Collectors(

@@ -48,8 +48,8 @@ interface State {
    */
   readonly shared: Clock;
   /**
-   * True once the application has chosen to keep or undo, instead of waiting for further commit
-   * points.
+   * True once the application has chosen to keep or undo the role's side effects, instead of
+   * waiting for further commit points.
    */
   readonly isOver: boolean;
 }
@@ -164,7 +164,10 @@ export class Commits {
     if (published !== this.#state.published) this.#save({ published });
   }
 
-  /** Records that a commit point follows these side effects, whatever its own clock says. */
+  /**
+   * Records that a commit point follows the side effects in `own` and so makes them final, whatever
+   * its own vector clock says.
+   */
   include(commit: SignedEvent, own: Clock): void {
     this.#pending.set(commit, {
       ...this.#pending.get(commit),
@@ -201,8 +204,9 @@ export class Commits {
   }
 
   /**
-   * Applies the application's decision instead of waiting for the silent devices. `keep` makes
-   * final every effect that precedes a sent message, and `undo` makes no more of them final.
+   * Applies the application's decision on side effects in doubt, instead of waiting for the silent
+   * devices. `keep` makes final every effect that precedes a sent message, and `undo` makes no more
+   * of them final.
    */
   choose(decision: Decision): void {
     const { published, final, isOver } = this.#state;
@@ -245,9 +249,9 @@ export class Commits {
   }
 
   /**
-   * Applies the pending commit points that have taken effect. Once the server's final record is
-   * there, only its clock and the server's own commit points apply. Returns true if more effects
-   * have become final.
+   * Applies the pending commit points (messages that make earlier side effects final) that have
+   * taken effect. Once the server's final record is there, only its vector clock and the server's
+   * own commit points apply. Returns true if more effects have become final.
    */
   #applyPending(): boolean {
     const { finalRecord } = this;

@@ -93,7 +93,7 @@ export class Compensation {
     review.changes.notify();
   }
 
-  /** Runs until the role has stopped and no work is left. */
+  /** Undoes side effects as they become due, until the role has stopped and no work is left. */
   *work(): Task<void> {
     const { table, due } = this.#review;
     // A simulated session does not wait for an action that never answers.

@@ -34,7 +34,10 @@ const UNSETTLED = "undo unsettled ";
  */
 const ENTRIES = { open: "open", keep: "", undo: "undo" } as const;
 
-/** The conditions of a step with an `undo`, as the scripts show them. */
+/**
+ * The optional calls and the message whose failure can require a step's `undo` although its role
+ * succeeds, as the scripts show them.
+ */
 interface ScriptConditions {
   /** This device's role in the session that has the step, which may be a nested one. */
   readonly scope: Scope;
@@ -44,7 +47,10 @@ interface ScriptConditions {
   readonly message: Message | undefined;
 }
 
-/** Checks whether an earlier run has left a step with an `undo` that is not known to count. */
+/**
+ * Checks whether an earlier run has left a step with an `undo` whose side effect is not known to be
+ * kept.
+ */
 export function wasUnsettled(journal: Journal, key: string): boolean {
   return (journal.recovered(UNSETTLED + key) ?? ENTRIES.keep) !== ENTRIES.keep;
 }
@@ -59,7 +65,10 @@ export class Conditions {
    * succeeds. This map and the next two are keyed by the action's journal key.
    */
   readonly #scriptConditions = new Map<string, ScriptConditions>();
-  /** The parsed conditions of the steps without an `undo`. */
+  /**
+   * For each step without an `undo`, the conditions under which its side effect must be reported,
+   * parsed from the journal.
+   */
   readonly #dependencies = new Map<string, Dependency>();
   /** The final decisions to keep or undo a side effect. */
   readonly #settled = new Map<string, Decision>();
@@ -70,7 +79,7 @@ export class Conditions {
   readonly #pasts = boundedCache<CausalPast>(8);
 
   /**
-   * Restores the conditions of earlier runs from the journal.
+   * Restores from the journal the conditions under which earlier runs' side effects must be undone.
    * @param onChange called when a verdict may have changed
    */
   constructor(owner: Owner, table: EffectTable, undoer: Undoer | undefined, onChange: () => void) {
@@ -96,8 +105,9 @@ export class Conditions {
   }
 
   /**
-   * Returns the verdict on whether an effect counts, or `undefined` if it has no condition or has
-   * been settled as kept.
+   * Returns the verdict on whether a side effect counts, that is, no optional call, optional
+   * message or later step that it depends on has failed. Returns `undefined` if it has no such
+   * condition or has been settled as kept.
    */
   verdictAt(key: string): DecisionOrMissing | undefined {
     const settled = this.#settled.get(key);
@@ -116,14 +126,17 @@ export class Conditions {
     return verdictOf(this.#decisionOn(dependency));
   }
 
-  /** Checks whether the step has an `undo`, is conditional, and is not known to be kept. */
+  /**
+   * Checks whether the step has an `undo` that may be needed even if its role succeeds, and is not
+   * known to be kept.
+   */
   isUnsettled(key: string): boolean {
     return this.#scriptConditions.has(key) && this.#settled.get(key) !== "keep";
   }
 
   /**
-   * Makes the verdict on an effect final. For a step with an `undo`, it is durable after the
-   * journal's next flush.
+   * Makes the decision to keep or undo a side effect final. For a step with an `undo`, it is
+   * durable after the journal's next flush.
    */
   settle(key: string, decision: Decision): void {
     if (this.#settled.has(key) || !(this.#scriptConditions.has(key) || this.#dependencies.has(key)))
@@ -171,8 +184,8 @@ export class Conditions {
   }
 
   /**
-   * Combines the verdicts on a step's optional calls and message. The step is undone if any of them
-   * does not count, and kept once all do.
+   * Combines the verdicts on a step's optional calls and message. The step is undone if the other
+   * roles continued without any one of them, and kept once all have been used.
    */
   #verdictByScripts(key: string, scripted: ScriptConditions): DecisionOrMissing {
     const { scope, calls, message } = scripted;
@@ -196,7 +209,8 @@ export class Conditions {
   #decisionOn({ session, script, subject, until }: Dependency): Decision | undefined {
     const { ledger, device, time } = this.#owner;
     const table = this.#table;
-    // Keep the effect if a stream has dropped its segment, and with it the records.
+    // Keep the effect if its session, a segment of an unbounded loop, has been dropped with the
+    // records that would decide it.
     if (ledger.hasExpired?.(session.id) === true) return "keep";
     this.#subscribe(session.id);
     const past = this.#pasts.getOrMake(session.id, () => new CausalPast(ledger));

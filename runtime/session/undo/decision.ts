@@ -122,9 +122,9 @@ export function failsWithoutServer(role: Role): boolean {
 }
 
 /**
- * Applies the rule to the deciding roles' progress: undo if one has failed, keep if one completed
- * after every last message, and undo if all have ended otherwise. Returns `undefined` until one of
- * these holds.
+ * Decides the session's side effects from the deciding roles' progress: undo if one has failed,
+ * keep if one completed after every last message, and undo if all have ended otherwise. Returns
+ * `undefined` until one of these holds.
  */
 function decisionOf(
   { env: { past } }: Role,

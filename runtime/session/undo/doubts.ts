@@ -62,7 +62,10 @@ export class Doubts {
     );
   }
 
-  /** Waits until none of the steps without an `undo` is in doubt. */
+  /**
+   * Waits until no step without an `undo` is in doubt, that is, waiting for the records that decide
+   * whether it is kept.
+   */
   *awaitAll(): Task<void> {
     while (this.effects.length > 0) yield* this.awaitRecords();
   }
@@ -161,8 +164,9 @@ export class Doubts {
   }
 
   /**
-   * Returns the first open question among the effects, in this order: whether the session
-   * completed, whether a commit point was sent, and whether an optional step was used.
+   * Returns the first open question on which keeping or undoing the side effects depends, in this
+   * order: whether the session completed, whether a commit point was sent, and whether an optional
+   * step was used.
    */
   #question(): Question {
     const open = new Set(this.effects.map((each) => this.#settling.review.doubts.get(each)?.about));

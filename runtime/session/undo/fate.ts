@@ -34,7 +34,8 @@ export type Fate =
   | { readonly kind: "report" }
   | { readonly kind: "wait"; readonly on: WaitReason }
   /**
-   * The effect is in doubt: a wait that is reported to the application, or that has a time limit.
+   * The side effect is in doubt. Its fate is undecided, as with `wait`, but the wait is reported to
+   * the application or has a time limit.
    */
   | { readonly kind: "doubt"; readonly about: Question; readonly missing: readonly string[] };
 
@@ -55,7 +56,10 @@ export interface EffectState {
   readonly undo: "none" | "available" | "unavailable";
 }
 
-/** The facts that the journal and the ledger show about one effect. They are functions because most decisions need only a few. */
+/**
+ * The facts that the journal and the ledger show about one side effect, which decide whether it is
+ * kept or undone. They are functions because most decisions need only a few.
+ */
 export interface Records {
   /**
    * The state of the effect's role. It has a result if `succeeded`, and never will if `failed`.
@@ -99,7 +103,10 @@ export interface Records {
    * `failed` if one has failed on this device, and otherwise `open`.
    */
   optionalCalls(): "none" | "open" | "failed";
-  /** Returns true if an action with an `undo` is running in the same lost block or failed call. */
+  /**
+   * Returns true if an action with an `undo` is running in the same lost race block or failed call
+   * as this side effect.
+   */
   isBehindAction(): boolean;
   /** Returns true if the ledger shows that the effect's race block has lost. */
   hasLost(): boolean;
@@ -126,7 +133,10 @@ type Rule = Pick<OutcomeRule, "decider">;
 const UNDO: Fate = { kind: "undo" };
 const REPORT: Fate = { kind: "report" };
 
-/** Returns an effect's fate, from its own state and from the records of its role and session. */
+/**
+ * Decides whether to keep, undo or report a side effect, or to wait, from its own state and from
+ * the records of its role and session.
+ */
 export function fateOf(effect: EffectState, records: Records, rule: Rule): Fate {
   const { phase } = records;
   if (effect.status === undefined) return wait("action");
@@ -186,13 +196,14 @@ function fateUntilRestart({ use, isJournalled }: EffectState, records: Records):
   return isRecovered || records.isCommitted() ? wait("restart") : REPORT;
 }
 
-/** Returns the fate of an effect whose role has ended for good. */
+/** Decides whether to keep, undo, report or wait on a side effect whose role has ended for good. */
 function fateAfterEnd(effect: EffectState, records: Records): Fate {
   const { use } = effect;
   const { phase } = records;
   // After an interrupted `save`, report instead of undoing, because the `save` may still succeed.
   const reversal = phase === "unknown" ? REPORT : reversalOf(effect);
-  // Keeps the effect, unless its optional call or message does not count or is undecided.
+  // Keeps the effect, unless the other roles continued without its optional call or message, or
+  // that is undecided.
   const keepIfCounted = (as: "final" | "result" | "elsewhere"): Fate => {
     const count = records.count();
     if (count === undefined || count.decision === "keep") return { kind: "keep", as };
@@ -222,8 +233,8 @@ function fateAfterEnd(effect: EffectState, records: Records): Fate {
     if (fate === reversal || decision === "keep") return fate;
     return decision === "undo" ? unlessCommitted(reversal) : wait("records");
   }
-  // The role has failed, so the session's decision applies. A report says only that this role has
-  // no result, so it usually needs no decision.
+  // The role has failed, so the session's decision to keep or undo applies. Reporting the effect to
+  // `onOrphan` says only that this role has no result, so it usually needs no decision.
   const needsDecision = reversal === UNDO || (effect.undo === "none" && records.followsServer());
   const session = needsDecision ? records.session() : "unknowable";
   if (session === "unknowable") return unlessCommitted(REPORT);

@@ -144,8 +144,8 @@ function holdForServer(role: Finishing): Hold | undefined {
 }
 
 /**
- * Holds a client until the server has completed and the other clients have sent their messages.
- * Only then are its side effects in a result.
+ * Keeps a client's role from completing until the server has completed and the other clients have
+ * sent their messages. Only then are its side effects part of a result.
  */
 function* holdClient(role: Finishing, label: string): Task<ProtocolError | undefined> {
   const { env, abort } = role;
@@ -244,8 +244,8 @@ export function callHold(role: Finishing, scope: Scope | undefined): Hold | unde
       wait: (label) => settled(abort.failure ?? errorOfAbortRecord(env, label, record)),
     };
   const isCollector = collectors.includes(env.script.role);
-  // In a call with `each`, a family member needs no hold, because it gets no result from its
-  // session.
+  // In a call with `each`, a family member need not delay its completion, because it gets no result
+  // from its session.
   if (requiredRoles(env).length === 0 || (collectors.length > 0 && !isCollector)) return undefined;
   return {
     needsRecord: true,
@@ -254,8 +254,8 @@ export function callHold(role: Finishing, scope: Scope | undefined): Hold | unde
 }
 
 /**
- * Holds a role in an optional call until the other roles' steps are done, for at most the call's
- * own duration.
+ * Keeps a role in an optional call from completing until the other roles' steps are done, for at
+ * most the call's own duration.
  */
 function* awaitCallee(role: Finishing, label: string): Task<ProtocolError | undefined> {
   const { env } = role;

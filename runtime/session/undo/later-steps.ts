@@ -72,8 +72,8 @@ export function laterStepsOf(role: Role): LaterSteps | undefined {
 }
 
 /**
- * Decides from the ledger whether the later steps have succeeded (`"keep"`) or failed (`"undo"`).
- * Returns `undefined` while they may do either.
+ * Decides from the ledger whether the other roles' steps after this role's end have succeeded
+ * (`"keep"`) or failed (`"undo"`). Returns `undefined` while they may do either.
  */
 export function laterDecision(
   { ledger, session, past }: Author,

@@ -82,7 +82,10 @@ export function messageVerdict(env: Author, message: Message): DecisionOrMissing
   return { decision: missing.length === 0 ? "undo" : undefined, missing };
 }
 
-/** Checks whether a receiver has counted the message. Returns `undefined` while it still may. */
+/**
+ * Checks whether a receiver has counted the optional message, that is, continued with it. Returns
+ * `undefined` while it still may.
+ */
 function hasCounted(
   env: Author,
   message: Message,
@@ -95,9 +98,9 @@ function hasCounted(
   if (end === undefined) return undefined;
   if (sent === undefined || !env.past.isBefore(sent.hash, end.hash)) return false;
   if (!hasEnded) return undefined;
-  // The receiver has ended with the message in its causal past, but without a tally. Assume that it
-  // counted the message if it was not asked for tallies in time, or completed under an earlier
-  // release, which writes none.
+  // The receiver has ended with the message in its causal past, but without a tally, the record of
+  // the messages that it used. Assume that it used the message if it was not asked for tallies in
+  // time, or completed under an earlier release, which writes none.
   const request = recordOf(env, env.device.id, REQUEST);
   if (request === undefined || request.nonce > sent.nonce) return true;
   return isCompleted && recordOf(env, device, tallyStep(role)) === undefined;
@@ -109,8 +112,8 @@ function tallyLists({ payload }: SignedEvent, { author, hash }: SignedEvent): bo
 }
 
 /**
- * Decides on a message with `failover`, for which the author's family votes on whether it arrived
- * in time.
+ * Decides whether to keep the side effect behind a message with `failover`, for which the author's
+ * family votes on whether it arrived in time.
  */
 function voteVerdict(env: Author, { label, iteration }: Message): DecisionOrMissing {
   const family = membersOf(env.session.participants, env.script.role);

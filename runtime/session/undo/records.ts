@@ -88,9 +88,9 @@ export class EffectRecords {
   }
 
   /**
-   * Returns a function that gives the facts about one effect. Use it for one pass over the role's
-   * effects only, because it caches the verdicts that they share. `isOverdue` says that the host
-   * has stopped waiting for the effect's missing records.
+   * Returns a function that gives the facts that decide whether one side effect is kept or undone.
+   * Use it for one pass over the role's effects only, because it caches the verdicts that they
+   * share. `isOverdue` says that the host has stopped waiting for the effect's missing records.
    */
   reader(): (effect: Effect, isOverdue: boolean) => Records {
     const { conditions, commits } = this;

@@ -18,7 +18,7 @@ export class EffectReporter {
   /** The journal keys of the orphans that `onOrphan` has not handled yet. */
   readonly unhandled = new Set<string>();
   readonly #table: EffectTable;
-  /** The effects that have been reported while their action was still running. */
+  /** The side effects that have been reported as orphans while their action was still running. */
   readonly #reportedRunning = new WeakSet<Effect>();
 
   constructor(table: EffectTable) {
@@ -36,7 +36,10 @@ export class EffectReporter {
     return withSecrets({ session, role, step, idempotencyKey, once, resumes, ...known }, secrets);
   }
 
-  /** Reports an effect whose action has ended, and removes it from the table. */
+  /**
+   * Reports a side effect whose action has ended to `onOrphan`, and removes it from the effect
+   * table.
+   */
   report(effect: Effect): void {
     this.#table.remove(effect);
     this.#deliver(effect, this.#table.resumes);
@@ -94,8 +97,8 @@ export class EffectReporter {
   }
 
   /**
-   * Makes the final report of an effect. The journal then marks it as settled, unless `report`
-   * returns false or the action still runs.
+   * Makes the final report of a side effect to the application. The journal then marks it as
+   * settled, unless `report` returns false or the action still runs.
    */
   #settle({ call: { key }, end }: Effect, report: () => Awaitable<boolean>): void {
     const table = this.#table;

@@ -28,9 +28,15 @@ export class EffectReview {
    */
   readonly records: EffectRecords;
   readonly reporter: EffectReporter;
-  /** Fires when the table changes, or an effect enters or leaves `due`, `doubts` or `waiting`. */
+  /**
+   * Fires when the table of side effects changes, or an effect enters or leaves `due`, `doubts` or
+   * `waiting`.
+   */
   readonly changes = new Notifier();
-  /** The effects whose fate is decided, and must be durable before it is carried out. They are not reviewed again. */
+  /**
+   * The side effects for which the decision to keep or undo is made, and must be durable before it
+   * is carried out. They are not reviewed again.
+   */
   readonly due = new Map<Effect, FateOf<"undo" | "keep">>();
   /**
    * The effects of a stopped role that are undecided because records are missing. Unlike those in
@@ -62,7 +68,10 @@ export class EffectReview {
     });
   }
 
-  /** Reviews the recovered effects, and afterwards each effect that changes. */
+  /**
+   * Decides whether to keep, undo or report each side effect recovered from the journal, and
+   * afterwards each one that changes.
+   */
   start(): void {
     this.table.watch((changed) => {
       if (changed.length > 0) this.run(changed);
@@ -90,7 +99,10 @@ export class EffectReview {
     return fateOf(state, read(effect, isOverdue), hosting.rule);
   }
 
-  /** Reviews these effects, and all that wait or are in doubt. */
+  /**
+   * Decides again whether to keep, undo or report the `changed` side effects, and all that wait or
+   * are in doubt.
+   */
   run(changed: Iterable<Effect> = []): void {
     const read = this.records.reader();
     let hasChanged = false;
@@ -166,9 +178,10 @@ export class EffectReview {
   }
 
   /**
-   * Keeps an effect. Normally it leaves the table at once, and `onError` is told if only a peer's
-   * result includes it (`elsewhere`). But if the role has stopped and could undo the effect, a
-   * decision that rests on peers' records must first be stored, so the effect goes to `due`.
+   * Keeps a side effect. Normally it leaves the effect table at once, and `onError` is told if only
+   * a peer's result includes it (`elsewhere`). But if the role has stopped and could undo the
+   * effect, a decision that rests on peers' records must first be stored, so the effect is queued
+   * in `due`.
    */
   #keep(effect: Effect, fate: FateOf<"keep">): void {
     const { table } = this;

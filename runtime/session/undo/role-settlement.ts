@@ -33,7 +33,9 @@ export class RoleSettlement implements TrackedRole {
    * or reported.
    */
   readonly #doubts: Doubts;
-  /** Set while the wait of `#doubts` runs in the background. */
+  /**
+   * Set while `#doubts` waits in the background for the peers' records that decide on side effects.
+   */
   #doubting: Promise<void> | undefined;
 
   constructor(owner: Owner, table: EffectTable, undoer?: Undoer) {
@@ -70,8 +72,8 @@ export class RoleSettlement implements TrackedRole {
   }
 
   /**
-   * True if the journal must stay for the next start, because `onOrphan` has failed or a step may
-   * need its `undo`.
+   * True if the role's journal must stay for the next start, because `onOrphan` has failed or a
+   * step may need its `undo`.
    */
   get hasUnsettledEffects(): boolean {
     return this.#review.reporter.hasFailed || this.hasUndo;

@@ -201,7 +201,10 @@ async function runAttack(
   return runSession(world, cachedTrial, options, attacker);
 }
 
-/** Caches the trial's `begin`, so that all its sessions have the same params and inputs. */
+/**
+ * Caches the simulation fixture's `begin`, so that all its sessions have the same params and
+ * inputs.
+ */
 function withCachedBegin(trial: Trial): Trial {
   const { begin } = trial;
   if (begin === undefined) return trial;

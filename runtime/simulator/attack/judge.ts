@@ -114,8 +114,8 @@ function certainHarmIn(
 }
 
 /**
- * Finds possible harm, such as a changed result. It counts as `bad` if an `accept` check passed the
- * forged payload.
+ * Finds harm that an attack may have done to honest devices, such as a changed result. It is rated
+ * `bad` if an `accept` check passed the forged payload.
  */
 function possibleHarmIn(
   { trial, attacked, honest, forgedStep }: AttackCase,

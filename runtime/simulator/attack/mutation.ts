@@ -22,7 +22,7 @@ export interface Attack {
   readonly isTwin?: true;
 }
 
-/** The facts from an honest session that mutations build on. */
+/** The observations from an honest session, from which mutations derive an attacker's scripts. */
 export interface BaselineFacts {
   readonly scripts: ScriptsByRole;
   /** The ids of all devices. */

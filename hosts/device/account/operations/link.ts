@@ -45,7 +45,7 @@ export interface LinkOfferOptions extends ApprovalOptions {
 
 /** The result of `Home.offerLink`. Send it to the other account; it holds no secret. @tier advanced */
 export interface OfferedLink {
-  /** The encoded, signed offer. */
+  /** The encoded, signed offer to link the two accounts. */
   readonly offer: Uint8Array;
   /** The account's signing key. The other side must check that it is yours, for example by scanning it in person. */
   readonly publicKey: Uint8Array;
@@ -167,7 +167,7 @@ export class Links {
     return link;
   }
 
-  /** Returns the latest link with each other account. */
+  /** Returns the latest link (shared secret) with each other account. */
   async all(options: CallOptions = {}): Promise<readonly Link[]> {
     new Call(readOnly(this.#context), "reading links", options).requireVoter();
     const links = new Map<string, Link>();
@@ -204,8 +204,9 @@ export class Links {
   }
 
   /**
-   * Returns the stored links' records, oldest first. They include the copies that survived a
-   * recovery, if a device or enough guardians vouch for them.
+   * Returns the records of the stored links (secrets shared with other accounts), oldest first.
+   * They include the copies that survived a recovery, if a device or enough guardians vouch for
+   * them.
    */
   #stored(): readonly Note<SecretRecords["StoredLink"]>[] {
     return this.#context.recoverySet

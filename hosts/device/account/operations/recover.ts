@@ -65,8 +65,8 @@ export class Recoveries {
   }
 
   /**
-   * Returns true if the account or its key has changed since the attempt began, so that the attempt
-   * must not proceed.
+   * Returns true if the account or its key has changed since the recovery attempt began, so that
+   * the attempt must not proceed.
    */
   #isSuperseded(attempt: Attempt): boolean {
     const { ledger, recoveries, packages } = this.#context;

@@ -199,7 +199,10 @@ export class RecoveryOutcomes {
       );
   }
 
-  /** Returns the reconciler's work list: the step, if any, that `stepOf` gives for each attempt. */
+  /**
+   * Returns the due background work: the step, if any, that `stepOf` gives for each recovery
+   * attempt.
+   */
   async #due(stepOf: (attempt: Attempt) => Promise<DueWork["run"]>): Promise<readonly DueWork[]> {
     const work: DueWork[] = [];
     for (const attempt of this.#context.recoveries.sessions.all()) {
@@ -222,7 +225,8 @@ export class RecoveryOutcomes {
     if (!recoveries.isCommitted(attempt)) return this.#dueRollback(attempt);
     const { constitution } = ledger.state;
     const { add, remove } = attempt.params;
-    // A new device that is already a voter, or was removed since, leaves nothing to adopt.
+    // If the recovery's new device is already a voter, or was removed since, there is nothing to
+    // adopt.
     if (
       add.some((one) =>
         idsOf([...constitution.voters, ...constitution.former]).includes(one.device),
@@ -238,8 +242,8 @@ export class RecoveryOutcomes {
     const base = this.#knownBase(attempt);
     if (base === undefined) return undefined;
     const isGuardian = guardiansOf(ledger).includes(device.id);
-    // The attempt's owners are the voters that the sponsor knew. If they differ from this member's
-    // voters, the two disagree about the membership.
+    // The recovery's `owner` role lists the voters that the guardian who started it knew. If they
+    // differ from this member's, the two disagree about the membership.
     const wereAllVotersInvited = isSameSet(
       membersOf(attempt.participants, "owner"),
       idsOf(constitution.voters),
@@ -311,8 +315,8 @@ export class RecoveryOutcomes {
   }
 
   /**
-   * Hands the recovered roster to `onRoster`, after writing any missing endorsement and letting the
-   * session finish.
+   * Hands the recovered membership to `onRoster`, after writing this guardian's endorsement of the
+   * recovery if it is missing, and letting the session finish.
    */
   async #adopt(attempt: Attempt, base: Constitution): Promise<void> {
     const { recoveries, reconciler, time } = this.#context;
@@ -328,14 +332,17 @@ export class RecoveryOutcomes {
   }
 
   /**
-   * Returns true if the attempt's outcome is final here. A rollback is not final, since the
-   * guardian may still learn of a commit.
+   * Returns true if the recovery attempt's outcome is final on this member. A rollback is not
+   * final, since the guardian may still learn of a commit.
    */
   #hasFinalOutcome({ id }: Attempt): boolean {
     return (this.#outcomes.get(id) ?? "rolledBack") !== "rolledBack";
   }
 
-  /** Records the outcome and passes the roster to `onRoster`, at most once for each outcome. */
+  /**
+   * Records a recovery attempt's outcome and passes the resulting membership to `onRoster`, at most
+   * once for each outcome.
+   */
   #changeRoster(attempt: Attempt, outcome: "adopted" | "rolledBack", roster: AccountRoster): void {
     const isDone = this.#hasFinalOutcome(attempt) || this.#outcomes.get(attempt.id) === outcome;
     if (isDone || this.#context.signal.aborted) return;
@@ -359,8 +366,8 @@ export class RecoveryOutcomes {
   }
 
   /**
-   * Returns the work of undoing this guardian's admission of the new devices, if the attempt that
-   * it admitted them for has failed.
+   * Returns the work of undoing this guardian's admission of the new devices, if the recovery
+   * attempt that it admitted them for has failed.
    */
   async #dueRollback(attempt: Attempt): Promise<DueWork["run"]> {
     const { recoveries, ledger, device, time } = this.#context;
@@ -413,16 +420,17 @@ export class RecoveryOutcomes {
   }
 
   /**
-   * Returns the work of endorsing after the fact, for a sponsor that has not dealt or a guardian
-   * that dealt with an earlier version.
+   * Returns the work of signing a recovery's endorsement (which names its starting constitution)
+   * after the fact. This is for a guardian that started the recovery but has not reshared, or that
+   * reshared with an earlier version.
    */
   async #dueEndorsement(attempt: Attempt): Promise<DueWork["run"]> {
     return this.#hasTakenPart(attempt) ? this.#missingEndorsement(attempt) : undefined;
   }
 
   /**
-   * Returns the work of writing this guardian's endorsement, or `undefined` if it has written one,
-   * or lacks the base or its share.
+   * Returns the work of writing this guardian's endorsement of a recovery, or `undefined` if it has
+   * written one, or lacks its share or the constitution that the recovery started from.
    */
   async #missingEndorsement(attempt: Attempt): Promise<DueWork["run"]> {
     const { recoveries, ledger, device, shares } = this.#context;

@@ -17,8 +17,8 @@ export interface AuthorsOptions {
   readonly open: OpenDevice;
   readonly key: DataKey;
   /**
-   * The saved read position, with the fences seen so far. Without one, the log is read from its
-   * start.
+   * The saved read position in the document log, with the fences (removal markers) seen so far.
+   * Without one, the log is read from its start.
    */
   readonly position: LogPosition | undefined;
   /**
@@ -27,16 +27,16 @@ export interface AuthorsOptions {
    */
   readonly lacksFence?: (id: string) => boolean;
   /**
-   * Returns true if the relay may have lost its database before this removed device's fence was
-   * posted. The fence is then not saved: if the old log is restored later, the device's honest
-   * messages in it must still count.
+   * Returns true if the relay may have lost its database before this removed device's fence (the
+   * marker that ends its right to post) was posted. The fence is then not saved: if the old log is
+   * restored later, the device's honest messages in it must still count.
    */
   readonly isFenceProvisional?: (id: string) => boolean;
 }
 
 /**
- * Epochs to wait for a removal's votes after seeing its fence. If they do not arrive, the fence
- * comes from a fork of the account.
+ * Epochs to wait for the votes on a device's removal after seeing its fence, the marker in a
+ * document log that names it. If they do not arrive, the fence comes from a fork of the account.
  */
 const VOTES_WAIT_EPOCHS = 15;
 
@@ -50,19 +50,25 @@ export function isRetired({ account }: OpenDevice, key: DataKey): boolean {
 }
 
 /**
- * Tracks the fences and unknown authors that one reader of a log has passed, and judges each
- * message by them.
+ * Judges each message of a document log by the unknown authors and fences that one reader has
+ * passed. A fence is a marker after which a removed device's messages are invalid.
  */
 export class LogAuthors {
-  /** The epoch until which to wait for the votes on a removal that a fence has revealed. */
+  /**
+   * The epoch until which to wait for the votes on a device's removal, after its marker (a *fence*)
+   * has appeared in the document log.
+   */
   pausedUntil: number = -Infinity;
   readonly #options: AuthorsOptions;
   readonly #isFence: (message: Uint8Array) => boolean;
-  /** The devices whose fence precedes the current read position. */
+  /**
+   * The removed devices whose fence, the marker that invalidates their later messages, precedes the
+   * current read position.
+   */
   readonly #fencedBeforeCursor: Set<string>;
   /**
-   * The devices whose fence was seen in an earlier read of the log, perhaps before the relay's
-   * database was replaced.
+   * The devices whose fence (the marker of their removal) was seen in an earlier read of the log,
+   * perhaps before the relay's database was replaced.
    */
   #fencedInEarlierRead: readonly string[];
   /**
@@ -94,9 +100,9 @@ export class LogAuthors {
   }
 
   /**
-   * True if a later read can resume here from the saved `fenced` list alone. That requires the list
-   * to be exactly the fences before this position, and no message to have been skipped for an
-   * unknown author.
+   * True if a later read of the document log can resume here from the saved list of removed devices
+   * (`fenced`) alone. That requires the list to match exactly the removal markers before this
+   * position, and no message to have been skipped for an unknown author.
    */
   get canResume(): boolean {
     const { fenced } = this;
@@ -106,7 +112,10 @@ export class LogAuthors {
     return matchesCursor && this.#constitutionAtUnknownAuthor === undefined;
   }
 
-  /** True if a fence precedes the read position. An unknown author may then be a removed device. */
+  /**
+   * True if a fence (the marker of a device's removal) precedes the read position in the document
+   * log. An unknown author may then be a removed device.
+   */
   get isBehindFence(): boolean {
     return this.#fencedBeforeCursor.size > 0;
   }

@@ -26,7 +26,7 @@ interface EvictionOptions {
   readonly library: DocumentLibrary;
   /** The log of the current data key, to which the changes are posted again. */
   readonly current: DocumentLog;
-  /** The logs of the other data keys. */
+  /** The document logs of all data keys but the current one. */
   readonly old: readonly DocumentLog[];
   /**
    * Returns false once the eviction must stop, because the current log has been closed or replaced.
@@ -57,9 +57,9 @@ export class Eviction {
   }
 
   /**
-   * Rewrites the logs, and returns true if it has rewritten all of them. Two empty batches enclose
-   * the work: `remaining: EVICTING` makes the other devices stop posting, and the last one lets
-   * them resume and gives them the log's new size.
+   * Frees relay quota by rewriting the document logs, and returns true if it has rewritten all of
+   * them. Two empty batches enclose the work: `remaining: EVICTING` makes the other devices stop
+   * posting, and the last one lets them resume and gives them the log's new size.
    */
   async run(): Promise<boolean> {
     const { current, old } = this.#options;
@@ -70,8 +70,9 @@ export class Eviction {
   }
 
   /**
-   * Indexes the logs, posts the tombstones, erases useless segments, and then moves every other
-   * segment. Returns false at the first one that cannot be moved.
+   * Rewrites the relay's document logs in place: indexes them, posts the tombstones, erases useless
+   * segments (pages of messages), and then moves the remaining ones. Returns false at the first one
+   * that cannot be moved.
    */
   async #rewrite(logs: readonly DocumentLog[]): Promise<boolean> {
     const indexes = new Map<DocumentLog, readonly Segment[]>();

@@ -33,7 +33,10 @@ export class KeyRing {
   readonly close: () => void;
   readonly #open: OpenDevice;
   readonly #wake: (epoch?: number) => void;
-  /** The number of loads started, so that a load can tell that a later one has overtaken it. */
+  /**
+   * The number of loads of the data keys started, so that a load can tell that a later one has
+   * overtaken it.
+   */
   #loads = 0;
   /** The ids of the data keys that the ledger mentions and this device lacks, joined by commas. */
   #missingIds = "";
@@ -43,7 +46,7 @@ export class KeyRing {
   #expectsMoreKeys = true;
   /** The number of data keys that the ledger had announced when the keys were last loaded. */
   #announcedCount = 0;
-  /** The epoch in which the wait for the missing keys began, or was last restarted. */
+  /** The epoch in which the wait for the missing data keys began, or was last restarted. */
   #missingSince = -Infinity;
   /**
    * The epoch of the next attempt to generate an interim data key, a stand-in that lets edits be
@@ -56,10 +59,11 @@ export class KeyRing {
     this.#open = open;
     this.#wake = wake;
     const load = (): void => {
-      // Update this before the asynchronous load, so that an old key does not stay current for a
-      // moment after a removal.
+      // Update the current key ids before the asynchronous load, so that an old key does not stay
+      // current for a moment after a device's removal.
       this.currentIds = this.#usableIds();
-      // Stop expecting keys if the load fails. The account itself reports a damaged key file.
+      // Stop expecting more data keys if the load fails. The account itself reports a damaged key
+      // file.
       this.#load().catch(() => {
         this.#announcedCount = Infinity;
         wake();
@@ -81,8 +85,8 @@ export class KeyRing {
    * reading this schedules a wake-up for the end of the wait.
    */
   get isAwaited(): boolean {
-    // The last load may predate an announcement, as when a new device reads the whole ledger and
-    // its own empty log at once.
+    // The last load of the keys may predate a new key's announcement, as when a new device reads
+    // the whole ledger and its own empty log at once.
     if (readRecords(partsOf(this.#open.account), "NewDataKey").length > this.#announcedCount)
       return true;
     const due = this.#missingSince + MISSING_KEY_WAIT_EPOCHS;
@@ -110,8 +114,9 @@ export class KeyRing {
   }
 
   /**
-   * Returns the ids of the current data keys. Interim keys count only if the device has no others,
-   * since it must not move the account's documents to one.
+   * Returns the ids of the current data keys. Interim keys, the stand-ins that a device without a
+   * key generates, count only if the device has no others, since it must not move the account's
+   * documents to one.
    */
   #usableIds(): readonly string[] {
     const { dataKeys } = partsOf(this.#open.account);
@@ -153,8 +158,8 @@ export class KeyRing {
         dueSharing(context, keyset) !== undefined,
     );
     const missing = [...new Set([...heldByOthers, ...escrowed].map(({ id }) => id))].join();
-    // Restart the wait while a resharing is awaited and when it ends, since opening the escrows
-    // only begins then.
+    // Restart the wait for missing keys while a resharing is awaited and when it ends, since
+    // decrypting their escrowed copies only begins then.
     if (this.#expectsMoreKeys && heldByOthers.length === 0) this.#missingSince = time.epoch();
     this.#expectsMoreKeys = heldByOthers.length > 0 || awaitsResharing;
     this.holders = voters.filter(

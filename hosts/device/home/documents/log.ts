@@ -50,14 +50,17 @@ export interface LogReader {
 
 /** This device's latest upload, tracked until it has been read back from the relay. */
 interface OwnUpload {
-  /** The id that all pieces of the upload carry. */
+  /** The id that all pieces (relay messages) of the upload carry. */
   readonly upload: string;
   /**
    * The pieces that were posted and not yet read back. They are recognised by their bytes, which
    * avoids decrypting them.
    */
   readonly unread: SealedPiece[];
-  /** Set when the last piece has been read back: true if the whole upload was reassembled. */
+  /**
+   * Set when the upload's last message has been read back from the relay: true if the whole upload
+   * was reassembled.
+   */
   isRead?: boolean;
 }
 
@@ -183,8 +186,8 @@ export class DocumentLog {
   }
 
   /**
-   * The position to save. It is the start of the log if the next read has to verify the messages
-   * again.
+   * The read position to save for this document log. It is the start of the log if the next read
+   * has to verify the messages again.
    */
   get position(): LogPosition {
     const { fenced, canResume } = this.#authors;
@@ -193,7 +196,10 @@ export class DocumentLog {
     return { cursor, bytes, fenced };
   }
 
-  /** Removes and returns the unverified parts, once the user has decided on them. */
+  /**
+   * Removes and returns the document parts by removed or unknown authors, once the user has
+   * accepted or discarded them.
+   */
   takeUnverified(): readonly DocumentPart[] {
     this.#authors.forgetUnknownAuthors();
     return this.unverified.splice(0);
@@ -350,8 +356,9 @@ export class DocumentLog {
     if (authors.readFence(message)) return undefined;
     const opened = this.#decryptPiece(message);
     this.bytes += storedSize(message);
-    // The author of a message in a newer format cannot be checked. After a fence it may be a
-    // removed device, which must not be able to block deletion or raise an error.
+    // The author of a message in a newer format cannot be checked. After a removal's marker (a
+    // fence) it may be a removed device, which must not be able to block deletion or raise an
+    // error.
     if (opened.kind === "newer" && !authors.isBehindFence) {
       this.#hasSkippedNewerFormat = true;
       if (authors.fenced.length === 0)

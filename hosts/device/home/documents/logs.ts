@@ -58,7 +58,7 @@ export class DocumentLogs {
    * The id of the key whose log is written to. It keeps its last value while `current` is absent.
    */
   #currentId: string;
-  /** True once some log has had a change by another device. */
+  /** True once one of the relay's document logs has had a change by another device. */
   #hasSeenOtherAuthor = false;
   #isEvicting = false;
 

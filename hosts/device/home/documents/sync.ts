@@ -39,7 +39,10 @@ const CLOSE_WAIT_MS = 3000;
 
 /** The sync loop's interface to the application's `Repo`s. */
 export interface Editors {
-  /** Resolves when the changes that the `Repo`s have made so far are in the library. */
+  /**
+   * Resolves when the changes that the `Repo`s have made so far are in the library, the device's
+   * own copy of the documents.
+   */
   readonly collect: () => Promise<void>;
   /**
    * Has the `Repo` work out how this device's parts of a document relate to the relay's, which only
@@ -55,7 +58,7 @@ export class DocumentSync {
   readonly library: DocumentLibrary;
   readonly keys: KeyRing;
   readonly logs: DocumentLogs;
-  /** The readers of the relays that the account has left. */
+  /** The readers of the documents at the relays that the account has left. */
   readonly former: FormerLogs;
   readonly uploader: Uploader;
   /**
@@ -115,8 +118,8 @@ export class DocumentSync {
   }
 
   /**
-   * True if a log has messages that were not applied: unverified changes, or those of a newer
-   * release.
+   * True if a document log has messages that were not applied: unverified changes, or those of a
+   * newer release.
    */
   get hasSkipped(): boolean {
     return this.#logsToVerify.some(({ isFullyApplied }) => !isFullyApplied);
@@ -156,8 +159,7 @@ export class DocumentSync {
   }
 
   /**
-   * Resolves once the library is on disk.
-   *
+   * Resolves once the device's local documents are on disk.
    * @throws ProtocolError `Storage`
    */
   async persist(): Promise<void> {
