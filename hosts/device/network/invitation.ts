@@ -148,10 +148,7 @@ export async function invite(context: InviteContext): Promise<DeviceInvitation> 
   const { promise: joined, resolve, reject } = withResolver<string>();
   joined.catch(() => undefined);
   const closing = new AbortController();
-  /**
-   * The admission of the invited device to the account: the one in progress, or the one that
-   * succeeded.
-   */
+  /** The admission of the invited device to the account, once it is in progress or has succeeded. */
   let admission: Promise<unknown> | undefined;
   let admitted: string | undefined;
   const take = async (card: JoinerKeys, gone: Asking): Promise<void> => {
