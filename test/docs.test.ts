@@ -49,6 +49,14 @@ describe("examples in documents and docstrings", () => {
     expect(generated.outcomes.map(({ path }) => path)).toContain("generated/checkout.protocol.ts");
   });
 
+  it("include only recipes that the generator accepts", () => {
+    const files = recipes.flatMap(([, code], index) =>
+      code.includes("choreography(") ? workspace.path(index) : [],
+    );
+    const { refused } = generate({ files, cwd: workspace.folder, check: true });
+    expect(refused.map(({ message }) => message)).toEqual([]);
+  });
+
   it("compile", async () => {
     console.info(`docs: ${examples.length} examples`);
     expect(report(await compileErrors(examples, workspace))).toBe("");

@@ -3,7 +3,7 @@
  */
 import { choreography, many } from "aura-choreography";
 
-const first = ({ participants }: { participants: { node: readonly string[] } }) =>
+export const first = ({ participants }: { participants: { node: readonly string[] } }) =>
   participants.node[0] ?? "";
 
 export const verdict = choreography("verdict", {

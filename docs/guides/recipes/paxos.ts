@@ -7,10 +7,10 @@ import { accepted, choreography, everyone, many, type, uncounted } from "aura-ch
 import * as z from "zod";
 
 type Ballot = { participants: { node: readonly string[] }; turn: number };
-const leader = ({ participants: { node }, turn }: Ballot) => node[turn % node.length] ?? "";
-const majority = ({ participants }: Ballot) => Math.floor(participants.node.length / 2) + 1;
-const proposal = z.object({ ballot: z.int(), value: z.string() });
-const none = { ballot: -1, value: "" };
+export const leader = ({ participants: { node }, turn }: Ballot) => node[turn % node.length] ?? "";
+export const majority = ({ participants }: Ballot) => Math.floor(participants.node.length / 2) + 1;
+export const proposal = z.object({ ballot: z.int(), value: z.string() });
+export const none = { ballot: -1, value: "" };
 
 export const paxos = choreography("paxos", {
   roles: { node: many },
