@@ -9,6 +9,8 @@ import type { PayloadSchema } from "../../../dsl/model/event.ts";
 import { toHex } from "../../../runtime/crypto/hash.ts";
 import { decode, encode } from "../../../runtime/value/cbor.ts";
 import { checkReceipt, localAgents, makeReceipt } from "../../../runtime/index.ts";
+import { receiptOf } from "../../../runtime/receipt/receipt.ts";
+import { version1Wording } from "../../../runtime/receipt/wording.ts";
 import { anything, number, optional, record, table, text } from "../../../runtime/schema.ts";
 import { canonicalText } from "../../../runtime/value/canonical.ts";
 import { outgoing } from "../../../runtime/value/outgoing.ts";
@@ -305,11 +307,17 @@ it("a receipt shows the decoded values", async () => {
   const { session, result } = a.start(protocol, { participants: { a: "a" }, params: { big: 5n } });
   await result;
   const receipt = makeReceipt(a.ledger, session.id);
-  const byFormat1 = JSON.stringify(receipt)
+  const proof = {
+    roster: a.ledger.state.roster,
+    votes: [],
+    events: a.ledger.events({ session: session.id }),
+  };
+  const version1 = receiptOf(proof, version1Wording);
+  const byFormat1 = JSON.stringify(version1)
     .replace("big: 5", "big: { “\uFFFDaura:bigint”: “5” }")
     .replace("n: 1.5", "n: { “\uFFFDaura:float”: 0x3ff8000000000000 }")
     .replace(date.toISOString(), `{ “\uFFFDaura:date”: ${date.getTime()} }`);
-  expect(checkReceipt(byFormat1)).toEqual(receipt);
+  expect(checkReceipt(byFormat1)).toEqual(version1);
   const { params, events } = receipt;
   expect([params, events[1]?.says]).toEqual(["big: 5", "n: 1.5, date: 2031-02-03T04:05:06.789Z"]);
 });
