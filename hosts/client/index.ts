@@ -28,6 +28,7 @@ export type { Prompt, PromptOf } from "../../dsl/application/prompt.ts";
 export { ProtocolError } from "../../dsl/errors/errors.ts";
 export type { RoleActions } from "../../dsl/model/actions-option.ts";
 export { ask } from "../../runtime/session/actions/ask.ts";
+export { doubtOf } from "../../runtime/session/journal/doubt.ts";
 export type { Orphan } from "../../runtime/session/journal/orphan.ts";
 export { withVersions } from "../../runtime/session/open/versions.ts";
 export type { ClientRoster } from "./session/session.ts";

@@ -57,6 +57,7 @@ import { subprotocolOf } from "../wire/web-frames.ts";
 export { ProtocolError } from "../../dsl/errors/errors.ts";
 export type { RoleActions } from "../../dsl/model/actions-option.ts";
 export { ask } from "../../runtime/session/actions/ask.ts";
+export { doubtOf } from "../../runtime/session/journal/doubt.ts";
 export type { Orphan } from "../../runtime/session/journal/orphan.ts";
 export { withVersions } from "../../runtime/session/open/versions.ts";
 export { virtualClock } from "../../runtime/time/virtual-clock.ts";
