@@ -14,6 +14,7 @@ import type { DeadlineFaultOr, Lacking } from "../check/required-options.ts";
 import type { AnyEvent, InputOf, PayloadOf } from "../model/event.ts";
 import type { AnyFacts, HeadType, OfPin } from "../model/global-type.ts";
 import type { UnknownOption, WrittenAs } from "../model/hints.ts";
+import type { NoView } from "./facts.ts";
 import type { Retry } from "../model/retry.ts";
 import type { Everyone } from "../model/role.ts";
 import type { Carried, ClearEvent, SchemaSecrecy, Unsealed } from "../model/secret.ts";
@@ -204,17 +205,30 @@ type Commits<By, Families, Late> = [By] extends [Families]
  * The context of `only` and `toOnly`. It holds only agreed values, so every device selects the same
  * member.
  */
-type NamingContext<H extends HeadType, Facts extends AnyFacts, Views> = H["common"] &
-  AgreedOf<Facts[Everyone], Views>;
+type NamingContext<H extends HeadType, Facts extends AnyFacts, Views> = WithAgreed<
+  H["common"],
+  Facts,
+  Views
+>;
 
 /**
  * The type of the option `until`: a function from the agreed values to a `Date`. Its result is an
  * error message if the options `Given` conflict with it.
  */
 type Until<H extends HeadType, Facts extends AnyFacts, Views, Given> = (
-  context: Omit<H["common"], "session" | "idempotencyKey" | "cast"> &
-    AgreedOf<Facts[Everyone], Views>,
+  context: WithAgreed<Omit<H["common"], "session" | "idempotencyKey" | "cast">, Facts, Views>,
 ) => DeadlineFaultOr<"until", Given, Date>;
+
+/**
+ * The context `Common` with the agreed step values. If the chain has a View, an error about a missing
+ * value prints the advice.
+ */
+type WithAgreed<Common, Facts extends AnyFacts, Views> = [Views] extends [never]
+  ? Common & Facts[Everyone]
+  : NoView<
+      "every device computes this, so it reads only Agreed values, and this label is misspelt, private or a View: let one role compute the value and broadcast it",
+      Common & AgreedOf<Facts[Everyone], Views>
+    >;
 
 /**
  * The step values whose labels are not among `Views`, and which are therefore the same on every

@@ -113,6 +113,9 @@ declare const view: unique symbol;
 // but skips an interface. Each mark has a key of its own. An action may return an `Agreed` value
 // that then becomes a `View`, and two marks with conflicting types for one key would reduce it to
 // `never`.
+//
+// No value has the type `T & void`. That member of the union lacks the mark, and so keeps the mark's
+// key out of `keyof`, and keeps a copy such as `{ ...value }` from counting as marked.
 
 /** Marks the type of an {@link Agreed} object or array. It does not exist at run time. @tier internal */
 export interface AgreedMark {
@@ -138,7 +141,7 @@ type Primitive = string | number | bigint | boolean | symbol | null | undefined 
 export type Agreed<T> = T extends Primitive
   ? T
   : T extends object
-    ? T & AgreedMark
+    ? (T & AgreedMark) | (T & void)
     : T & (Primitive | AgreedMark);
 
 /**
@@ -149,7 +152,7 @@ export type Agreed<T> = T extends Primitive
 export type View<T> = T extends Primitive
   ? T
   : T extends object
-    ? T & ViewMark
+    ? (T & ViewMark) | (T & void)
     : T & (Primitive | ViewMark);
 
 /** One family member's event in a `collect` or `distribute`. @tier advanced */

@@ -200,3 +200,16 @@ choreography("kept", { ...head, session: "Vote* . Kept . Use" })
       return Kept;
     },
   });
+
+// A copy of a marked object is an ordinary object, and the mark is none of its keys.
+declare const agreedOrder: Agreed<{ count: number }>;
+declare const viewedOrder: View<{ count: number }>;
+declare function agreedOnly(value: Agreed<{ count: number }>): void;
+let copy = { ...agreedOrder };
+copy = { count: copy.count + 1 };
+[{ ...viewedOrder, fee: 1 }].push({ count: 2, fee: 0 });
+declare const key: keyof typeof agreedOrder | keyof typeof viewedOrder;
+expectType<"count">(key);
+agreedOnly(agreedOrder);
+expectError(agreedOnly({ ...agreedOrder, ...viewedOrder }));
+expectError(agreedOnly({ ...agreedOrder, count: viewedOrder.count }));
