@@ -12,6 +12,10 @@ import type {
 } from "../../runtime/session/observe/progress.ts";
 import { Notifier } from "../../runtime/time/notifier.ts";
 
+/**
+ * The members of a run that the hooks need. `Result` is the type of its result, `Asked` that of its
+ * prompts, and `Known` that of its steps' values.
+ */
 export interface Run<Result, Asked = Prompt, Known = Values> extends Omit<
   FollowedRun<Asked, Known>,
   "history"

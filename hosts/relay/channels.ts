@@ -32,6 +32,7 @@ const MAX_SUBSCRIPTIONS = 4096;
 export class Channels {
   readonly connection: Connection;
   readonly #services: Services;
+  /** The name of the connection's credential, which scopes its channels and quota. */
   readonly #account: string;
 
   constructor(services: Services, account: string, connection: Connection) {
@@ -40,6 +41,10 @@ export class Channels {
     this.#account = account;
   }
 
+  /**
+   * Stores a message in a log, and reports the outcome after the commit. With the `budget`
+   * `headroom`, the credential may use up to twice its quota.
+   */
   append(
     channel: string,
     body: Uint8Array,
@@ -82,6 +87,10 @@ export class Channels {
     };
   }
 
+  /**
+   * Subscribes to a topic. `address` is the name under which the client receives directed messages,
+   * or empty if it filters messages itself.
+   */
   listen(channel: string, address: string, deliver: (message: Uint8Array) => void): RelayTopic {
     return this.#services.topics.listen(this.#account, channel, address, deliver);
   }

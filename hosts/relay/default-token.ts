@@ -1,6 +1,7 @@
 /**
- * The default credential, whose token is in the URL that a relay prints. Any number of accounts can
- * share it, and it starts without a quota.
+ * The default credential, whose token is in the URL that a relay prints. The devices of any number
+ * of user accounts can share it, and it starts without a quota. Like every credential, it is a row
+ * of `aura_accounts`, under the name `DEFAULT_ACCOUNT`.
  */
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
@@ -29,22 +30,26 @@ export async function defaultToken(
   onError: (error: Error) => void,
 ): Promise<string | undefined> {
   const file = join(folder, "token");
-  const [inFile, local] = localToken(folder, !database.isShared);
-  const stored = await initSetting(database, "token", local);
-  const token = database.isShared ? stored : local;
+  const [inFile, candidate] = localToken(folder, !database.isShared);
+  const stored = await initSetting(database, "token", candidate);
+  const token = database.isShared ? stored : candidate;
   const account = [DEFAULT_ACCOUNT, hashToken(token)];
   await database.query(
     "INSERT INTO aura_accounts (name, token_hash) VALUES ($1, $2) ON CONFLICT DO NOTHING",
     account,
   );
-  // Ignore a failure to store the database's id, as on a full disk. A later start stores it.
+  // Store the database's id, which until then derives from the token that may change below. Ignore
+  // a failure, as on a full disk, since a later start stores it.
   if (!database.isShared)
     await initSetting(database, "id", (await databaseId(database)) ?? "").catch(() => undefined);
+  // The file has a new token, so give it to the credential, unless that is revoked. An unchanged
+  // file leaves the credential as it is.
   if (hashToken(token) !== (await appliedToken(database)))
     await database.query(
       `UPDATE aura_accounts SET token_hash = $2, ${recordChange("$3")} WHERE name = $1 AND token_hash IS NOT NULL`,
       [...account, stampOf(clock)],
     );
+  // The override from `restoreAppliedToken` is spent. The setting `token` takes its place again.
   await database.query("DELETE FROM aura_settings WHERE name = 'applied'");
   if (token !== stored) await writeSetting(database, "token", token);
   else if (inFile !== "" && inFile !== token) {
@@ -61,8 +66,9 @@ export async function defaultToken(
 }
 
 /**
- * Returns the hash of the token that was last taken from the file `token`. After a restore, it may
- * differ from the hash of the stored token.
+ * Returns the hash of the token that the relay last took from the file `token`, to detect that the
+ * file has changed. That token is normally the setting `token`. After a restore that setting may be
+ * stale, and the setting `applied` overrides it.
  */
 export async function appliedToken(database: Database): Promise<string> {
   return (
@@ -72,8 +78,8 @@ export async function appliedToken(database: Database): Promise<string> {
 }
 
 /**
- * Sets the hash that `appliedToken` returns, after a restore. `defaultToken` changes the
- * credential's token only if the file's token has another hash.
+ * Sets the hash that `appliedToken` returns, from the credential journal, after the database was
+ * restored from a backup. Otherwise `defaultToken` could mistake an unchanged file for a new token.
  */
 export function restoreAppliedToken(database: Database, hash: string): Promise<void> {
   return writeSetting(database, "applied", hash);
@@ -87,9 +93,9 @@ function localToken(folder: string, mayWrite: boolean): readonly [inFile: string
   const file = join(folder, "token");
   try {
     const inFile = existsSync(file) ? readFileSync(file, "utf8").trim() : "";
-    const local = inFile || newToken();
-    if (inFile === "" && mayWrite) writeWhole(nodeFiles, folder, "token", utf8ToBytes(local));
-    return [inFile, local];
+    const candidate = inFile || newToken();
+    if (inFile === "" && mayWrite) writeWhole(nodeFiles, folder, "token", utf8ToBytes(candidate));
+    return [inFile, candidate];
   } catch (error) {
     throw fileError("Storage", `the relay cannot use ${file}`, error);
   }

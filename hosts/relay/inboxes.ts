@@ -14,7 +14,12 @@ import type { Logs, RelayContext } from "./logs.ts";
 import { newMessage } from "./store/messages.ts";
 
 export interface Inbox {
+  /**
+   * The hash of the owner's token. The inbox's address derives from it, and is valid only as long
+   * as that token.
+   */
   readonly tokenHash: string;
+  /** The name of the owner's credential, whose quota the inbox uses. */
   readonly account: string;
   readonly channel: string;
 }

@@ -20,8 +20,8 @@ export class LogSession implements Session {
   readonly #subscriptions = new Map<number, Partial<Reading & RelayTopic>>();
   /**
    * The presence notices by the id of the client's topic subscription. The client supplies these
-   * messages, and the relay publishes one on its behalf when the client is `busy`, `silent` or
-   * `closed`.
+   * messages, and the relay publishes one on its behalf: `busy` during its long upload, `silent`
+   * when it stops answering, and `closed` when it disconnects.
    */
   readonly #notices = new Map<number, Notices>();
   /**
@@ -114,6 +114,10 @@ export class LogSession implements Session {
       this.#subscriptions.get(id)?.publish?.(notices[kind]);
   }
 
+  /**
+   * Sends a topic's message to the client, or drops it if the connection's send buffer is too full
+   * (`isLossy`).
+   */
   #forward(id: number, message: Uint8Array): void {
     if (!this.#channels.connection.isLossy) {
       this.#gaps.clear();

@@ -6,6 +6,10 @@ import type { Heartbeats } from "./heartbeats.ts";
 import type { RelayContext } from "./logs.ts";
 import { expireSome } from "./store/messages.ts";
 
+/**
+ * The interval of heartbeats to other relay processes, and of checks for changed credentials or a
+ * restored database.
+ */
 const WATCH_SECONDS = 2;
 
 /**

@@ -35,7 +35,8 @@ export interface MutexWaitOptions {
 interface Holder {
   isInUse: boolean;
   /**
-   * Calls that wait for the mutex with a sequence number up to this one have exceeded `GRACE_MS`.
+   * The number of the latest wait for this holder whose grace period has ended. Waits are numbered
+   * by `waitCounter`, and all up to this one stop waiting.
    */
   overdue: number;
 }

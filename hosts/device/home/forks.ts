@@ -42,6 +42,8 @@ export function watchForks(open: OpenDevice): void {
   const reported = new Set<string>();
   open.watch(() => {
     for (const { rival, voters } of open.isClosed ? [] : forksIn(ledger)) {
+      // Skip a fork that was reported, or in which the saved roster already fixes this device's
+      // side.
       if (reported.has(rival.hash) || rival.height <= storage.saved().roster.constitution.height)
         continue;
       // Save the current roster, so that after a restart the side of the fork does not depend on
@@ -88,8 +90,9 @@ function reasonToRefuse(
   if (next.members.every(({ id }) => id !== device.id)) return "does not include this device";
   if (current.former.some(({ id }) => next.former.every((one) => one.id !== id)))
     return "undoes a removal";
-  // Allow a rival roster in two cases: to correct an earlier manual override at the same height,
-  // and to resolve a reported fork.
+  // Refuse an unknown roster that is no higher than the current one, with two exceptions. It may
+  // replace a saved roster of the same height, to correct an earlier manual override. And it may
+  // resolve a detected fork.
   const isCurrentSaved = storage.saved().roster.constitution.hash === current.hash;
   const isRival =
     next.height < current.height + (isCurrentSaved ? 0 : 1) &&

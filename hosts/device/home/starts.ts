@@ -16,6 +16,10 @@ import { mayHaveStarted, requireSpace } from "../disk/storage.ts";
 import { inSeconds } from "../../wire/seconds.ts";
 import type { OpenDevice } from "./lifecycle.ts";
 
+/**
+ * A run that `Home.start` has begun, with the agent and scripts needed to abort it. The type
+ * parameters are the types of its result, prompts, step values and history entries.
+ */
 interface StartedRun<Result, Asked = unknown, Known = unknown, Entry = unknown> {
   readonly agent: DeviceAgent;
   readonly scripts: ScriptsByRole;
@@ -24,6 +28,9 @@ interface StartedRun<Result, Asked = unknown, Known = unknown, Entry = unknown> 
 
 const RETRY_SECONDS = 1;
 
+/**
+ * Checks for disk space before a session starts, and aborts the sessions whose writes fail later.
+ */
 export class Starts {
   readonly #open: OpenDevice;
   /** The errors thrown by `requireSpace`, for which nothing was written. */

@@ -31,8 +31,8 @@ export interface HomeStatus extends AccountStatus {
   /** The state of the relay connection; `none` if the account has no relay. */
   readonly relay: "connected" | "disconnected" | "none";
   /**
-   * Reports that a device is lost, as made with `Home.lost`, whose change of membership this device
-   * has not adopted.
+   * The reports of lost devices, made with `Home.lost`, for which this device has not yet adopted
+   * the change of membership.
    */
   readonly losses: readonly LossStatus[];
   /** Conflicting membership votes, as after a copy of a device has changed the account. */

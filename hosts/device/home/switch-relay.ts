@@ -1,7 +1,9 @@
 /**
- * Notifies the account that this member was opened with a different relay URL. It writes a `left`
- * note that goes to both relays, and an `arrived` note that goes only to the new one, so members
- * that see only the first know that they are at another relay. `relay-switches.ts` reads these
+ * Announces a *switch*: this member was opened with a different relay URL. URLs cannot be compared,
+ * since a relay may have many, so the member writes notes (ledger records outside any session).
+ * `left` goes to both relays and `arrived` only to the new one, so a member that sees only `left`
+ * knows that it is at another relay. A guardian adds `met` once it has heard from a voting device
+ * at the new relay; until then it reports that it may be cut off. `relay-switches.ts` reads these
  * notes.
  */
 import { voterIds } from "../account/calls.ts";
@@ -19,15 +21,19 @@ const NOTIFY_FOR = 30 * DAY;
 
 /**
  * Starts recording and announcing this device's relay switches. Call it once, when the device
- * opens, before document sync forgets a former relay.
+ * opens, before document sync deletes entries from `storage.formerRelays`, which the migration here
+ * reads.
  */
 export function watchSwitches(open: OpenDevice): void {
   const { storage, ledger, device, options } = open;
   const hasNoSwitches = (): boolean =>
     storage.switches.all.length + switchesOf(ledger, device.id).length === 0;
-  // Migrate from version 0.3, which recorded a relay switch only in the list of former relays.
+  // Migrate from version 0.3, which recorded a switch only in `formerRelays`. An entry with
+  // `isCopied` stems from a move of the whole account, which is no switch.
   for (const { url, leftAt, isCopied } of hasNoSwitches() ? storage.formerRelays.all : [])
     if (!isCopied) open.reporting(() => addSwitch(storage, url, leftAt));
+  // A restored device continues even so: catching up may bring back notes of a switch that its
+  // backup lacks.
   if (hasNoSwitches() && !open.wasRestored) return;
   announce(open).catch((error: unknown) => open.closing.aborted || options.onError(error));
 }
@@ -76,8 +82,9 @@ function recordSwitches(open: OpenDevice): void {
     if (switchesOf(ledger, device.id).every(({ payload }) => payload.epoch !== epoch))
       switchNotes.write(open, { epoch, stage: "left" });
   for (const epoch of switchesBefore(ledger, device.id, "arrived")) {
-    // Also write a move note, which the relay keeps for recoveries. A guardian can acknowledge that
-    // note only through the new relay.
+    // Also write a move note, which belongs to the records that guardians acknowledge for a
+    // recovery. A guardian can get it only through the new relay, so its acknowledgement shows that
+    // it knows that relay.
     if (ledger.state.member(device.id)?.kind === "device") moveNotes.write(open, { epoch });
     switchNotes.write(open, { epoch, stage: "arrived" });
   }

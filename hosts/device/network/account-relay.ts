@@ -44,6 +44,7 @@ export class RelayConnection implements BacklogSource {
   #next: { readonly url: string; readonly client: NegotiatedClient } | undefined;
   /** The relay clients that `lend` has given out and that are still in use. */
   readonly #lent = new Set<{ readonly client: NegotiatedClient }>();
+  /** The latest step of a move, which `leave` awaits. */
   #following: Promise<void> | undefined;
   #cancelTimer: (() => void) | undefined;
   #isClosed = false;
@@ -55,6 +56,7 @@ export class RelayConnection implements BacklogSource {
     this.accountChannel = this.#openChannel(place);
   }
 
+  /** Returns the current relay URL and channel secret. */
   readonly place = (): AccountPlace => ({ url: this.#url, ...this.accountChannel.kept });
 
   /**
@@ -125,6 +127,7 @@ export class RelayConnection implements BacklogSource {
     this.accountChannel.storedSets.refresh();
   }
 
+  /** Leaves the account's channel, stops following a move, and closes the relay connections. */
   readonly leave = async (): Promise<void> => {
     this.#isClosed = true;
     this.#cancelTimer?.();
@@ -151,6 +154,10 @@ export class RelayConnection implements BacklogSource {
     return this.#isClosed ? undefined : this.accountChannel.moves.destination(this.#url);
   }
 
+  /**
+   * Schedules the next step of a pending move in `epochs`, and then one step per epoch until the
+   * move is done.
+   */
   #scheduleMove(epochs: number): void {
     const { time, onError } = this.#options;
     if (this.#destination() === undefined) return;

@@ -9,7 +9,9 @@ import type { RelayClient } from "../../wire/relay-client.ts";
 import { RelayChannel } from "./channel/relay-channel.ts";
 
 /**
- * Joins an invitation's relay channel, and passes a connection to each peer there to `found`.
+ * Joins an invitation's relay channel, and passes a connection to each peer there to
+ * `options.found`. `options.onClosed` receives the reason that `markClosed` has stored.
+ * `options.lent` is an open relay client to use instead of a new connection.
  * @returns a function that leaves the channel
  */
 export async function meetAtRelay(

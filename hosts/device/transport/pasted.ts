@@ -7,6 +7,7 @@ import type { RelayAccess } from "./place.ts";
  * BOM.
  */
 export const WRAPPING = /\\?[^\S\r\n]*[\r\n][\s>]*|\p{Cf}/gu;
+/** Matches text in quotes or brackets, perhaps followed by punctuation, and captures the inside. */
 const QUOTED = /^[\p{QMark}`<(]+\s*(.*?)\s*[\p{QMark}`>)]+[.,;]?$/u;
 
 /**
@@ -37,8 +38,9 @@ export function readAddress(pasted: string, access: RelayAccess): string {
 }
 
 /**
- * Finds the base64url codes in a message that begin with `prefix`. A space may be a wrapped line or the end of the code,
- * so each code is returned as its words, without the prefix.
+ * Finds the base64url codes in a message that begin with `prefix`. A space may be a wrapped line or
+ * the end of the code, so each code is returned as its words, without the prefix. A match counts as
+ * a code only if a run of 16 characters without a space follows soon.
  */
 export function codesIn(message: unknown, prefix: string): readonly (readonly string[])[] {
   // Turn into spaces the reply marks, Markdown escapes, quoted-printable soft line breaks, and

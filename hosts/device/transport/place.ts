@@ -18,6 +18,7 @@ export interface RelayAccess {
   readonly connect?: ((url: string) => NegotiatedClient) | undefined;
 }
 
+/** The address of a relay channel: the relay's URL and the channel's key. */
 export interface RelayPlace {
   /** The relay's URL. It begins with `ws:` or `wss:`, unless the devices have a `relayAdapter`. */
   readonly url: string;
@@ -48,6 +49,7 @@ export interface ChannelSecret {
   readonly boardKey?: Uint8Array | undefined;
 }
 
+/** The address of an account's relay channel, with the state of its key rotation. */
 export type AccountPlace = RelayPlace & ChannelSecret;
 
 export const channelSecretFields = {

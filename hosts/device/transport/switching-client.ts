@@ -60,6 +60,7 @@ export class SwitchingClient implements RelayClient {
  */
 class LocalLog implements RelayLog {
   readonly #messages = new Map<string, Uint8Array>();
+  /** This client's own messages, which `switchTo` appends again. */
   readonly #appended: Uint8Array[] = [];
   readonly #readers = new Set<(messages: readonly Uint8Array[]) => void>();
   #remote: RelayLog;
@@ -98,6 +99,7 @@ class LocalLog implements RelayLog {
     this.#remote.flush(message);
   }
 
+  /** Stores the messages by their hashes, and passes the new ones to the readers. */
   #add(messages: readonly Uint8Array[]): void {
     const known = this.#messages;
     const added = messages.filter(

@@ -1,9 +1,11 @@
 /**
- * Queries on `aura_accounts`, the table of credentials. An account's `last_seq` numbers its
- * messages, and each change of its credential also raises that number, to at least the change's
- * timestamp. So of two copies of a row, the one with the higher number is the later, which lets the
- * relay redo the changes that a restore from a backup has undone. A *purge* deletes a revoked
- * account's messages.
+ * Queries on `aura_accounts`, the table of credentials. An *account* here is one credential (a
+ * token and a quota) with its messages. A *purge* deletes a revoked account's messages.
+ *
+ * An account's `last_seq` rises by one with each message. A change of its token or quota raises it
+ * by at least `CHANGE_STEP`, and to at least the change's *stamp*, its time in the units of
+ * sequence numbers. So of two copies of a row, the one with the higher number is the later, which
+ * lets the relay redo the changes that a restore from a backup has undone.
  */
 import * as v from "valibot";
 import type { TimeSource } from "../../../runtime/time/time-source.ts";
@@ -12,8 +14,9 @@ import { purge } from "./messages.ts";
 import { writeSetting } from "./settings.ts";
 
 /**
- * The least amount by which a credential change raises an account's message sequence number. It
- * exceeds the messages that an account can store between two checks of the credentials.
+ * The least amount by which a credential change raises an account's `last_seq`. It exceeds the
+ * messages that an account can store between two checks of the credentials, so that a check can
+ * tell a change from ordinary traffic.
  */
 export const CHANGE_STEP = 1_000_000;
 /**
@@ -55,6 +58,7 @@ export interface AccountRow extends CredentialRow {
   readonly used: number;
 }
 
+/** A snapshot of the accounts and their recorded purges, by account name. */
 export interface Credentials<Row extends CredentialRow = CredentialRow> {
   readonly accounts: ReadonlyMap<string, Row>;
   /** For each purged account, the sequence number below which its messages are to be deleted. */
@@ -87,24 +91,26 @@ export async function readCredentials(database: Database): Promise<Credentials<A
 }
 
 /**
- * Reapplies the `known` changes that the database's `copy` lacks, and returns how many accounts
- * changed. A purge that is its account's last change is only recorded, to run later. Any other
- * purge runs now, before devices post again.
+ * Redoes the credential changes and purges that a restore has undone, and returns how many accounts
+ * changed. The purge of an account that is still revoked is only recorded, for `DatabaseWatch` to
+ * run later. Any other purge runs now, before devices post again.
+ * @param known the credentials from before the restore
+ * @param restored the credentials that the database holds now
  */
 export async function repeatChanges(
   database: Database,
   known: Credentials,
-  copy: Credentials,
+  restored: Credentials,
 ): Promise<number> {
   const changed = new Set<string>();
   for (const [name, row] of known.accounts) {
-    const stored = copy.accounts.get(name);
+    const stored = restored.accounts.get(name);
     if (stored !== undefined && stored.last_seq >= row.last_seq) continue;
     await database.query(REAPPLY_ROW, [name, row.token_hash, row.quota, row.last_seq]);
     if (stored?.token_hash !== row.token_hash || stored.quota !== row.quota) changed.add(name);
   }
   for (const [name, below] of known.purges) {
-    if ((copy.purges.get(name) ?? 0) >= below) continue;
+    if ((restored.purges.get(name) ?? 0) >= below) continue;
     if (!endsWithPurge(known.accounts.get(name), below)) await repeatPurge(database, name, below);
     await recordPurge(database, name, below);
     changed.add(name);

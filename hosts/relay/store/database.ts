@@ -32,6 +32,10 @@ export interface NewMessage {
 }
 
 export interface Appended {
+  /**
+   * The result of the append. `quota` means that the account has no space, and `revoked` that its
+   * credential is not valid. Only `stored` adds a message.
+   */
   readonly status: "stored" | "duplicate" | "quota" | "revoked";
   /**
    * The stored message's sequence number. `previous` is that of the channel's previous message: 0
@@ -90,6 +94,7 @@ export const INSERT_VERSION = `INSERT INTO aura_settings (name, value) VALUES ('
 export const SELECT_VERSION =
   "SELECT CAST(value AS INTEGER) AS version FROM aura_settings WHERE name = 'version'";
 
+/** Returns the relay's tables. `bytesType` is the database's column type for binary data. */
 export function tables(bytesType: string): readonly Table[] {
   return [
     SETTINGS,

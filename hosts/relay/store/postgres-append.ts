@@ -8,10 +8,16 @@ import { RESERVE_BYTES } from "./database.ts";
 import type { Appended, NewMessage } from "./database.ts";
 
 /**
- * The statement that appends a group. It locks the accounts' rows until the commit, so no reader
- * sees a sequence number before a lower one. `judged` then goes through each account's messages in
- * order, and marks each as stored, duplicate or over the quota; `$7` holds the index of the
- * account's next message, or null.
+ * The statement that appends a group. `$8` is the time, and the other parameters are arrays with an
+ * entry per message: `$1` account, `$2` channel, `$3` digest, `$4` lifetime, `$5` body, `$6` size,
+ * `$7` the 1-based index of the account's next message or null, and `$9` the multiple of the quota
+ * that it may use.
+ *
+ * `locked` locks the accounts' rows until the commit, so no reader sees a sequence number before a
+ * lower one. `judged` goes through each account's messages in order (`place` is the index), and
+ * marks each as stored, duplicate or over the quota. `stored` inserts the messages, and `charged`
+ * updates the accounts. A revoked account yields no rows.
+ *
  * The lock returns a row's latest state, while messages are read as of the statement's start. An
  * account is `raced` if another append came in between, and its `previous` is then unknown (-1).
  */

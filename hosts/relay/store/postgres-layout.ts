@@ -16,7 +16,8 @@ import {
 } from "./database.ts";
 
 /**
- * The definition of `aura_append`, the SQL function with which an earlier release stores a message.
+ * The definition of `aura_append`, the SQL function with which version 0.2 stores a message. This
+ * version never calls it, and keeps it for rolling upgrades and rollbacks.
  */
 const OLD_APPEND = `(
     _account TEXT, _channel TEXT, _digest TEXT, _lifetime TEXT, _body BYTEA, _now BIGINT, _process TEXT,
@@ -48,6 +49,7 @@ const RECOUNT = `LOCK aura_messages IN SHARE MODE;
 export const RELAY_LAYOUT: StoreLayout = {
   settings: SETTINGS,
   tables: tables("BYTEA"),
+  // Accept existing tables only in the first schema of the search path.
   searchesPath: false,
   // The key of the advisory lock under which version 0.2 creates its tables: "aura" in ASCII.
   lock: 0x61757261,

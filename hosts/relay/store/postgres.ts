@@ -17,6 +17,10 @@ const INCARNATION = `
   SELECT extract(epoch FROM pg_postmaster_start_time())::text, pg_relation_filenode('aura_messages'::text::regclass), oid
   FROM pg_database WHERE datname = current_database()`;
 const BATCH_ROWS = 1000;
+/**
+ * The query with which `Notifications` polls a channel's last sequence number. It supplies
+ * `watched`, whose `owner` is the account and whose `name` is the channel.
+ */
 const LATEST = `
   SELECT seq FROM aura_messages WHERE account = watched.owner AND channel = watched.name ORDER BY seq DESC LIMIT 1`;
 

@@ -31,7 +31,9 @@ export class UnverifiedChanges {
   error: ProtocolError | undefined;
   readonly #open: OpenDevice;
   readonly #library: DocumentLibrary;
+  /** Schedules another call of `update`, at the given epoch. */
   readonly #wake: (epoch?: number) => void;
+  /** The parts about which the `Repo` has been asked, so that each is asked about once. */
   readonly #asked = new WeakSet<DocumentPart>();
   #hadRepo = false;
   #reportAt: number | undefined;
@@ -54,6 +56,7 @@ export class UnverifiedChanges {
       this.#reportAt = undefined;
       return;
     }
+    // Neither ask nor report until every log has been read to its end.
     if (!logs.every(({ isCurrent }) => isCurrent)) return;
     // Restart the wait when a `Repo` appears, so that it has time to recognise the changes.
     if (ask !== undefined && !this.#hadRepo) {
@@ -74,6 +77,11 @@ export class UnverifiedChanges {
     });
   }
 
+  /**
+   * Drops the parts (chunks of a document's history) whose changes the device has, or whose
+   * document is deleted. It goes from the last part to the first, because a known part proves that
+   * the changes that it builds on are known too.
+   */
   #withoutKnownParts(all: readonly DocumentPart[]): DocumentPart[] {
     const ancestors = new Set<string>();
     const isKnown = ({ id, part }: DocumentPart): boolean => {

@@ -1,7 +1,8 @@
 /**
- * Lets a guardian pass the relay channel's key to a recovery's new device. The voter that last
- * rotated the key did not know that device, and so did not seal the key to it. The message has the
- * format of a key announcement inside a wrapper, so that no release mistakes it for a rotation.
+ * Lets a guardian *forward* the relay channel's key to a recovery's new device. A new key is
+ * normally sealed (encrypted) to each member in an announcement, a `ChannelNotice`. The voter that
+ * last rotated the key did not know the new device, and so left it out. A forward is such an
+ * announcement inside a wrapper, so that no release mistakes it for a rotation.
  */
 import type { Ledger } from "../../../../runtime/ledger/ledger.ts";
 import { bytes, fits, oneOf, record } from "../../../../runtime/schema.ts";
@@ -12,7 +13,10 @@ import type { ChannelNotice, NoticeReader, Recipient } from "./notice.ts";
 
 const schema = record({ version: oneOf(2), forwarded: bytes() });
 
-/** Returns true if a recovery has admitted the device, and has not given it a vote yet. */
+/**
+ * Returns true if a recovery has admitted the device, and has not given it a vote yet. Guardians
+ * forward the channel key only to such a device.
+ */
 export function isNewcomer({ state }: Ledger, id: string): boolean {
   return (
     state.member(id)?.kind === "device" &&
@@ -21,9 +25,11 @@ export function isNewcomer({ state }: Ledger, id: string): boolean {
 }
 
 /**
- * Builds a message that forwards the channel key to a requester. The key is sealed both to the
- * request's temporary key, which does not survive a restart, and to the last sealing key that the
- * requester has published on the ledger.
+ * Builds a message that forwards the channel key. The key is sealed both to the request's temporary
+ * key, which does not survive a restart, and to the last sealing key that the requester has
+ * published on the ledger.
+ * @param reader the forwarding guardian, which signs the message
+ * @param requester the new device's id, with the temporary public key from its `KeyRequest`
  */
 export async function makeForward(
   reader: NoticeReader,
@@ -31,10 +37,16 @@ export async function makeForward(
   requester: Recipient,
 ): Promise<Uint8Array> {
   const recipients = [...lastOfferOf(reader.ledger, requester.to), requester];
+  // `left` identifies the key by the number of removals before it. The serial only ranks rival
+  // rotations, so a forward has none.
   const forwarded = await sealNotice(reader, { left, serial: 0 }, roomKey, recipients);
   return encode({ version: 2, forwarded });
 }
 
+/**
+ * Returns the announcement inside a forward, without checking its signature, or `undefined` for any
+ * other message.
+ */
 export function readForward(encoded: Uint8Array): ChannelNotice | undefined {
   const reading = readCbor(encoded, { maxBytes: 8192, maxDepth: 1 });
   return reading.ok && fits(schema, reading.value)

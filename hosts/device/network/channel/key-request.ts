@@ -1,7 +1,8 @@
 /**
- * The request with which a restored device asks for the current channel key, which was sealed to a
- * key that its backup lacks. It cannot be a ledger event, because the device's latest events are in
- * the channel that it cannot read.
+ * The request with which a device asks for the current channel key when it cannot decrypt the key's
+ * announcement: it was restored from a backup that lacks the sealing key, or is new in a recovery.
+ * The request cannot be a ledger event, because the device's latest events are in the channel that
+ * it cannot read.
  */
 import { labelled } from "../../../../runtime/crypto/hash.ts";
 import { SEALING_KEY_BYTES } from "../../../../runtime/crypto/hpke.ts";
@@ -13,6 +14,7 @@ import type { NoticeReader, Recipient } from "./notice.ts";
 
 export interface KeyRequest {
   readonly version: 2;
+  /** The id of the requesting device. */
   readonly from: string;
   /**
    * The number of the account's former members. A key request is valid only until the next removal.
@@ -36,6 +38,10 @@ const schema = record<KeyRequest>({
   signature: bytes(64),
 });
 
+/**
+ * Encodes and signs a `KeyRequest`. The signature is bound to `logId`, the relay log in which the
+ * request is posted.
+ */
 export function makeKeyRequest(
   { device, ledger, logId }: NoticeReader,
   serial: number,
@@ -55,8 +61,8 @@ export function readKeyRequest(encoded: Uint8Array): KeyRequest | undefined {
 }
 
 /**
- * Returns the key to encrypt to from each current member's latest valid request for the channel
- * key.
+ * Returns the members that ask for the channel key, each with the temporary public key from its
+ * latest valid request.
  */
 export function requesters(
   { ledger, logId }: NoticeReader,

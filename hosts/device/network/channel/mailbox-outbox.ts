@@ -12,6 +12,9 @@ import { MAX_BATCH_EVENTS } from "./event-batch.ts";
 interface OutboxOptions {
   readonly ledger: MemoryLedger;
   readonly time: TimeSource;
+  /**
+   * Encrypts a batch and appends it to the mailbox. Resolves when the relay has acknowledged it.
+   */
   readonly append: (batch: Uint8Array) => Promise<void>;
   readonly onError: (error: unknown) => void;
 }
@@ -62,6 +65,10 @@ export class MailboxOutbox {
     this.#refusedAt = this.#options.time.epoch();
   }
 
+  /**
+   * Sends one batch of the queued events that `isWanted` selects and that are not in flight.
+   * Returns false if there are none.
+   */
   #sendBatch(isWanted: (hash: string, epoch: number) => boolean): boolean {
     const events: SignedEvent[] = [];
     let size = 0;

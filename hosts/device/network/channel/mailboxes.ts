@@ -27,6 +27,8 @@ export class Mailboxes {
     const { relay, relayChannel } = options;
     const logs = relay.logs?.();
     this.#options = options;
+    // "letters 0" names the first document of the Automerge mailbox, which every Automerge client
+    // opens.
     this.#marker = automergeMarker(relayChannel.document("letters 0"));
     this.#stops = [
       logs?.read(this.#marker, "", ({ cursor }) => {
@@ -54,6 +56,7 @@ export class Mailboxes {
     return this.#automerge?.isLoaded === true ? "loaded" : "empty";
   }
 
+  /** Returns true if either mailbox may hold messages that this device has not read. */
   isBehind(): boolean {
     return this.#log?.isBehind === true || this.#automerge?.isBehind() === true;
   }
@@ -62,6 +65,10 @@ export class Mailboxes {
     this.#log?.check();
   }
 
+  /**
+   * Notes a new connection to the relay, after which stored Automerge messages may still be
+   * arriving.
+   */
   noteConnection(): void {
     this.#automerge?.noteConnection();
   }
@@ -91,6 +98,7 @@ export class Mailboxes {
     await logs.truncate(this.#marker, this.#markerCursor);
   }
 
+  /** Sends this device's latest events now, since it may not be online again for days. */
   flush(): void {
     this.#log?.flush();
     this.#automerge?.flush();

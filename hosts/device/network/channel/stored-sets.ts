@@ -1,8 +1,9 @@
 /**
  * Stores at the relay, without expiry, the events that a recovery needs besides the guardians'
- * shares (the *recovery set*). There are two logs. The membership votes are under a key that never
- * changes (the board's), so that every member can follow them without the current channel key. The
- * other records are under the channel key, which no removed device has.
+ * shares (the *recovery set*). There are two logs. The membership votes are on the *board*, the
+ * channel for key-rotation announcements. Its key never changes, so every member can follow the
+ * votes without the current channel key. The other records are under the channel key, which no
+ * removed device has.
  */
 import type { NegotiatedClient } from "../../../wire/log-client.ts";
 import type { RelayChannel } from "./relay-channel.ts";
@@ -16,6 +17,7 @@ export interface RecoveryContents {
 
 interface StoredSetsOptions extends Omit<StoredSetOptions, "relayChannel"> {
   readonly relay: NegotiatedClient;
+  /** Selects the events to store. Without it, none are stored. */
   readonly recoverySet?: RecoveryContents;
 }
 
@@ -72,14 +74,22 @@ export class StoredSets {
     this.#records = this.#open("records", relayChannel);
   }
 
+  /**
+   * Schedules a check for events that the relay lacks, for when the roster has changed without an
+   * event.
+   */
   refresh(): void {
     for (const set of this.#all) set.refresh();
   }
 
+  /** Posts the events that the relay lacks, without delay. */
   flush(): void {
     for (const set of this.#all) set.flush();
   }
 
+  /**
+   * Like `flush`, but may exceed the account's quota by the relay's headroom. A refusal is ignored.
+   */
   async flushOverQuota(): Promise<void> {
     await Promise.all(this.#all.map((set) => set.flushOverQuota()));
   }
