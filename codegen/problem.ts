@@ -20,7 +20,10 @@ export interface SourceProblem {
   readonly protocol?: string;
   readonly role?: string;
   readonly step?: string;
-  /** The local types of two branches that the role cannot tell apart. */
+  /**
+   * The local types (the role's part of the steps) of two branches that the role cannot tell apart,
+   * by branch label.
+   */
   readonly locals?: Readonly<Record<string, string>>;
   readonly places: readonly [SourceLocation, ...SourceLocation[]];
 }
@@ -36,6 +39,7 @@ interface Checked<Choreography> {
 
 /**
  * Checks a choreography against the language's rules and, if it passes, projects it onto each role.
+ * Each projected wait is extended by the time that its sender may need to reach the step.
  */
 export function checkChoreography<Choreography extends PlacedChoreography>(
   choreography: Choreography,
@@ -47,11 +51,11 @@ export function checkChoreography<Choreography extends PlacedChoreography>(
     if (projected.body !== undefined) locals.push({ choreography, role, body: projected.body });
     return projected;
   });
-  const delayed = (local: ProjectedRole<Choreography>) => ({
+  const withLongerWaits = (local: ProjectedRole<Choreography>) => ({
     ...local,
     body: withDelays(global, local.role, local.body),
   });
-  if (problems.length === 0) return { problems: [], locals: locals.map(delayed) };
+  if (problems.length === 0) return { problems: [], locals: locals.map(withLongerWaits) };
   return {
     problems: problems.map((problem) => withSourcePositions(problem, choreography)),
     locals: [],
@@ -68,13 +72,13 @@ function withSourcePositions(
   const [first, ...others] = also.map((part) => placeOfPart(part, choreography));
   const related = first === undefined ? [] : [first, ...others];
   // A Scribble source has no session type to point at, so report the error at the offending step.
-  const isWritten = at !== "session" || choreography.sessionPlace !== undefined;
+  const existsInSource = at !== "session" || choreography.sessionPlace !== undefined;
   return {
     ...problem,
     protocol: choreography.global.name,
-    todo: isWritten ? todo : "Correct the protocol here",
+    todo: existsInSource ? todo : "Correct the protocol here",
     places:
-      first !== undefined && !isWritten
+      first !== undefined && !existsInSource
         ? [first, ...others]
         : [placeOfPart(at, choreography), ...related],
   };
@@ -122,7 +126,8 @@ export function withFiles(
 export function errorOf(problem: SourceProblem): ProtocolError {
   const { code, what, todo, protocol, step, role, places } = problem;
   const where = {
-    // The messages of the other rules already name the role.
+    // Only an error in reading the source (AURA1802) needs the role here. The messages of the other
+    // rules already name it.
     ...present({ protocol, step, role: code === "AURA1802" ? role : undefined }),
     source: places[0],
   };
@@ -148,6 +153,7 @@ export function problemLines(problem: SourceProblem): readonly string[] {
 
 export function messageOf({ what, todo, role, locals = {} }: SourceProblem): string {
   const types = Object.entries(locals).map(([branch, local]) => `in '${branch}', ${local}`);
-  const apart = types.length === 0 ? "" : ` The local types of '${role}': ${types.join("; ")}.`;
-  return `${what}. ${todo}.${apart}`;
+  const localTypesNote =
+    types.length === 0 ? "" : ` The local types of '${role}': ${types.join("; ")}.`;
+  return `${what}. ${todo}.${localTypesNote}`;
 }

@@ -1,4 +1,4 @@
-/** Opens a stored session in the explorer. */
+/** Shows a stored session in the explorer, the HTML page that draws a choreography and its runs. */
 import type { CommandHost } from "../../codegen/command.ts";
 import { systemEntropy } from "../../runtime/index.ts";
 import { pageWith } from "../explorer/page.ts";
@@ -11,13 +11,22 @@ import { sourceOf } from "./source.ts";
 import { storedRun } from "./stored-run.ts";
 
 export interface PageFlags {
+  /** The file or folder in which to search for the choreography's source. */
   readonly source?: string;
+  /** The HTML file to write, instead of serving the page. */
   readonly out?: string;
+  /** Overwrites `out` even if it is not an HTML page. */
   readonly force?: boolean;
+  /** The port to serve the page on, or 0 for any. */
   readonly port: number;
+  /** Opens the served page in a browser. */
   readonly open: boolean;
 }
 
+/**
+ * Writes the session's page to `out`, or else serves it until the user presses Ctrl+C. `now` is in
+ * milliseconds.
+ */
 export async function showSession(
   session: FoundSession,
   now: number,

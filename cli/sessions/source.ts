@@ -16,7 +16,8 @@ import { leadingComment } from "../explorer/comments.ts";
 import type { Explored } from "../explorer/model.ts";
 import { invalid } from "./access.ts";
 
-type Shown = Omit<Explored, "runs">;
+/** The explorer's data about a choreography itself, without any runs. */
+type ChoreographyView = Omit<Explored, "runs">;
 
 const OTHER_VERSION =
   "The session began under another version of this choreography, so its steps may differ. Name that version with --source.";
@@ -31,12 +32,14 @@ export function sourceOf(
   digest: string,
   place: string,
   cwd: string,
-): Shown {
+): ChoreographyView {
   const project = openProject();
   let problem: SourceProblem | undefined;
-  let otherVersion: Shown | undefined;
+  let otherVersion: ChoreographyView | undefined;
   for (const path of filesIn(place, cwd).filter((each) => readSource(each).includes(name ?? ""))) {
     const source = project.addSourceFileAtPath(path);
+    // Add the imported modules to the project now, because each later addition makes ts-morph
+    // rebuild its program.
     ownModules(source);
     const compiled = compile(source);
     problem ??= compiled.problems[0];

@@ -33,9 +33,10 @@ export function storedRun(
 }
 
 /**
- * Adds the stored deadlines to the unfinished waits that were inferred from the receipt, and adds a
- * wait for each prompt that a person has yet to answer. If the session has ended, closes all waits
- * instead.
+ * Returns the waits to draw. A wait without `to`, the index of the moment at which it ended, is
+ * unfinished. Each unfinished wait of the receipt gets its stored deadline, and each prompt that a
+ * person has yet to answer adds a wait. If the session has ended, the unfinished waits end at its
+ * last moment instead.
  * @param start the time of the first event in seconds, from which deadlines are measured
  */
 function currentWaits(

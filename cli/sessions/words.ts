@@ -6,8 +6,8 @@ import { printable } from "../../runtime/event/show.ts";
 import { durationText } from "../output/duration.ts";
 import type { Entry, Player, Waiting } from "./entry.ts";
 
-const MAX_PLAYERS = 3;
-const MAX_NAME = 40;
+const MAX_LISTED_NAMES = 3;
+const MAX_NAME_LENGTH = 40;
 
 /** Returns one clause for each thing that the session is doing or waiting for. */
 export function statusOf(entry: Entry, now: number): readonly string[] {
@@ -15,6 +15,8 @@ export function statusOf(entry: Entry, now: number): readonly string[] {
   const retry = (at: Date | undefined): string =>
     at === undefined ? "" : ` (next attempt ${dueText(at, now)})`;
   if (state === "ended") return [endText(entry, now)];
+  // A session that has ended can still be stalled. If an action has `retryAt`, its `attempt` is the
+  // number of the attempt to come.
   const clauses = [
     ...(stalled === undefined ? [] : [stallText(stalled) + retry(stalled.retryAt)]),
     ...(endedAt === undefined ? [] : [endText(entry, now)]),
@@ -36,7 +38,7 @@ export function ageText(then: Date, now: number): string {
 }
 
 export function userText({ user, name = user }: Player): string | undefined {
-  return name === undefined ? undefined : shortened(name, MAX_NAME);
+  return name === undefined ? undefined : shortened(name, MAX_NAME_LENGTH);
 }
 
 export function shortened(text: string, most: number): string {
@@ -44,8 +46,8 @@ export function shortened(text: string, most: number): string {
 }
 
 export function abbreviatedList(names: readonly string[]): string {
-  const more = names.length - MAX_PLAYERS;
-  return names.slice(0, MAX_PLAYERS).join(", ") + (more > 0 ? ` and ${more} more` : "");
+  const more = names.length - MAX_LISTED_NAMES;
+  return names.slice(0, MAX_LISTED_NAMES).join(", ") + (more > 0 ? ` and ${more} more` : "");
 }
 
 /** Describes the failure after which a session is stalled, that is, waits for a retry. */

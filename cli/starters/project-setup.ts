@@ -7,11 +7,11 @@ import type { CommandHost } from "../../codegen/command.ts";
 import { onDisk, requireText } from "../../codegen/files/text-file.ts";
 import { ProtocolError } from "../../dsl/errors/errors.ts";
 
-const manifestShape = v.looseObject({
+const packageJsonShape = v.looseObject({
   type: v.optional(v.string()),
   scripts: v.optional(v.record(v.string(), v.string())),
 });
-type PackageJson = v.InferOutput<typeof manifestShape>;
+type PackageJson = v.InferOutput<typeof packageJsonShape>;
 
 const generateAndCompile = "aura generate && tsc";
 
@@ -23,9 +23,9 @@ export function readPackageJson(cwd: string): PackageJson | undefined {
   if (!existsSync(join(cwd, "package.json"))) return undefined;
   const text = requireText("package.json", cwd);
   try {
-    const manifest: unknown = JSON.parse(text);
-    v.assert(manifestShape, manifest);
-    return manifest;
+    const packageJson: unknown = JSON.parse(text);
+    v.assert(packageJsonShape, packageJson);
+    return packageJson;
   } catch (cause) {
     const what = `package.json is invalid: ${cause instanceof Error ? cause.message : ""}`;
     throw new ProtocolError({ code: "InvalidInput", what, todo: "Correct it first", cause });
@@ -39,7 +39,7 @@ export function readPackageJson(cwd: string): PackageJson | undefined {
  */
 export function setUpProject(
   folder: string,
-  manifest: PackageJson | undefined,
+  packageJson: PackageJson | undefined,
   host: CommandHost,
 ): readonly string[] {
   const write = (file: string, value: object, note = ""): void => {
@@ -47,7 +47,7 @@ export function setUpProject(
     onDisk(file, () => writeFileSync(join(host.cwd, file), text));
     host.out(`written ${file}${note}`);
   };
-  if (manifest !== undefined && readConfig(host.cwd) === undefined) {
+  if (packageJson !== undefined && readConfig(host.cwd) === undefined) {
     const compilerOptions = {
       target: "es2023",
       module: "nodenext",
@@ -60,7 +60,13 @@ export function setUpProject(
   }
   const config = readConfig(host.cwd);
   const advice: string[] = [];
-  if (manifest !== undefined && manifest.type !== "module" && needsEsm(config?.options ?? {})) {
+  if (
+    packageJson !== undefined &&
+    packageJson.type !== "module" &&
+    needsEsm(config?.options ?? {})
+  ) {
+    // A package.json in the new folder applies only to files in it, so it does not help if the
+    // compiler writes to `outDir`.
     if (config?.options.outDir === undefined) {
       write(
         `${folder}/package.json`,
@@ -74,16 +80,16 @@ export function setUpProject(
     }
   }
   if (config !== undefined && emitsBesideSources(config.options)) {
-    const needsType = manifest?.type !== "module" && needsEsm(config.options);
+    const needsType = packageJson?.type !== "module" && needsEsm(config.options);
     advice.push(
       `To keep .js files out of your sources, set "outDir": "dist" in tsconfig.json${needsType ? ' and "type": "module" in package.json' : ""}`,
     );
   }
-  let build = manifest?.scripts?.["build"];
-  if (manifest !== undefined && build === undefined) {
+  let build = packageJson?.scripts?.["build"];
+  if (packageJson !== undefined && build === undefined) {
     build = generateAndCompile;
-    const scripts = { ...manifest.scripts, build };
-    write("package.json", { ...manifest, scripts }, `: npm run build is ${build}`);
+    const scripts = { ...packageJson.scripts, build };
+    write("package.json", { ...packageJson, scripts }, `: npm run build is ${build}`);
   }
   const generates = build?.includes("aura generate") === true;
   if (!generates) {
@@ -99,8 +105,9 @@ function emitsBesideSources({ outDir, noEmit, emitDeclarationOnly }: ts.Compiler
 }
 
 /**
- * Returns the commands that build and run the new folder's test and program under the project's
+ * Returns the advice on how to build and run the new folder's test and program under the project's
  * configuration.
+ * @param compile the shell command that compiles the project
  */
 function nextStep(
   folder: string,

@@ -1,8 +1,8 @@
 /**
- * Warns of a stream (an unbounded loop) whose side effects are never committed (AURA1431). A commit
- * point, a message with `commits: true`, makes the side effects in its causal past permanent. If
- * none follows a side effect, cancelling the stream undoes or reports that effect for every earlier
- * iteration too.
+ * Warns of a stream (an unbounded loop) whose side effects are never committed (AURA1431). When a
+ * session is cancelled, its side effects are undone or, if they have no `undo`, reported. A commit
+ * point, a message with `commits: true`, exempts the side effects in its causal past. Without one,
+ * a cancellation affects every earlier iteration too.
  */
 import { isCommitPoint } from "../../dsl/check/commits.ts";
 import {
@@ -32,8 +32,8 @@ interface RoleStep {
 }
 
 /**
- * Returns a warning for each stream that repeats a step with `once` or `undo` from which no chain
- * of messages leads to a commit point.
+ * Returns a warning for each stream that repeats a side effect (a step with `once` or `undo`) from
+ * which no chain of messages leads to a commit point.
  */
 export function commitRisks(global: GlobalType<SourceCode>): readonly Risk[] {
   return allSteps(global.steps).flatMap((step): readonly Risk[] => {
@@ -78,7 +78,9 @@ function causeAndAdvice(
 }
 
 /**
- * Returns the steps, at any depth, from which an `again` of one of `loops` can be reached.
+ * Returns the steps of a loop's body that another iteration can follow: those, at any depth, from
+ * which an `again` (a jump to a loop's start) of one of `loops` can be reached.
+ * @param loops the labels of the loop, and of the loops inside it that enclose `steps`
  * @param repeatsAfter whether such an `again` can be reached after the last of `steps`
  */
 export function stepsBeforeAgain(

@@ -1,7 +1,10 @@
 /**
- * Warns of a step whose own `within` can expire while its author is still legitimately waiting at
- * an earlier step (AURA1632). A receiver starts its timer when it reaches the step. If it took no
- * part in the steps before, the author can arrive much later; that delay is the step's "lag".
+ * Warns of a message whose explicit `within` (timeout) can expire while its author, the sending
+ * role, is still legitimately waiting at an earlier step (AURA1632). A receiver starts its timer
+ * when it reaches the step. The "lag" is how much later the author can get there.
+ * For example, p has a day to send A to q, and q then sends B to r within a minute. r does not see
+ * A, so it starts its minute at once, while q may lag by a day. The header's default `within` is
+ * extended by the lag, but an explicit one is not.
  */
 import { numberOf } from "../../dsl/model/code.ts";
 import { lagsIn } from "../../dsl/delay/delays.ts";
@@ -12,8 +15,9 @@ import type { SourceCode } from "../read/source.ts";
 import type { Risk } from "./risks.ts";
 
 /**
- * Returns at most one warning per step: for an earlier date that its author may wait for, or else
- * for its receiver with the largest lag. A risk inside a callee is reported at the call.
+ * Returns at most one warning per step. A warning that the author may be waiting for an earlier
+ * step's date (`until`) comes first. Otherwise the warning names the receiver with the largest lag.
+ * A risk inside a callee is reported at the call.
  */
 export function deadlineRisks(global: GlobalType<SourceCode>): readonly Risk[] {
   const lags = lagsIn(global);
@@ -31,8 +35,8 @@ export function deadlineRisks(global: GlobalType<SourceCode>): readonly Risk[] {
 }
 
 /**
- * Returns whether the step's deadline is an explicit `within`, and not the header's default, a date
- * or `interrupts`.
+ * Returns whether the step's deadline is an explicit `within`. It is not if the step uses the
+ * header's default, has a date (`until`), or has no deadline of its own (`interrupts`).
  */
 function hasOwnWithin({ step }: StepLag): boolean {
   return (step.isHeadWithin ?? step.until ?? step.interrupts) === undefined;
@@ -56,17 +60,21 @@ function risksFromEarlierDates(lag: StepLag): readonly Pick<Risk, "what" | "todo
   );
 }
 
-/**
- * A receiver, `role`, whose deadline is shorter than the time (`behind`) by which the author can
- * reach the step after it. `cause` is the earlier step that delays the author.
- */
+/** A receiver whose timeout for a message is shorter than the sender's lag. */
 interface ShortWait {
+  /** The message, with the lags at all of its receivers. */
   readonly lag: StepLag;
   readonly role: string;
+  /** The number of epochs by which the sender can reach the step later than the receiver `role`. */
   readonly behind: number;
+  /** The earlier step that delays the sender. */
   readonly cause: StepLag;
 }
 
+/**
+ * Returns the receivers of one message that can time out before its sender reaches it. `all` has
+ * the lags of every message, in step order.
+ */
 function shortWaits(lag: StepLag, all: readonly StepLag[]): readonly ShortWait[] {
   const within = numberOf(lag.step.within);
   if (!hasOwnWithin(lag) || within === undefined) return [];
@@ -80,17 +88,18 @@ function shortWaits(lag: StepLag, all: readonly StepLag[]): readonly ShortWait[]
  * Returns the step to name as the cause of the lag: the earlier step with the longest deadline that
  * `role` neither sends nor receives. In a loop, later steps count too, since they ran in the
  * previous iteration. Without a cause there is no warning.
- * Steps with the same deadline as the lagging step are ignored: a uniform deadline only bounds
- * network delay, and no step is expected to use it up. Steps inside the same call are left to the
- * check of the callee.
+ * Steps with the same deadline as the lagging step are ignored: a programmer who gives every step
+ * one deadline means it as a limit on network delay, and expects no step to use it up. Steps inside
+ * the same call are left to the check of the callee.
  */
 function causeOfLag(lag: StepLag, role: string, all: readonly StepLag[]): StepLag | undefined {
   const at = all.indexOf(lag);
   const lastIteration = all.slice(at + 1).filter(({ isInLoop }) => isInLoop && lag.isInLoop);
   const earlier = [...lastIteration, ...all.slice(0, at)];
   const lastReceivedAt = earlier.findLastIndex(({ behind }) => behind.has(role));
-  // A step before the role's last received message can be the cause only if its deadline fits
-  // within the lag. A longer one must have ended by that message.
+  // The keys of `behind` are a step's receivers. Receiving a message lets `role` catch up, so a
+  // step before its last received message may no longer add to the lag. Such a step is a candidate
+  // only if its deadline is no longer than the lag that remains.
   return earlier
     .filter(
       (each, index) => index > lastReceivedAt || withinOf(each) <= (lag.behind.get(role) ?? 0),
@@ -122,8 +131,9 @@ const UNITS = [
 ] as const;
 
 /**
- * Formats a duration like the step's `within`: in epochs if that is a number, and otherwise with a
- * unit, at one epoch a second.
+ * Formats a duration like the step's `within` (`written`): in epochs if that is a number, and
+ * otherwise with a unit, at one epoch a second. It takes the largest unit that divides the duration
+ * or fits at least 48 times, and rounds up.
  */
 function lengthText(seconds: number, written: unknown): string {
   if (typeof written !== "string") return `${seconds} epochs`;

@@ -59,6 +59,7 @@ export function checkIterationReads({
             `Send it to '${role}' too, or do not read 'last'`,
           );
         }
+        // `agreed` lists the steps of `last` whose values are equal on all devices.
         const view =
           isCommon && isFirstRole ? last.find((each) => !agreed.includes(each)) : undefined;
         if (view === undefined) return [];
@@ -81,7 +82,9 @@ function labelsKnownTo(role: string, global: SourceChoreography["global"]): Read
 interface IterationRead {
   readonly name: string;
   readonly place: SourceLocation;
-  /** True if every device runs the function and must get the same result. */
+  /**
+   * True for a shared function: one that every device runs, and that must give all the same result.
+   */
   readonly isCommon: boolean;
 }
 
@@ -89,7 +92,7 @@ interface IterationRead {
  * The options whose function may be shared by all devices. A shared one is recognized by the
  * instruction's `given` field, which lists the values that it may read.
  */
-const commonOptions: ReadonlySet<string> = new Set(["action", "decide", "params"]);
+const sharedOptions: ReadonlySet<string> = new Set(["action", "decide", "params"]);
 
 /** Returns the places where the functions of the instruction `node` read `turn` or `last`. */
 function iterationReadsIn(node: object): readonly IterationRead[] {
@@ -99,9 +102,10 @@ function iterationReadsIn(node: object): readonly IterationRead[] {
     const reads = readsOf(code, option === "accept" ? 1 : 0);
     return ["turn", "last"].flatMap((name) => {
       const found = reads.names.get(name);
+      // The functions that select a sender, a receiver or a date are always shared.
       const isCommon =
         ["only", "toOnly", "until"].includes(option) ||
-        ("given" in node && commonOptions.has(option));
+        ("given" in node && sharedOptions.has(option));
       return found === undefined ? [] : [{ name, place: placeOfNode(found), isCommon }];
     });
   });

@@ -1,7 +1,10 @@
 /**
  * Warns of steps whose timeout would end a session after a commit point but before a later side
- * effect (AURA1432). A commit point (`commits: true`) makes earlier side effects permanent, so such
- * a timeout could keep a charge and skip the payout or refund that should follow.
+ * effect (AURA1432). A commit point is a message with `commits: true`, after which earlier side
+ * effects are never undone.
+ * For example, a shop charges a card, commits, waits for the customer's message, and then refunds a
+ * deposit. If that wait times out, the charge stays and the refund never runs. The check walks the
+ * steps once for each role.
  */
 import { isCommitPoint } from "../../dsl/check/commits.ts";
 import { isDated } from "../../dsl/model/dates.ts";
@@ -20,16 +23,19 @@ import type { Risk } from "./risks.ts";
 type Step = GlobalStep<unknown>;
 
 /**
- * The commit point and the side effect that surround a sequence of steps, for one role. A timeout
- * between the two is the risk.
+ * The state of the walk for one role: its commit point before, and its side effect after, the steps
+ * being checked. If both exist, a timeout of those steps is a risk.
  */
-interface Around {
+interface Surroundings {
   readonly role: string;
   /** A commit point of the role that can precede the steps being checked. */
   readonly commit?: Step | undefined;
   /** A side effect of the role that can follow the sequence of steps being checked. */
   readonly effect?: Step | undefined;
-  /** The first messages of all branches, which cannot be made optional. */
+  /**
+   * The first steps of the branches of all choices. They cannot be made optional, so their warning
+   * gives other advice.
+   */
   readonly firsts: ReadonlySet<Step>;
 }
 
@@ -47,12 +53,17 @@ export function payoutRisks({ roles, steps }: GlobalType<unknown>): readonly Ris
   return risks.filter((risk) => risk === risks.find(({ step }) => step === risk.step));
 }
 
-function risksIn(steps: Steps<unknown>, outer: Around): readonly Risk[] {
+/**
+ * Checks each step of a sequence, between the role's nearest commit point before it and next side
+ * effect after it. If the sequence has none, those of the enclosing steps (`outer`) apply.
+ */
+function risksIn(steps: Steps<unknown>, outer: Surroundings): readonly Risk[] {
   const { role } = outer;
   return steps.flatMap((step, at) => {
     const before = steps.slice(0, at);
     const after = steps.slice(at + 1);
     const commit = stepsPerformedBy(role, before).findLast(isCommitPoint) ?? outer.commit;
+    // A side effect after the sequence counts only if the sequence can reach its end or repeat.
     const continues = allSteps(after).some(({ verb }) => verb === "again") || after.every(goesOn);
     const effect =
       stepsPerformedBy(role, after).find(hasEffect) ?? (continues ? outer.effect : undefined);
@@ -60,19 +71,25 @@ function risksIn(steps: Steps<unknown>, outer: Around): readonly Risk[] {
   });
 }
 
-function risksAt(step: Step, context: Around): readonly Risk[] {
+/**
+ * Returns the warning for a single step, or the warnings for the steps inside a loop, choice, race
+ * or parallel step.
+ */
+function risksAt(step: Step, context: Surroundings): readonly Risk[] {
   const { role, commit, effect } = context;
   if (step.verb === "rec") {
-    // A loop's commit point precedes the steps of later iterations. Count it only if a side effect
-    // follows the loop: otherwise a timeout in a later iteration skips nothing that the earlier one
-    // owes.
+    // A commit point in a loop also precedes the steps of later iterations. Count it only if a side
+    // effect follows the loop. Otherwise each iteration has run its own side effects before the
+    // next one can time out.
     const commitInLoop = effect && stepsPerformedBy(role, step.steps).find(isCommitPoint);
     return risksIn(step.steps, { ...context, commit: commit ?? commitInLoop });
   }
+  // A timeout in one block of a race is harmless if another block is sure to finish.
   if (partsOf(step).length > 0)
     return isRace(step) && !canTimeOut(step, role)
       ? []
       : partsOf(step).flatMap((part) => risksIn(part.steps, context));
+  // The step may itself have a side effect that its timeout skips, as a call can.
   const skippedEffect = effect ?? stepsPerformedBy(role, [step]).find(hasEffect);
   if (commit === undefined || skippedEffect === undefined || !canTimeOut(step, role)) return [];
   const skipped = skippedEffect === step ? "its side effect" : `'${skippedEffect.label}'`;
@@ -80,7 +97,7 @@ function risksAt(step: Step, context: Around): readonly Risk[] {
   return [{ code: "AURA1432", step, what, todo: adviceFor(step, context) }];
 }
 
-function adviceFor(step: Step, { role, firsts }: Around): string {
+function adviceFor(step: Step, { role, firsts }: Surroundings): string {
   if ("callee" in step)
     return 'Make the steps of other roles in it optional, or give it onAbort: "absent"';
   if (ownerOf(step) === role) return "Remove its until, so that it runs however late it is reached";
@@ -91,12 +108,17 @@ function adviceFor(step: Step, { role, firsts }: Around): string {
 
 /**
  * Returns whether a timeout of `step` can end the session for `role`. The role's own message is
- * sent whenever the role reaches it, so it can time out only if it has a date.
+ * sent whenever the role reaches it, so it can time out only if it has a date (`until`). A race
+ * times out only if all of its blocks can, apart from those that begin with an interrupt, which may
+ * never be sent.
  */
 function canTimeOut(step: Step, role: string | undefined): boolean {
   const anyCanTimeOut = (steps: Steps<unknown>, player = role): boolean =>
     steps.some((each) => canTimeOut(each, player));
+  // The session continues without an optional step, and an interrupt has no deadline of its own.
   if (canBeMissing(step) || "interrupts" in step) return false;
+  // If the role takes no part in the callee, "" matches no sender, so all messages count as another
+  // role's.
   if ("callee" in step)
     return anyCanTimeOut(step.callee.steps, calleeRoleOf(step.roles, role) ?? "");
   if (isEventStep(step)) return step.by !== role || isDated(step);
@@ -115,6 +137,10 @@ function stepsPerformedBy(role: string | undefined, steps: Steps<unknown>): Step
   });
 }
 
+/**
+ * Returns the callee's role that the caller's `role` plays, if any. `roles` maps the callee's roles
+ * to the caller's.
+ */
 function calleeRoleOf(
   roles: Readonly<Record<string, string>>,
   role: string | undefined,

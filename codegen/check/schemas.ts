@@ -38,8 +38,9 @@ export function schemaWarnings(
 }
 
 /**
- * Returns whether `node` is a default value, which only the sender evaluates, or a description, in
- * Zod, Valibot or ArkType.
+ * Returns whether `node` is a part of a schema that cannot make devices disagree: a default value,
+ * which only the sender evaluates, or a description. It recognizes ArkType's `[type, "=", node]`,
+ * methods such as Zod's `.default(node)`, and functions such as Valibot's `optional(schema, node)`.
  */
 function isHarmless(node: ts.Node): boolean {
   const { parent } = node;

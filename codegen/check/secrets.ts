@@ -72,12 +72,15 @@ function holdsSecret(code: ts.Node | undefined, graph: ModuleGraph, seen: Set<ts
   const callee = unwrapped(node.expression);
   const method = ts.isPropertyAccessExpression(callee) ? callee : undefined;
   const [target] = targetsOf(method?.expression ?? callee, graph);
+  // For a named import from a library, use the exported name, since the local one may be an alias.
   const name =
     target?.kind === "library" && !/^(?:\*|default)$/.test(target.name) && method === undefined
       ? target.name
       : keyOf(method?.name ?? callee);
   if (target?.kind === "library" && target.module === "aura-choreography" && name === "secret")
     return true;
+  // The original schema's secret may be gone, but the fields that `extend`, `safeExtend` or `merge`
+  // add are certain to stay.
   if (MAY_DROP.test(name ?? ""))
     return /xtend|merge/.test(name ?? "") && node.arguments.some(holds);
   if (target?.kind === "library") return node.arguments.some(holds);
@@ -92,11 +95,17 @@ function declarationsOf(node: ts.Node, graph: ModuleGraph): readonly ts.Node[] {
   const name = ts.isPropertyAccessExpression(node) ? node.name.text : undefined;
   return (ts.isIdentifier(root) ? targetsOf(root, graph) : []).flatMap((target) => {
     if (target.kind !== "code") return [];
+    // Accept the target only if it is all of `node`. If `node` is a field of the target, a secret
+    // in the target may be in another field.
     const isWhole = target.use === node || name === nameOf(target.part);
     return isWhole ? [target.part] : [];
   });
 }
 
+/**
+ * Returns the key of an object literal's property, or `undefined` if it is computed. Any other
+ * declaration gives `""`, so that it does not match an absent name.
+ */
 function nameOf(declaration: ts.Node): string | undefined {
   return ts.isPropertyAssignment(declaration) || ts.isShorthandPropertyAssignment(declaration)
     ? keyOf(declaration.name)

@@ -47,6 +47,7 @@ function computeDigest(
   callers: readonly string[],
 ): Digested {
   if (isBuiltIn(file)) return { digest: builtInDigestOf(global), files: [], unread: [] };
+  // Every choreography has an abort event, and its syntax node leads to the source file.
   const source = expressionOf(global.abort)?.getSourceFile();
   if (source === undefined) throw new TypeError("a choreography was not read from TypeScript");
   const canonical = new CanonicalCode(graphOf(source));
@@ -71,18 +72,18 @@ function computeDigest(
     option: (value) => (typeof value === "object" ? treeOf(value) : [typeof value, String(value)]),
     callee: calleeDigest,
   });
-  const given = instance && canonicalArguments(instance);
+  const fragmentArguments = instance && canonicalArguments(instance);
   const digest = hashOf([
     "aura/digest/v2",
     structure,
     params && treeOf(params),
     canonical.definitions(),
-    ...(given ? [given.trees, given.code.definitions()] : []),
+    ...(fragmentArguments ? [fragmentArguments.trees, fragmentArguments.code.definitions()] : []),
   ]);
   return {
     digest,
-    files: [...files, ...canonical.files(), ...(given?.code.files() ?? [])],
-    unread: [...unread, ...canonical.unread(), ...(given?.code.unread() ?? [])],
+    files: [...files, ...canonical.files(), ...(fragmentArguments?.code.files() ?? [])],
+    unread: [...unread, ...canonical.unread(), ...(fragmentArguments?.code.unread() ?? [])],
   };
 }
 
@@ -91,7 +92,7 @@ function computeDigest(
  * choreography). Even an argument that only one role's code uses is hashed, so that calls with
  * different arguments get different digests.
  */
-function canonicalArguments({ owner, arguments: given }: Instance) {
+function canonicalArguments({ owner, arguments: fragmentArguments }: Instance) {
   const code = new CanonicalCode(graphOf(owner));
-  return { code, trees: given.map((each) => code.treeOf(each)) };
+  return { code, trees: fragmentArguments.map((each) => code.treeOf(each)) };
 }

@@ -1,4 +1,7 @@
-/** Renders one role's local type as a Mermaid state diagram, with a state for each instruction. */
+/**
+ * Renders one role's local type (the choreography projected onto that role) as a Mermaid state
+ * diagram, with a state for each instruction.
+ */
 import type { ProjectedBody, ProjectedNode } from "../../dsl/projection/local.ts";
 import { describeNode, stepsByLabel } from "../write/describe.ts";
 import type { StepsByLabel } from "../write/describe.ts";
@@ -69,8 +72,11 @@ class Drawing {
         const join = this.state(node.first === undefined ? "<<join>>" : "<<choice>>");
         this.connect(entries, fork);
         this.connect(this.parts(node.blocks, fork, loops), join);
+        // `first` is set only for a race, and names the role that records which block finished
+        // first.
         if (node.first === undefined) return [{ state: join }];
-        // A block in which the role has no step can win too.
+        // A block in which the role has no step can win too. It is missing from `blocks`, but the
+        // race's label lists all blocks.
         for (const label of node.label.split(" || "))
           if (!(label in node.blocks)) this.connect([{ state: fork, label }], join);
         return [{ state: join, label: `${node.first} records the first` }];
@@ -85,6 +91,10 @@ class Drawing {
     }
   }
 
+  /**
+   * Draws each branch or block from `state`, with its label on the first arrow, and returns all
+   * their exits.
+   */
   private parts(
     parts: Readonly<Record<string, ProjectedBody<SourceCode>>>,
     state: string,

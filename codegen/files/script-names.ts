@@ -15,6 +15,8 @@ const reservedParts: ReadonlySet<string> = new Set(["d", "protocol", "events"]);
  */
 export function scriptFile(protocol: string, role: string, roles: readonly string[]): string {
   const folded = role.toLowerCase();
+  // Of roles that differ only in case, the last in sort order keeps its name, and the others get
+  // `-2`, `-3` and so on.
   const rank = roles.filter((other) => other.toLowerCase() === folded && other > role).length;
   if (rank > 0) return `${protocol}.${role}-${rank + 1}`;
   return reservedParts.has(folded) ? `${protocol}.${role}-role` : `${protocol}.${role}`;
@@ -24,8 +26,9 @@ export function scriptFile(protocol: string, role: string, roles: readonly strin
 export const commonJsNames: readonly string[] = ["exports", "module", "require"];
 
 /**
- * Returns the identifier for a role's script. The suffix `_script` cannot collide, because role
- * names have no underscore.
+ * Returns the identifier for a role's script: the role's name, plus `_script` if CommonJS reserves
+ * that name or the module already uses it (`taken`). The suffix cannot collide, because role names
+ * have no underscore.
  */
 export function scriptBinding(role: string, taken: readonly string[] = []): string {
   return commonJsNames.includes(role) || taken.includes(role) ? `${role}_script` : role;

@@ -43,6 +43,8 @@ export function readText(path: string): string | Fault {
     return whyNoFile(path, todo) ?? fileFault(error);
   }
   const loose = decodeText(bytes);
+  // Text has no NUL character. Zero bytes are normal in UTF-16, but binary data can look like it,
+  // so then the text must also start with ASCII.
   const isBinary = loose.includes("\0") || (bytes.includes(0) && !/^[\s -~]|^$/.test(loose));
   if (isBinary) return { what: "the file is not text", todo };
   try {

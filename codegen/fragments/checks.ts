@@ -23,6 +23,7 @@ export function requireValidArguments(frame: Frame, instance: Frame, evaluator: 
   const { code, name } = frame.fragment;
   for (const check of ts.isBlock(code.body) ? code.body.statements : []) {
     if (ts.isReturnStatement(check)) return;
+    // Every top-level `if` of a fragment only throws, since fragment.ts accepts no other.
     if (!ts.isIfStatement(check) || !isTrue(evaluateStatically(check.expression, frame, evaluator)))
       continue;
     const condition = check.expression.getText().replaceAll(/\s+/g, " ");
@@ -35,6 +36,10 @@ function isTrue(value: Known): boolean {
   return Boolean(value?.is);
 }
 
+/**
+ * Evaluates literals, operators and `Number` predicates. `frame` binds the fragment's parameters to
+ * the call's arguments.
+ */
 function evaluateStatically(code: ts.Node, around: Frame | undefined, evaluator: Evaluator): Known {
   const known = evaluator.resolved(termOf(code, around));
   const literal = evaluator.literal(known);

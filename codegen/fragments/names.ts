@@ -1,4 +1,8 @@
-/** Finds the declarations that the names in copied code refer to, types included. */
+/**
+ * Resolves names to their declarations, types included. The generator expands a call of a fragment
+ * (a function that returns a choreography) by copying its code, and so must find the declarations
+ * that this code needs.
+ */
 import { ts } from "ts-morph";
 import { bindingsOf, scopeOf } from "../reach/scope.ts";
 import { hasModifier, isReference } from "../reach/syntax.ts";
@@ -36,6 +40,10 @@ export function topLevel(file: ts.SourceFile, name: string): readonly ts.Node[] 
   return [...new Set([...(bindingsOf(file).get(name) ?? []), ...typesIn(file, name)])];
 }
 
+/**
+ * Returns the type parameters, type aliases, interfaces and imports called `name` that `scope`
+ * declares directly.
+ */
 function typesIn(scope: ts.Node, name: string): readonly ts.Node[] {
   const found: ts.Node[] = [];
   const visit = (node: ts.Node): void => {

@@ -16,8 +16,8 @@ export function esbuildHooks(build: PluginBuild, options: PluginOptions | undefi
   const scripts = new LiveScripts(absWorkingDir, options, outputs);
   let hasListedWatchFiles = false;
   build.onStart(() => {
-    // If the first refresh changed anything, the generator has run. Refresh again, because esbuild
-    // would miss a file that was saved meanwhile.
+    // If the first refresh changed a script, an error or a warning, the generator has run. Refresh
+    // again, because esbuild would miss a file that was saved meanwhile.
     const { changes, hasNews } = scripts.refresh();
     if (hasNews || changes.length > 0) scripts.refresh();
     hasListedWatchFiles = false;
@@ -40,13 +40,16 @@ export function esbuildHooks(build: PluginBuild, options: PluginOptions | undefi
     };
   });
   const isBrowser = platform === undefined || platform === "browser";
+  // The metafile lists the bundle's inputs, which are needed to warn if a server-side role's code
+  // leaks into a browser bundle.
   if (isBrowser) build.initialOptions.metafile = true;
   build.onEnd(async ({ metafile, warnings }) => {
     const leakWarnings = isBrowser ? scripts.leaks(Object.keys(metafile?.inputs ?? {})) : [];
     // esbuild misses a source that was saved before it began to watch it. Regenerating here changes
     // the watched scripts, which starts the next build.
     scripts.refresh();
-    // esbuild does not print the warnings that this hook returns, except in some modes.
+    // esbuild does not reliably print the warnings that `onEnd` returns, so add them to the build's
+    // result and print them here.
     const messages = leakWarnings.map((text) => ({
       id: "",
       pluginName: "aura",

@@ -1,6 +1,7 @@
 /**
  * A static approximation of the values that an expression in a user's source can have. It follows
- * names, object properties and calls.
+ * names, object properties and calls. The plugin uses it to find the actions that a project passes
+ * to `serve`, which must stay out of browser bundles.
  */
 import { ts } from "ts-morph";
 import type { Binding, ModuleGraph } from "../reach/graph.ts";
@@ -8,7 +9,10 @@ import { bindingsOf, scopeOf } from "../reach/scope.ts";
 import { keyOf, nodesIn, specifierOf, unwrapped } from "../reach/syntax.ts";
 import { valueOf } from "../reach/targets.ts";
 
-/** A literal, a function, a class, a module, or an export of a library or of a generated module. */
+/**
+ * One possible value of an expression: the syntax node that creates it, such as a literal, a
+ * function or a class, or else a whole module or an export of a library or of a generated module.
+ */
 export type Value = ts.Node | Exclude<Binding, { readonly kind: "code" }>;
 
 export function isNode(value: Value): value is ts.Node {
@@ -73,6 +77,11 @@ export class Values {
     return [...all].filter(isNode).filter(ts.isFunctionLike);
   }
 
+  /**
+   * Returns the possible values of the property `key` of the expression `node`, or of all its
+   * members. A spread is marked as in progress, so that an object that spreads itself does not
+   * recurse for ever.
+   */
   #membersOf(node: ts.Node, key: string | undefined): readonly Value[] {
     if (this.#inProgress.has(node.parent) && ts.isSpreadAssignment(node.parent)) return [];
     if (ts.isSpreadAssignment(node.parent)) this.#inProgress.add(node.parent);
@@ -127,6 +136,8 @@ export class Values {
     if (ts.isPropertyAccessExpression(expression) && expression.name.text === "bind")
       return this.of(expression.expression);
     const results = this.of(expression).flatMap((callee) => this.results(callee));
+    // Parameters are not bound to arguments, so a function that only returns a parameter counts as
+    // unknown too.
     const hasUsefulResult = results.some((each) => !isNode(each) || !ts.isParameter(each));
     return hasUsefulResult ? results : call.arguments.flatMap((each) => this.of(each));
   }

@@ -43,8 +43,8 @@ export class DevServer {
       refreshed: (result) => this.#report(result),
       failed: (error) => server.config.logger.error(`[aura] ${String(error)}`),
     });
-    // Stop with this server's own watcher. On a restart, the plugin's hooks already serve the next
-    // server when this one closes.
+    // Stop watching when this server's own watcher closes. A plugin hook cannot do it: on a
+    // restart, Vite sets up the new server before it closes the old one.
     const close = server.watcher.close.bind(server.watcher);
     server.watcher.close = () => {
       stop();
@@ -81,8 +81,8 @@ export class DevServer {
   }
 
   /**
-   * Logs new errors and warnings after a refresh. If the scripts or the errors changed, it
-   * invalidates Vite's modules, and shows the overlay or reloads the page.
+   * Logs the errors and warnings after a refresh, if they are new (`hasNews`). If the scripts or
+   * the errors changed, it invalidates Vite's modules, and shows the overlay or reloads the page.
    */
   #report({ changes, hasNews }: Refreshed): void {
     const { failures, warnings } = this.#scripts;

@@ -34,7 +34,7 @@ export function viteHooks(options: PluginOptions | undefined): Partial<VitePlugi
     },
     resolveId(id, _importer, hookOptions) {
       // Fail the import with the generator's errors. Otherwise the page would run a stale script,
-      // or Vite would only report a missing one.
+      // or Vite would only report a missing one. Vite's dependency scan (`scan`) is exempt.
       const failures =
         dev === undefined || Reflect.get(hookOptions, "scan") === true ? [] : dev.failuresFor(id);
       if (failures.length > 0) this.error(errorOf(failures));
@@ -46,7 +46,8 @@ export function viteHooks(options: PluginOptions | undefined): Partial<VitePlugi
       return dev?.changed(file, read);
     },
     buildEnd() {
-      // Vite 5 has no environments.
+      // Warn if a browser bundle includes a server-side role's actions. Vite 5 has no environments,
+      // so there any build but an SSR build counts as one for browsers.
       const isClient =
         "environment" in this ? this.environment.config.consumer === "client" : !isSsrBuild;
       if (dev === undefined && isClient)

@@ -12,17 +12,17 @@ export function webpackHooks(compiler: WebpackCompiler, options: PluginOptions |
   const scripts = new LiveScripts(context, options, path === undefined ? [] : [path]);
   let stop: (() => void) | undefined;
   /** Evicts regenerated files from webpack's caches, which would otherwise serve their old text. */
-  const forget = ({ changes }: Refreshed): void => {
+  const evictChanged = ({ changes }: Refreshed): void => {
     if (changes.length > 0) compiler.inputFileSystem?.purge?.();
     for (const change of changes)
       compiler.fileTimestamps?.delete(resolve(scripts.root, change.path));
   };
-  hooks.beforeRun.tap("aura", () => forget(scripts.refresh()));
+  hooks.beforeRun.tap("aura", () => evictChanged(scripts.refresh()));
   hooks.watchRun.tap("aura", () => {
-    forget(scripts.refresh());
+    evictChanged(scripts.refresh());
     stop ??= watchScripts(scripts, {
       refreshed: (result) => {
-        forget(result);
+        evictChanged(result);
         // Force a rebuild only for changed errors or warnings. webpack notices changed scripts
         // itself.
         if (result.hasNews) compiler.watching?.invalidate();
@@ -40,6 +40,7 @@ export function webpackHooks(compiler: WebpackCompiler, options: PluginOptions |
     compilation.hooks.finishModules.tap("aura", (modules) => {
       const { web, node } = compiler.options.externalsPresets;
       const files = [...modules].flatMap((module) => module.nameForCondition() ?? []);
+      // Warn if a browser bundle includes a server-side role's actions.
       const leaks = web === true && node !== true ? scripts.leaks(files) : [];
       compilation.warnings.push(...[...scripts.warnings, ...leaks].map(errorOf));
     });

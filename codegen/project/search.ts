@@ -30,6 +30,8 @@ export function importedChoreographies(folder: string): readonly string[] {
       }),
     ),
   );
+  // Take every call of the form `("name", {` as a possible header, and look for an import of that
+  // name's generated files.
   const isImported = (path: string, text: string): boolean =>
     [
       ...[...text.matchAll(/\(\s*["']([^"'\n]+)["']\s*,\s*\{/g)].map(([, declared]) => declared),
@@ -50,14 +52,14 @@ function textOf(path: string): string {
 }
 
 export function declaresChoreography(path: string, text: string): boolean {
-  return declaresChain(path, text) || instanceNames(path, text).length > 0;
+  return assignsChoreographyCall(path, text) || instanceNames(path, text).length > 0;
 }
 
 /**
  * Returns whether the text assigns a `choreography(…)` call to a top-level constant. In JavaScript
  * the constant must be exported, and build output does not count.
  */
-function declaresChain(path: string, text: string): boolean {
+function assignsChoreographyCall(path: string, text: string): boolean {
   if (!/\.[cm]?[jt]sx?$/.test(path) || !/\bchoreography\b/.test(text)) return false;
   const alias = /\bchoreography\s+as\s+(\w+)/.exec(text)?.[1] ?? "choreography";
   const opening = String.raw`const\s+[\w$]+[^=;]*=\s*(?:[\w$]+\s*\.\s*)?${alias}\s*\(`;

@@ -22,12 +22,14 @@ export function describeAmbientUse(name: ts.Identifier): string | undefined {
   const { parent } = wrapped(name);
   const access = accessOn(name);
   const member = access?.key;
+  // A test such as `x instanceof Date` reads nothing from the device.
   if (
     ts.isBinaryExpression(parent) &&
     parent.operatorToken.kind === ts.SyntaxKind.InstanceOfKeyword
   ) {
     return undefined;
   }
+  // These Web Crypto methods depend only on their arguments.
   if (access !== undefined && member === "subtle") {
     if (/^(?:digest|importKey|verify)$/.test(accessOn(access.node)?.key ?? "")) return undefined;
   }
@@ -38,6 +40,10 @@ export function describeAmbientUse(name: ts.Identifier): string | undefined {
   return isDateFromArguments ? undefined : "the device's clock";
 }
 
+/**
+ * Returns whether a use of `Math` may reach `random`: by that name, by destructuring it, or because
+ * `Math` is passed on whole or indexed by a computed key.
+ */
 function mayReadRandom(parent: ts.Node, member: string | undefined): boolean {
   if (member !== undefined) return member === "random";
   if (!ts.isVariableDeclaration(parent) || !ts.isObjectBindingPattern(parent.name)) return true;

@@ -6,9 +6,11 @@ import { ts } from "ts-morph";
 import { accessOn, callOf, isReference, nodesIn, topLevelOf, wrapped } from "./syntax.ts";
 
 /**
- * Returns whether a variable is a cache. All its `uses` must be in one function, in one of two
- * forms: a function without parameters that fills it with `??=` and returns it, or one that looks
- * up a key with `get` and uses only `get`, `has` and `set`.
+ * Returns whether a module-level variable is a cache. All its `uses` must be in one top-level
+ * declaration, in one of two forms:
+ * - a function without parameters fills it with `??=` and returns it;
+ * - a function with an `if`, taken as the test for a miss, looks up a key with `get`, and calls
+ *   only `get`, `has` and `set` on it.
  */
 export function isCache(uses: readonly ts.Node[]): boolean {
   const [owner, other] = new Set(uses.map(topLevelOf));
@@ -17,6 +19,7 @@ export function isCache(uses: readonly ts.Node[]): boolean {
     (use) => ts.isReturnStatement(wrapped(use).parent) || operatorAround(use) === "??=",
   );
   const methods = uses.map((use) => accessOn(use)?.key ?? "");
+  // With a parameter, the first caller's argument could decide what all later calls return.
   if (isLazyInitialization)
     return !nodesIn(owner).some((node) => ts.isParameter(node) && isOutermost(node.parent));
   if (!methods.includes("get") || !methods.every((key) => /^(?:get|has|set)$/.test(key)))

@@ -30,7 +30,10 @@ export interface SourceChoreography extends PlacedChoreography {
   readonly languageModule: string;
   /** The schema of the choreography's params, if it has one. */
   readonly params?: SourceCode;
-  /** Set if the header has `rerun: false`. */
+  /**
+   * Set if the header has `rerun: false`: a role that resumes after a restart does not call its
+   * completed actions again.
+   */
   readonly rerun?: false;
   /** Set if the choreography is the result of calling a fragment. */
   readonly instance?: Instance;
@@ -62,7 +65,7 @@ export function readChoreographies(
 
 /**
  * Returns the fragment calls that this choreography runs as sub-protocols and that no file exports.
- * Their scripts are generated along with its own.
+ * Only such calls have a `type`. Their scripts are generated along with this choreography's.
  */
 function unexportedCallees({ global }: SourceChoreography): readonly Instance[] {
   return allSteps(global.steps)

@@ -11,14 +11,16 @@ import { languageOf } from "./modules.ts";
 import { exportNameOf, expressionOf, readCode } from "./source.ts";
 import type { SourceCode } from "./source.ts";
 
+/** The source of each `event(…)` call, by the name under which the file exports it. */
 export type OwnEvents = ReadonlyMap<string, SourceCode>;
 
 const none: OwnEvents = new Map();
 const ownEventsCache = new WeakMap<SourceFile, OwnEvents>();
 
 /**
- * Returns the event declarations in the choreography's file that can be copied elsewhere, by
- * exported name.
+ * Returns the event declarations in the choreography's file that can be copied elsewhere. The file
+ * is found through the abort event, which every choreography has. The result is empty for a
+ * choreography that was expanded from a fragment (a function that returns one).
  */
 export function ownEvents({ abort }: Pick<GlobalType<SourceCode>, "abort">): OwnEvents {
   const file = expressionOf(abort)?.getSourceFile();
@@ -40,8 +42,8 @@ function copiableEventIn(
   if (language?.nameOf(initializer.getExpression()) !== "event") return [];
   try {
     const code = readCode(initializer);
-    // An event that uses other names from this file is not copied, since it would have to import
-    // the file anyway.
+    // An event that uses other names from this file (their `module` is `""`) is not copied, since
+    // it would have to import the file anyway.
     return code.names.some(({ module }) => module === "") ? [] : [[name, code]];
   } catch (error) {
     if (error instanceof ProtocolError) return [];
