@@ -1,4 +1,7 @@
-/** Names that this entry point exported in format 0. See `docs/operate/upgrading.md`. */
+/**
+ * Deprecated exports, kept so that code written for the earliest releases ("format 0") still
+ * compiles. `docs/operate/upgrading.md` describes the migration.
+ */
 import type {
   LocalOptions as CurrentLocalOptions,
   WaitOptions as CurrentWaitOptions,

@@ -1,6 +1,6 @@
 /**
- * Turns a choreography that was imported from Scribble into a contract: its steps declare schemas,
- * and each role passes its actions at run time.
+ * Turns a choreography that was imported from Scribble into a contract: a choreography without
+ * inline functions, whose steps declare schemas and whose roles pass their actions at run time.
  */
 import { standardAbort } from "../../dsl/model/contract.ts";
 import { allSteps } from "../../dsl/model/global.ts";
@@ -20,6 +20,10 @@ export interface Contents {
   readonly steps: readonly Step[];
 }
 
+/**
+ * Returns the file's contents in contract form. Scribble has no timeouts, so every send uses a
+ * default of ten minutes from the header.
+ */
 export function asContract(imported: ImportedChoreography): Contents {
   const { declarations, schemas } = writeSchemas(imported);
   const sends = allSteps(imported.global.steps).filter((step) => step.verb === "send");
@@ -33,12 +37,12 @@ export function asContract(imported: ImportedChoreography): Contents {
   const convertSend = (step: Send<SourceCode>): Step => {
     const { text: name } = step.event;
     const text = schemas.get(name) ?? "";
-    const isDeclared = declared.has(name);
+    const needsExplicitEvent = declared.has(name);
     const implied = { key: name, name, text: text === "nothing" ? "" : text, names: [] };
     return {
       ...step,
-      event: isDeclared ? step.event : { ...step.event, implied },
-      payload: isDeclared && text === "nothing" ? step.payload : markAsPassed(step.payload),
+      event: needsExplicitEvent ? step.event : { ...step.event, implied },
+      payload: needsExplicitEvent && text === "nothing" ? step.payload : markAsPassed(step.payload),
       isHeadWithin: true,
     };
   };

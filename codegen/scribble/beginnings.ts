@@ -1,21 +1,24 @@
 /**
- * Left-factors a Scribble choice whose branches start with the same interactions, so that an error
- * can suggest the fix.
+ * Left-factors a Scribble choice whose branches start with the same interactions, by moving those
+ * interactions in front of the choice. An error message suggests the result as the fix.
  */
 import type { SourceLocation } from "../../dsl/errors/errors.ts";
 import { leftFactored } from "../../dsl/session/beginnings.ts";
 import type { Block, ChoiceAt, Interaction, ScribbleModule, Signature } from "./syntax.ts";
 
-/** Returns the left-factored Scribble source of the choice that has a branch at `place`. */
+/**
+ * Returns the left-factored Scribble source of the choice that has a branch at `place`. Returns
+ * `undefined` if there is no such choice, or if one of its branches is a proper prefix of another.
+ */
 export function leftFactoredChoice(
   { protocols }: ScribbleModule,
   place: SourceLocation,
 ): string | undefined {
-  const isThere = ({ place: { line, column } }: Block) =>
+  const startsAtPlace = ({ place: { line, column } }: Block) =>
     line === place.line && column === place.column;
   const choice = protocols
     .flatMap(({ body }) => choicesIn(body))
-    .find(({ branches }) => branches.some(isThere));
+    .find(({ branches }) => branches.some(startsAtPlace));
   if (choice === undefined) return undefined;
   const branches = choice.branches.map(({ interactions }) => interactions.map(textOf));
   return leftFactored(branches, {

@@ -1,4 +1,7 @@
-/** Converts Scribble names into valid, unique role names and labels of a choreography. */
+/**
+ * Converts Scribble names into valid, unique role names and labels of a choreography. The "written
+ * file" is the TypeScript file that the import produces.
+ */
 import { accountEvents } from "../../dsl/model/event.ts";
 import { capitalized, typesOfScript } from "../write/imports.ts";
 
@@ -109,6 +112,10 @@ export function uncapitalized(word: string): string {
 /** The labels already used on the control-flow path from the protocol's start to a step. */
 export type Path = Set<string>;
 
+/**
+ * The fields that decide whether messages in two branches are the same: the Scribble name, the
+ * sender (`by`) and the receivers.
+ */
 interface MessageIdentity {
   readonly name: string;
   readonly by: string;
@@ -123,6 +130,7 @@ interface MessageIdentity {
  */
 export interface LabelGiver {
   message(message: MessageIdentity, path: Path): string;
+  /** Returns the label for the Scribble loop `rec name`. */
   loop(name: string, path: Path): string;
   /** Returns a label for the target of a `continue` that has no enclosing `rec`. */
   unbound(name: string): string;
@@ -134,12 +142,12 @@ export interface LabelGiver {
  * so that a loop or a numbered duplicate does not take one.
  */
 export function labelGiver(wanted: readonly string[]): LabelGiver {
-  const owners = new Map<string, string>();
-  const groups = new Map<string, number>();
-  const groupOf = (receivers: readonly string[]) => {
+  const identityByLabel = new Map<string, string>();
+  const receiverListIds = new Map<string, number>();
+  const receiverListId = (receivers: readonly string[]) => {
     const key = receivers.join(" ");
-    const group = groups.get(key) ?? groups.size;
-    groups.set(key, group);
+    const group = receiverListIds.get(key) ?? receiverListIds.size;
+    receiverListIds.set(key, group);
     return group;
   };
   const reservedForMessages = new Set(wanted);
@@ -147,11 +155,11 @@ export function labelGiver(wanted: readonly string[]): LabelGiver {
     const key = JSON.stringify(identity);
     const label = firstFree(base, (candidate) => {
       if (path.has(candidate)) return false;
-      const owner = owners.get(candidate);
+      const owner = identityByLabel.get(candidate);
       if (owner !== undefined) return owner === key;
       return !reservedForMessages.has(candidate) || (isMessage && candidate === base);
     });
-    owners.set(label, key);
+    identityByLabel.set(label, key);
     path.add(label);
     return label;
   };
@@ -159,7 +167,7 @@ export function labelGiver(wanted: readonly string[]): LabelGiver {
   return {
     loop,
     message: ({ name, by, to, all }, path) =>
-      give(labelFrom(name), true, ["message", name, by, to, groupOf(all)], path),
+      give(labelFrom(name), true, ["message", name, by, to, receiverListId(all)], path),
     unbound: (name) => loop(name, new Set()),
   };
 }

@@ -18,6 +18,7 @@ const MAX_REWRITES = 16;
 /** The protocol size, in nodes, at which loop rotation stops, since each rotation copies steps. */
 const MAX_NODES = 2000;
 
+/** Rotates loops, one at a time, until none can be rotated or a limit is reached. */
 export function rotateLoops(nodes: readonly FlowNode[]): readonly FlowNode[] {
   let current = nodes;
   for (let count = 0; count < MAX_REWRITES && allNodesIn(current).length < MAX_NODES; count += 1) {
@@ -40,27 +41,27 @@ interface Change {
  * or nothing if it has none.
  */
 function rotateLoop(rec: Rec): readonly Change[] {
-  const isJump = ({ nodes }: NodeBlock): boolean =>
+  const isBareContinue = ({ nodes }: NodeBlock): boolean =>
     nodes.length === 1 && jumpsTo(rec.target, nodes[0]);
   // Rotate the loop only around a choice at its top level or in tail position. Elsewhere, the
   // copied steps could leave the loop in the middle of the branch.
   const choice = [...rec.nodes, ...tailsOf(rec.nodes)].find(
     (node): node is Choice =>
-      node.kind === "choice" && node !== rec.nodes[0] && node.branches.some(isJump),
+      node.kind === "choice" && node !== rec.nodes[0] && node.branches.some(isBareContinue),
   );
   if (choice === undefined) return [];
   const { place } = choice;
   const target: LoopTarget = { name: rec.target.name };
-  const back: FlowNode = { kind: "again", target, name: target.name, place };
-  const upTo = rec.nodes.includes(choice) ? rec.nodes.indexOf(choice) + 1 : undefined;
-  const copy = replaceNode(rec.nodes.slice(0, upTo), choice, [back]);
+  const jumpToChoice: FlowNode = { kind: "again", target, name: target.name, place };
+  const copyEnd = rec.nodes.includes(choice) ? rec.nodes.indexOf(choice) + 1 : undefined;
+  const copy = replaceNode(rec.nodes.slice(0, copyEnd), choice, [jumpToChoice]);
   const branches = choice.branches.flatMap((branch) =>
-    isJump(branch) ? asBranches({ ...branch, nodes: copy }, choice.at) : branch,
+    isBareContinue(branch) ? asBranches({ ...branch, nodes: copy }, choice.at) : branch,
   );
-  const loop: FlowNode = { kind: "rec", target, nodes: [{ ...choice, branches }], place };
-  const nodes = replaceNode(rec.nodes, choice, [loop]);
-  const repeats = allNodesIn(nodes).some((node) => jumpsTo(rec.target, node));
-  return [{ from: rec, to: repeats ? [{ ...rec, nodes }] : nodes }];
+  const innerLoop: FlowNode = { kind: "rec", target, nodes: [{ ...choice, branches }], place };
+  const nodes = replaceNode(rec.nodes, choice, [innerLoop]);
+  const isOuterLoopNeeded = allNodesIn(nodes).some((node) => jumpsTo(rec.target, node));
+  return [{ from: rec, to: isOuterLoopNeeded ? [{ ...rec, nodes }] : nodes }];
 }
 
 /**

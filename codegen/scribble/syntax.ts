@@ -35,6 +35,7 @@ export interface MessageTransfer {
 export interface ChoiceAt {
   readonly kind: "choice";
   readonly place: SourceLocation;
+  /** The role that chooses the branch. */
   readonly at: Name;
   readonly branches: readonly Block[];
 }
@@ -63,6 +64,7 @@ export interface Do {
   readonly kind: "do";
   readonly place: SourceLocation;
   readonly protocol: Name;
+  /** The arguments in angle brackets, for the callee's `parameters`. */
   readonly types: readonly Signature[];
   readonly roles: readonly RoleArgument[];
 }
@@ -80,6 +82,10 @@ export interface Block {
   readonly interactions: readonly Interaction[];
 }
 
+/**
+ * A parameter of a generic protocol, which stands for a payload type (`type`) or a whole message
+ * signature (`sig`).
+ */
 export interface Parameter {
   readonly kind: "type" | "sig";
   readonly name: Name;
@@ -103,6 +109,7 @@ export interface GlobalProtocol {
  */
 export interface ExternalType {
   readonly kind: "type" | "sig";
+  /** The name after `as`, by which the file's protocols refer to the type. */
   readonly alias: Name;
   /** The type's name in its host language. */
   readonly external: string;

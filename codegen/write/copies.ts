@@ -18,6 +18,7 @@ import {
 import type { ImportedName } from "../read/source.ts";
 import { sourceFileOf } from "./role-code.ts";
 
+/** The copied declarations for a generated module, and the imports that it still needs. */
 export interface Copies {
   /** The names that must still be imported, including those that the copies use. */
   readonly names: readonly ImportedName[];
@@ -38,10 +39,13 @@ export function withCopies(
 ): Copies {
   const file = sourceFileOf(choreography);
   const events = ownEvents(choreography.global);
+  // The module `""` is the choreography's file. An empty `imported` marks a name that the file does
+  // not export.
   const needsCopy = ({ module, typeOnly, imported }: ImportedName): boolean =>
     module === "" && (typeOnly ? imported === "" : !events.has(imported));
   const all = [...names];
   const copies = new Map<Node, string>();
+  // `all` is a work list: each copy appends the names that it uses, which may need copies too.
   for (const name of all) {
     if (!needsCopy(name)) continue;
     const declarations = topLevel(file, name.local);

@@ -1,4 +1,8 @@
-/** Prints the `dates` field of a script, which holds the choreography's `until` functions. */
+/**
+ * Prints the `dates` field of a script. A step's "date" is the absolute time that its `until`
+ * function computes. The field holds every such function of the choreography, with the values that
+ * it may read.
+ */
 import { datesOf } from "../../dsl/model/dates.ts";
 import type { GlobalType } from "../../dsl/model/global.ts";
 import type { ImportedName, SourceCode } from "../read/source.ts";
@@ -18,6 +22,7 @@ export function printDates(global: GlobalType<SourceCode>, suffix = ""): readonl
   return fields.length === 0 ? [] : [`  dates: ${value}${suffix},`];
 }
 
+/** Returns the names that a script must import for the code in its `dates` field. */
 export function namesInDates(global: GlobalType<SourceCode>): readonly ImportedName[] {
   return codeIn(datesOf(global)).flatMap(({ names }) => names);
 }

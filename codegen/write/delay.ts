@@ -6,23 +6,34 @@ import type { SourceCode } from "../read/source.ts";
 import { isCode, quoted, sourceOf } from "../read/option-text.ts";
 import type { Written } from "./layout.ts";
 
-/** Converts an amount, or a nested list or record of amounts, to its printable form. */
-export function writtenDelay(delay: unknown): Written {
+/**
+ * Converts the value of an instruction's field to its printable form. The value can be user code, a
+ * literal, or nested lists and records of those, as a delay expression is.
+ */
+export function writtenValue(delay: unknown): Written {
   if (isCode(delay) || typeof delay !== "object" || delay === null) return sourceOf(delay);
   if (Array.isArray(delay)) {
-    const values = delay.map(writtenDelay);
+    const values = delay.map(writtenValue);
     // Put each of several dates on its own line, as a formatter would.
     return delay.every(isDateDelay) ? { items: values.map((value) => ({ value })) } : { values };
   }
   return {
-    fields: Object.entries(delay).map(([name, part]) => [writtenName(name), writtenDelay(part)]),
+    fields: Object.entries(delay).map(([name, part]) => [writtenName(name), writtenValue(part)]),
   };
 }
 
+/**
+ * Returns whether `part` is a `DateDelay`: a delay measured from the time that a step's `until`
+ * gives.
+ */
 function isDateDelay(part: unknown): boolean {
   return typeof part === "object" && part !== null && "date" in part;
 }
 
+/**
+ * Returns `name` as a property key. The name of a date can have a number after a space, as in
+ * `Close 2`, and then needs quotes.
+ */
 export function writtenName(name: string): string {
   return name.includes(" ") ? quoted(name) : name;
 }

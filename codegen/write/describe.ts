@@ -11,7 +11,10 @@ import { UNTIL_CANCELLED } from "../../dsl/model/stream.ts";
 /** The steps of a choreography by label. Steps that share a label have the same event. */
 export type StepsByLabel = ReadonlyMap<string, GlobalStep<SourceCode>>;
 
-/** Indexes `steps` at any depth. A loop's label gives the loop, and not its `again`. */
+/**
+ * Indexes `steps` at any depth. If several share a label, the first wins, so a loop's label gives
+ * the loop and not its `again`.
+ */
 export function stepsByLabel(steps: readonly GlobalStep<SourceCode>[]): StepsByLabel {
   return new Map(
     allSteps(steps)
@@ -20,10 +23,14 @@ export function stepsByLabel(steps: readonly GlobalStep<SourceCode>[]): StepsByL
   );
 }
 
+/**
+ * Returns a sentence that says what a role does at this instruction. `steps` supplies the details
+ * that projection drops, such as a message's receiver.
+ */
 export function describeNode(node: ProjectedNode<SourceCode>, steps: StepsByLabel): string {
   switch (node.instruction) {
     case "WriteToLedger":
-      return `${node.label}: ${ifSelected(node.only)}send to ${receiver(node, steps)}${pinClause(node.pins)}${failoverClause(node)}${node.commits ? "; this is a commit point" : ""}.`;
+      return `${node.label}: ${ifSelected(node.only)}send to ${receiverText(node, steps)}${pinClause(node.pins)}${failoverClause(node)}${node.commits ? "; this is a commit point" : ""}.`;
     case "AwaitEvent":
       return `${node.label}: ${ifSelected(node.toOnly)}wait for ${node.only ? "the selected " : ""}${node.from}${pinClause(node.pins)}${deadlineClause(node)}${ifOptional(node.onTimeout)}${failoverClause(node)}.`;
     case "AwaitThreshold":
@@ -37,7 +44,8 @@ export function describeNode(node: ProjectedNode<SourceCode>, steps: StepsByLabe
     case "Branch":
       if (node.only !== undefined)
         return `${node.label}: ${"from" in node ? `follow the choice of the selected ${node.from}` : "choose a branch if this device is selected, or else follow the selected member's choice"}.`;
-      if ("decide" in node) return `${node.label}: choose a branch${ifShared(node.label, steps)}.`;
+      if ("decide" in node)
+        return `${node.label}: choose a branch${ifChosenByEveryone(node.label, steps)}.`;
       return `${node.label}: follow the choice of ${node.from}.`;
     case "Loop":
       if (node.atMost === UNTIL_CANCELLED) return `${node.label}: loop until cancelled.`;
@@ -64,6 +72,10 @@ function deadlineClause({ until, interrupts }: Timing): string {
   return until === undefined ? "" : " until the step's date";
 }
 
+/**
+ * Returns the clause for a step that applies only to the family member that `only` or `toOnly`
+ * selects.
+ */
 function ifSelected(selection: unknown): string {
   return selection ? "if this device is selected, " : "";
 }
@@ -76,7 +88,7 @@ function failoverClause({ failover }: { readonly failover?: true }): string {
   return failover === undefined ? "" : "; a majority decides whether the message counts";
 }
 
-function receiver(
+function receiverText(
   {
     label,
     toEach,
@@ -108,7 +120,7 @@ function ifOptional(absent: "absent" | undefined): string {
   return absent === undefined ? "" : ", or continue without the value";
 }
 
-function ifShared(label: string, steps: StepsByLabel): string {
+function ifChosenByEveryone(label: string, steps: StepsByLabel): string {
   const step = steps.get(label);
   return step?.verb === "choice" && step.by === everyone ? ", the same one on every device" : "";
 }

@@ -1,6 +1,7 @@
 /**
- * Prints `NAME.events.ts`, which holds the events that a choreography's file declares or its steps
- * imply.
+ * Prints `NAME.events.ts`, which holds the events that a choreography's file declares, and its
+ * implied events. A step without the option `event` implies one, made from its label and its
+ * `schema`.
  */
 import type { SourceChoreography } from "../read/choreography.ts";
 import { impliedEvents, impliedName } from "../read/contract.ts";
@@ -22,16 +23,17 @@ export function printEvents(choreography: SourceChoreography): string | undefine
   if (events.length + implied.length === 0) return undefined;
   const used = [...events.map(([, code]) => code), ...implied].flatMap((code) => code.names);
   const copies = withCopies(used, choreography, [impliedName, "stepEvent"]);
+  // Do not import the events that this file declares itself.
   const names = copies.names.filter(
     ({ module, local }) => module !== "" || !ownEvents(global).has(local),
   );
-  const placed = (module: string): string =>
+  const specifierFromGenerated = (module: string): string =>
     module === "" ? choreographyFileSpecifier(file) : relocate(module);
   const fields = implied.map(printImplied);
   return [
     markLine(choreography),
     "",
-    printNames(names.map((name) => ({ ...name, module: placed(name.module) }))),
+    printNames(names.map((name) => ({ ...name, module: specifierFromGenerated(name.module) }))),
     "",
     ...events.map(([name, { text }]) => `export const ${name} = ${text};`),
     ...copies.lines,
@@ -40,6 +42,10 @@ export function printEvents(choreography: SourceChoreography): string | undefine
   ].join("\n");
 }
 
+/**
+ * Prints one property of the record of implied events. `text` is the schema's source, and
+ * `"device"` means that the event needs only its author's signature.
+ */
 function printImplied({ key, name, text }: NonNullable<SourceCode["implied"]>): string {
   const given = [`"${name}"`, indented(text, "    "), '"device"'];
   const line = `  ${key}: stepEvent(${given.join(", ")}),`;

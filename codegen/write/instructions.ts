@@ -5,7 +5,7 @@
  */
 import type { ProjectedBody, ProjectedNode } from "../../dsl/projection/local.ts";
 import { allNodes } from "../../dsl/projection/script.ts";
-import { codeIn, writtenDelay } from "./delay.ts";
+import { codeIn, writtenValue } from "./delay.ts";
 import { describeNode } from "./describe.ts";
 import type { StepsByLabel } from "./describe.ts";
 import type { Written } from "./layout.ts";
@@ -91,7 +91,7 @@ export function flatFields(node: object): Fields {
 }
 
 function printableValue(value: unknown): Written {
-  return Array.isArray(value) ? { names: value.map(String) } : writtenDelay(value);
+  return Array.isArray(value) ? { names: value.map(String) } : writtenValue(value);
 }
 
 /** Returns the names that the instructions of `body` need to import. */

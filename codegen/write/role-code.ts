@@ -27,6 +27,10 @@ export const actionFields: ReadonlySet<string> = new Set([
   "inputs",
 ]);
 
+/**
+ * Returns the parsed file that holds the choreography. It is found through the abort event, a piece
+ * of code that every choreography has.
+ */
 export function sourceFileOf({ global }: SourceChoreography): SourceFile {
   const source = expressionOf(global.abort)?.getSourceFile();
   if (source === undefined) throw new TypeError("a choreography was not read from TypeScript");
@@ -94,9 +98,10 @@ export function actionsOnlyOf(
 }
 
 /**
- * Returns whether any of `roles` has an inline action or check of its own, also in a callee. A
- * function that every device computes (its instruction has `given`) does not count, but `accept`
- * and `inputs` always do.
+ * Returns whether any of `roles` has an inline function, also in a callee, that the other roles'
+ * bundles should not contain. A function that every device computes, which the field `given` of its
+ * instruction marks, is not private. `accept` and `inputs` count as private even on an instruction
+ * that has `given`.
  */
 export function hasPrivateCode(roles: readonly Role[]): boolean {
   return roles

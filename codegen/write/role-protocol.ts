@@ -31,31 +31,31 @@ import { printRecord, printRoles } from "./protocol.ts";
 import { firstLine, scriptParts } from "./script.ts";
 import { uncountedLoops } from "./uncounted.ts";
 
-export function printRoleProtocol(local: Role): string {
-  const { choreography, role } = local;
+export function printRoleProtocol(projected: Role): string {
+  const { choreography, role } = projected;
   const { file, global, exportName, languageModule, params } = choreography;
   const script = scriptBinding(role);
   const generatedImport = (name: string, imported: string, as: string): ImportedName => ({
     ...typeImport(imported, `./${generatedFolder}/${name}${moduleExtension(file)}`, as),
     typeOnly: false,
   });
-  const ownScript = inlinedScript(local) ?? {
+  const roleScript = inlinedScript(projected) ?? {
     names: [
       generatedImport(scriptFile(global.name, role, Object.keys(global.roles)), role, script),
     ],
     lines: [],
   };
-  const used = new Set([exportName, script, ...ownScript.names.map((name) => name.local)]);
+  const used = new Set([exportName, script, ...roleScript.names.map((name) => name.local)]);
   const outlines =
-    ownScript.lines.length > 0 ? "role_outlines" : freeName("role", "outlines", used);
+    roleScript.lines.length > 0 ? "role_outlines" : freeName("role", "outlines", used);
   // An inlined script refers to the choreography's type by its export name, so the protocol then
   // needs another local name.
   const [source, protocol] =
-    ownScript.lines.length > 0
+    roleScript.lines.length > 0
       ? [exportName, "role_protocol"]
       : [capitalized(`${exportName}Choreography`), exportName];
   const names = [
-    ...ownScript.names,
+    ...roleScript.names,
     generatedImport(outlinesFile(global.name), "outlines", outlines),
     typeImport("RoleProtocolOf", languageModule),
     typeImport(exportName, "", source),
@@ -66,7 +66,7 @@ export function printRoleProtocol(local: Role): string {
     "",
     printRelocatedImports(names, choreography),
     "",
-    ...ownScript.lines,
+    ...roleScript.lines,
     `/** The protocol ${global.name} for a device that plays only ${role}, without the other roles' code. */`,
     `${protocol === exportName ? "export " : ""}const ${protocol}: ${type} = {`,
     `  name: "${global.name}",`,
@@ -86,9 +86,11 @@ export function printRoleProtocol(local: Role): string {
  * roles' code into the bundle. Returns `undefined` if neither this script nor a callee's has
  * declarations to copy, so that the ordinary script module can be imported.
  */
-function inlinedScript(local: Role): Copies | undefined {
-  const { choreography, role, body } = local;
-  const { names, lines } = scriptParts(local, 2);
+function inlinedScript(projected: Role): Copies | undefined {
+  const { choreography, role, body } = projected;
+  const { names, lines } = scriptParts(projected, 2);
+  // Maps the script module of each callee with inlined private code to its one-role protocol
+  // module, which is imported instead.
   const calleeModules = new Map(
     calleeScriptsIn(body).flatMap(({ scripts, role: played }) => {
       const roles = calleeRoles(choreography, scripts);

@@ -65,7 +65,8 @@ export function markLine({ file }: SourceChoreography): string {
 
 /**
  * Returns the text of a role's script file.
- * @param format 1 gives the text that version 0.1 wrote, to compare with its scripts
+ * @param format the script format: 2 is the current one, and 1 reproduces the text that version 0.1
+ * wrote, to compare with its scripts
  */
 export function printScript(script: ProjectedRole<SourceChoreography>, format: 1 | 2): string {
   const { choreography } = script;
@@ -127,7 +128,8 @@ export function scriptParts(
 
 /**
  * Prints the fields that identify a script's version: `digest`, `format`, and `legacyDigest` if the
- * script also accepts sessions of format 1.
+ * script also accepts sessions of format 1. While an import does not resolve, it also prints a
+ * comment (`remembered`) that saves the digests of the last complete build.
  */
 export function versionLines(choreography: SourceChoreography): readonly string[] {
   const { legacy, remembered } = carriedLegacyDigest(choreography);

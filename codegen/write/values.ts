@@ -21,15 +21,18 @@ export function printValues(choreography: SourceChoreography): ReadonlyMap<strin
   if (instance === undefined) return new Map();
   const { names, files, type } = instance;
   const firstModule = valuesFile(instance.name, 0);
-  const importsOf = (uses: Uses, into: string): readonly ImportedName[] =>
+  const importsOf = (uses: Uses, importingModule: string): readonly ImportedName[] =>
     [...uses].flatMap(([{ local, from }, { typeOnly }]) => {
+      // A name with `from` is an import of the original source. Any other is declared in a value
+      // module.
       if (from !== undefined) return { ...from, local, typeOnly, module: relocate(from.module) };
       const module = `./${files.get(local)}${moduleExtension(file)}`;
-      if (files.get(local) === into) return [];
+      if (files.get(local) === importingModule) return [];
       return { local, imported: local, module, attributes: "", typeOnly };
     });
-  const print = (name: string): string => {
+  const printModule = (name: string): string => {
     const declaredHere = names.filter(({ local }) => files.get(local) === name);
+    // The first module also declares the instance's own type, if `type` gives its source.
     const typeDeclarations = name === firstModule && type !== undefined ? [type] : [];
     const imports = printNames(
       [...declaredHere, ...typeDeclarations].flatMap(({ uses }) => importsOf(uses, name)),
@@ -45,7 +48,7 @@ export function printValues(choreography: SourceChoreography): ReadonlyMap<strin
     ].join("\n");
   };
   const all = new Set([...files.values(), ...(type === undefined ? [] : [firstModule])]);
-  return new Map([...all].map((name) => [name, print(name)]));
+  return new Map([...all].map((name) => [name, printModule(name)]));
 }
 
 function printDeclaration({ declaration }: TopLevelName): string {

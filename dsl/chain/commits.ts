@@ -21,6 +21,8 @@ export type CommitMark<G> =
 
 /**
  * The labels in `Steps` of messages with `commits`, and of calls whose callee has a commit point.
+ * `Steps` is a `Snoc` list, a linked list that is read from its last step, and `Found` accumulates
+ * the result.
  */
 export type CommitLabels<Steps, Found extends string = never> =
   Steps extends Snoc<infer Init, infer Step>

@@ -1,7 +1,11 @@
 /**
- * Computes the state of the session type at the start of a "part": a branch, block or loop body.
+ * Computes what the session type expects at the start of a "part": a branch, block or loop body.
+ * The result is a state (`SessionRest`), which describes the next step and gives each verb the type
+ * of its label argument.
+ *
  * Inside a nested part, users often call the outer callback's builder by mistake. So if a part has
- * nested parts, its expected label comes with a hint that the compiler prints in that error.
+ * nested parts, its expected label comes with a hint, to use the inner callback's parameter, that
+ * the compiler prints in that error.
  */
 import type { Snoc } from "../model/global-type.ts";
 import type { OuterBuilderHint } from "../model/hints.ts";
@@ -29,10 +33,10 @@ type HasNestedParts<Items> =
     : false;
 
 /**
- * The session type state `Rest`, with `OuterBuilderHint` added to the label type of each verb that
- * can begin a part (`told` is that of `broadcast`, `sent` that of `send`; see
- * `session/expect-type.ts`). `rec` gets no hint, because its label type is also used as the loop's
- * name.
+ * The state `Rest`, with `OuterBuilderHint` added to the label type of each verb that can begin a
+ * part: `told` for `broadcast`, `sent` for `send`, `step` for `local` and the like, `called` for
+ * `call`, `star` for `collect`, and `dealt` for `distribute`. The fields without a hint are copied
+ * unchanged. `rec` gets none, because its label type is also used as the loop's name.
  */
 interface WithHint<in out Rest extends SessionRest> {
   readonly told: Rest["told"] | OuterBuilderHint;

@@ -42,6 +42,10 @@ export function isCommitPoint(step: GlobalStep<unknown>): boolean {
   return isEventStep(step) && step.commits === true;
 }
 
+/**
+ * Returns the first of `commitRules` that `step` violates, or an empty list. A call with `onAbort`
+ * or `each` is optional, so its callee is searched for commit points.
+ */
 export function commitFaults<Code>(
   step: GlobalStep<Code>,
   global: RolesOf,

@@ -1,7 +1,10 @@
 /**
- * Reports steps that use the header's `within` although a receiver cannot compute its deadline
- * (C11, AURA1607). That `within` counts from when the author can act, so each receiver adds a delay
- * for the earlier steps. The delay is unknown if it depends, for example, on a callee's params.
+ * Reports steps whose deadline a receiver cannot compute (AURA1607, under the timing rule C11).
+ *
+ * A step without its own `within` uses the default timeout from the choreography's header. That
+ * timeout counts from when the step's author (its sender) can act, so each receiver extends its
+ * wait by a delay for the earlier steps. The delay is unknown if it depends, for example, on a
+ * callee's params.
  */
 import type { Delays } from "../delay/delays.ts";
 import { allSteps } from "../model/global.ts";
@@ -15,6 +18,8 @@ export function checkDelays<Code>(
 ): readonly Problem<Code>[] {
   const uncomputable = delays.all.filter(({ span }) => span.toDelay() === undefined);
   return allSteps(steps).flatMap((step) => {
+    // A delay's `path` lists the calls that lead to its step, and then the step. So a delay inside
+    // a callee is reported at the outermost call.
     const found = uncomputable.find(({ path }) => path[0] === step.label);
     if (found === undefined || !("isHeadWithin" in step || "callee" in step)) return [];
     const { path, role, span } = found;

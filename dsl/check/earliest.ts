@@ -1,6 +1,7 @@
 /**
- * Computes a lower bound on the time at which each role finishes some steps. Messages, and sleeps
- * whose length is not a literal, count as instantaneous.
+ * Computes a lower bound on the time at which each role finishes some steps, so that the checker
+ * can report a call whose timeout is shorter than any run of its callee. Messages, and sleeps whose
+ * length is not a literal, count as instantaneous.
  */
 import { numberOf } from "../model/code.ts";
 import { isEventStep, partsOf, receiversOf, rolesAt } from "../model/global.ts";
@@ -47,6 +48,8 @@ function timesAfterStep(step: GlobalStep<unknown>, times: Times): Times | undefi
     case "choice":
     case "parallel": {
       const ends = partsOf(step).flatMap((part) => earliestEnds(part.steps, times) ?? []);
+      // A choice or a race can end with its fastest part. Other parallel blocks end with the
+      // slowest.
       const pick = step.verb === "choice" || step.first !== undefined ? Math.min : Math.max;
       if (ends.length === 0) return undefined;
       return mapTimes(times, (role, at) => pick(...ends.map((end) => end.get(role) ?? at)));
@@ -55,11 +58,11 @@ function timesAfterStep(step: GlobalStep<unknown>, times: Times): Times | undefi
       if (step.onAbort !== undefined || step.each !== undefined) return times;
       const roleMapping = Object.entries(step.roles);
       const starts = roleMapping.map(
-        ([theirs, ours]) => [theirs, times.get(ours) ?? -Infinity] as const,
+        ([calleeRole, callerRole]) => [calleeRole, times.get(callerRole) ?? -Infinity] as const,
       );
       const ends = earliestEnds(step.callee.steps, new Map(starts));
       const endByCallerRole = new Map(
-        roleMapping.map(([theirs, ours]) => [ours, ends?.get(theirs)]),
+        roleMapping.map(([calleeRole, callerRole]) => [callerRole, ends?.get(calleeRole)]),
       );
       return ends && mapTimes(times, (role, at) => endByCallerRole.get(role) ?? at);
     }

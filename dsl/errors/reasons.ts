@@ -1,4 +1,7 @@
-/** The values of `ProtocolError.reason`. They are written to ledgers and sent to clients, so a name never changes. */
+/**
+ * The values of `ProtocolError.reason`, which `docs/reference/errors.md` explains. They are written
+ * to ledgers and sent to clients, so a name never changes.
+ */
 export const REASONS = [
   "Cancelled",
   "Declined",

@@ -18,7 +18,10 @@ export interface AmountContext<Params, Who = Participants> {
   readonly turn: number;
 }
 
-/** Computes a timeout in epochs or a count, as a whole number. @tier internal */
+/**
+ * Computes a count, or a timeout in epochs (seconds by default), as a whole number.
+ * @tier internal
+ */
 export type AmountFunction<Params, Who = Participants> = (
   context: AmountContext<Params, Who>,
 ) => number;
@@ -33,9 +36,9 @@ export type NumberParam<Params> = {
 export type AnyAmount = number | string | ((context: never) => number);
 
 /**
- * The extra time that a receiver waits because the author can reach a step later than it does. It
- * is an expression over amounts (`Leaf`), which is evaluated in the session. A negative value
- * counts as 0.
+ * The extra time that a receiver waits because a message's sender can reach the step later than the
+ * receiver does. It is an expression over amounts (`Leaf`), which is evaluated in the session. A
+ * negative value counts as 0.
  * @tier internal
  */
 export type Delay<Leaf> =
@@ -49,8 +52,9 @@ export type Delay<Leaf> =
   | DateDelay<Leaf>;
 
 /**
- * A delay relative to a date: the author can reach the step `plus` after `date`, regardless of when
- * the receiver began to wait. It is never part of a sum.
+ * A delay relative to a date, the absolute time that a step's `until` computes. The sender can
+ * reach the step `plus` after `date`, regardless of when the receiver began to wait. This delay is
+ * never part of a sum.
  * @tier internal
  */
 export interface DateDelay<Leaf> {

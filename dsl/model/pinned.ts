@@ -1,6 +1,7 @@
 /**
- * The built-in event of a pin: a broadcast in which one role fixes which contributions to a collect
- * count, so that all devices use the same set.
+ * The built-in event of a pin. In a `collect`, each member of a family sends a message (its
+ * contribution), and different devices may receive different subsets. A pin is a broadcast in which
+ * one role fixes which contributions count, so that all devices use the same set.
  */
 import type { Collected } from "./action.ts";
 import { event } from "./event.ts";
@@ -31,6 +32,7 @@ export const Pinned = event("Pinned", hashes, "device");
  * sender collected under `label`.
  */
 export function hashesOf(label: string) {
-  return (known: Readonly<Record<string, Collected<unknown> | undefined>>): readonly string[] =>
-    known[label]?.map(({ hash }) => hash) ?? [];
+  return (
+    valuesByLabel: Readonly<Record<string, Collected<unknown> | undefined>>,
+  ): readonly string[] => valuesByLabel[label]?.map(({ hash }) => hash) ?? [];
 }

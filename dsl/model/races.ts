@@ -26,6 +26,7 @@ export function interruptsOf<Code>(block: Branch<Code>): readonly GlobalStep<Cod
   return openingSteps(block).filter((step) => "interrupts" in step);
 }
 
+/** Returns whether the block opens with a message that has the option `interrupts`. */
 export function isInterrupting(block: Branch<unknown>): boolean {
   return interruptsOf(block).length > 0;
 }
@@ -38,7 +39,7 @@ export function isInterrupting(block: Branch<unknown>): boolean {
 export function takesPart<Code>(
   steps: readonly GlobalStep<Code>[],
   role: string,
-  inside: readonly string[],
+  innerLoops: readonly string[],
 ): boolean {
   return steps.some((step) => {
     switch (step.verb) {
@@ -58,14 +59,14 @@ export function takesPart<Code>(
         return (
           step.by === role ||
           step.by === everyone ||
-          step.branches.some((branch) => takesPart(branch.steps, role, inside))
+          step.branches.some((branch) => takesPart(branch.steps, role, innerLoops))
         );
       case "rec":
-        return takesPart(step.steps, role, [...inside, step.label]);
+        return takesPart(step.steps, role, [...innerLoops, step.label]);
       case "again":
-        return !inside.includes(step.label);
+        return !innerLoops.includes(step.label);
       case "parallel":
-        return step.blocks.some((block) => takesPart(block.steps, role, inside));
+        return step.blocks.some((block) => takesPart(block.steps, role, innerLoops));
       case "call":
       case "acquire":
       case "release":

@@ -1,4 +1,6 @@
-/** The option `retry` of a step or of a passed action. */
+/**
+ * The option `retry`, of a step or of an action that a role passes at run time, and its validation.
+ */
 import { secondsOf } from "./duration.ts";
 import type { Duration } from "./duration.ts";
 
@@ -6,7 +8,10 @@ import type { Duration } from "./duration.ts";
 export interface Retry {
   /** The maximum number of calls of the action, including the first. */
   readonly attempts: number;
-  /** The pause after the first failure, which doubles after each further one. A number below 100 counts epochs. Default: `"1s"`. */
+  /**
+   * The pause after the first failure, which doubles after each further one. A bare number counts
+   * epochs (seconds by default), and must be below 100. Default: `"1s"`.
+   */
   readonly delay?: Duration | number;
   /** The limit on the pause between attempts, at which `delay` stops doubling. */
   readonly maxDelay?: Duration | number;

@@ -5,9 +5,9 @@
 import type { HasSecret, WithPlainSecrets } from "./secret.ts";
 
 /**
- * The type that a sender must supply to a schema with these `Input` and `Output` types. Either form
- * may go on the wire. If neither can be encoded, as with a `Map`, the result is an error message
- * that the compiler prints.
+ * The type that a sender must supply to a schema with these `Input` and `Output` types. It is
+ * normally `Input`, or `Output` if the schema accepts `unknown`. Either form may go on the wire. If
+ * neither can be encoded, as with a `Map`, the result is an error message that the compiler prints.
  */
 export type SenderType<Input, Output> = unknown extends Input
   ? Given<Output, Output, Output>[true extends HasSecret<Output>
@@ -20,9 +20,10 @@ export type SenderType<Input, Output> = unknown extends Input
       : "refused"];
 
 /**
- * The possible results of `SenderType`, selected by key: `"secret"` if the value holds secrets,
- * `"refused"` if it cannot be sent, and `string` for the normal case. For a type parameter the key
- * widens to `string`, so generic code can send a value of that type.
+ * The possible results of `SenderType`, selected by key. `"secret"` lets the sender supply a plain
+ * `X` for each `Secret<X>`, `"refused"` is the error for a value that cannot be sent, and `string`
+ * is the normal case. For a type parameter the key widens to `string`, so generic code can send a
+ * value of that type.
  */
 type Given<Sendable, Input, Output> = Readonly<Record<string, Sendable>> & {
   readonly secret: WithPlainSecrets<Output>;

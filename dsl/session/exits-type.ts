@@ -1,10 +1,12 @@
 /**
  * Control-flow analysis of a parsed session type, at the type level. `exits.ts` does the same for
- * values.
+ * values. A "part" is a branch, block or loop body, and `Parts` and `Items` are `Snoc` lists:
+ * linked lists that are read from the last element.
  */
 import type { Snoc } from "../model/global-type.ts";
 import type { CompositeItem, Form, ItemsPart, StepItem } from "./tree-type.ts";
 
+/** A step after which control always passes to the next item, unlike a jump or an abort. */
 type PlainItem = StepItem<string, "step" | "star" | "step?" | "star?", unknown, string>;
 
 /** `true` if some part in `Parts` has a path that reaches its end without a jump or an abort. */
@@ -44,7 +46,10 @@ type Continues<Items> =
 export type HasExit<Items, X extends string> =
   Continues<Items> extends true ? true : [ExitsOf<Items, X>] extends [never] ? false : true;
 
-/** The targets of the jumps and aborts in `Items`, except jumps to the loops in `Inside`. */
+/**
+ * The targets of the jumps and aborts in `Items`, except jumps to the loops in `Inside`. `Found`
+ * accumulates the result.
+ */
 type ExitsOf<Items, Inside extends string, Found = never> =
   Items extends Snoc<infer Init, infer Item>
     ? ExitsOf<Init, Inside, Item extends PlainItem ? Found : Found | ExitsOfItem<Item, Inside>>

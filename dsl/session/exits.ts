@@ -18,6 +18,10 @@ function exitsOf(items: SessionTree): ReadonlySet<string> {
   ]);
 }
 
+/**
+ * Returns the exits of one item: `""` if control can pass to the next item, `"abort"`, or the name
+ * of an enclosing loop that it jumps back to.
+ */
 export function exitsOfItem(item: SessionItem): ReadonlySet<string> {
   switch (item.kind) {
     case "step":
@@ -31,9 +35,11 @@ export function exitsOfItem(item: SessionItem): ReadonlySet<string> {
       return new Set(item.branches.flatMap(({ items }) => [...exitsOf(items)]));
     case "parallel": {
       const blocks = item.blocks.map(({ items }) => exitsOf(items));
-      const isOver = !item.isRace && blocks.some((exits) => !exits.has(""));
+      // A parallel continues only if every block can reach its end. For a race, one block is
+      // enough.
+      const cannotContinue = !item.isRace && blocks.some((exits) => !exits.has(""));
       const all = blocks.flatMap((exits) => [...exits]);
-      return new Set(all.filter((exit) => exit !== "" || !isOver));
+      return new Set(all.filter((exit) => exit !== "" || !cannotContinue));
     }
   }
 }

@@ -7,8 +7,9 @@ import type { WrongVerb } from "./faults.ts";
 import type { AnyLongForm, Form } from "./tree-type.ts";
 
 /**
- * `Label` if the expected form `F` is among the forms `V` that the verb can write, and otherwise an
- * error message.
+ * The label type of a verb: `Label` if the verb can write the next step, and otherwise an error
+ * message. `F` is that step's form, and `V` the union of the forms that the verb can write. At the
+ * `"end"` of the session type or of a part, `Label` is already an error message.
  */
 export type LabelFor<Label extends string, F extends Form, V extends Form> = string extends Label
   ? string
@@ -17,8 +18,8 @@ export type LabelFor<Label extends string, F extends Form, V extends Form> = str
     : WrongVerb<Label, F>;
 
 /**
- * `LabelFor` for a step in the long form `P`. It also requires the kind of `P` to be among the
- * kinds `Of` that the verb accepts.
+ * `LabelFor` for a step that has the long form `P`. `Of` is the union of the `LongFormKind`s that
+ * the verb accepts, and any other kind gives an error message.
  */
 export type LongFormLabelFor<
   Label extends string,
@@ -29,8 +30,9 @@ export type LongFormLabelFor<
 > = LongFormKind<P> extends Of ? LabelFor<Label, F, V> : WrongLongForm<Label, P>;
 
 /**
- * Classifies a long form: `"role"` for `A{r}`, `"receiver"` for `A{r → s}`, `"roles"` for
- * `A{callee: r}`, and `"undecided"` for a `WrongDecider`.
+ * Classifies a long form: `"role"` for `A{r}`, `"receiver"` for `A{r → s}` and `"roles"` for
+ * `A{callee: r}`. `"undecided"` is the error case of a branch whose first step names another role
+ * than the one that decides the choice.
  */
 type LongFormKind<P extends AnyLongForm> =
   P["roles"] extends WrongDecider<string, string>
@@ -50,6 +52,7 @@ export interface WrongDecider<Decider extends string, By extends string> {
   readonly by: By;
 }
 
+/** The error message for a verb that does not fit the long form `P` of the step labelled `L`. */
 type WrongLongForm<L extends string, P extends AnyLongForm> =
   P["roles"] extends WrongDecider<infer Decider, infer By>
     ? `'${L}' starts a branch that '${Decider}' decides, but the session type gives it to '${By}': name the same role in both`

@@ -5,7 +5,8 @@
 
 /**
  * The kinds of item in a session type. `"star"` is a step of every member of a family, and `?`
- * marks an optional step.
+ * marks an optional step. `"again"` jumps back to a loop, and `"end"` stands for the position after
+ * the last item.
  * @tier internal
  */
 export type Form =
@@ -23,7 +24,12 @@ export type Form =
   | "abort"
   | "end";
 
-/** One step of a session type. `Who` is its `LongFormType`, or `string` if it has no long form. @tier internal */
+/**
+ * One step of a session type. Its long form is the optional annotation after the label. `Who` is
+ * the `LongFormType` of the roles in braces, or `string` without them, and `Event` is the event's
+ * name in `Label(Event)`.
+ * @tier internal
+ */
 export interface StepItem<Label extends string, F extends Form, Who, Event extends string> {
   readonly step: Label;
   readonly form: F;

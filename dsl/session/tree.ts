@@ -1,6 +1,10 @@
 /** The syntax tree of a session type, as `parseSession` returns it. */
 
-/** One step of a session type, with any roles and event that its long form names. @tier internal */
+/**
+ * One step of a session type. Its "long form" is the optional annotation after the label, which
+ * names roles, as in `Ask{app → server}`, or an event.
+ * @tier internal
+ */
 export interface SessionStep extends LongForm {
   readonly kind: "step";
   readonly label: string;
@@ -18,25 +22,33 @@ export interface SessionBranch {
   readonly items: SessionTree;
 }
 
+/** A choice, written `{ A | B }`. Its label joins those of its branches: `"A | B"`. */
 interface SessionChoice {
   readonly kind: "choice";
   readonly label: string;
   readonly branches: readonly SessionBranch[];
 }
 
-/** @tier internal */
+/**
+ * A loop, written `rec Label { … }`.
+ * @tier internal
+ */
 export interface SessionRec {
   readonly kind: "rec";
   readonly label: string;
   readonly items: SessionTree;
 }
 
-/** @tier internal */
+/**
+ * A jump back to the start of the enclosing loop that is named `label`.
+ * @tier internal
+ */
 export interface SessionAgain {
   readonly kind: "again";
   readonly label: string;
 }
 
+/** Concurrent blocks, written `( A || B )`. The label joins those of the blocks: `"A || B"`. */
 interface SessionParallel {
   readonly kind: "parallel";
   readonly label: string;

@@ -1,5 +1,7 @@
 /**
- * Builds and validates the roster of a client's session: its parties, with their roles and keys.
+ * Builds and validates the roster of a client's session: its parties, with their roles, signing
+ * keys (`key`) and encryption keys (`sealingKey`). The handshake consists of the client's `hello`
+ * and the server's `welcome`, which assigns the client's id.
  */
 import type { AnyProtocol } from "../../runtime/session/parties/requirements.ts";
 import { sameValue } from "../../runtime/value/canonical.ts";
@@ -7,7 +9,7 @@ import { SERVER, otherRoles } from "../wire/roles.ts";
 import type { Frame } from "../wire/web-frames.ts";
 
 /**
- * Builds the roster of a session without a room, in which the server plays every role that the
+ * Builds the roster of a session with one client, in which the server plays every role that the
  * client does not.
  */
 export function pairRoster(
@@ -31,8 +33,13 @@ export function pairRoster(
 }
 
 /**
- * Checks that a room's roster matches the handshake of this client and the server, and that it
- * fills every role correctly.
+ * Checks the roster that the server sends for a room, a session that several clients share:
+ * - The client is listed with the keys and roles of its `hello`.
+ * - The server has the key of its `welcome`, if it is listed. It is not if it plays no role.
+ * - The params are those of the `hello`, if that gave any.
+ * - The parties have distinct ids, and each plays at least one role, and only roles of the
+ *   protocol.
+ * - Each `one` role has exactly one party, and each family at least one.
  */
 export function isValidRoster(
   { roles }: AnyProtocol,

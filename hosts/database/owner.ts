@@ -43,6 +43,10 @@ export const RELAY: DatabaseOwner = {
     }),
 };
 
+/**
+ * Returns the `Storage` error that says why the owner cannot use the database described by
+ * `database`.
+ */
 export function unusable(
   { program, store, subject = `the ${program} cannot use its ${store}` }: DatabaseOwner,
   database: string,

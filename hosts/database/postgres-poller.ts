@@ -94,6 +94,8 @@ export class VersionPoller {
       const lastWriteAt = this.#lastWriteAt;
       const now = clock.epoch();
       const delay = isNotified() ? NOTIFIED_MS : pollDelay(now - lastWriteAt);
+      // Wait for the polling interval, which a write cuts short. The second wait still enforces the
+      // minimum delay between rounds.
       await this.#wait(now + delay, () => this.#lastWriteAt !== lastWriteAt);
       await this.#wait(now + Math.max(BUSY_MS, minDelayMs), () => false);
       if (this.#isClosed) return;
@@ -113,15 +115,21 @@ export class VersionPoller {
     const isFullRound = now >= this.#nextFullRound;
     const due = isFullRound ? [...keys()] : [...this.#active.values()].map(({ key }) => key);
     const before = this.#versions;
+    // Start a new map of versions, so that keys that are not watched any more are dropped.
     if (isFullRound) {
       this.#versions = new Map();
       this.#nextFullRound = now + due.length / KEYS_PER_MS[isNotified() ? "notified" : "polling"];
     }
     for (let at = 0; at < due.length; at += KEYS_PER_STATEMENT)
       await this.#read(due.slice(at, at + KEYS_PER_STATEMENT), before);
+    // Limit the rate at which the recently written keys are polled.
     return Math.ceil(Math.min(due.length, this.#active.size) / KEYS_PER_MS.polling);
   }
 
+  /**
+   * Reads the versions of `keys` in one statement, and reports each. Without `LISTEN`, a key whose
+   * version differs from that in `before` is marked as just written.
+   */
   async #read(keys: readonly WatchedKey[], before: ReadonlyMap<string, number>): Promise<void> {
     const { query, version: expression, onVersion, isNotified } = this.#options;
     const [row] = await query(

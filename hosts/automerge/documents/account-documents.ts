@@ -39,6 +39,8 @@ export class AccountDocuments {
     this.sync = sync;
     this.repos = repos;
     this.status = nextStatus(undefined, sync.library, { isCurrent: false, error: undefined });
+    // Give the sync loop its access to the `Repo`s, which it needs for work that only Automerge can
+    // do.
     sync.editors = {
       collect: () => repos.collect(),
       reconcile: (id) => repos.update(id, true),
@@ -52,6 +54,10 @@ export class AccountDocuments {
     sync.alarm.set();
   }
 
+  /**
+   * Connects a `Repo` through `port`, and schedules a step of the sync loop. If sync has already
+   * closed, the port is closed at once.
+   */
   attach(port: RepoPort): RepoPeer {
     const peer = this.repos.attach(port);
     if (this.sync.isClosed) this.repos.close();
@@ -59,6 +65,10 @@ export class AccountDocuments {
     return peer;
   }
 
+  /**
+   * Handles a `Repo`'s sync message about the document `id`, and schedules a step of the sync loop.
+   * A detached `Repo` is ignored.
+   */
   receive(peer: RepoPeer, id: string, message: SyncMessage): void {
     if (!this.repos.has(peer)) return;
     peer.receive(id, message, this.open.time.epoch());
@@ -99,11 +109,15 @@ export class AccountDocuments {
   async flush(signal: AbortSignal | undefined): Promise<void> {
     const { open, sync } = this;
     open.requireOpen();
-    const ended = anySignal(signal === undefined ? [open.closing] : [open.closing, signal]);
-    await this.repos.collect(ended);
+    const closedOrCancelled = anySignal(
+      signal === undefined ? [open.closing] : [open.closing, signal],
+    );
+    await this.repos.collect(closedOrCancelled);
+    // If the wait was cancelled before a `Repo` connected, its changes were not collected, and the
+    // flush must not succeed.
     const wereAllReposConnected = this.repos.areConnected;
-    const refusal = sync.stepNow();
-    const failure = (): ProtocolError | undefined => sync.lastingError ?? refusal();
+    const relayRefusal = sync.stepNow();
+    const failure = (): ProtocolError | undefined => sync.lastingError ?? relayRefusal();
     const isSent = sync.sentCheck();
     const canStopWaiting = (): boolean => isSent() || failure() !== undefined || this.sync.isClosed;
     await waitUntil(canStopWaiting, { watch: this.sync.steps.watch, signal });
@@ -128,6 +142,7 @@ export class AccountDocuments {
     this.#switchPresenceChannel();
     for (const id of library.takeChanged()) this.repos.update(id);
     const isNothingMoreExpected = (hasRead && !keys.isAwaited) || obstacles.error !== undefined;
+    // `answer` returns the time at which to retry the requests that still wait for the relay.
     alarm.set(this.repos.answer(isNothingMoreExpected, logs.current));
     this.#updateStatus();
   }

@@ -56,6 +56,7 @@ const contents: Schema<readonly ExportedDocument[]> = list(
   record<ExportedDocument>({ id: documentId, parts, detached: parts }),
 );
 
+/** Encodes the documents as an export file, which is encrypted if there is a `passphrase`. */
 export function writeExport(
   documents: readonly ExportedDocument[],
   passphrase: string | undefined,

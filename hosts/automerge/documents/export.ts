@@ -20,6 +20,10 @@ export interface ImportedDocuments {
   readonly skipped: readonly AutomergeUrl[];
 }
 
+/**
+ * Catches up with the relay and the `Repo`s, and returns an export file of all documents that are
+ * neither removed nor empty.
+ */
 export async function exportDocuments(
   account: AccountDocuments,
   options: unknown,
@@ -35,6 +39,10 @@ export async function exportDocuments(
   return writeExport(documents, passphrase, open.device.random);
 }
 
+/**
+ * Merges an export file into the device's documents, and saves them. A file that is invalid imports
+ * nothing.
+ */
 export async function importDocuments(
   account: AccountDocuments,
   file: unknown,
@@ -66,6 +74,7 @@ export async function importDocuments(
  */
 async function catchUp({ open, repos, sync }: AccountDocuments): Promise<void> {
   open.requireOpen();
+  // A guardian is a member that only holds recovery shares, and does not sync documents.
   if (open.ledger.state.member(open.device.id)?.kind === "guardian")
     throw open.error(
       "InvalidState",
@@ -89,13 +98,15 @@ function mergeIntoLibrary(
 ): void {
   const hashes = parts.flatMap(({ heads, base }) => [...heads, ...base]);
   const known = hashes.filter((hash) => library.documents.get(id)?.knows([hash]) === true);
+  // If the library knows a change, it also has the parts that lead up to that change.
   const held = new Set(partsUpTo(parts, known));
   for (const part of parts.filter((one) => !held.has(one))) {
     // A part with `isWhole` claims to contain all earlier history, and would replace the local
     // parts that it covers. Only Automerge could check that claim, so clear the flag if there are
     // such parts.
-    const own = library.documents.get(id)?.parts ?? [];
-    const isWhole = part.isWhole && partsUpTo(own, [...part.heads, ...part.base]).length === 0;
+    const localParts = library.documents.get(id)?.parts ?? [];
+    const isWhole =
+      part.isWhole && partsUpTo(localParts, [...part.heads, ...part.base]).length === 0;
     library.add({ id, part: { ...part, isWhole } }, "repo");
   }
   for (const part of detached) library.add({ id, part: { ...part, isWhole: false } }, "relay");

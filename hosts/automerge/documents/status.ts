@@ -21,6 +21,10 @@ export interface DocumentsStatus {
 
 type Urls = DocumentsStatus["urls"];
 
+/**
+ * Caches the sorted URLs for each array of document ids, so that an unchanged array is not sorted
+ * again.
+ */
 const urlLists = new WeakMap<readonly string[], Urls>();
 
 /**

@@ -7,12 +7,15 @@ import { fromHex, joinBytes } from "../../../runtime/crypto/hash.ts";
 import { BinaryReader } from "../../../runtime/ledger/automerge/binary-reader.ts";
 
 export interface SyncMessage {
+  /** The hashes of the sender's latest changes. */
   readonly heads: readonly string[];
   /** Heads that the sender has, and believes the receiver to have. */
   readonly shared: readonly string[];
+  /** The changes or saved documents that the message carries, in Automerge's binary format. */
   readonly chunks: readonly Uint8Array[];
 }
 
+/** The first byte of a sync message of version 1. `V2` is that of version 2. */
 const V1 = 0x42;
 const V2 = 0x43;
 /**

@@ -27,6 +27,10 @@ export interface LedgerHandle {
   off(event: "heads-changed" | "delete", listener: () => void): unknown;
 }
 
+/**
+ * Throws `InvalidInput` unless `handle` is a `DocHandle` of automerge-repo 2 or later, recognized
+ * by its method `isReadOnly`, whose document is not deleted.
+ */
 export function checkHandle(handle: LedgerHandle): void {
   if (typeof valueAt(handle, "isReadOnly") !== "function") {
     throw new ProtocolError({

@@ -28,8 +28,9 @@ const UNHASHED_BYTES = 8;
 const KEY_COLUMN = 0x15;
 
 /**
- * Matches entry keys in the raw key column. Each key follows its length, and a hash's length of 64
- * reads as `@`.
+ * Matches entry keys in the raw key column: an event's hash, or `closed/` and a hash for the list
+ * of a closed session's events. Each key follows its length, and a hash's length of 64 reads as
+ * `@`.
  */
 const KEYS = /(?<=@)[0-9a-f]{64}|closed\/[0-9a-f]{64}/g;
 

@@ -21,8 +21,9 @@ export interface SessionLog {
 }
 
 /**
- * Opens a session's log, and removes the folder's other logs that have not been written for {@link UNUSED_MS}.
- *
+ * Opens and locks the log named `key` in `folder`, and removes the folder's other logs that have
+ * not been written for {@link UNUSED_MS}. In a browser, `listener` is notified if another tab
+ * deletes or upgrades the database.
  * @throws ProtocolError with the reason `AlreadyOpen` if it is locked
  */
 export type OpenLog = (
@@ -49,6 +50,9 @@ export function damaged(folder: string, key: string): ProtocolError {
   });
 }
 
+/**
+ * Returns the error for a session whose log is locked. `holder` describes the owner of the lock.
+ */
 export function alreadyOpen(holder: string, folder: string): ProtocolError {
   return new ProtocolError({
     code: "Storage",

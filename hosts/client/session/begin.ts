@@ -1,7 +1,7 @@
 /**
  * Sets up a client's roles once the session's roster (its parties and params) is known, from the
  * server or from the folder in which the client stores its sessions. `seat` is the session's
- * mutable state.
+ * mutable state, and an `Applicant` holds the client's keys, protocol version and `hello` frame.
  */
 import type { Notice } from "../../../runtime/session/observe/notices.ts";
 import { isOutdated } from "../applicant.ts";
@@ -12,10 +12,15 @@ import { closeRefused } from "./closing.ts";
 import { serverState } from "./outcome.ts";
 import type { ClientSeat } from "./seat.ts";
 
-/** Accepts the stored session as this user's, and restores its roles and any stored refusal. */
+/**
+ * Resumes the session that an earlier run stored: recreates its roles, and closes it again if the
+ * server had refused it. It also records that the session belongs to the current user, so callers
+ * must have established that.
+ */
 export function restoreStoredSession(seat: ClientSeat, applicant: Applicant): void {
   const { roster, refusal } = seat.stored ?? {};
   seat.moveRun("userConfirmed");
+  // Without the protocol version that the stored session runs, the client cannot create its roles.
   if (isOutdated(applicant)) return;
   if (roster !== undefined) beginRoles(seat, applicant, roster);
   if (refusal !== undefined) closeRefused(seat, refusal);
