@@ -24,7 +24,10 @@ export interface LoggedSession<Params> extends Session {
 interface SessionLogOptions<Params> {
   readonly protocol: string;
   readonly params: Schema<Params>;
-  /** The role that opens such sessions. Sessions opened in its name by another device are ignored. */
+  /**
+   * The role that opens such sessions. A top-level session is ignored unless the device in this
+   * role signed its opening record.
+   */
   readonly leader: string;
   /** Called once for each session that is added to the log. */
   readonly onSession?: (session: Session, params: Params) => void;

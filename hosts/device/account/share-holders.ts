@@ -18,15 +18,17 @@ export async function contextFor(context: AccountContext, keyset: string): Promi
 }
 
 /**
- * Returns this device's share of the key. A new share is usable only once the account has voted for
- * its public package, so this first waits up to `ADOPTION_WAIT` for those votes.
+ * Returns this device's share of the key named `keyset`. A new share is usable only once the
+ * account has voted for its public package, so this first waits up to `ADOPTION_WAIT` for those
+ * votes.
  */
 export async function ownShare(
   { keys, shares, ledger, device }: AccountContext,
   call: Call,
   keyset: string,
 ): Promise<KeyShare> {
-  // Throw on a guardian or a removed device. A guardian's share is for recovery only.
+  // `requireVoter` throws the matching error on a guardian or a removed device. A guardian's share
+  // is for recovery only.
   if (ledger.state.member(device.id)?.kind !== "device") call.requireVoter();
   const hasNoPendingShare = async (): Promise<boolean> =>
     (await keys.currentShare(keyset)) !== undefined || (await shares.latest(keyset)) === undefined;

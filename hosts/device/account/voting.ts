@@ -5,7 +5,7 @@ import { onlineMembers } from "./context.ts";
 import type { AccountContext } from "./context.ts";
 import { findOnline } from "./helpers.ts";
 
-interface Election {
+interface QuorumRequirement {
   /** The operation's name, for the error that lists the devices to upgrade. */
   readonly feature: string;
   readonly voters: readonly string[];
@@ -16,11 +16,13 @@ interface Election {
 /**
  * Waits until `needed` voters that run a recent enough release (format 2) are online, and returns
  * all the voters that run one.
+ * @throws ProtocolError `Aborted` if too few voters are online; `Outdated` if too few of those are
+ * upgraded
  */
 export async function upgradedVoters(
   context: AccountContext,
   call: Call,
-  { feature, voters, needed }: Election,
+  { feature, voters, needed }: QuorumRequirement,
 ): Promise<readonly string[]> {
   const { ledger, device } = context;
   const isUpgraded = (id: string): boolean => formatOf(ledger, id) >= 2;

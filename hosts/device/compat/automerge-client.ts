@@ -24,6 +24,9 @@ export { loadRepoAutomerge } from "./repo-wasm.ts";
  * the same change, so that their additions merge.
  */
 const EMPTY_LOG = documentOf([{ bytes: utf8ToBytes("aura/mailbox/v1") }]);
+/**
+ * The document that stands for a topic. It never changes, and only addresses ephemeral messages.
+ */
 const EMPTY_TOPIC = documentOf([{ bytes: utf8ToBytes("aura/meeting/v1") }]);
 
 /**
@@ -57,6 +60,9 @@ export function automergeClient(repo: Repo): RelayClient {
   };
 }
 
+/**
+ * Checks that a channel id has automerge-repo's document id format, and returns it with that type.
+ */
 export function documentId(id: string): DocumentId {
   if (isValidDocumentId(id)) return id;
   throw new TypeError("automerge-repo has changed its document id format");
@@ -79,6 +85,7 @@ function openLog(repo: Repo, id: string): RelayLog {
     },
     append: (bytes) =>
       handle.update((doc) => Automerge.loadIncremental(doc, documentOf([{ bytes }]))),
+    // The client is about to close, so send the change now instead of waiting for the Repo to sync.
     flush: (bytes) => {
       const heads = Automerge.getHeads(handle.doc());
       const changes = [documentOf([{ bytes }])];

@@ -17,6 +17,7 @@ const PING_MS = 10_000;
 const MAX_SILENT_PINGS = 3;
 /** How long the Repo waits for the first connection. */
 const READY_MS = 1000;
+/** An outage is reported after this many lost or failed connections without an answered ping. */
 const REPORT_AFTER_FAILURES = 10;
 /** Ephemeral messages are dropped while this much waits for a slow relay. */
 const MAX_BUFFERED_BYTES = 8 * 1024 * 1024;
@@ -114,6 +115,7 @@ export class RelaySocket extends NetworkAdapter {
   receiveMessage(bytes: Uint8Array): boolean {
     const message = readRelayMessage(bytes);
     if (message === undefined || this.#socket === undefined) return false;
+    // A ping requests a document that does not exist. The answer shows that the relay works.
     if ("documentId" in message && message.documentId === PING_DOCUMENT) this.#socket.failures = 0;
     if (this.#relay === undefined) {
       if (message.type !== "peer") return true;

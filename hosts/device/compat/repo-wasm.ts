@@ -1,4 +1,7 @@
-/** Loads the WebAssembly of automerge-repo's copy of Automerge. A package manager may give it the application's version. */
+/**
+ * Loads the WebAssembly of the Automerge that automerge-repo imports. That can be a second copy, if
+ * the package manager resolves it to the application's version instead of this package's.
+ */
 import { Automerge } from "@automerge/automerge-repo/slim";
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { requireModule } from "../../../runtime/platform/node/index.ts";

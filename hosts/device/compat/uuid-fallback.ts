@@ -1,7 +1,8 @@
 /**
  * A workaround for sync servers built on automerge-repo 1.x, which ignore a document whose id is
- * not a valid UUID. Channel ids are hashes that existing accounts must keep, so they are turned
- * into UUIDs only while the server answers no other id.
+ * not a valid UUID. Document ids here are hashes, which existing accounts must keep. They are
+ * therefore converted to UUIDs only until the server answers for a non-UUID id, which proves that
+ * it accepts them.
  */
 import type { Repo } from "@automerge/automerge-repo/slim";
 import bs58check from "bs58check";

@@ -1,6 +1,6 @@
 /**
- * The identity that a device shows to contacts. Its keys derive from the device's secret key, and
- * sign nothing within the account.
+ * The identity that a device shows to contacts (devices of other accounts) as a *party* of their
+ * sessions. Its keys derive from the device's secret key, and sign nothing within the account.
  */
 import { hkdf } from "../../../runtime/crypto/kdf.ts";
 import { signatures } from "../../../runtime/crypto/signature.ts";
@@ -13,6 +13,11 @@ import { identify } from "./card.ts";
  */
 export const INBOXES_RECORD = "inboxes";
 
+/**
+ * Derives one secret of that identity: `signing` signs its card and events, `sealing` is its HPKE
+ * secret, `storage` encrypts its session files, and `inbox` yields the id of its inbox at the
+ * relay.
+ */
 export function partySecret(
   { signing }: Device,
   purpose: "signing" | "sealing" | "storage" | "inbox",

@@ -20,6 +20,7 @@ interface InboxReaderOptions extends Pick<
    * idle traffic.
    */
   readonly shared?: NegotiatedClient | undefined;
+  /** The id of the inbox's log at the relay. */
   readonly channel: string;
   /** Handles and stores one message. If it rejects, the message is read again later. */
   readonly take: (message: Uint8Array) => Promise<void>;
@@ -30,7 +31,7 @@ interface InboxReaderOptions extends Pick<
    * disconnected, so sessions resynchronise then.
    */
   readonly onCaughtUp: () => void;
-  /** The set of all inboxes' backlogs, to which this reader adds its own. */
+  /** The backlog trackers of all this device's inboxes, to which this reader adds its own. */
   readonly group: Set<RelayBacklog>;
 }
 

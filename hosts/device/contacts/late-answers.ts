@@ -1,7 +1,8 @@
 /**
  * Answers the requests of contacts (devices of other accounts) about a session that has ended here.
- * A contact sends a *request* when its relay may have lost messages. The *answer* is the events
- * that the contact lacks, or a confirmation that the session was aborted.
+ * A contact sends a *request*, with the number of events that it has, when a relay may have lost
+ * messages. The *answer* is the events that the contact lacks, or a confirmation that the session
+ * was aborted.
  */
 import { ContactOutbox } from "./contact-outbox.ts";
 import type { Card } from "./card.ts";
@@ -34,8 +35,8 @@ export class LateAnswers {
   readonly #answers = new Map<string, Answer>();
 
   /**
-   * @param requests stores each request until its answer has been sent, because a contact that
-   * stays connected asks only once
+   * @param requests stores each request until its answer has been sent, so that it is handled again
+   * after a restart. A contact that stays connected asks only once
    */
   constructor(context: ContactsContext, requests: KeptMessages) {
     this.#context = context;
@@ -45,6 +46,8 @@ export class LateAnswers {
   /**
    * Sends a contact the events of an archived session that it lacks.
    * @param has the number of this device's events that the contact has
+   * @param request the contact's inbox message. It is stored for a retry after a restart only if
+   * the last event due to the contact is younger than `ARCHIVE_AFTER_SECONDS`
    */
   send(stored: StoredPartyLedger, to: Card, has: number, request: Uint8Array): void {
     const { device, time } = this.#context;
@@ -59,7 +62,10 @@ export class LateAnswers {
     answer.outbox.answer(has);
   }
 
-  /** Tells a contact that this device knows of the session's abort. */
+  /**
+   * Tells a contact that this device knows of the session's abort. The confirmation is a request of
+   * this device's own, since every request carries an `aborted` flag.
+   */
   confirm(stored: StoredPartyLedger, to: Card): void {
     this.#getOrStartAnswer(stored, to).outbox.request();
   }
@@ -77,8 +83,11 @@ export class LateAnswers {
         charter: stored.charter,
         events: stored.party.events,
         dropped: () => stored.party.dropped,
+        // Treat all events as sent and none as due, so that the outbox sends only what was
+        // requested.
         sent: lastDue(stored, this.#context.device.id, to) + 1,
         lastDue: () => -1,
+        // Do not watch the contact's relay for lost messages: the outbox closes once it is idle.
         isWatching: () => false,
         isAborted: () => stored.isAborted,
         onSent: () => answer.outbox.isIdle && this.#endAnswer(key),

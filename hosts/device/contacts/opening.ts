@@ -56,7 +56,7 @@ function isCard(name: unknown): boolean {
  * Builds the session, with each card among the participants replaced by its contact's id. Returns
  * it with the other parties' cards.
  */
-export function openWithContacts(
+export function buildOpening(
   protocol: AnyProtocol,
   { participants, params = {}, expires: given, pace }: SessionOptions,
   device: Device,
@@ -103,8 +103,10 @@ export function openWithContacts(
     nonce: device.random(16),
     ...present({
       pace,
+      // Sessions with contacts count seconds, whatever the length of the account's epochs.
       expires: expires === undefined ? undefined : Math.ceil((expires * epochMs) / 1000),
     }),
+    // Encrypted messages need each party's key id. A party has one such key, with a fixed id.
     sealingKeys: isSealed(scripts)
       ? Object.fromEntries(parties.map(({ id }) => [id, PARTY_KEY]))
       : undefined,

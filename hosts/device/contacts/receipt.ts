@@ -12,10 +12,10 @@ import type { Receipt } from "../../../runtime/receipt/receipt.ts";
 import { findCard } from "./card.ts";
 
 /**
- * Verifies a receipt as `checkReceipt` does, and requires that each role was played by exactly the given cards. Check
- * the result's `outcome.status`: it is `completed` only if each party given as a single card completed. `doubts` names every
- * party that did not, family members included.
- *
+ * Verifies a receipt as `checkReceipt` does, and requires that each role was played by exactly the
+ * given cards. Check the result's `outcome.status`: it is `completed` only if each party given as a
+ * single card completed. `doubts` names every party that did not, including the members of a family
+ * (a role played by several devices).
  * @param cards by role; a list for a family
  * @throws ProtocolError `NotAdmitted` if the receipt is invalid or has other participants
  * @tier everyday
@@ -31,6 +31,7 @@ export function checkPartyReceipt(text: string, cards: Participants): Receipt {
     if (actual.toSorted().join() !== expected.toSorted().join())
       throw invalidReceipt(`its role '${role}' does not match the cards given for it`);
   }
+  // Add a doubt for each device that did not complete its role.
   const checked = withAbsences(receipt, "devices");
   // Require each role given as a single card to have completed, even if the session's opener
   // declared that role as a family.

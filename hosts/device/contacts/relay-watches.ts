@@ -92,6 +92,8 @@ class RelayWatch {
     this.#failures = 0;
     const now = this.#options.time.epoch();
     const isReconnection = this.#connectedAt !== -Infinity;
+    // `#reconnectLater` resets `#connectedAt`, so a deliberate disconnection does not count as
+    // brief.
     if (isReconnection)
       this.#briefConnections =
         now < this.#connectedAt + BRIEF_SECONDS ? this.#briefConnections + 1 : 0;

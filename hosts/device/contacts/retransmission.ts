@@ -15,8 +15,9 @@ import type { Dropped } from "../../wire/ledger.ts";
 const SMALL_BYTES = 4096;
 
 /**
- * Returns the next message's events, and how many of `unsent` it covers. Any abort is included
- * ahead of its position, so that the receiver does not act on the earlier events.
+ * Returns the next message's events, and how many leading events of `unsent` it covers. In an
+ * aborted session the message also has the later abort events, so that the receiver learns of the
+ * abort before it acts on the rest.
  */
 export function nextBatch(
   unsent: readonly SignedEvent[],
@@ -34,6 +35,7 @@ export function abortPositions(events: readonly SignedEvent[]): number[] {
 /**
  * Returns the number of the author's events before the first gap in its hash chain. After old
  * events have been dropped the count may be too low, which only causes retransmissions.
+ * @param dropped the count and last hash of each author's events that were deleted from `events`
  */
 export function unbrokenCount(
   events: readonly SignedEvent[],

@@ -24,8 +24,8 @@ export function lastDue(
   const starter = cards[0];
   const own = cards.find(({ id }) => id === self);
   if (starter === undefined || own === undefined) return -1;
-  // The device that started the session forwards refusals of its invitation, which may have reached
-  // no one else.
+  // The device that started the session also forwards other parties' declines, which may have
+  // reached no one else.
   if (starter === own)
     return events.findLastIndex(
       (event) => event.author === self || (event.author !== to.id && isDecline(event)),

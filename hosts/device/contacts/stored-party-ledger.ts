@@ -103,14 +103,16 @@ export class StoredPartyLedger {
     const record = readRecord(event);
     const opened =
       record.kind === "opened" ? record.session : sessionOn(this.party.ledger, event.session);
-    // Check the session, since a party could also replay this device's events from other sessions.
+    // Check that the event belongs to this session or one of its loop segments, since a party could
+    // also replay this device's events from other sessions.
     const isOwn = [event.session, opened?.segment?.of].includes(this.charter.session);
     return isOwn && isSignedBy(event, signing.publicKey);
   }
 
   /**
-   * Deletes the delivered events of finished loop segments with `PartyLedger.dropPassed`, and
-   * returns their indexes. The next write then replaces the file.
+   * Deletes the delivered events of finished segments (the nested sessions in which an unbounded
+   * loop runs), and returns their indexes. The next write then replaces the file.
+   * @param delivered returns how many leading events need no further sending
    */
   dropPassed(delivered: () => number): readonly number[] {
     const gone = this.party.dropPassed(delivered);

@@ -1,6 +1,6 @@
 /**
- * Stores the relays that a device has left, until it has read their documents and notified the
- * members that are still there.
+ * Stores the relays that a device has left, until it has read their documents and told the members
+ * that still use them of the new relay.
  */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { FORMAT, refuseNewer } from "../../../runtime/format.ts";
@@ -12,11 +12,15 @@ export interface FormerRelay {
   /** The epoch in which the device left the relay. */
   readonly leftAt: number;
   /**
-   * The ids of the members that had been removed when the device left. The relay's document logs
-   * have no marker that shuts out a member removed later.
+   * The ids of the members that had been removed when the device left. Only these can have a fence
+   * at that relay, the marker in a document log after which a removed device's messages are
+   * invalid.
    */
   readonly removed: readonly string[];
-  /** True if `moveRelay` is assumed to have copied the relay's documents. */
+  /**
+   * True if the account moved with `moveRelay`, which normally copies the documents. False if the
+   * device was just opened with another relay, or the ledger says that the copy is incomplete.
+   */
   readonly isCopied: boolean;
 }
 

@@ -21,10 +21,11 @@ export interface ReadLedgerOptions {
 }
 
 /**
- * Describes the ledger in a folder. Signatures are checked against the roster that the folder names, so compare
- * `account` with the id that you expect.
+ * Describes the ledger in a folder. Signatures are checked against the roster that the folder
+ * names, so compare `account` with the id that you expect.
  *
- * @param options or a file system to read from, instead of Node's
+ * @param options the passphrase, or a file system to read from instead of Node's
+ * @param keys the ledger's encryption keys; by default they are read from the key store beside it
  * @throws ProtocolError `Storage` if the folder cannot be read or holds no ledger, or if the passphrase is missing or
  *   wrong; `Outdated` for a newer format
  * @tier advanced

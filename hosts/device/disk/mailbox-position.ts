@@ -22,6 +22,9 @@ export interface PositionStore<Position = MailboxPosition> {
   readonly save: (position: Position) => void;
 }
 
+/**
+ * The most hashes in each list of a position. While more events are unposted, no position is saved.
+ */
 export const MAX_UNPOSTED = 1024;
 const hashes = list(text({ max: 64 }), { max: MAX_UNPOSTED });
 export const mailboxPosition: Schema<MailboxPosition> = record<MailboxPosition>({
@@ -31,6 +34,7 @@ export const mailboxPosition: Schema<MailboxPosition> = record<MailboxPosition>(
   unposted: hashes,
 });
 
+/** Builds the position to save for the ledger's current state. */
 export function positionOf(
   ledger: MemoryLedger,
   cursor: string,

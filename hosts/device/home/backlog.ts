@@ -22,7 +22,10 @@ const GAP_PAUSE = 60;
 type Peers = Pick<DeviceNetwork, "wayTo" | "readFrom">;
 
 export class AccountBacklog implements Backlog {
-  /** The relay's backlog. Absent while the device opens, and in an account without a relay. */
+  /**
+   * Tracks whether the relay has events that this device has not applied. Absent while the device
+   * opens, and in an account without a relay.
+   */
   relay: RelayBacklog | undefined;
   readonly #changes = new Notifier();
   readonly watch: Notifier["watch"] = this.#changes.watch;

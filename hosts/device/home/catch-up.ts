@@ -9,7 +9,11 @@ import type { SignedEvent, TimeSource } from "../../../runtime/index.ts";
 import type { ChannelState } from "../network/channel/account-channel.ts";
 import { OVERRIDE } from "../account/advice.ts";
 
-/** The condition that a restored device is waiting for before it may write. */
+/**
+ * The condition that a restored device is waiting for before it may write: a connection to the
+ * `relay`, the end of the quiet period (`events`), `another-device` to supply a key or expired
+ * events, or the closing of another running copy of itself (`copy-closed`).
+ */
 export type RestoreNeed = "relay" | "events" | "another-device" | "copy-closed";
 
 /**
@@ -33,8 +37,8 @@ interface CatchUpOptions {
    */
   readonly onChange: () => void;
   /**
-   * Called when a restored device has received none of its missing events for a quiet period, and
-   * after each further such period until `close` is called.
+   * Called when a quiet period ends. It is called again after each further one until `close`, so
+   * that a failure to make the device writable is retried.
    */
   readonly onDone: () => void;
 }
@@ -62,9 +66,8 @@ export class CatchUp {
   }
 
   /**
-   * Restarts the quiet period that ends a restored device's catch-up, if the event is by this
-   * device or from before it opened. Other events are ignored, so that a busy account cannot delay
-   * the device forever.
+   * Restarts the quiet period if the event is by this device or predates the catch-up. Other events
+   * are ignored, so that a busy account cannot delay the device forever.
    */
   received({ author, epoch }: SignedEvent): void {
     if (author === this.#options.device || epoch < this.#start) this.#quietEpochs = 0;

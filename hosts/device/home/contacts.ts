@@ -25,7 +25,7 @@ import { reportOrphan } from "../../../runtime/session/journal/orphan.ts";
 import { requireRoles } from "../../../runtime/session/open/arguments.ts";
 import { fieldOf, requireActions } from "../../../runtime/session/host/passed-actions.ts";
 import { Notifier } from "../../../runtime/time/notifier.ts";
-import { openWithContacts, pendingRun } from "../contacts/opening.ts";
+import { buildOpening, pendingRun } from "../contacts/opening.ts";
 import type { OpenDevice } from "./lifecycle.ts";
 import { relayAccess } from "./platform.ts";
 import type { Starts } from "./starts.ts";
@@ -172,7 +172,7 @@ export class Contacts {
     protocol: Protocol<Params, Who, Inputs, Result, Input, Actions>,
     starting: Starting<GivenParams<Params, Input>, Who, Inputs, Result, Actions>,
   ): PromptingRun<Result, PromptsIn<Actions>, ValuesIn<Actions>, HistoryIn<Actions>> {
-    const opening = openWithContacts(
+    const opening = buildOpening(
       protocol,
       starting,
       this.#openDevice.device,

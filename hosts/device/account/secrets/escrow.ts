@@ -21,8 +21,8 @@ export type Escrow = SecretRecords["EscrowedDataKey"];
 const LABEL = "aura/escrow/v1";
 
 /**
- * Encrypts a data key to a group key. The result is deterministic, so that every device with the
- * data key can verify another device's escrow.
+ * Encrypts the data key with this `id` to a group key. The result is deterministic, so that every
+ * device with the data key can verify another device's escrow.
  */
 export function createEscrow(id: string, key: Uint8Array, groupKey: Uint8Array): Escrow {
   const random = deriveEntropy(key, LABEL, groupKey);
@@ -34,9 +34,9 @@ export function createEscrow(id: string, key: Uint8Array, groupKey: Uint8Array):
 }
 
 /**
- * Verifies the proof that the author knows the discrete logarithm of the ephemeral key. Without it,
- * a device could present the input of a key derivation as an escrow, and have it evaluated without
- * approval.
+ * Verifies the proof that the author knows the discrete logarithm of the ephemeral key. Decrypting
+ * and deriving a key both multiply a point by the share. Without the proof, a device could present
+ * a derivation's input as an ephemeral key, and have it evaluated without approval.
  */
 export function isWellFormed(escrow: Escrow): boolean {
   return provesFactor(proofStatement(escrow), escrow.proof);

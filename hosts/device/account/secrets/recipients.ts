@@ -25,6 +25,8 @@ export async function publishRecipientKey(context: AccountContext): Promise<void
 /**
  * Encrypts to a recipient's HPKE key. Returns an empty array if that key is invalid, so that one
  * bad key does not stop the work for other devices.
+ * @param subject names the plaintext, for example by a data key's id. It is authenticated, and
+ * `unseal` needs the same value
  */
 export async function sealTo(
   { ledger, device }: AccountContext,

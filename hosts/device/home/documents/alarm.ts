@@ -14,8 +14,9 @@ export class Alarm {
   }
 
   /**
-   * Schedules the task for `epoch`. Without an epoch, the task runs in the next tick of the event
-   * loop, even if the application's time stands still.
+   * Schedules the task for `epoch`, unless it is already scheduled for an earlier one. Without an
+   * epoch, the task runs in the next tick of the event loop, even if the application's time stands
+   * still.
    */
   set(epoch?: number): void {
     const { clock, time } = this.#open;
@@ -35,7 +36,10 @@ export class Alarm {
     }
   }
 
-  /** Runs the task in a microtask, as soon as the caller has returned. */
+  /**
+   * Runs the task in a microtask, as soon as the caller has returned. Unlike `set`, it runs the
+   * task once for each call.
+   */
   ringNow(): void {
     void Promise.resolve().then(() => this.#isClosed || this.#open.reporting(this.#task));
   }

@@ -17,10 +17,10 @@ export interface Batch {
 }
 
 /**
- * A special value of `remaining`, which announces that the author is rewriting the log in place to
- * free quota. Other devices post nothing until the author's next batch with `remaining`. If the
- * author runs version 0.3, documents may be missing from the log meanwhile. Version 0.2 ignores
- * this value.
+ * A special value of `remaining`, which announces an *eviction*: the author is rewriting the log in
+ * place to free quota. Other devices post nothing until the author's next batch with `remaining`.
+ * If the author runs version 0.3, documents may be missing from the log meanwhile. Version 0.2
+ * ignores this value.
  */
 export const EVICTING: number = Number.MAX_SAFE_INTEGER;
 

@@ -12,6 +12,7 @@ import type { DataKey } from "../../account/secrets/data-keys.ts";
 import type { LogClient } from "../../../wire/log-client.ts";
 import type { OpenDevice } from "../lifecycle.ts";
 
+/** The length of each tag in a fence. */
 export const TAG_BYTES = 16;
 /**
  * Epochs to wait before posting a fence again after the relay has refused it, as when the quota is
@@ -25,9 +26,8 @@ export function documentChannel({ key }: DataKey): string {
 }
 
 /**
- * Returns the keyed tag that names a device in a fence, the marker in a document log after which a
- * removed device's messages do not count. A fence is the tag of the empty name, followed by the tag
- * of each removed device.
+ * Returns the keyed tag that names a device in a fence (removal marker). A fence is the tag of the
+ * empty name, followed by the tag of each removed device.
  */
 export function fenceTag({ key }: DataKey, device: string): Uint8Array {
   return hkdf(key, "aura/documents/fence/v1", device, TAG_BYTES);
@@ -68,6 +68,8 @@ export function postFences(open: OpenDevice): void {
     const lacksLatestFence = ({ id }: DataKey): boolean => !posted.has(id + removed.join());
     for (const key of (await keys.all()).filter(lacksLatestFence)) {
       posted.add(key.id + removed.join());
+      // A key that was generated after the last removal is unknown to removed devices, and needs no
+      // fence.
       if ([...keys.currentIds(), ...keys.currentIds("interim")].includes(key.id)) continue;
       const fence = joinBytes(["", ...removed.toSorted()].map((id) => fenceTag(key, id)));
       // Retry without reporting, since the account's mailbox already reports a relay that refuses

@@ -9,11 +9,12 @@ import type { OpenDevice } from "../lifecycle.ts";
 import { FormerVisit } from "./former-visit.ts";
 import type { VisitOptions } from "./former-visit.ts";
 import type { DocumentLog } from "./log.ts";
-import { adoptUncopied, noteFetched, uncopiedRelays } from "./uncopied-relays.ts";
+import { republishUncopied, noteFetched, uncopiedRelays } from "./uncopied-relays.ts";
 
 /**
- * Returns the former relays whose documents remain to be read: those that a ledger note names as
- * not copied, which have an `id`, and those on this device's own list.
+ * Returns the former relays whose documents remain to be read. They have two sources. An
+ * `UncopiedRelay` record on the ledger tells all members of an incomplete copy, and only such a
+ * relay has an `id`. This device also keeps a local list of every relay that it has left.
  */
 export function relaysToRead(open: OpenDevice): readonly FormerVisit["relay"][] {
   const uncopied = uncopiedRelays(open);
@@ -34,8 +35,8 @@ export class FormerLogs {
   }
 
   /**
-   * The logs at former relays that were not copied, so that any unverified changes in them exist
-   * nowhere else.
+   * The logs at former relays that were not copied. Their unverified changes (by removed or unknown
+   * authors, awaiting the user's decision) exist nowhere else.
    */
   get uncopied(): readonly DocumentLog[] {
     return this.#all.flatMap(({ relay, all }) => (relay.isCopied ? [] : all));
@@ -83,20 +84,24 @@ export class FormerLogs {
   }
 
   /**
-   * Forgets the former relays that have been read completely or are gone. Call it only when the
+   * Forgets the former relays that have been read completely or are gone. A relay that was not
+   * copied counts as read only once none of its changes is left unapplied. Call it only when the
    * local documents are saved and the device has all data keys.
    * @param isSent returns true if the current relay has all of this device's documents
    * @throws ProtocolError `Storage`
    */
   forgetRead(isSent: () => boolean): void {
     const { open } = this.#options;
+    // A restored device may not write to the ledger while it catches up.
     const mayWrite = open.catchUp === undefined && !open.isClosed;
-    if (mayWrite && this.#visits.size > 0) adoptUncopied(open);
+    if (mayWrite && this.#visits.size > 0) republishUncopied(open);
     for (const visit of this.#all) {
       const { relay, all, isAtEnd, isGone } = visit;
       const isRead =
         isAtEnd && (relay.isCopied || all.every(({ isFullyApplied }) => isFullyApplied));
       if (!isRead && !isGone) continue;
+      // `noteFetched` stops every member from reading this relay, so the current one must have the
+      // documents first.
       if (relay.id !== undefined) {
         if (!isSent() || !mayWrite) continue;
         noteFetched(open, relay.id);

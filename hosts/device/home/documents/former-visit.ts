@@ -10,11 +10,9 @@ import type { KeyRing } from "./key-ring.ts";
 import type { DocumentLibrary } from "./library.ts";
 import { DocumentLog } from "./log.ts";
 
-/**
- * Epochs of silence after which the former relay counts as unreachable: before its first page, and
- * (below) between later pages.
- */
+/** Epochs of silence before its first page after which the former relay counts as unreachable. */
 const FIRST_PAGE_WAIT = 5;
+/** The same limit between later pages. */
 const NEXT_PAGE_WAIT = 60;
 /**
  * A former relay counts as gone for good after this many epochs of silence, once `GONE_AFTER`
@@ -166,6 +164,7 @@ export class FormerVisit {
       this.#hasAnswered = true;
       this.#options.onPage();
     };
+    // A device that was removed after the move has no fence (removal marker) at this relay.
     const lacksFence = (id: string): boolean => !this.relay.removed.includes(id);
     for (const key of keys.all) {
       const before = this.#logs.get(key.id);

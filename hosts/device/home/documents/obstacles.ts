@@ -11,6 +11,9 @@ import { devicesAhead } from "../left-behind.ts";
 import type { OpenDevice } from "../lifecycle.ts";
 import type { DocumentLogs } from "./logs.ts";
 
+/**
+ * The reason and the advice for each obstacle. A reason continues "documents are not syncing: ".
+ */
 const OBSTACLES = {
   removed: [
     "this device was removed from the account",
@@ -51,7 +54,10 @@ export class Obstacles {
     open.watch(() => void (this.#isRemoved = isRemoved(open)));
   }
 
-  /** True unless this device is a guardian or has been removed. */
+  /**
+   * True if this device is entitled to the account's documents: it is not a guardian and has not
+   * been removed.
+   */
   get isDevice(): boolean {
     return !this.#isRemoved && this.#certainObstacle() !== "guardian";
   }

@@ -7,8 +7,8 @@ import type { Schema } from "../../../../runtime/schema.ts";
 
 export interface Part {
   /**
-   * The hashes of the latest changes in this chunk of a document's history. Together with the
-   * changes up to `base`, the data has every change up to these.
+   * The hashes of the part's latest changes. `data` has these and all their ancestors, though it
+   * may omit `base` and the ancestors of `base`.
    */
   readonly heads: readonly string[];
   /** Ancestors of `heads`: the changes that this part builds on. */
@@ -60,7 +60,10 @@ export const documentPart: Schema<DocumentPart> = record<DocumentPart>({
   }),
 });
 
-/** Estimates the encoded size of the parts, in bytes. */
+/**
+ * Estimates the encoded size of the parts, in bytes. A hash takes 66 bytes in CBOR, and the other
+ * fields about as much.
+ */
 export function sizeOf(parts: readonly Part[]): number {
   return parts.reduce(
     (sum, { heads, base, data }) => sum + data.length + 66 * (heads.length + base.length + 1),
@@ -89,16 +92,17 @@ export function includesAll(set: ReadonlySet<string>, members: readonly string[]
 }
 
 /**
- * Returns the parts (chunks of a document's history) that hold these changes and their ancestors,
- * found by following each part's `base`. `parts` must be in dependency order.
+ * Returns the parts that a reader already has if it has `changes` and their ancestors. A part
+ * qualifies if all its heads are in `changes` or in the `base` of a later part that qualifies.
+ * `parts` must be in dependency order.
  */
 export function partsUpTo(parts: readonly Part[], changes: Iterable<string>): readonly Part[] {
-  const held = new Set(changes);
+  const known = new Set(changes);
   const found: Part[] = [];
   for (const part of parts.toReversed()) {
-    if (!includesAll(held, part.heads)) continue;
+    if (!includesAll(known, part.heads)) continue;
     found.push(part);
-    for (const hash of part.base) held.add(hash);
+    for (const hash of part.base) known.add(hash);
   }
   return found.toReversed();
 }

@@ -13,23 +13,32 @@ import type { DocumentPart } from "./part.ts";
 import { storedSize } from "./pieces.ts";
 import type { PieceCodec } from "./pieces.ts";
 
-/**
- * One batch of document changes in a log. Its pieces may span several segments, and `start` is the
- * first of them.
- */
+/** One batch of document changes in a log. Its pieces may span several segments. */
 export interface Upload {
+  /**
+   * The segment with the upload's first piece. Deleting that segment makes the whole upload
+   * unreadable.
+   */
   readonly start: Segment;
   /** True if the upload is unfinished and another device may still complete it. */
   isOpen: boolean;
   /** The upload's document parts, without their data. Empty if the upload is incomplete. */
   parts: readonly DocumentPart[];
-  /** True if every reader accepts all the upload's pieces as coming from a valid author. */
+  /**
+   * True if the upload is valid: each piece was signed by a voter, or by a removed device before
+   * its fence (removal marker). False if a piece's author is unverified, so that readers may not
+   * apply the upload.
+   */
   counts: boolean;
 }
 
 export interface Segment {
   /** The relay's cursor at the end of this page of the document log. */
   readonly cursor: string;
+  /**
+   * The quota that the segment's messages use at the relay. Fences are not counted, since they are
+   * never deleted.
+   */
   bytes: number;
   /** The uploads of document changes that have a message in this segment of the relay's log. */
   readonly uploads: Set<Upload>;
@@ -45,7 +54,7 @@ export function partsIn(segment: Segment): readonly DocumentPart[] {
 
 /**
  * Builds one segment for each page of a log.
- * @param authors the author check, in its state for the start of the log
+ * @param authors judges each piece by its author. It must not have read any message of the log yet
  * @param self this device's id. It is not posting meanwhile, so its unfinished uploads are not open
  */
 export function segmentsOf(

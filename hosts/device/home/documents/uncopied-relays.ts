@@ -1,6 +1,8 @@
 /**
  * Records on the ledger the relays that the account left without copying all its documents, so that
- * every member knows, and a device that joins or is recovered later can fetch them.
+ * every member knows, and a device that joins or is recovered later can fetch them. It uses two
+ * kinds of *note*, a ledger event that any voter may write: `UncopiedRelay` names such a relay, and
+ * `FetchedRelay` marks it as done.
  */
 import { toHex, utf8ToBytes } from "../../../../runtime/crypto/hash.ts";
 import type { AccountContext } from "../../account/context.ts";
@@ -15,6 +17,7 @@ import type { OpenDevice } from "../lifecycle.ts";
 const DAY = 86_400;
 
 export interface UncopiedRelay extends FormerRelay {
+  /** The random id of the `UncopiedRelay` note, which its `FetchedRelay` note repeats. */
   readonly id: string;
 }
 
@@ -48,10 +51,11 @@ export function uncopiedRelays({ account, relay, time }: OpenDevice): readonly U
 }
 
 /**
- * Rewrites under this device's name the `UncopiedRelay` notes that removed devices wrote, because
- * the relay keeps only members' notes.
+ * Writes again, under this device's name, the unanswered `UncopiedRelay` notes of removed devices.
+ * The relay keeps only current members' notes, so a device that joins later would otherwise miss
+ * them.
  */
-export function adoptUncopied({ account }: OpenDevice): void {
+export function republishUncopied({ account }: OpenDevice): void {
   for (const { id, sealed, leftAt, removed, isByVoter } of unfetchedNotes(partsOf(account)))
     if (!isByVoter) writeRecord(partsOf(account), "UncopiedRelay", { id, sealed, leftAt, removed });
 }
@@ -66,9 +70,9 @@ function unfetchedNotes(
   const notes = readRecords(context, "UncopiedRelay")
     .filter(({ id }) => readRecords(context, "FetchedRelay").every((one) => one.id !== id))
     .toSorted((a, b) => Number(a.isByVoter) - Number(b.isByVoter))
-    // Readers assume that the old relay marks where each device in `removed` lost its right to
-    // post. Ignore a removed author's list, since its thief could add the device to make forged
-    // changes look honest.
+    // Readers trust a device in `removed` up to its fence (removal marker) at the old relay. A
+    // stolen device could list itself though it has no fence there, so that all its changes would
+    // be trusted. Ignore the list of an author that has been removed.
     .map((note) => (note.isByVoter ? note : { ...note, removed: [] }));
   return [...new Map(notes.map((note) => [note.id, note])).values()];
 }

@@ -7,7 +7,7 @@ import { ContactOutbox } from "../../../../hosts/device/contacts/contact-outbox.
 import { InboxConnections } from "../../../../hosts/device/contacts/inbox-connections.ts";
 import { InboxReader } from "../../../../hosts/device/contacts/inbox.ts";
 import { readMessage, signCharter } from "../../../../hosts/device/contacts/messages.ts";
-import { openWithContacts } from "../../../../hosts/device/contacts/opening.ts";
+import { buildOpening } from "../../../../hosts/device/contacts/opening.ts";
 import { lastDue } from "../../../../hosts/device/contacts/routing.ts";
 import { StoredPartyLedger } from "../../../../hosts/device/contacts/stored-party-ledger.ts";
 import { payment } from "../../../fixtures/protocols/payment/generated/payment.protocol.ts";
@@ -63,8 +63,8 @@ describe("a start is refused", () => {
     b: scriptOf("b", hear("Hi", "a")),
   });
   const [own, participants] = [makeDevice("ann"), { a: "ann", b: shop.card.card }];
-  const open = (terms: object, started: Parameters<typeof openWithContacts>[0] = protocol) =>
-    openWithContacts(started, { participants, ...terms }, own, virtualClock());
+  const open = (terms: object, started: Parameters<typeof buildOpening>[0] = protocol) =>
+    buildOpening(started, { participants, ...terms }, own, virtualClock());
 
   it.each([
     [/has no role 'c'/, { participants: { ...participants, c: "ann" } }],
