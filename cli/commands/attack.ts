@@ -44,11 +44,12 @@ export const addAttack: AddCommand = (program, host, exit) => {
     });
 };
 
-const marks = { bad: "BAD", unclear: "judge", none: "" } as const;
+const harmLabels = { bad: "BAD", unclear: "judge", none: "" } as const;
 
 /**
  * Returns a report's sort rank: harmful attacks first, then those that need human judgement, then
- * harmless ones that went unnoticed, then those that were noticed or failed.
+ * harmless ones that went unnoticed, and last those that an honest device noticed or in which the
+ * attacker itself failed.
  */
 function severityRank({ harm, noticed, failure }: AttackReport): number {
   if (harm !== "none") return harm === "bad" ? 0 : 1;
@@ -62,7 +63,7 @@ function reportLines(reports: readonly AttackReport[]): readonly string[] {
     const attackerFailure = failure === undefined ? [] : [`itself: ${failure}`];
     const seen = [...noticed, ...attackerFailure].join("; ");
     const ended = outcome.replace(ABORTED_OUTCOME, "aborted");
-    return [marks[harm], name, seen === "" ? "nobody" : seen, blamed.join(", "), ended];
+    return [harmLabels[harm], name, seen === "" ? "nobody" : seen, blamed.join(", "), ended];
   });
   const count = (harm: AttackReport["harm"]) => reports.filter((each) => each.harm === harm).length;
   return [

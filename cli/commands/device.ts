@@ -22,7 +22,7 @@ interface DeviceFlags {
   readonly cooldown?: number;
 }
 
-const PASSPHRASE = "ask for a passphrase to encrypt the keys (or set AURA_PASSPHRASE)";
+const PASSPHRASE_HELP = "ask for a passphrase to encrypt the keys (or set AURA_PASSPHRASE)";
 
 export const addDevice: AddCommand = (program, host) => {
   const device = program
@@ -45,17 +45,17 @@ export const addDevice: AddCommand = (program, host) => {
       .option("--log", "log protocol steps to stderr, as JSON lines");
   command("create <name>", "create an account with this device, and run it")
     .option("--relay <address>", "the URL printed by `aura relay`")
-    .option("--passphrase", PASSPHRASE)
+    .option("--passphrase", PASSPHRASE_HELP)
     .action((name: string, _: unknown, invokedCommand: Command) =>
       runDevice(name, invokedCommand, host, async (home) => {
         const { createAccount } = await import("../../hosts/device/index.ts");
         await createAccount(home, name, invokedCommand.opts<DeviceFlags>().relay);
       }),
     );
-  // The code is variadic, because the shell splits an invitation code that was wrapped across
-  // lines.
+  // `<code...>` takes several words, because the shell splits an invitation code that was wrapped
+  // across lines.
   command("join <name> <code...>", "join an account with an invitation code, and run the device")
-    .option("--passphrase", PASSPHRASE)
+    .option("--passphrase", PASSPHRASE_HELP)
     .action((name: string, code: readonly string[], _: unknown, invokedCommand: Command) =>
       runDevice(name, invokedCommand, host, async (home) => {
         const { joinAccount } = await import("../../hosts/device/index.ts");
@@ -79,7 +79,9 @@ export const addDevice: AddCommand = (program, host) => {
 };
 
 /**
- * Gets the passphrase, opens the device, and runs its console until the user quits.
+ * Gets the passphrase, opens the device, and runs its console until the user quits. An existing
+ * device uses a passphrase only if its keys are encrypted. A new device is encrypted if
+ * `AURA_PASSPHRASE` is set or `--passphrase` is passed.
  * @param setUp creates or joins the account first. Absent for an existing device
  */
 async function runDevice(
@@ -100,6 +102,7 @@ async function runDevice(
       passphrase ??= await keyboard.secret("Passphrase:");
     else if (setUp === undefined) passphrase = undefined;
     else if (flags.passphrase === true) passphrase ??= await keyboard.newPassphrase();
+    // In `create --passphrase secret`, the word meant as the passphrase becomes the device's name.
     if (passphrase === name && followsFlag(invokedCommand, name))
       throw takesNoValue("the passphrase would also be the device's name, which is not secret");
     const home = { folder, ...present({ passphrase }) };

@@ -69,8 +69,9 @@ async function servePage(protocol: string, flags: ExploreFlags, host: CommandHos
   ];
   const server = await startExplorer(() => pageFor([protocol, ...runs]), port, systemEntropy);
   try {
-    // With `--watch`, a build error is shown on the page until it is fixed, instead of ending the
-    // command.
+    // With `--watch`, a build error is shown on the page until it is fixed. It ends the command
+    // only without `--watch`, or with `--run`, since following a ledger needs a choreography that
+    // compiles.
     const failure = flags.watch === true && run.length === 0 ? undefined : await server.failure();
     if (failure !== undefined) {
       host.error(failure);

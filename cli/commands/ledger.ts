@@ -37,7 +37,7 @@ function ledgerAsText(inspection: LedgerInspection): readonly string[] {
     `device ${device} of ${devices.join(", ")}, opened ${incarnation} times`,
     `${counted(events, "event")} up to epoch ${epoch}, state ${stateHash}`,
     ...inspection.sessions.flatMap(sessionLines),
-    ...unclosedLines(inspection),
+    ...snapshotMismatchLines(inspection),
     ...quarantineLines(inspection),
     ...problemLines(inspection),
   ];
@@ -70,10 +70,11 @@ function sessionLines(inspection: SessionInspection): readonly string[] {
 }
 
 /**
- * Lists the sessions whose stored events differ from their snapshot. For each it shows up to eight
- * events that no other author's event follows, since an extra event is probably among those.
+ * Lists the closed sessions that cannot be compacted, because their stored events differ from the
+ * snapshot that the devices voted for. For each it shows up to eight `loose` events, which have no
+ * descendant by another author. An event that the voters never saw is probably among those.
  */
-function unclosedLines({ unclosed }: LedgerInspection): readonly string[] {
+function snapshotMismatchLines({ unclosed }: LedgerInspection): readonly string[] {
   if (unclosed.length === 0) return [];
   return [
     "",

@@ -24,19 +24,20 @@ export const addNew: AddCommand = (program, host) => {
       const folder = relative(host.cwd, resolve(host.cwd, given)).replaceAll(sep, "/");
       const name = basename(given);
       if (!/^[a-z][a-z0-9]*(?:-[a-z0-9]+)*$/.test(name)) {
-        throw refused(
+        throw invalidInput(
           `'${name}' is not a valid protocol name`,
           "Use lower-case letters, digits and hyphens, starting with a letter",
         );
       }
       if (skippedFolders.has(name)) {
-        throw refused(`aura generate skips folders named ${name}`, "Choose another name");
+        throw invalidInput(`aura generate skips folders named ${name}`, "Choose another name");
       }
       if (existsSync(join(host.cwd, folder))) {
-        throw refused(`${folder} already exists`, "Choose another name, or remove it");
+        throw invalidInput(`${folder} already exists`, "Choose another name, or remove it");
       }
       const manifest = readPackageJson(host.cwd);
       const constant = constantOf(name);
+      // The starter already has files named test.ts, main.ts and trial.ts.
       const source = ["test", "main", "trial"].includes(name) ? "choreography.ts" : `${name}.ts`;
       const starter = inline === true ? inlineStarter : contractStarter;
       const files = { [source]: starter.protocol, ...starter.files };
@@ -74,11 +75,12 @@ function constantOf(name: string): string {
   return reservedWords.has(constant) || used.includes(constant) ? `${constant}Protocol` : constant;
 }
 
+/** The identifiers that the starter files use themselves. */
 const templateNames: readonly string[] =
   "answered asked console everyone fleet guest host laptop localAgents main many phone result trial trialOf".split(
     " ",
   );
 
-function refused(what: string, todo: string): ProtocolError {
+function invalidInput(what: string, todo: string): ProtocolError {
   return new ProtocolError({ code: "InvalidInput", what, todo });
 }

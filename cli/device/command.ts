@@ -27,6 +27,7 @@ export interface CommandContext {
 }
 
 interface CommandInput {
+  /** The command's arguments, split at whitespace. */
   readonly words: readonly string[];
   /** Everything after the command's name, as typed. */
   readonly text: string;

@@ -16,7 +16,10 @@ interface PolicyOptions {
    * itself needs no approval.
    */
   readonly own: () => string;
-  /** The number of epochs during which a recovery can be vetoed. */
+  /**
+   * The time during which a recovery can be vetoed, in epochs. In `aura device`, an epoch is one
+   * second.
+   */
   readonly cooldown: number;
   /** Called when the user answers no to a recovery, but not when the question is withdrawn. */
   readonly onDeclined: (request: RecoveryRequest) => void;

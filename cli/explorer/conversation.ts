@@ -1,6 +1,7 @@
 /**
  * Computes the rows (*moments*) and arrows of the explorer's sequence diagram from a session's
- * signed events. Each column (*lane*) is one device in one role.
+ * signed events. Each column (*lane*) is one device in one role. An event's *number* is its
+ * position in the list, from 1, and its `after` lists the numbers of its causal parents.
  */
 import type { ReceiptEvent } from "../../runtime/index.ts";
 import { callOf } from "../output/receipt-calls.ts";
@@ -46,6 +47,8 @@ export function diagramOfServedRoles(
 ): Conversation {
   const moments: Moment[] = [];
   const arrows: Arrow[] = [];
+  // Arrows that have no target yet: the message's author, event number and row, and the receiver's
+  // lane.
   const pendingArrows = new Set<{ author: string; number: number; from: number; lane: number }>();
   const pasts = vectorClocks(events);
   const endedLanes = new Set<number>();
@@ -71,6 +74,10 @@ export function diagramOfServedRoles(
   return { moments, arrows, places };
 }
 
+/**
+ * Returns the "receives" row for a message between two roles of the server. If the message ends a
+ * race between parallel blocks, the row names the winning block.
+ */
 function receiveMoment({ epoch = 0, step, winner }: Moment, lane: number, sender: string): Moment {
   const text = winner === undefined ? `receives ${step}` : `continues with the winner, ${winner}`;
   return { epoch, lane, kind: "heard", step, text, more: `from ${sender}` };

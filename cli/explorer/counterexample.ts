@@ -36,6 +36,7 @@ const counterexampleShape = v.strictObject({
 /** A violated property, and the trace that violates it. */
 export type EncodedCounterexample = v.InferOutput<typeof counterexampleShape>;
 
+/** Distinguishes a counterexample's replay code from that of an `aura simulate` scenario. */
 const codePrefix = "told.";
 
 export function encodeCounterexample(counterexample: EncodedCounterexample): string {
@@ -118,6 +119,7 @@ export function runOfCounterexample(
     if (kind === "writes") return { ...moment, slot: { label, turn }, ...present({ winner }) };
     for (const author of authors) {
       const writes = momentsByAction.get(`${author} writes ${label}`);
+      // Match a device's nth read to the author's nth send, or to its latest if there are fewer.
       const from = writes?.[turn] ?? writes?.at(-1);
       if (from !== undefined) arrows.push({ from, to: at });
     }

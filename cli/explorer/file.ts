@@ -14,8 +14,11 @@ export function choreographyFile(place: string): string | undefined {
   if (found === undefined) return undefined;
   if (found === "folder") return searchChoreographies([place])[0];
   const text = readSource(place);
-  const isOne = /\bchoreography\(/.test(text) || instanceNames(place, text).length > 0;
-  return isOne
+  // A file defines a choreography directly, or by exporting a call of a fragment (a function that
+  // returns one).
+  const definesChoreography =
+    /\bchoreography\(/.test(text) || instanceNames(place, text).length > 0;
+  return definesChoreography
     ? place
     : findChoreographies(dirname(place)).find((path) => dirname(path) === dirname(place));
 }

@@ -20,8 +20,8 @@ export async function firstRun(trial: Trial, isContract: boolean): Promise<Shown
   const world = defaultScenario(trial);
   const { devices } = world.scenario;
   const run = await play(trial, world);
-  // If the participants are one account's devices, and not separate `parties`, keep the default
-  // names when any device plays several roles.
+  // One account's devices keep their default names if any of them plays several roles. Separate
+  // `parties` are always renamed.
   if (!parties && devices.some((device) => rolesOf(device, run.lanes).length > 1)) return run;
   try {
     const ids = idsByRole(devices, run.lanes, server);
@@ -36,8 +36,10 @@ export async function firstRun(trial: Trial, isContract: boolean): Promise<Shown
 }
 
 /**
- * Returns a fault-free scenario with three devices, or more if the roles need them. If the trial's
- * server has one of the device ids of `aura simulate`, the scenario uses those ids.
+ * Returns a fault-free scenario with three devices, or more if the roles need them: one for each
+ * single role, and one for all role families together. The devices are named phone, laptop and so
+ * on. They get the names of `aura simulate` (alice, bob and so on) if those run out, or if the
+ * trial's `server` is one of the latter.
  */
 function defaultScenario({ scripts, server }: Trial): PlayedWorld {
   const families = familiesIn(scripts).size;

@@ -59,8 +59,8 @@ export async function explorerPage(
 ): Promise<ExplorerPage> {
   const { replay = [], run = [], actions = [] } = wanted;
   const counterexamples = replay.filter(isCounterexampleCode).map(decodeCounterexample);
-  const [receipt] = run.flatMap((from) => protocolOfRun(resolve(cwd, from)) ?? []);
-  let shown = choreographyIn(protocol, cwd, counterexamples[0]?.protocol ?? receipt);
+  const [receiptProtocol] = run.flatMap((from) => protocolOfRun(resolve(cwd, from)) ?? []);
+  let shown = choreographyIn(protocol, cwd, counterexamples[0]?.protocol ?? receiptProtocol);
   const ledgerRuns = run.map((from) => signedRunIn(resolve(cwd, from), shown));
   const scenarios = replay.filter((word) => !isCounterexampleCode(word)).map(decodeScenario);
   const recordedRuns = [
@@ -121,6 +121,8 @@ export function choreographyIn(
 ): Omit<Explored, "runs" | "doubts"> {
   const path = sourcePath(protocol, cwd);
   const source = onDisk(protocol, () => openProject().addSourceFileAtPath(path));
+  // Called for its side effect: it adds the modules that the file imports from its folder to the
+  // project.
   ownModules(source);
   const compiled = compile(source);
   const { choreographies } = compiled;
@@ -141,6 +143,9 @@ const invalidProtocolError = new ProtocolError({
   todo: "Fix the errors marked in red",
 });
 
+/**
+ * Returns true if the checker reported a violated AURA rule, for the protocol or any of its steps.
+ */
 function hasFindings({ findings, steps }: Pick<Explored, "findings" | "steps">): boolean {
   return [{ findings }, ...flatSteps(steps)].some((each) => each.findings.length > 0);
 }

@@ -23,7 +23,10 @@ export function withPlaceholders(written: Script): Script {
   };
 }
 
-/** Replaces a step's `until` date with a short fixed duration. */
+/**
+ * Removes a step's `until` date, which is computed from the params. A sleep then lasts 5 epochs,
+ * and a deadline (`within`) 10.
+ */
 function withoutDate(node: ScriptNode): ScriptNode {
   if (!("until" in node)) return node;
   const { until: _, ...step } = node;
@@ -73,9 +76,9 @@ function withEmptyUndo(node: ScriptNode): ScriptNode {
   return "undo" in node ? { ...node, undo: () => undefined } : node;
 }
 
-/** Returns the amount if it is a constant, or `usual` if it depends on the params. */
-function constantOr(amount: AnyAmount, usual: number): AnyAmount {
-  return typeof amount === "number" || amount === "all" ? amount : (secondsOf(amount) ?? usual);
+/** Returns the amount if it is a constant, or `fallback` if it depends on the params. */
+function constantOr(amount: AnyAmount, fallback: number): AnyAmount {
+  return typeof amount === "number" || amount === "all" ? amount : (secondsOf(amount) ?? fallback);
 }
 
 /** Returns the first branch that does not repeat a loop, so that the placeholder run terminates. */

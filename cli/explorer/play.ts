@@ -1,6 +1,7 @@
 /**
- * Simulates a protocol in one scenario for the explorer. This code runs both in the CLI and in the
- * page's worker.
+ * Simulates a protocol for the explorer in one `PlayedWorld`: a scenario (devices, network and
+ * faults), and the branches to force at choices. This code runs both in the CLI and in the page's
+ * worker.
  */
 import type { Script } from "../../dsl/projection/script.ts";
 import { forceBranches } from "../../runtime/simulator/edit.ts";
@@ -16,9 +17,9 @@ import { withDurations } from "./reworded.ts";
 
 /**
  * Simulates a trial (the protocol's simulation fixture) and records the run.
- * Unless `world.usesPlaceholders` decides, it falls back to placeholder payloads if actions or
- * params are missing, or if the trial has no `begin` to supply inputs and the real run violates a
- * property.
+ * `world.usesPlaceholders` chooses between the real actions and empty placeholder payloads. If it
+ * is unset, the real actions run, with two exceptions: actions or params are missing, or the run
+ * violates a property and the trial has no `begin` to supply inputs.
  */
 export async function play(trial: Trial, world: PlayedWorld): Promise<ShownRun> {
   const { scenario, branches, usesPlaceholders } = world;
@@ -51,8 +52,8 @@ export async function play(trial: Trial, world: PlayedWorld): Promise<ShownRun> 
 }
 
 /**
- * Describes the run's quorum for its title, based on the first wait that needs fewer than all
- * senders.
+ * Describes the run's quorum for its title, based on the first wait for a message that needs fewer
+ * than all senders.
  */
 function quorumIn(waits: ShownRun["waits"]): readonly string[] {
   const wait = waits.find(

@@ -2,12 +2,19 @@
 import { currentWording } from "../../runtime/receipt/wording.ts";
 import { timeText } from "./model.ts";
 
-/** Returns a payload's summary from `eventInWords`, or "" if the payload has no data. */
-export function payloadText(says: string): string {
-  return says === currentWording.empty || says === "undefined" ? "" : says;
+/**
+ * Returns the text to show for a payload, or "" if the payload has no data.
+ * @param summary the payload in words, as a receipt describes it
+ */
+export function payloadText(summary: string): string {
+  return summary === currentWording.empty || summary === "undefined" ? "" : summary;
 }
 
-/** Rewrites the epochs in a runtime error message as durations, measured from the epoch `start`. */
+/**
+ * Rewrites the epochs in a runtime error message as durations. "within 60 epochs" becomes "within
+ * 1m", and "by epoch 60" becomes "by 1m after the start".
+ * @param start the epoch at which the run started
+ */
 export function withDurations(text: string, start = 0, epochMs = 1000): string {
   const span = (epochs: number): string => timeText({ epochMs }, epochs);
   return text

@@ -46,6 +46,8 @@ export async function startExplorer(
   // can reach the port.
   const path = `/${toHex(random(16))}/`;
   const listeners = new Set<ServerResponse>();
+  // The latest message for each live run, by its index. A browser that connects later is sent these
+  // first.
   const runs = new Map<number, string>();
   // Requests that arrive before the page is built wait for this promise.
   let made = makePage();
@@ -159,6 +161,7 @@ export function openInBrowser(url: string): void {
       : process.platform === "win32"
         ? ["cmd", "/c", "start", url]
         : ["xdg-open", url];
+  // Keep secrets out of the browser's environment.
   const env = {
     ...process.env,
     AURA_PASSPHRASE: undefined,

@@ -1,6 +1,7 @@
 /**
- * Builds the explorer's lanes (its columns, one per party and role) for a signed session, replacing
- * generated party ids with user or role names.
+ * Builds the explorer's lanes (its columns) for a session's signed events, one per party and role.
+ * A *party* is a signer: a device, a server or a server's client. Generated party ids mean nothing
+ * to a reader, so user or role names replace them.
  */
 import type { Participants } from "../../dsl/model/role.ts";
 import { isServed, isServerParty } from "../output/served-parties.ts";
@@ -16,7 +17,8 @@ export type UserNames = (party: string, role: string) => string | undefined;
 const GENERATED_ID = /\b[a-z\d-]{1,15}-[\da-f]{16,24}\b/g;
 
 /**
- * Returns one lane for each player of each role.
+ * Returns one lane for each party in each role. An account's own devices keep their ids. Any other
+ * party is named after its user, or else after its role.
  * @param order the choreography's roles, in the order of their lanes
  */
 export function signedLanes(
@@ -56,7 +58,8 @@ export function withServerRoleNames(
 }
 
 /**
- * Returns a party's display name.
+ * Returns a party's display name: the names of its lanes, or "the server" for a server that has
+ * several.
  * @param roles selects among the roles of a party that plays several
  */
 export function partyName(id: string, lanes: readonly Lane[], roles?: readonly string[]): string {

@@ -54,6 +54,7 @@ export function runOfReceipt(
     };
     return { ...place, step: proof?.step ?? "", evidence, ...blameOf(fault, lanes) };
   });
+  // In a session that has ended, a wait without a known end stops at the last event.
   const waits = inferred.map((wait) =>
     outcome.status === "open" ? wait : { to: eventMoments.length - 1, ...wait },
   );
@@ -98,6 +99,10 @@ function sceneOf(receipt: Receipt, steps: readonly ShownStep[], userOf?: UserNam
   };
 }
 
+/**
+ * Words the row that blames a device. A fault without accusers (`saidBy`) is proved by two
+ * conflicting events that the device signed.
+ */
 function blameOf(
   { what, saidBy }: ReceiptFault,
   lanes: readonly Lane[],

@@ -21,8 +21,8 @@ export interface BatchSource {
 export interface WorkerData extends BatchSource {
   readonly count: number;
   /**
-   * The memory that the threads share to count the items that the main thread has begun (at
-   * `BEGUN`) and the workers' claims (at `CLAIMS`).
+   * Shared memory with two counters: the items that the main thread has begun (at `BEGUN`), and the
+   * workers' attempts to claim an item (at `CLAIMS`).
    */
   readonly counters: Int32Array;
   readonly port: MessagePort;
@@ -76,8 +76,10 @@ export function markBegun(counters: Int32Array, index: number): void {
 }
 
 /**
- * Claims a worker's next item, or returns `undefined` if none is left. Workers go backwards through
- * each block until they meet the main thread, which goes forwards.
+ * Claims a worker's next item, or returns `undefined` if none is left. Each attempt draws a unique
+ * ticket, which maps to an index by reversing its block: tickets 0, 1, 2 give items 511, 510, 509.
+ * The main thread goes forwards, so they collide only where they meet. Items that it has begun are
+ * skipped.
  */
 export function claim(counters: Int32Array, count: number): number | undefined {
   for (;;) {

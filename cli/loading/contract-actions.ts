@@ -67,7 +67,7 @@ export function withAdditions(trial: Trial, { modules, params }: Additions): Tri
   return { ...trialWithParams, scripts: withActions(scripts, actions) };
 }
 
-/** Returns the roles that have a step whose action must still be passed. */
+/** Returns the roles whose scripts still have a placeholder where an action belongs. */
 export function rolesNeedingActions(
   scripts: Trial["scripts"],
   roles = Object.keys(scripts),
@@ -96,7 +96,10 @@ export function requireActions(
   });
 }
 
-/** Returns an error if the protocol needs params and the trial gives none. */
+/**
+ * Returns an error if the protocol's schema rejects empty params, and the trial has no `begin`
+ * function to supply others.
+ */
 export function missingParams({ scripts, begin }: Trial): ProtocolError | undefined {
   const [script] = Object.values(scripts);
   if (begin !== undefined || script?.params === undefined) return undefined;

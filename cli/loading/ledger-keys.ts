@@ -1,5 +1,7 @@
 /**
- * Loads the keys and roster that a command needs to read a ledger, from the key store beside it.
+ * Loads two things that a command needs to read a ledger, from the key store beside it: the keys
+ * that decrypt the ledger, if it has a passphrase (taken from `AURA_PASSPHRASE`), and the *roster*,
+ * the account's id and membership.
  */
 import { existsSync } from "node:fs";
 import { join } from "node:path";

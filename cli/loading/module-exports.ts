@@ -1,4 +1,8 @@
-/** Recognizes trials, scripts and protocols among a module's exports. */
+/**
+ * Recognizes three kinds of value among a module's exports. A *script* is the generated program of
+ * one role. A *trial* is a simulation fixture with the scripts of all roles. A *protocol* has those
+ * scripts too, with its roles and its digest (version hash).
+ */
 import * as v from "valibot";
 import { allNodes } from "../../dsl/projection/script.ts";
 import type { Trial } from "../../runtime/simulator/trial.ts";

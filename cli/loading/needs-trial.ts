@@ -8,8 +8,8 @@ import { readSource } from "../../codegen/files/text-file.ts";
 import type { Trial } from "../../runtime/simulator/trial.ts";
 
 /**
- * Returns false only if `file` contains the protocol's header, and that header declares neither
- * `params` nor `device`.
+ * Returns true unless `file` shows that the protocol takes neither params nor private inputs. They
+ * are declared as `params` and `device` in its header, the options of `choreography(name, {…})`.
  */
 export function mayNeedTrial({ scripts }: Trial, file: string | undefined): boolean {
   if (file === undefined) return true;

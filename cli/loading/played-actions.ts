@@ -1,4 +1,7 @@
-/** Loads the actions for the roles that a terminal plays in `aura run`. */
+/**
+ * Loads the actions (the functions that a contract leaves to its roles) for the roles that this
+ * `aura run` process plays. The other roles run in other terminals.
+ */
 import { relative } from "node:path";
 import type { CommandHost } from "../../codegen/command.ts";
 import type { AnyProtocol } from "../../runtime/session/parties/requirements.ts";
@@ -18,7 +21,9 @@ interface Sources {
 /**
  * Loads and validates the roles' actions up front, so that no other terminal is kept waiting for a
  * session that cannot start.
- * @throws ProtocolError `InvalidInput` for a missing or unknown action
+ * @returns `undefined` if the roles take no actions and `--actions` is absent
+ * @throws ProtocolError `InvalidInput` for a missing or unknown action, or for `ask`, whose prompt
+ * nobody could answer here
  */
 export async function actionsToPlay(
   protocol: AnyProtocol,
@@ -40,6 +45,10 @@ export async function actionsToPlay(
   return { ...Object.fromEntries(roles.map((role) => [role, {}])), ...actions };
 }
 
+/**
+ * Returns the roles' actions from the trial (simulation fixture) beside `file`, or none unless it
+ * has one for this contract.
+ */
 async function fromTrial(
   { name }: AnyProtocol,
   roles: readonly string[],

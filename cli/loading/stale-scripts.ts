@@ -32,6 +32,8 @@ export function expectCurrent(path: string, cwd: string): void {
   if (problem !== undefined) throw problem;
   const old = outcomes.find(({ status }) => status !== "current");
   if (old === undefined) return;
+  // An unreadable import also makes scripts look stale. Report it first, since regenerating would
+  // record a wrong digest.
   const project = openProject();
   requireReadableImports(
     files.flatMap((file) =>

@@ -67,6 +67,8 @@ function typeScriptUrlFor(specifier: string, parent: string): string | undefined
   const { href } = new URL(specifier, parent);
   const isFile = (url: string): boolean =>
     statSync(new URL(url), { throwIfNoEntry: false })?.isFile() === true;
+  // A JavaScript importer keeps Node's resolution if the file exists, or if the importer is an
+  // installed package.
   if (!isSource(parent) && !isSource(href) && (isFile(href) || parent.includes("/node_modules/")))
     return undefined;
   const spellings = /\.m?[jt]s$/.test(href)
@@ -85,6 +87,8 @@ function resolveByTsconfig(
 ): string | undefined {
   if (!isSource(parentURL) || new Set(conditions).has("require")) return undefined;
   const found = resolver.resolve(specifier, fileURLToPath(parentURL).replaceAll("\\", "/"));
+  // Leave packages to Node, and also a declaration file that has no code (`path` then equals
+  // `types`).
   if (found.kind !== "own" || found.path === found.types) return undefined;
   return pathToFileURL(found.path).href + (found.path.endsWith(".json") ? JSON_MODULE_SUFFIX : "");
 }

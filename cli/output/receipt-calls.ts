@@ -1,8 +1,15 @@
-/** Helpers that display a receipt's nested calls, for `aura receipt` and the HTML pages. */
+/**
+ * Displays the calls in a receipt (a session's signed transcript), for `aura receipt` and the HTML
+ * pages. A *call* is a nested session, in which one choreography runs another.
+ */
 import type { Receipt, ReceiptEvent } from "../../runtime/receipt/receipt.ts";
 
 export type ReceiptCall = NonNullable<Receipt["calls"]>[number];
 
+/**
+ * Returns the call that an event belongs to, or `undefined` for the outermost session. Events
+ * number calls from 1.
+ */
 export function callOf(
   { calls }: Pick<Receipt, "calls">,
   { call }: ReceiptEvent,
@@ -10,7 +17,7 @@ export function callOf(
   return call === undefined ? undefined : calls?.[call - 1];
 }
 
-/** Returns an event's step name without its call path. */
+/** Returns an event's step name without the prefix of its call: `Dispute` for `Stay.Dispute`. */
 export function ownStep({ step }: ReceiptEvent, call: ReceiptCall | undefined): string {
   return call === undefined ? step : step.slice(call.step.length + 1);
 }

@@ -1,11 +1,12 @@
 /**
- * Recognizes the parties of a served session by their ids. This code also runs in the HTML pages.
+ * Recognizes, by their ids, the parties (signers) of a *served* session, one that a server hosts
+ * for its clients with `serve`. This code also runs in the HTML pages.
  */
 import type { Participants } from "../../dsl/model/role.ts";
 
 /**
- * Returns true for the server's parties: `server` plays its single roles, and `server-N` are the
- * members of a family that it plays.
+ * Returns true for the server's ids. It signs as `server` in roles with one player, and as
+ * `server-N` for each member of a family (a role with several).
  */
 export function isServerParty(id: string): boolean {
   return /^server(?:-\d+)?$/.test(id);

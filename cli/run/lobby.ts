@@ -17,6 +17,10 @@ import { waitUntil } from "../../runtime/time/wait-until.ts";
 import { invalid } from "./seats.ts";
 import type { Entry, Seat } from "./seats.ts";
 
+/**
+ * The relay's access token. It is fixed and not secret, so that a terminal needs only the port to
+ * join.
+ */
 const TOKEN = "aura-run";
 const CHANNEL = "lobby";
 /**
@@ -65,6 +69,7 @@ export class Lobby {
       clock: this.#clock,
       random: systemEntropy,
       onError,
+      // A server that speaks only Automerge's sync protocol is not a lobby either.
       onAutomerge: onError,
     });
     this.#client.read(CHANNEL, "", ({ messages }) => {

@@ -7,12 +7,15 @@ import { entryOf } from "./entry.ts";
 import type { Entry } from "./entry.ts";
 
 export interface FoundSession extends StoredSession {
+  /** The summary that `aura sessions` prints. */
   readonly entry: Entry;
 }
 
 /**
  * Returns the only session that matches `id`, and fails if there are none or several.
- * @param id is never printed in an error, since the user may have passed a key by mistake
+ * @param services a reader for each service whose sessions share the store
+ * @param id an id passed to `service.start`, an open room's name, or a prefix of a row id or
+ * session id. Errors never print it, since the user may have passed a secret key by mistake
  */
 export async function findSession(
   services: readonly ServiceReader[],
@@ -22,12 +25,12 @@ export async function findSession(
   const found: FoundSession[] = [];
   let failure: ProtocolError | undefined;
   for (const service of services)
-    for (const key of await service.find(id))
+    for (const rowId of await service.find(id))
       try {
-        const stored = await service.read(key);
+        const stored = await service.read(rowId);
         const protocol = stored?.receipt?.protocol ?? (await service.protocol());
         if (stored !== undefined)
-          found.push({ ...stored, entry: entryOf(key, stored.manifest, protocol) });
+          found.push({ ...stored, entry: entryOf(rowId, stored.manifest, protocol) });
       } catch (error) {
         if (!(error instanceof ProtocolError)) throw error;
         failure ??= error;

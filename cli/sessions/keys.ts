@@ -1,4 +1,7 @@
-/** `aura sessions --keys`: counts the sessions that still need each server key. */
+/**
+ * `aura sessions --keys`: counts the stored sessions that are encrypted under each server key, and
+ * so cannot be read without it.
+ */
 import type { ServerKey } from "../../hosts/server/store/server-keys.ts";
 import type { KeyCount, ServiceReader } from "../../hosts/server/store/store-reader.ts";
 import { printable } from "../../runtime/event/show.ts";

@@ -1,4 +1,8 @@
-/** Counts a store's sessions by state, keeping in memory only those that will be shown. */
+/**
+ * Counts a store's sessions by state for `aura sessions`, keeping in memory only those that will be
+ * shown. A store can hold the sessions of several services, each with one protocol. A session's
+ * stored state is its *manifest*.
+ */
 import { ProtocolError } from "../../dsl/errors/errors.ts";
 import type { Manifest } from "../../hosts/server/state/manifest.ts";
 import type { ServiceReader } from "../../hosts/server/store/store-reader.ts";
@@ -89,6 +93,10 @@ export async function listingOf(
   };
 }
 
+/**
+ * Yields the sessions that match the filter's protocol and user, and an error for each unreadable
+ * one. The caller filters by state, which here only avoids reading ended sessions needlessly.
+ */
 async function* matching(
   services: readonly ServiceReader[],
   filter: Filter,
@@ -112,6 +120,7 @@ async function* matching(
  * stalled ones by earliest start.
  */
 function rankOf(manifest: Manifest): number {
+  // `order` is the creation time in microseconds. Version 0.2 stored only `since`, in seconds.
   const { since, order = since * 1e6, overAt = since } = manifest;
   return stateOf(manifest) === "ended" ? -overAt : order;
 }

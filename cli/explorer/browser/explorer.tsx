@@ -25,6 +25,7 @@ export function Explorer({ shown }: { readonly shown: Explored }): JSX.Element {
   const [isCompared, setCompared] = useState(second !== undefined);
   const runs = [...(isCompared && first && first !== run ? [first] : []), ...(run ? [run] : [])];
   const lastMoment = Math.max(...runs.map(({ moments }) => moments.length), 1) - 1;
+  // A live run, or a server's stored session (the only run with a `status`), opens at its end.
   const { now, go } = useMoment(lastMoment, live.isLive || first?.status !== undefined);
   const statusIndex = useMemo(() => run && new StatusIndex(run), [run]);
   const moment = run?.moments[Math.min(now, run.moments.length - 1)];
@@ -32,7 +33,7 @@ export function Explorer({ shown }: { readonly shown: Explored }): JSX.Element {
     () => flatSteps(shown.steps).filter(({ kind }) => kind === "choice"),
     [shown],
   );
-  const doubts = [...shown.doubts, failed].map(
+  const warnings = [...shown.doubts, failed].map(
     (doubt) =>
       doubt !== "" && (
         <p class="wrong" role="alert">
@@ -52,7 +53,7 @@ export function Explorer({ shown }: { readonly shown: Explored }): JSX.Element {
         status={statusIndex?.at(now) ?? []}
         now={moment}
       />
-      {run === undefined && doubts}
+      {run === undefined && warnings}
       {run && (
         <Runs
           runs={runs}
@@ -65,7 +66,7 @@ export function Explorer({ shown }: { readonly shown: Explored }): JSX.Element {
           {world && globalThis.simulator !== undefined && (
             <WhatIf world={world} run={run} moment={moment} choices={choices} change={change} />
           )}
-          {doubts}
+          {warnings}
           {run !== first && (
             <label>
               <input

@@ -7,7 +7,10 @@ import type { PlayedWorld, ShownRun } from "../model.ts";
 import { Simulator } from "./simulator.ts";
 
 declare global {
-  /** The events that the page receives from the `aura explore` server. */
+  /**
+   * The events that the page receives from the `aura explore` server: updated runs by their index,
+   * a notice just before the page reloads, and the loss of the connection.
+   */
   interface WindowEventMap {
     "aura:runs": CustomEvent<Readonly<Record<number, ShownRun>>>;
     "aura:reload": Event;
@@ -38,8 +41,11 @@ export function useLive(given: readonly ShownRun[]) {
 }
 
 /**
- * Tracks the selected moment and moves it with the keyboard. `#12` in the URL selects the twelfth.
+ * Tracks the selected moment, and moves it with the keyboard. `#12` in the URL selects the twelfth.
  * A selection at the end of a run follows the end as the run grows.
+ * @param last the index of the run's last moment
+ * @param opensAtEnd true to select the last moment at first, unless the URL selects another
+ * @returns the selected index `now`, and `go`, which selects another
  */
 export function useMoment(last: number, opensAtEnd: boolean) {
   const [wanted, setWanted] = useState(() =>

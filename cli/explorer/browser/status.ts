@@ -66,12 +66,13 @@ function lastUntil<T>(
 
 /**
  * Describes a wait as a phrase that follows the device's name, such as "waits for Bid from alice".
- * Without a known deadline it says "lacks", because the wait may only have been inferred from the
- * sends.
+ * A wait without a deadline reads "lacks Bid from alice". It may have been inferred from the
+ * recorded messages, which show that one is missing but not that the device was waiting for it.
  */
 export function waitInWords({ step, missing, have, need, until, isPrompt }: ShownWait): string {
   const deadline = until === undefined ? "" : `, until ${durationText(until)} after the start`;
   if (isPrompt === true) return `is asked for ${step}${deadline}`;
+  // A wait without a message name is for the peers to confirm the session's end.
   if (step === "") return `waits for ${listed(missing, "and")} to confirm`;
   const left = need - have;
   const what =

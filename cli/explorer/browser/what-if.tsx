@@ -29,6 +29,7 @@ export function WhatIf({ world, run, moment, choices, change }: WhatIfProps): JS
   const { faults, network } = scenario;
   const [, slowest] = network.latency ?? [0, 0];
   const device = run.lanes[moment?.lane ?? 0]?.device ?? "";
+  // `awaitsFaults` keeps the run going until its last fault has begun, so that each one shows.
   const withFaults = (all: readonly DeviceFault[]): void =>
     change({ ...world, scenario: { ...scenario, faults: all, awaitsFaults: true } });
   const add = (fault: DeviceFault): void =>
@@ -101,6 +102,7 @@ function faultsAt(moment: Moment | undefined, devices: readonly string[]): reado
   const crash = { kind: "crash", devices, at: moment?.epoch ?? 0 } as const;
   if (moment?.slot === undefined) return [crash];
   const { label: step, turn: iteration } = moment.slot;
+  // `step` cannot name an iteration, so a fault in a later iteration of a loop needs `aim`.
   const from = iteration === 0 ? { step } : { aim: { step, iteration, on: "write" as const } };
   return [
     crash,
