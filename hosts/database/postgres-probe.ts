@@ -10,7 +10,9 @@ import { waitUntil } from "../../runtime/time/wait-until.ts";
 import type { PostgresPool, PostgresSession } from "./postgres-pool.ts";
 import { BACKEND, NOT_DURABLE } from "./postgres-settings.ts";
 
+/** How many times `keepsBackend` compares the backends' process ids. */
 const ROUNDS = 8;
+/** How long `hearsWhileIdle` waits for its test notification. */
 const ECHO_MS = 2000;
 
 /**
@@ -26,8 +28,9 @@ export async function keepsBackend(session: PostgresSession, pool: PostgresPool)
 }
 
 /**
- * Returns true if a notification sent from another connection reaches the idle session. Otherwise
- * the session stops listening. It must run no other statement during the test.
+ * Returns true if a notification sent from another connection reaches the idle session. If none
+ * does, it runs `UNLISTEN *`. The session must already listen on `channel`, and run no other
+ * statement during the test.
  */
 export async function hearsWhileIdle(
   session: PostgresSession,

@@ -74,7 +74,9 @@ export function beginWithSettings(own: OwnSettings): string {
 
 /**
  * Runs a query in its own transaction, pipelined in a single write. That takes one round trip, and
- * a paused process holds no lock. After an error, the `COMMIT` rolls back.
+ * since the server already has the `COMMIT`, a pause of this process cannot keep locks held. After
+ * an error, the `COMMIT` rolls back.
+ * @param begin the SQL that begins the transaction, as from `beginWithSettings`
  */
 export async function inOwnTransaction<Row extends object>(
   client: Client,

@@ -96,6 +96,7 @@ export class StandbyWatch {
     this.#clock = clock;
   }
 
+  /** The state that was last read on any connection, for explaining a call that timed out. */
   get lastState(): StandbyState {
     return this.#lastState;
   }

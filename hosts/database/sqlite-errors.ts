@@ -37,6 +37,10 @@ export function logConflict({ program }: DatabaseOwner, conflict: Conflict): Fau
   };
 }
 
+/**
+ * The fault for a process that wants to open a database while the running relay or server still
+ * uses one of its files that is missing from the folder.
+ */
 export function servedWithoutFile({ program }: DatabaseOwner): Fault {
   return {
     what: `it, or its -wal or -shm file, was moved or deleted while a running ${program} has it open`,
@@ -118,6 +122,10 @@ export function mayLackSpace(error: unknown): boolean {
   );
 }
 
+/**
+ * Converts any failure of the database at `path` into a `ProtocolError`, with advice chosen by
+ * SQLite's result code.
+ */
 export function sqliteError(owner: DatabaseOwner, path: string, cause: unknown): ProtocolError {
   if (cause instanceof ProtocolError) return cause;
   const code = resultCode(cause);

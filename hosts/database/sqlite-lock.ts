@@ -1,6 +1,6 @@
 /**
- * Keeps a second process from serving the same SQLite database, since neither would be notified of
- * the other's writes.
+ * Keeps a second process from *serving* the same SQLite database, that is, from running a relay or
+ * server on it, since neither would be notified of the other's writes.
  */
 import { existsSync } from "node:fs";
 import { dirname } from "node:path";
@@ -19,8 +19,9 @@ import { createWriteLock } from "./sqlite-write-lock.ts";
 const POLL_MS = 250;
 
 /**
- * Waits, and then fails, while a served database lacks one of its files. A new connection would
- * recreate the file, and then disagree with the serving process about the contents.
+ * Waits while another process serves the database although its main, -wal or -shm file is missing,
+ * and throws after `owner.lockWaitMs`. A new connection would recreate the file, and then disagree
+ * with the serving process about the contents.
  */
 export async function waitForServedFiles(
   path: string,
@@ -48,7 +49,11 @@ function isServed(path: string): boolean {
   }
 }
 
-/** Takes the exclusive lock for serving a database, and returns a function that releases it. */
+/**
+ * Takes the exclusive lock for serving a database, and returns a function that releases it. It
+ * waits up to `owner.lockWaitMs` for another holder to stop. It also creates the file of the
+ * `WriteLock`, in the same folder.
+ */
 export async function lockForServing(
   path: string,
   clock: TimeSource,
@@ -65,6 +70,7 @@ export async function lockForServing(
       createWriteLock(path);
       return lockFolder(`${path}.lock`, inUse);
     } catch (error) {
+      // On a full disk, delete the reserve file to make room for the lock files, and try again.
       if (mayLackSpace(error) && new DiskSpace(path).releaseReserve()) continue;
       if (error !== refusal || clock.epoch() >= deadline)
         throw fileError(

@@ -16,8 +16,12 @@ import { sqliteUri } from "./sqlite-uri.ts";
 const RETRY_MS = 20;
 
 /**
- * The URI parameters for each state of the files. Plain `mode=ro` would create a missing log and
- * index, which the server's user might then be unable to write. See https://www.sqlite.org/uri.html
+ * The URI parameter for each state of the write-ahead log (-wal) and its index (-shm). Plain
+ * `mode=ro` would create a missing log and index, which the server's user might then be unable to
+ * write. See https://www.sqlite.org/uri.html
+ * - `shared`: both exist, so a server may be running. Use its index without writing to it.
+ * - `withoutLog`: the log is missing or empty. Read only the main file.
+ * - `withoutIndex`: a log has content but no index. Build a private index in memory.
  */
 const MODES = {
   shared: "readonly_shm=1",
@@ -32,8 +36,9 @@ interface FileState {
 }
 
 /**
- * Returns a read-only connection. If a server starts or stops during a query, the result may be
- * inconsistent, so the query is repeated on a new connection.
+ * Returns a read-only connection, whose queries take PostgreSQL-style placeholders such as `$1`. If
+ * a server starts or stops during a query, the result may be inconsistent, so the query is repeated
+ * on a new connection.
  */
 export function sqliteReader(
   file: string,

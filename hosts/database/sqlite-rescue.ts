@@ -57,13 +57,17 @@ export function isLogTakenOver(path: string, opened: LogFiles): boolean {
   const database = statsOf(path);
   const { log, index } = logFilesOf(path);
   if (database === undefined) return false;
+  // The other database has a log of its own, so the only risk is a shared index.
   if (log !== opened.log) return log !== "" && index === opened.index;
+  // The log is still ours. Suspect any write to it since the other database was put in place.
   return (statsOf(`${path}-wal`)?.mtimeNs ?? 0n) >= database.ctimeNs;
 }
 
 /**
  * Checkpoints the commits of a connection whose log or index was deleted. Unless the result is
- * `busy`, which means that the checkpoint could not finish, the connection must not be used again.
+ * `busy`, the connection must not be used again.
+ * @returns `saved` if no commit is lost, `busy` if the checkpoint could not finish, or the
+ * `Conflict` if another program has written to a new log
  * @param opened the files that the connection has open
  */
 export function rescueLog(
@@ -76,6 +80,7 @@ export function rescueLog(
   // the log alone.
   if (log === opened.log && index !== "") return "saved";
   const hasSecondLog = log !== "" && log !== opened.log;
+  // Our log no longer fits the main file, so checkpointing it would cause damage.
   if (hasSecondLog && !isIntact(sqlite)) return "keptTheirs";
   const [result] = sqlite.batch([["all", "PRAGMA wal_checkpoint(FULL)", []]]);
   if (!v.is(completeCheckpoint, result)) return "busy";

@@ -53,10 +53,13 @@ export class DiskSpace {
   }
 
   /**
-   * Returns true if the disk has space for `bytes` of new messages. They normally take that space
-   * twice, first in the write-ahead log and then in the database file, and the reserve must exist,
-   * so this tries to create it. Messages that fit in the file's unused pages need no reserve. Pages
-   * that are still only in the log need space too, since a long reader can delay their checkpoint.
+   * Returns true if the disk has space for `bytes` of new messages, and creates the reserve file if
+   * it is missing.
+   *
+   * Messages normally need the reserve and twice their size: once in the write-ahead log, and once
+   * in the database file. If they fit in the file's unused pages, they need no reserve. In both
+   * cases the file must also be able to grow by the pages that are only in the log, since a long
+   * reader can delay their checkpoint.
    * @param usage returns the database's size, including pages that are only in the log, and the
    * size of its unused pages
    */
@@ -66,6 +69,7 @@ export class DiskSpace {
   ): boolean {
     const hasReserve = this.holdReserve();
     const free = this.freeBytes - MARGIN_BYTES;
+    // There is room even if the whole log is new pages, so `usage` need not be read.
     if (hasReserve && free >= this.logBytes + 2 * bytes) return true;
     const { total, unused } = usage();
     const pendingGrowth = total - sizeOf(this.#path);

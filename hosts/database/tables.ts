@@ -2,7 +2,9 @@
 
 export interface TableIndex {
   readonly name: string;
+  /** The indexed columns, comma-separated. */
   readonly on: string;
+  /** The SQL condition of a partial index. */
   readonly where?: string;
   readonly isUnique?: true;
 }
@@ -11,6 +13,7 @@ export interface Table {
   readonly name: string;
   /** The comma-separated column definitions. A definition must not contain a comma itself. */
   readonly columns: string;
+  /** The primary key's columns, comma-separated. */
   readonly key?: string;
   readonly indexes?: readonly TableIndex[];
 }

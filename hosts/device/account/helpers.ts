@@ -74,8 +74,9 @@ export function remainingHolders(
 
 /**
  * Returns the devices to invite to a threshold operation: normally the online share holders, once a
- * threshold of them is online. A `pace` above 1 lengthens the timeouts, so offline holders are
- * invited too. With a threshold of 1, it returns only this device.
+ * threshold of them is online. With a threshold of 1, it returns only this device.
+ * @param pace the factor on the operation's timeouts. Above 1, offline holders are invited too,
+ * since they have time to come online
  */
 export async function helpersFor(
   context: AccountContext,

@@ -1,7 +1,7 @@
 /**
  * Reconstructs a nested resharing session from its parent session. The nested session's opening
- * record cannot be relied on, because a reader may not admit its author: the new device of a
- * recovery, or a device removed since.
+ * record may be missing, because a ledger rejects events from authors that it does not know as
+ * members, such as the new device of a recovery or a device removed since.
  */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { Script } from "../../../dsl/projection/script.ts";
@@ -12,7 +12,7 @@ import { childSession } from "../../../runtime/origin/child-session.ts";
 import type { SessionLog } from "./session-log.ts";
 
 /**
- * Adds the resharing that the session `caller` runs to the log of resharings.
+ * Adds the resharing that is nested in the parent session `caller` to the log of resharings.
  * @param protocol the parent's protocol, which must have a step labelled `Reshare`
  */
 export function includeResharing(

@@ -47,8 +47,9 @@ export async function unlessRemoved<Result>(
 }
 
 /**
- * Returns true if this device has been removed: by its own constitution, by the other devices
- * reporting it lost, or by a recovery. In the last two cases its own constitution still lists it.
+ * Returns true if this device has been removed. Normally the constitution on its ledger then omits
+ * it. After a recovery, or after the other devices have reported it lost, that constitution may
+ * still list it, so those cases are checked separately.
  */
 function isRemoved({ ledger, device, hooks }: AccountContext): boolean {
   return (

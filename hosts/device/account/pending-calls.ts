@@ -36,6 +36,7 @@ export function pendingProposals(context: AccountContext): readonly PendingWork[
   const own = proposalEventsIn(ledger).filter(({ proposal }) => proposal.from === device.id);
   return stillOpen(ledger, own, time.epoch()).flatMap(({ proposal: { added, removed, next } }) => {
     const staying = idsOf(voters).filter((id) => !idsOf(removed).includes(id));
+    // Voters that are being removed are awaited only if the others cannot form a quorum.
     const needed = staying.length >= quorum ? staying : idsOf(voters);
     // A device that has agreed must still be online to vote.
     const silent = notAgreed(ledger, next.hash);

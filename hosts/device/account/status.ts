@@ -8,7 +8,7 @@ import type { KeyContext } from "./key-change/context.ts";
 import { holdersOf, isLost, isStranded } from "./key-change/targets.ts";
 import type { Recoveries } from "./operations/recover.ts";
 import type { Sharing } from "./options.ts";
-import { pendingOpening } from "./recovery/admission.ts";
+import { pendingRecoveryStart } from "./recovery/admission.ts";
 import { awaitedIn, cooldownEnd, refusalsOf } from "./recovery/progress.ts";
 import type { PendingWork } from "./reconcile.ts";
 import { guardiansOf, withoutFormer } from "./sharing.ts";
@@ -117,7 +117,7 @@ export async function statusOf(
         ...keys.filter(({ keyset }) => isLost(context, keyset)).map(lostKeyWork),
         ...pendingProposals(context),
         ...pendingSessions(context),
-        ...pendingOpening(context),
+        ...pendingRecoveryStart(context),
         ...attempts
           .filter(({ state }) => state === "open")
           .map(({ session, waitingFor }) => ({ kind: "recovery", subject: session, waitingFor })),

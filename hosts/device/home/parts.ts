@@ -45,7 +45,7 @@ import { SECRETS_SESSION } from "../account/secret-records.ts";
 import {
   uploadDelayAfter,
   membershipEvents,
-  recordEvents,
+  recoverySetEvents,
 } from "../account/recovery-set/relay-contents.ts";
 import { mailboxPosition } from "../disk/mailbox-position.ts";
 import { setPosition } from "../network/channel/stored-set.ts";
@@ -317,7 +317,7 @@ function recoveryContents({ ledger, store, isWhole }: Storage): RecoveryContents
     records: {
       name: "recovery-set",
       isPermanent: false,
-      events: () => recordEvents(ledger),
+      events: () => recoverySetEvents(ledger),
       delayAfter: (event) => uploadDelayAfter(ledger, event),
       isUrgent: ({ session }) => decidesRecovery(ledger, session),
       position: positionStore(store, "recovery-set-position", setPosition, isWhole),

@@ -8,7 +8,11 @@
  */
 import { voterIds } from "../account/calls.ts";
 import { moveNotes } from "../account/recovery-set/recovery-set.ts";
-import { switchNotes, switchesBefore, switchesOf } from "../account/recovery-set/relay-switches.ts";
+import {
+  switchNotes,
+  switchesNotYetAt,
+  switchesOf,
+} from "../account/recovery-set/relay-switches.ts";
 import type { FormerRelay } from "../disk/former-relays.ts";
 import { postEvent } from "../network/channel/log-mailbox.ts";
 import { RelayChannel } from "../network/channel/relay-channel.ts";
@@ -66,7 +70,7 @@ async function announce(open: OpenDevice): Promise<void> {
       );
     if (kind !== "guardian") return;
     if (voterIds(open).some((id) => heardFrom.has(id) || network.connected.includes(id)))
-      for (const epoch of switchesBefore(ledger, device.id, "met"))
+      for (const epoch of switchesNotYetAt(ledger, device.id, "met"))
         switchNotes.write(open, { epoch, stage: "met" });
   };
   open.watch(step);
@@ -81,7 +85,7 @@ function recordSwitches(open: OpenDevice): void {
   for (const { leftAt: epoch } of storage.switches.all)
     if (switchesOf(ledger, device.id).every(({ payload }) => payload.epoch !== epoch))
       switchNotes.write(open, { epoch, stage: "left" });
-  for (const epoch of switchesBefore(ledger, device.id, "arrived")) {
+  for (const epoch of switchesNotYetAt(ledger, device.id, "arrived")) {
     // Also write a move note, which belongs to the records that guardians acknowledge for a
     // recovery. A guardian can get it only through the new relay, so its acknowledgement shows that
     // it knows that relay.

@@ -41,9 +41,11 @@ const KEY_MANAGEMENT: ReadonlySet<string> = new Set(
 );
 
 /**
- * Returns the policy for the history that every device needs, which retention never deletes: key
- * management sessions, lock sessions whose lease may still run, the signing sessions that serve an
- * unfinished session, and the offers whose keys an unfinished session uses.
+ * Returns the policy for the history that every device needs, which retention never deletes:
+ * - key management sessions;
+ * - lock sessions whose lease may still run;
+ * - signing sessions that threshold-sign an event of an unfinished session;
+ * - offers whose keys an unfinished session uses.
  */
 export function keptByAccount(ledger: Ledger, now: number): KeepPolicy {
   const unfinishedIds = new Set(
@@ -91,8 +93,8 @@ export function keptByDevice(
 }
 
 /**
- * Returns true for a lock session whose lease may still run. After a crash, the holder reads the
- * tokens to release from that session.
+ * Returns true for a lock session whose lease may still run, allowing for differences between
+ * clocks. After a crash, the holder reads the tokens to release from that session.
  */
 function mayHoldLock(ledger: Ledger, { id, protocol }: SessionState, now: number): boolean {
   if (protocol !== takeLockProtocol.name) return false;

@@ -67,7 +67,7 @@ export function keyContext(context: AccountContext): KeyContext {
 
 /**
  * Returns true if the member has advertised format 2, that is, runs version 0.2 or later. Earlier
- * devices neither answer plans nor run follow-up work.
+ * devices neither answer plans nor reshare keys automatically.
  */
 export function isUpgraded({ ledger }: AccountContext, id: string): boolean {
   return formatOf(ledger, id) >= 2;
@@ -79,7 +79,7 @@ export function generatesKey({ operation }: KeyPlan): boolean {
 
 /**
  * Returns true if the plan changes an existing key of the devices, which needs the `resharing`
- * lock.
+ * lock. Generating a new key (`make`) and giving shares to guardians (`entrust`) do not.
  */
 export function takesLock({ keys, operation }: KeyPlan): boolean {
   return keys.length > 0 && operation !== "make" && operation !== "entrust";

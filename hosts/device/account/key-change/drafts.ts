@@ -67,11 +67,13 @@ export function nextSharing(context: KeyContext, keyset: string, wanted: NewShar
 }
 
 /**
- * Returns the keys to reshare when the members in `remove` leave. A key of which this device has no
- * share is left to its holders, who reshare it automatically.
+ * Returns the keys to reshare when the members in `remove` leave. It skips keys that they do not
+ * hold, and keys that already have too few holders to be reshared. A key of which this device has
+ * no share is left to its holders, who reshare it automatically.
+ * @throws ProtocolError `InvalidInput` if a threshold would have to drop below `lowest`, or
+ * `InvalidState` if this device has no share of a key that would be left with too few holders
  * @param lowest the lowest threshold that the caller accepts when too few devices remain
  * @param except a key that the caller plans itself
- * @throws ProtocolError `InvalidInput` if a threshold would have to drop below `lowest`
  */
 export async function keysToReshareWithout(
   context: KeyContext,

@@ -25,7 +25,10 @@ const notes = noteType(
   record<Postponed>({ groupKey: bytes({ max: 64 }), guardians: list(deviceId, { max: 64 }) }),
 );
 
-/** Returns the guardians that should hold the key but may be missing from its current package. */
+/**
+ * Returns the current guardians that were offline when the guardians' key was dealt. Some may have
+ * received their shares since. The list is empty once `endPostponement` has cancelled it.
+ */
 export function postponedGuardians(context: KeyContext, keyset: string): readonly string[] {
   const shared = context.packages.ofGuardians(keyset);
   return shared === undefined ? [] : postponedFor(context, shared.groupKey);

@@ -19,8 +19,9 @@ export function readinessTest(context: KeyContext, plan: Plan): DutyTest {
 }
 
 /**
- * Returns the devices that hold up a planned key change: those that fail `test` in each quorum that
- * too few devices pass. If some of them were asked for consent, it returns only those.
+ * Returns the devices that hold up a planned key change. For each required quorum that is not met,
+ * these are its devices that fail `test`. If the plan asked some of them for consent, it returns
+ * only those, since no other device can consent.
  */
 export function planBlockers(
   context: KeyContext,

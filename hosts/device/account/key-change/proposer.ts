@@ -51,8 +51,8 @@ export class Proposer {
   }
 
   /**
-   * Runs `work` after the calls queued before it, but waits at most one round trip for each, since
-   * a call may wait days for a user.
+   * Runs `work` after the calls queued before it. Since a call may wait days for a user, `work`
+   * starts anyway after one `ROUND_TRIP` for each earlier call.
    */
   async enqueue(work: () => Promise<void>, signal?: AbortSignal): Promise<void> {
     const { reconciler, time } = this.#context;
@@ -69,7 +69,9 @@ export class Proposer {
   }
 
   /**
-   * Queues a key change and runs it.
+   * Queues a key change and runs it. A device that is being removed is normally not asked for
+   * consent. If the others turn out not to suffice, the change is drafted and proposed once more,
+   * and asks that device too.
    * @param draft called when this call reaches the front of the queue; returns `undefined` if
    * nothing is left to do
    */

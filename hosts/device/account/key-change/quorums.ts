@@ -17,6 +17,7 @@ export interface Answer {
   readonly deals: boolean;
   /** True if the device agrees to vote for the resulting constitution. */
   readonly votes: boolean;
+  /** The reason for a refusal. */
   readonly reason?: string;
   /** True if the device refuses because it cannot comply, and not because its user said no. */
   readonly isUnable?: boolean;
@@ -86,8 +87,9 @@ export interface Quorum {
 export type DutyTest = (device: string, duty: Duty) => boolean;
 
 /**
- * Returns the keys that are not yet shared as the key-change plan specifies. For a plan that
- * generates keys, it always returns all of them.
+ * Returns the plan's keys whose change is still to be done. A key is done once it has another
+ * package than when it was planned, with the planned holders and threshold. For `entrust`, the
+ * guardians' package counts. For a plan that generates keys, it always returns all of them.
  */
 export function remainingKeys(
   { packages, keys }: KeyContext,

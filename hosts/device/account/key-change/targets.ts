@@ -87,6 +87,8 @@ export function dueSharing(context: KeyContext, keyset: string): Sharing | undef
   const recovery = recoveries.awaitingKey(keyset);
   if (recovery === undefined)
     return hasLostHolder && !isStranded(context, keyset) ? remaining : undefined;
+  // The key that the recovery session handed over is reshared in any case. Another key is reshared
+  // only if it lacks holders, and either its remaining holders or the guardians can supply it.
   if (recovery.keyset !== keyset) {
     if (!hasLostHolder && !isStranded(context, keyset)) return undefined;
     if (isStranded(context, keyset) && packages.recoverable(keyset) === undefined) return undefined;

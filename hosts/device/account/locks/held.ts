@@ -20,6 +20,10 @@ interface Held extends Granted {
   cancelTimer?: () => void;
 }
 
+/**
+ * The locks that this device currently holds. A lock is lost when its lease ends, a higher token is
+ * granted, or the device is closed or removed.
+ */
 export class OwnLocks {
   readonly #held = new Set<Held>();
   readonly #context: AccountContext;

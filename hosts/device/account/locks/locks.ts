@@ -50,6 +50,8 @@ export class Locks {
     const { agent, keeper, device, signal, onError } = context;
     respondTo(context, takeLockProtocol, async (invitation) => {
       const isOwn = invitation.session.participants.holder === device.id;
+      // An invitation to this device's own request is left from before a restart, so no caller
+      // awaits the lock.
       if (isOwn) agent.decline(invitation, "the call that started this session has ended");
       else agent.join(invitation, { inputs: { keeper } });
     });
@@ -68,6 +70,8 @@ export class Locks {
       const needed = (options.majority === true ? byMajority : byQuorum)(constitution);
       const voters = this.#votersIn(devices, needed);
       const params = { operation, ...lockTerms(context, lease), quorum: needed };
+      // A majority lock needs fewer votes than the quorum, which voters on an earlier release do
+      // not support.
       if (needed < constitution.quorum) {
         const upgraded = await upgradedVoters(context, call, {
           feature: "a majority lock",

@@ -51,6 +51,8 @@ export class Counters {
     respondTo(context, countProtocol, async (invitation) => {
       const { params, participants } = invitation.session;
       if (!params.relationship.startsWith(PREFIX)) return;
+      // An invitation to this device's own request is left from before a restart, so no caller
+      // awaits the value.
       if (participants.counter === device.id)
         agent.decline(invitation, "the call that started this session has ended");
       else agent.join(invitation, { inputs: { keeper } });
@@ -64,6 +66,7 @@ export class Counters {
     const epochs = epochsOf("lifetime", lifetime ?? MAX_LIFETIME, this.#context.time, {
       max: MAX_LIFETIME,
     });
+    // Without `size` and `lifetime`, the call takes a single value instead of reserving a range.
     const range = (size ?? lifetime) === undefined ? undefined : { size: size ?? 1, epochs };
     const earlier = Promise.allSettled([this.#queues.get(name)]);
     const result = call

@@ -56,6 +56,8 @@ export class Derivations {
       const helpers =
         devices ?? (await helpersFor(context, call, await ownShare(context, call, "dkd"), pace));
       const session = { signal: call.signal, ...present({ pace }) };
+      // `contextFor` returns another context only on a read-only restored device whose key has a
+      // threshold of 1.
       return context === this.#context
         ? this.#deriver.derive(request, helpers, session)
         : this.#deriveAlone(request, call.signal);

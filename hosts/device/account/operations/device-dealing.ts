@@ -57,7 +57,10 @@ export class DeviceDealing {
     if (remove.length > 0) await keeper.change({ remove }, { signal, resumable: true });
   }
 
-  /** Reshares one key under the lock, and has the account adopt the new package. */
+  /**
+   * Reshares one key under the `resharing` lock, and has the account vote to adopt the new public
+   * package, which lists the holders and their commitments.
+   */
   async reshareKey(
     keyset: string,
     { members, threshold }: Sharing,

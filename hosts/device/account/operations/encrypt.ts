@@ -1,6 +1,7 @@
 /**
- * Implements `Home.encrypt` and `Home.decrypt` with the account's data keys. A ciphertext consists
- * of the bytes `AURE`, a version, a key id and XChaCha20-Poly1305 output.
+ * Implements `Home.encrypt` and `Home.decrypt` with the account's *data keys*, the symmetric keys
+ * that all its devices share and that `Rewrap` distributes and rotates. A ciphertext consists of
+ * the bytes `AURE`, a version, a key id and XChaCha20-Poly1305 output.
  */
 import { isBytes } from "../../../../dsl/support/built-ins.ts";
 import { ProtocolError } from "../../../../dsl/index.ts";
@@ -39,7 +40,11 @@ export class Encryption {
   readonly #rewrap: Rewrap;
   readonly #domain: string;
 
-  /** Each domain has its own subkeys, so the application's `decrypt` cannot open a link or a statement. */
+  /**
+   * Each domain has its own subkeys, so the application's `decrypt` cannot open the account's
+   * internal ciphertexts: secrets shared with other accounts (`link`) and those of signing
+   * (`statement`).
+   */
   constructor(
     context: AccountContext,
     rewrap: Rewrap,

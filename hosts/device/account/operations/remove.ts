@@ -25,7 +25,11 @@ export class Removals {
     context.reconciler.add({ kind: "reshare", due: () => this.#due() });
   }
 
-  /** Waits until no former member holds a share of a usable key. */
+  /**
+   * Waits up to a week until no key is due for resharing. Keys with too few holders left to be
+   * reshared do not count.
+   * @throws ProtocolError `Timeout`, naming the keys and the devices that they wait for
+   */
   async reshared(signal?: AbortSignal): Promise<void> {
     const { reconciler, time } = this.#context;
     reconciler.retry();
@@ -61,6 +65,7 @@ export class Removals {
         { duty: "deals", devices: source.members, count: source.threshold },
         { duty: "receives", devices: target.members, count: target.members.length },
       ];
+      // The devices that could propose the resharing, in the order in which they try.
       const leaders = source.members.filter((id) => isUpgraded(this.#context, id));
       const waitingFor =
         leaders.length === 0 ? source.members : blockers(quorums, (id) => online.includes(id));

@@ -1,6 +1,8 @@
 /**
  * Joins resharing sessions, and supplies this device's actions in them: approving, storing the new
- * share and adopting the new package.
+ * share and adopting the key's new public package. `protectedResharingProtocol` reshares among
+ * devices under a lock. The plain `resharingProtocol` deals shares to guardians, or from them in a
+ * recovery.
  */
 import { accepted, rejected } from "../../../../dsl/index.ts";
 import type { Verdict } from "../../../../dsl/index.ts";
@@ -63,6 +65,8 @@ export class Resharings {
       // bring back a share that has since been erased.
       save: (share) => (this.hasWritten(session, "Acknowledge") ? undefined : this.#save(share)),
       adopt: async (next: GroupKey, remove: readonly string[], asking?: Asking): Promise<void> => {
+        // The constitution already lists the result, as when the session is replayed after a
+        // restart.
         if (show(keys.entryOf(next.keyset)) === show(next)) return;
         // A voter on version 0.1 refuses by staying silent. Expire the proposal with the lock's
         // lease, so that it does not block later changes.

@@ -57,6 +57,9 @@ export class Tickets {
     });
   }
 
+  /**
+   * Returns a new ticket and publishes its digest, which invalidates this device's previous ticket.
+   */
   async issue(options: TicketOptions = {}): Promise<Uint8Array> {
     const { ledger, device, time } = this.#context;
     const { lifetime = 3600 } = options;
@@ -78,6 +81,12 @@ export class Tickets {
     return ticket;
   }
 
+  /**
+   * Returns the ledger's record of a valid ticket. It first waits briefly for the ledger to receive
+   * the ticket's digest and reach its session epoch.
+   * @throws ProtocolError `NotAdmitted` if the ticket is unknown, revoked, expired, replaced or not
+   * from a current voter
+   */
   async check(ticket: Uint8Array, options: CallOptions = {}): Promise<PresenceTicket> {
     const { ledger, time } = this.#context;
     const call = new Call(this.#context, "the ticket", options);
@@ -113,6 +122,9 @@ export class Tickets {
     return isCurrent ? current : refuse(`of ${author} was replaced by a newer one`);
   }
 
+  /**
+   * Revokes all of the account's tickets: votes for the next session epoch, and waits for a quorum.
+   */
   async revoke(options: CallOptions = {}): Promise<void> {
     const context = this.#context;
     const { state } = context.ledger;

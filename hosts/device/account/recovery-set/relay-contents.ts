@@ -22,16 +22,28 @@ import { counterAndLockVotes } from "./lost-history.ts";
  */
 const MAX_NAMES = 128;
 
+/** Returns the votes for new constitutions, from which a member follows each membership change. */
 export function membershipEvents(ledger: Ledger): readonly SignedEvent[] {
   return recentEvents(ledger, { session: ledger.account, type: "AdoptConstitution" });
 }
 
 /**
- * Returns the events, other than membership votes, that the relay stores without expiry. Events of
- * removed members are omitted, since a reader would not admit them without all of their author's
- * earlier events.
+ * Returns the events, other than membership votes, that the relay stores without expiry:
+ * - the format that each member has advertised;
+ * - the notes about data keys and links, except partial decryptions and keys sent to removed
+ *   devices;
+ * - the notes about threshold keys, except answers to planned key changes;
+ * - the notes that keep counter values and lock tokens from repeating, and their latest votes;
+ * - each guardian's latest public key for sealed messages, and each member's latest vote to revoke
+ *   presence tickets;
+ * - the acknowledgements in which members copy the recovery set: all that hold copies, and each
+ *   member's latest;
+ * - the events that decide recoveries.
+ *
+ * Events of removed members are omitted, since a reader would not admit them without all of their
+ * author's earlier events.
  */
-export function recordEvents(ledger: Ledger): readonly SignedEvent[] {
+export function recoverySetEvents(ledger: Ledger): readonly SignedEvent[] {
   const { state, account } = ledger;
   const notes = (session: string, ...omitted: readonly string[]): readonly SignedEvent[] =>
     ledger.events({ session, not: { type: omitted } });
@@ -80,6 +92,10 @@ function latestPerAuthorAndStep(events: readonly SignedEvent[]): readonly Signed
   );
 }
 
+/**
+ * Returns each voter's latest vote on the `MAX_NAMES` most recently used counters and locks. Each
+ * counter or lock has a ledger step of its own.
+ */
 function recentCounterAndLockVotes(ledger: Ledger): readonly SignedEvent[] {
   const newestFirst = latestPerAuthorAndStep(counterAndLockVotes(ledger)).toSorted(
     (a, b) => b.epoch - a.epoch || (a.hash < b.hash ? -1 : 1),

@@ -1,7 +1,10 @@
 /**
  * Detects members that were opened with a different relay. URLs cannot be compared, since one relay
- * may have many. Instead, a member posts `left` at both relays and `arrived` only at the new one,
- * so a reader that sees only `left` is at another relay.
+ * may have many.
+ *
+ * Instead, a member that switches writes two ledger notes, `left` and `arrived`. Both reach the new
+ * relay with the rest of its ledger. It also connects to the former relay just to post `left`. So a
+ * reader that sees only `left` is at another relay.
  */
 import { ProtocolError } from "../../../../dsl/errors/errors.ts";
 import type { Ledger } from "../../../../runtime/index.ts";
@@ -19,9 +22,9 @@ export interface RelaySwitch {
    */
   readonly epoch: number;
   /**
-   * The progress of a member's switch to another relay. `left` is posted at both relays, and
-   * `arrived` only at the new one. `met` means that a guardian has heard from a device at its new
-   * relay.
+   * The progress of the switch. `left` is posted at both relays, and `arrived` only at the new one.
+   * Only a guardian writes `met`, once it has heard from one of the account's devices at the new
+   * relay. Until then it may be alone there.
    */
   readonly stage: "left" | "arrived" | "met";
 }
@@ -32,12 +35,13 @@ export const switchNotes: NoteType<RelaySwitch> = noteType(
   record<RelaySwitch>({ epoch: integer({ min: 0 }), stage: oneOf("left", "arrived", "met") }),
 );
 
+/** Returns all the notes that the member has written about its relay switches. */
 export function switchesOf(ledger: Ledger, id: string): readonly Note<RelaySwitch>[] {
   return switchNotes.read(ledger).filter(({ author }) => author === id);
 }
 
 /** Returns the epochs of the member's relay switches that have not reached `stage`. */
-export function switchesBefore(
+export function switchesNotYetAt(
   ledger: Ledger,
   id: string,
   stage: RelaySwitch["stage"],
@@ -64,8 +68,8 @@ export function separatedSince(
     guardiansOf(ledger).includes(device.id) && voterIds({ ledger }).includes(id);
   return (
     hooks.unrecordedSwitch?.() ??
-    switchesBefore(ledger, id, "arrived")[0] ??
-    (isGuardianAskingAboutDevice ? switchesBefore(ledger, device.id, "met")[0] : undefined)
+    switchesNotYetAt(ledger, id, "arrived")[0] ??
+    (isGuardianAskingAboutDevice ? switchesNotYetAt(ledger, device.id, "met")[0] : undefined)
   );
 }
 

@@ -1,6 +1,10 @@
 /**
- * The guardian that starts a recovery adds the new device to its roster before it opens the
- * session. This file rolls that admission back if no session follows, as after a crash.
+ * Undoes the first step of a recovery if the recovery never starts, as after a crash.
+ *
+ * The guardian that starts a recovery (its *sponsor*) first *admits* the new device: without a
+ * vote, it adds the device as a non-voting member to its own *roster*, the membership that its
+ * ledger trusts. Only then does it open the recovery session. If no session follows, the guardian
+ * must return to its previous roster, or it would keep a membership that no other member has.
  */
 import { amendConstitution } from "../../../../runtime/account/amendment.ts";
 import { fromHex, toHex } from "../../../../runtime/crypto/hash.ts";
@@ -70,6 +74,8 @@ export class SponsorAdmission {
           (attempt) =>
             recoveries.isCommitted(attempt) || recoveries.sessions.isOpen(attempt, time.epoch()),
         );
+      // Roll back only if the admission is still the latest change. `changedBack` returns the
+      // previous roster, and `onRoster` has the ledger reopened with it.
       const before =
         constitution.hash === toHex(mark) && !hasSession ? changedBack(roster) : undefined;
       // After a rollback, keep the admission's marker. The next run erases it, once the rolled-back
@@ -82,8 +88,8 @@ export class SponsorAdmission {
 }
 
 /**
- * Returns the previous roster if the latest change only admitted non-voting devices and was made
- * without a vote, as at the start of a recovery.
+ * Returns the previous roster if the latest change was an admission: it only added non-voting
+ * devices, and was made without a vote. Returns `undefined` otherwise.
  */
 export function beforeAdmission(ledger: Ledger): AccountRoster | undefined {
   const { constitution, roster } = ledger.state;
@@ -101,10 +107,15 @@ export function beforeAdmission(ledger: Ledger): AccountRoster | undefined {
 }
 
 /**
- * Returns an entry for `status().pending` for a new device that has not yet seen its recovery
- * session. It lists all guardians, since only the session says which one started the recovery.
+ * On a new device that has been admitted but has not yet seen its recovery session, returns an
+ * entry for `status().pending`. The entry waits for all guardians, since only the session says
+ * which one started the recovery.
  */
-export function pendingOpening({ ledger, device, recoveries }: KeyContext): readonly PendingWork[] {
+export function pendingRecoveryStart({
+  ledger,
+  device,
+  recoveries,
+}: KeyContext): readonly PendingWork[] {
   const before = beforeAdmission(ledger);
   const waitingFor = guardiansOf(ledger);
   if (before === undefined || waitingFor.length === 0) return [];

@@ -11,6 +11,7 @@ import type { KeyContext } from "../key-change/context.ts";
 import type { Attempt } from "../recovery-log.ts";
 import { abortedBy } from "../session-log.ts";
 
+/** The step of the recovery protocol in which each guardian approves. */
 const APPROVAL = "CollectGuardianApproval";
 
 /** Returns one approval event for each guardian that has approved, oldest first. */

@@ -14,8 +14,9 @@ import { idsOf, isSameSharing } from "../sharing.ts";
 const questions = new WeakMap<KeyContext, Map<string, Promise<boolean>>>();
 
 /**
- * Asks `policy.recovery.isWanted` once per session. An approval is stored. After a refusal or no
- * answer, a restart asks again.
+ * Returns true if the user approves the recovery. It asks `policy.recovery.isWanted` once per
+ * session, and again only if that question was withdrawn. An approval is stored as a marker that
+ * survives a restart. After a refusal or no answer, a restart asks again.
  */
 export function confirmRecovery(
   context: KeyContext,
@@ -40,9 +41,9 @@ export function confirmRecovery(
 }
 
 /**
- * Decides whether this guardian releases its share of a further key. It does so only to the new
- * devices of a committed recovery that its user has approved, and asks the user if that has not
- * happened yet.
+ * Decides whether this guardian releases its share of a key that the recovery session did not hand
+ * over. It does so only to the new devices of a committed recovery that its user has approved, and
+ * asks the user if that has not happened yet.
  */
 export async function releasesShare(
   context: KeyContext,
@@ -50,7 +51,8 @@ export async function releasesShare(
   asking: Asking,
 ): Promise<boolean> {
   const { recoveries, reconciler, ledger } = context;
-  // The new device may have adopted the recovery before this guardian.
+  // The new device may have adopted the recovery before this guardian. Wait until this guardian's
+  // constitution gives the device its vote too.
   const isBehind = (): boolean =>
     ledger.state.member(request.proposer)?.kind === "device" &&
     !idsOf(ledger.state.constitution.voters).includes(request.proposer);
