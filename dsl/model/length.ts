@@ -25,26 +25,34 @@ type Polynomial = ReadonlyMap<string, number>;
 
 /** The worst-case durations of the paths through some steps, grouped by how the path exits. */
 interface PathLengths {
-  /** The longest path that reaches the end of the steps, or `undefined` if none does. */
-  readonly on: Polynomial | undefined;
-  /** The longest path that jumps back to each enclosing loop, by the loop's label. */
-  readonly back: ReadonlyMap<string, Polynomial>;
   /**
-   * The duration of the longest path on which the session ends within these steps, as by an abort.
+   * The longest path that completes the steps and continues after them, or `undefined` if none
+   * does.
    */
-  readonly over: Polynomial;
+  readonly toNextStep: Polynomial | undefined;
+  /** The longest path to an `again` that repeats an enclosing loop, by the loop's label. */
+  readonly toAgain: ReadonlyMap<string, Polynomial>;
+  /** The longest path on which the session ends within these steps, as by an abort or a timeout. */
+  readonly toSessionEnd: Polynomial;
 }
 
 const DATE_TERM_PREFIX = "time until";
 const zero: Polynomial = new Map();
-const noPaths: PathLengths = Object.freeze({ on: undefined, back: new Map(), over: zero });
+const noPaths: PathLengths = Object.freeze({
+  toNextStep: undefined,
+  toAgain: new Map(),
+  toSessionEnd: zero,
+});
 
 /**
  * Returns the worst-case duration of `global` in epochs, as a formula: `35`, or `5 + 3 × rounds`.
  */
 export function lengthOf(global: Pick<GlobalType<unknown>, "roles" | "steps">): string {
-  const { on = zero, over } = lengthsThrough(global.steps, needsConfirmation(global.roles));
-  return sumText(upperBound(on, over));
+  const { toNextStep = zero, toSessionEnd } = lengthsThrough(
+    global.steps,
+    needsConfirmation(global.roles),
+  );
+  return sumText(upperBound(toNextStep, toSessionEnd));
 }
 
 /**
@@ -56,7 +64,7 @@ export function lengthUntil(
   step: GlobalStep<unknown>,
 ): string | undefined {
   const path = pathTo(step, global.steps);
-  return path && sumText(lengthsThrough(path, needsConfirmation(global.roles)).on ?? zero);
+  return path && sumText(lengthsThrough(path, needsConfirmation(global.roles)).toNextStep ?? zero);
 }
 
 /**
@@ -71,12 +79,14 @@ export function isUnbounded(length: string): boolean {
  * Returns whether `steps` can take longer than the timeout `span`, for some values of the params.
  */
 export function canOutlast(steps: Steps<unknown>, span: AmountCode<unknown>): boolean {
-  const { on = zero, over } = lengthsThrough(steps, false);
+  const { toNextStep = zero, toSessionEnd } = lengthsThrough(steps, false);
   const sameAs = (step: GlobalStep<unknown>): boolean =>
     "within" in step && sameCode(step.within, span);
   const label = allSteps(steps).find(sameAs)?.label;
   const limit = amountTerm(span, `within of '${label}'`);
-  return [...upperBound(on, over)].some(([name, count]) => count > (limit.get(name) ?? 0));
+  return [...upperBound(toNextStep, toSessionEnd)].some(
+    ([name, count]) => count > (limit.get(name) ?? 0),
+  );
 }
 
 /**
@@ -142,17 +152,23 @@ function lengthsThrough(
   hasConfirmation: boolean,
   since: Polynomial = zero,
 ): PathLengths {
-  let on: Polynomial | undefined = since;
+  let toNextStep: Polynomial | undefined = since;
   let ends = noPaths;
   for (const step of steps) {
-    if (on === undefined) break;
-    const start: Polynomial = on;
+    if (toNextStep === undefined) break;
+    const start: Polynomial = toNextStep;
     const lengths = lengthsOfStep(step, hasConfirmation);
-    const back = new Map([...lengths.back].map(([label, path]) => [label, plus(start, path)]));
-    ends = joinAlternatives(ends, { on: undefined, back, over: plus(start, lengths.over) });
-    on = lengths.on && plus(start, lengths.on);
+    const toAgain = new Map(
+      [...lengths.toAgain].map(([label, path]) => [label, plus(start, path)]),
+    );
+    ends = joinAlternatives(ends, {
+      toNextStep: undefined,
+      toAgain,
+      toSessionEnd: plus(start, lengths.toSessionEnd),
+    });
+    toNextStep = lengths.toNextStep && plus(start, lengths.toNextStep);
   }
-  return { ...ends, on };
+  return { ...ends, toNextStep };
 }
 
 function lengthsOfStep(step: GlobalStep<unknown>, hasConfirmation: boolean): PathLengths {
@@ -161,12 +177,12 @@ function lengthsOfStep(step: GlobalStep<unknown>, hasConfirmation: boolean): Pat
     case "wait":
       return {
         ...noPaths,
-        on: timeUntilDate(step) ?? amountTerm(step.epochs, `epochs of '${step.label}'`),
+        toNextStep: timeUntilDate(step) ?? amountTerm(step.epochs, `epochs of '${step.label}'`),
       };
     case "abort":
-      return { ...noPaths, over: amountTerm(step.within, "within of abort") };
+      return { ...noPaths, toSessionEnd: amountTerm(step.within, "within of abort") };
     case "again":
-      return { ...noPaths, back: new Map([[step.label, zero]]) };
+      return { ...noPaths, toAgain: new Map([[step.label, zero]]) };
     case "choice":
     case "parallel":
       return lengthsOfParts(partsOf(step), hasConfirmation);
@@ -177,13 +193,14 @@ function lengthsOfStep(step: GlobalStep<unknown>, hasConfirmation: boolean): Pat
     case "release":
       return lengthsOfCall(step, hasConfirmation);
     default:
-      return { ...noPaths, on: zero };
+      return { ...noPaths, toNextStep: zero };
   }
 }
 
 /**
- * Returns the worst case over branches or blocks. An interrupting block can start as late as the
- * end of the other blocks.
+ * Returns the worst case over the branches of a choice, or over parallel blocks. A block of a race
+ * may open with an interrupt: a message without a deadline of its own, which can be sent until
+ * another block ends. Such a block is counted from the latest end of the other blocks.
  */
 function lengthsOfParts(parts: readonly Branch<unknown>[], hasConfirmation: boolean): PathLengths {
   const through = (interrupts: boolean, since: Polynomial): PathLengths =>
@@ -192,7 +209,10 @@ function lengthsOfParts(parts: readonly Branch<unknown>[], hasConfirmation: bool
       .map(({ steps }) => lengthsThrough(steps, hasConfirmation, since))
       .reduce(joinAlternatives, noPaths);
   const others = through(false, zero);
-  return joinAlternatives(others, through(true, upperBound(others.on ?? zero, others.over)));
+  return joinAlternatives(
+    others,
+    through(true, upperBound(others.toNextStep ?? zero, others.toSessionEnd)),
+  );
 }
 
 /**
@@ -212,12 +232,16 @@ function lengthsOfMessage(step: EventStep<unknown>, hasConfirmation: boolean): P
   if ("failover" in step) {
     // The failover vote can add twice `within`, and its outcome is confirmed like any agreed event.
     const voted = times(within, new Map([["", 3]]));
-    return { ...noPaths, on: voted, over: plus(voted, within) };
+    return { ...noPaths, toNextStep: voted, toSessionEnd: plus(voted, within) };
   }
   const isSeenByAll =
     step.verb === "broadcast" || (step.verb === "collect" && step.atLeast === "all");
   const awaitsConfirmation = hasConfirmation && isSeenByAll && step.onTimeout === undefined;
-  return { ...noPaths, on: within, over: awaitsConfirmation ? plus(within, within) : within };
+  return {
+    ...noPaths,
+    toNextStep: within,
+    toSessionEnd: awaitsConfirmation ? plus(within, within) : within,
+  };
 }
 
 /**
@@ -225,10 +249,10 @@ function lengthsOfMessage(step: EventStep<unknown>, hasConfirmation: boolean): P
  * `again`.
  */
 function lengthsOfLoop(step: Rec<unknown>, hasConfirmation: boolean): PathLengths {
-  const { on, back, over } = lengthsThrough(step.steps, hasConfirmation);
-  const again = back.get(step.label);
-  const outer = new Map([...back].filter(([label]) => label !== step.label));
-  if (again === undefined) return { on, back, over };
+  const { toNextStep, toAgain, toSessionEnd } = lengthsThrough(step.steps, hasConfirmation);
+  const again = toAgain.get(step.label);
+  const outer = new Map([...toAgain].filter(([label]) => label !== step.label));
+  if (again === undefined) return { toNextStep, toAgain, toSessionEnd };
   const most = numberOf(step.atMost);
   // A symbolic loop bound is not reduced by one, because the polynomials have no negative terms.
   const before =
@@ -236,9 +260,9 @@ function lengthsOfLoop(step: Rec<unknown>, hasConfirmation: boolean): PathLength
       ? times(again, amountTerm(step.atMost, `atMost of '${step.label}'`))
       : times(again, new Map([["", Math.max(most - 1, 0)]]));
   return {
-    on: on && plus(before, on),
-    back: new Map([...outer].map(([label, path]) => [label, plus(before, path)])),
-    over: plus(before, over),
+    toNextStep: toNextStep && plus(before, toNextStep),
+    toAgain: new Map([...outer].map(([label, path]) => [label, plus(before, path)])),
+    toSessionEnd: plus(before, toSessionEnd),
   };
 }
 
@@ -251,20 +275,21 @@ function lengthsOfCall(
   hasConfirmation: boolean,
 ): PathLengths {
   const { name, steps } = step.callee;
-  const { on, over } = lengthsThrough(steps, hasConfirmation);
+  const { toNextStep, toSessionEnd } = lengthsThrough(steps, hasConfirmation);
   const ofCallee = (sum: Polynomial): Polynomial =>
     new Map([...sum].map(([key, count]) => [key === "" ? key : `${key} of ${name}`, count]));
   // Only a call with `each` has a `within`.
   if (step.verb === "call" && step.within !== undefined) {
     const longest = upperBound(
       amountTerm(step.within, `within of '${step.label}'`),
-      ofCallee(over),
+      ofCallee(toSessionEnd),
     );
-    return { ...noPaths, on: longest, over: longest };
+    return { ...noPaths, toNextStep: longest, toSessionEnd: longest };
   }
-  const canBeAbsent = step.verb === "call" && step.onAbort !== undefined;
-  const after = canBeAbsent ? upperBound(on ?? zero, over) : on;
-  return { ...noPaths, on: after && ofCallee(after), over: ofCallee(over) };
+  // With `onAbort`, the caller also continues after the paths that end the callee's session early.
+  const continuesAfterAbort = step.verb === "call" && step.onAbort !== undefined;
+  const after = continuesAfterAbort ? upperBound(toNextStep ?? zero, toSessionEnd) : toNextStep;
+  return { ...noPaths, toNextStep: after && ofCallee(after), toSessionEnd: ofCallee(toSessionEnd) };
 }
 
 /**
@@ -280,10 +305,14 @@ function amountTerm(amount: AmountCode<unknown>, what: string): Polynomial {
 
 /** Joins two alternatives, by taking the longer path for each kind of exit. */
 function joinAlternatives(a: PathLengths, b: PathLengths): PathLengths {
-  const on = a.on && b.on ? upperBound(a.on, b.on) : (a.on ?? b.on);
-  const back = new Map(a.back);
-  for (const [label, path] of b.back) back.set(label, upperBound(path, back.get(label) ?? zero));
-  return { on, back, over: upperBound(a.over, b.over) };
+  const toNextStep =
+    a.toNextStep && b.toNextStep
+      ? upperBound(a.toNextStep, b.toNextStep)
+      : (a.toNextStep ?? b.toNextStep);
+  const toAgain = new Map(a.toAgain);
+  for (const [label, path] of b.toAgain)
+    toAgain.set(label, upperBound(path, toAgain.get(label) ?? zero));
+  return { toNextStep, toAgain, toSessionEnd: upperBound(a.toSessionEnd, b.toSessionEnd) };
 }
 
 /** Returns an upper bound of both polynomials: the maximum of each coefficient. */

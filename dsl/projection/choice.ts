@@ -15,7 +15,7 @@ import type { Clash, Conflict } from "./conflict.ts";
 import type { ProjectedBody } from "./local.ts";
 import { agreedAt } from "./given.ts";
 import { followedBy, merge } from "./merge.ts";
-import { enterLoop, jumpsTo, truncated, unfoldLast } from "./unfold.ts";
+import { enterLoop, jumpsTo, withoutContinuation, unfoldLast } from "./unfold.ts";
 import type { Enclosing, Env, Projection } from "./unfold.ts";
 
 export function projectChoice<Code>(
@@ -25,7 +25,7 @@ export function projectChoice<Code>(
 ): Projection<Code> {
   // This is the choice's own copy in a loop that is being unfolded for it, so it becomes a jump
   // back.
-  if (env.staying.includes(choice)) {
+  if (env.unfoldingFor.includes(choice)) {
     return { body: [{ instruction: "Again", label: loopLabel(choice) }] };
   }
   // If one family member decides, each branch starts with its broadcast, so no role has anything to
@@ -44,7 +44,7 @@ function projectAsDecider<Code>(
   next: ProjectedBody<Code>,
   env: Env<Code>,
 ): Projection<Code> {
-  const withoutNext = buildBranchNode(choice, [], truncated(env, next));
+  const withoutNext = buildBranchNode(choice, [], withoutContinuation(env, next));
   if (withoutNext.conflict === undefined) return { body: followedBy(withoutNext.body, next) };
   return next.length === 0 ? withoutNext : buildBranchNode(choice, next, env);
 }
@@ -83,7 +83,7 @@ function projectByMerging<Code>(
   next: ProjectedBody<Code>,
   env: Env<Code>,
 ): Projection<Code> {
-  const withoutNext = mergeBranches(choice, [], truncated(env, next));
+  const withoutNext = mergeBranches(choice, [], withoutContinuation(env, next));
   if (withoutNext.conflict === undefined) return { body: followedBy(withoutNext.body, next) };
   const withNext = next.length === 0 ? withoutNext : mergeBranches(choice, next, env);
   if (withNext.conflict === undefined) return withNext;
@@ -131,7 +131,12 @@ function mergeUnfolded<Code>(
  */
 function unfold<Code>(loop: Enclosing<Code>, choice: Choice<Code>): Enclosing<Code> | undefined {
   const { rec, next, env } = loop;
-  const inside = enterLoop(rec, next, { ...env, staying: [...env.staying, choice] }, true);
+  const inside = enterLoop(
+    rec,
+    next,
+    { ...env, unfoldingFor: [...env.unfoldingFor, choice] },
+    true,
+  );
   const steps = env.projectSteps(rec.steps, next, inside);
   return steps.conflict === undefined ? { ...loop, unfolded: steps.body } : undefined;
 }

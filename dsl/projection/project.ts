@@ -45,7 +45,7 @@ import type { ProjectedBody } from "./local.ts";
 import { followedBy, waitsNext } from "./merge.ts";
 import { raceFields } from "./race.ts";
 import { projectStep } from "./step.ts";
-import { enterLoop, jumpsTo, truncated } from "./unfold.ts";
+import { enterLoop, jumpsTo, withoutContinuation } from "./unfold.ts";
 import type { Env, Projection } from "./unfold.ts";
 
 /**
@@ -78,7 +78,15 @@ export function projection<Code>(
   const label = global.result;
   const end = { instruction: "Return", ...(label === undefined ? {} : { label }) } as const;
   const knowledge = knowledgeIn(global);
-  const env: Env<Code> = { global, knowledge, role, same, loops: [], staying: [], projectSteps };
+  const env: Env<Code> = {
+    global,
+    knowledge,
+    role,
+    same,
+    loops: [],
+    unfoldingFor: [],
+    projectSteps,
+  };
   return projectSteps(global.steps, [end], env);
 }
 
@@ -142,7 +150,7 @@ function projectRec<Code>(
   if (!participates(rec, env.role)) return { body: next };
   const loop = (body: ProjectedBody<Code>): ProjectedBody<Code> =>
     jumpsTo(label, body) ? [{ instruction: "Loop", label, atMost, steps: body }] : body;
-  const withoutNext = projectSteps(steps, [], enterLoop(rec, [], truncated(env, next)));
+  const withoutNext = projectSteps(steps, [], enterLoop(rec, [], withoutContinuation(env, next)));
   if (withoutNext.conflict === undefined) return { body: followedBy(loop(withoutNext.body), next) };
   if (next.length === 0) return withoutNext;
   const withNext = projectSteps(steps, next, enterLoop(rec, next, env));

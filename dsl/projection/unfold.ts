@@ -52,11 +52,15 @@ export interface Env<Code> {
   /** The enclosing loops, innermost first. */
   readonly loops: readonly Enclosing<Code>[];
   /**
-   * The choices for which a loop is being unfolded. Inside the unfolded copy they project to jumps.
+   * The choices whose branches are being merged by unfolding a loop. The copy of the loop's body
+   * contains such a choice again, and projecting it there would need yet another copy, without end.
+   * So it becomes a jump back to its first occurrence, which `mergeUnfolded` wraps in a new loop.
    */
-  readonly staying: readonly Choice<Code>[];
+  readonly unfoldingFor: readonly Choice<Code>[];
   /**
-   * In a parallel block, true if the role's next action after the steps being projected is a wait.
+   * True if the steps being projected end a parallel block, after which the role waits for an
+   * event. This lets a branch that aborts merge with one in which the role has no further step in
+   * the block. The role need not learn which was taken, because an abort would interrupt that wait.
    */
   readonly waitsAfter?: boolean;
   /**
@@ -82,10 +86,12 @@ export function enterLoop<Code>(
 }
 
 /**
- * Returns the environment for projecting steps without their continuation `next`. Unless `next` is
- * empty, the enclosing loops are marked incomplete, which prevents unfolding them.
+ * Returns the environment for projecting steps separately from their continuation `next`, which the
+ * caller appends afterwards. Unless `next` is empty, the steps then do not reach the end of an
+ * enclosing loop, so no loop may be unfolded. Nor do they reach the end of a parallel block, so
+ * `waitsAfter` is reset: the role may act in `next` before it gets to the wait after the block.
  */
-export function truncated<Code>(env: Env<Code>, next: ProjectedBody<Code>): Env<Code> {
+export function withoutContinuation<Code>(env: Env<Code>, next: ProjectedBody<Code>): Env<Code> {
   if (next.length === 0) return env;
   return {
     ...env,
