@@ -24,7 +24,12 @@ export function printProtocol(choreography: SourceChoreography): string {
   // The local name of the choreography's type. It is capitalized so that it cannot collide with a
   // role's name.
   const type = capitalized(`${exportName}Choreography`);
+  // A contract leaves actions for the application to pass, and the type of each refers to the
+  // choreography's type. An interface saves the compiler from evaluating that for every action.
   const source = isContract(global) ? `${type}Named` : `typeof ${type}`;
+  // A second type argument lists any loops whose iterations a role cannot count, because it has no
+  // step in some of them. The actions that it passes for those loops get no `turn`.
+  const typeArguments = [source, ...uncountedLoops(choreography)].join(", ");
   const scriptModule = (role: string) =>
     `./${scriptFile(global.name, role, names)}${moduleExtension(file)}`;
   const bindingFor = (role: string): string =>
@@ -42,13 +47,13 @@ export function printProtocol(choreography: SourceChoreography): string {
       .map((role) =>
         printImport([withBinding(role, " as ")], JSON.stringify(scriptModule(role)), false),
       ),
-    ...(params === undefined ? [] : [printSchemaNames(params, file)]),
+    ...(params === undefined ? [] : [printSchemaImports(params, file)]),
     printImport(["ProtocolOf"], JSON.stringify(relocate(languageModule)), true),
     printImport([`${exportName} as ${type}`], JSON.stringify(sourceModule(choreography)), true),
     "",
-    ...(isContract(global) ? printNamedType(type) : []),
+    ...(isContract(global) ? printChoreographyInterface(type) : []),
     `/** The protocol ${global.name}, with the script of each role. Pass it to a host to run it. */`,
-    `export const ${exportName}: ProtocolOf<${[source, ...uncountedLoops(choreography)].join(", ")}> = {`,
+    `export const ${exportName}: ProtocolOf<${typeArguments}> = {`,
     `  name: "${global.name}",`,
     `  digest: ${bindingFor(names[0] ?? "")}.digest,`,
     ...printRoles(global.roles),
@@ -62,8 +67,11 @@ export function printProtocol(choreography: SourceChoreography): string {
   ].join("\n");
 }
 
-/** Prints an interface, `type` followed by `Named`, that stands for the choreography's type. */
-function printNamedType(type: string): readonly string[] {
+/**
+ * Prints an interface that stands for the choreography's type: `FooChoreographyNamed` if `type` is
+ * `FooChoreography`. It needs an alias, because an interface cannot extend a `typeof` expression.
+ */
+function printChoreographyInterface(type: string): readonly string[] {
   return [
     `type ${type}Type = typeof ${type};`,
     "",
@@ -74,7 +82,7 @@ function printNamedType(type: string): readonly string[] {
 }
 
 /** Prints the imports that the params schema needs. */
-function printSchemaNames({ names }: SourceCode, file: string): string {
+function printSchemaImports({ names }: SourceCode, file: string): string {
   return printNames(
     names.map((name) => ({
       ...name,
