@@ -82,7 +82,7 @@ export class Clients {
   }
 
   checkLiveness(): void {
-    for (const connection of this.#all()) connection.check();
+    for (const connection of this.#all()) connection.tick();
   }
 
   async disconnectRevoked(): Promise<void> {

@@ -1,4 +1,8 @@
-/** One client's WebSocket, with back-pressure in both directions, a rate limit and a liveness check. */
+/**
+ * One client's WebSocket, with back-pressure in both directions and a rate limit. Silence is
+ * handled in two stages: `#watchForSilence` reports it after 30 seconds, so that the client's peers
+ * can be notified, and `tick` disconnects the client after three minutes.
+ */
 import type { Socket } from "node:net";
 import type { WebSocket } from "ws";
 import { isBytes } from "../../dsl/support/built-ins.ts";
@@ -6,7 +10,7 @@ import type { TimeSource } from "../../runtime/time/time-source.ts";
 import { CLOSE } from "../wire/log-frames.ts";
 
 /** The handler of one protocol on a connection. */
-export interface Session {
+export interface ProtocolHandler {
   readonly receive: (bytes: Uint8Array) => void;
   /** Sends any message, to show a client that is uploading that the relay is alive. */
   readonly heartbeat: () => void;
@@ -14,8 +18,8 @@ export interface Session {
   readonly onBusy?: () => void;
   /** Called when the client has sent nothing for 30 seconds, and has not answered a ping. */
   readonly onSilent?: () => void;
-  /** Called with each liveness check of the client's WebSocket. */
-  readonly check?: () => void;
+  /** Called every `TICK_SECONDS`, for the handler's periodic work. */
+  readonly onTick?: () => void;
   readonly close: () => void;
 }
 
@@ -38,15 +42,17 @@ const MAX_UNFINISHED_BYTES = 2 * MIB;
 const CONGESTED_BYTES = MIB / 8;
 const LOSSY_BYTES = 4 * MIB;
 const MAX_BACKLOG_BYTES = 8 * MIB;
-export const CHECK_SECONDS = 10;
+/** The interval at which the relay calls `tick` on every connection. */
+export const TICK_SECONDS = 10;
 /**
  * Seconds of client silence before the relay pings it. A client's own ping comes after 25, and a
  * browser answers pings even in a hidden tab.
  */
-const PING_AFTER = 27;
-const ANSWER_WITHIN = 3;
-/** The number of liveness checks without a byte from the client after which it is disconnected. */
-const DROP_AFTER = 18;
+const PING_AFTER_SECONDS = 27;
+/** The time that a client has to answer the relay's ping, before it is reported as silent. */
+const PONG_WITHIN_SECONDS = 3;
+/** The most consecutive ticks without a byte from the client before it is disconnected. */
+const DROP_AFTER_TICKS = 18;
 /**
  * The bytes and seconds of an upload between two heartbeats to the client, and (below) between two
  * `busy` notices to its peers.
@@ -58,7 +64,7 @@ export class Connection {
   readonly #socket: WebSocket;
   readonly #time: TimeSource;
   readonly #onError: (error: unknown) => void;
-  #session: Session | undefined;
+  #handler: ProtocolHandler | undefined;
   #tasks: Promise<void> = Promise.resolve();
   #onDrain: (() => void) | undefined;
   #unfinishedBytes = 0;
@@ -67,7 +73,7 @@ export class Connection {
   #cancelRefill: (() => void) | undefined;
   #heardAt: number;
   #cancelWatch: (() => void) | undefined;
-  #silentChecks = 0;
+  #silentTicks = 0;
   #isReceiving = true;
 
   constructor(
@@ -80,15 +86,16 @@ export class Connection {
     this.#time = time;
     this.#onError = onError;
     this.#refilledAt = this.#heardAt = time.epoch();
-    // During a long upload, the client's own pings and greetings are queued behind it, so the relay
-    // signals liveness on its behalf.
-    const heartbeat = metered(HEARTBEAT, time, () => this.#session?.heartbeat());
-    const announce = metered(BUSY, time, () => this.#session?.onBusy?.());
+    // During a long upload, the client's pings to the relay and its presence messages to its peers
+    // are queued behind the data. So the relay shows the client unasked that the connection works,
+    // and notifies the peers that the client is busy.
+    const heartbeat = metered(HEARTBEAT, time, () => this.#handler?.heartbeat());
+    const announce = metered(BUSY, time, () => this.#handler?.onBusy?.());
     // Watch raw bytes instead of whole messages, so that a slow link is not mistaken for a dead
     // one.
     stream.on("data", ({ length }: Buffer) => {
       this.#heardAt = time.epoch();
-      this.#silentChecks = 0;
+      this.#silentTicks = 0;
       heartbeat(length);
       announce(length);
     });
@@ -100,7 +107,7 @@ export class Connection {
     socket.on("close", () => {
       this.#cancelRefill?.();
       this.#cancelWatch?.();
-      this.#session?.close();
+      this.#handler?.close();
     });
   }
 
@@ -112,8 +119,8 @@ export class Connection {
     return this.#socket.bufferedAmount > CONGESTED_BYTES;
   }
 
-  serve(session: Session): void {
-    this.#session = session;
+  serve(handler: ProtocolHandler): void {
+    this.#handler = handler;
   }
 
   send(bytes: Uint8Array): void {
@@ -158,12 +165,12 @@ export class Connection {
   }
 
   /**
-   * Runs one liveness check, and drops a client that has been silent too long. Call it every
-   * `CHECK_SECONDS`.
+   * Runs the protocol handler's periodic work, and disconnects a client that has been silent for
+   * more than `DROP_AFTER_TICKS`. Call it every `TICK_SECONDS`.
    */
-  check(): void {
-    this.#session?.check?.();
-    if ((this.#silentChecks += 1) > DROP_AFTER) this.#socket.terminate();
+  tick(): void {
+    this.#handler?.onTick?.();
+    if ((this.#silentTicks += 1) > DROP_AFTER_TICKS) this.#socket.terminate();
   }
 
   stopReceiving(): void {
@@ -176,7 +183,8 @@ export class Connection {
   }
 
   /**
-   * Pings a client that has been silent since `since`, and tells the session if no answer comes.
+   * Pings a client that sends nothing for `PING_AFTER_SECONDS` after `since`, and calls the
+   * handler's `onSilent` if no answer comes. The connection stays open, and the watch starts again.
    */
   #watchForSilence(since: number): void {
     const time = this.#time;
@@ -185,18 +193,18 @@ export class Connection {
       const askedAt = time.epoch();
       const checkAnswer = (): void => {
         // Silence proves nothing while the relay itself has paused reading from the socket.
-        if (this.#heardAt < askedAt && !this.#socket.isPaused) this.#session?.onSilent?.();
+        if (this.#heardAt < askedAt && !this.#socket.isPaused) this.#handler?.onSilent?.();
         this.#watchForSilence(askedAt);
       };
       this.#socket.ping();
-      this.#cancelWatch = time.at(askedAt + ANSWER_WITHIN, checkAnswer, "deadline");
+      this.#cancelWatch = time.at(askedAt + PONG_WITHIN_SECONDS, checkAnswer, "deadline");
     };
-    this.#cancelWatch = time.at(since + PING_AFTER, pingIfSilent);
+    this.#cancelWatch = time.at(since + PING_AFTER_SECONDS, pingIfSilent);
   }
 
   #receive(bytes: Uint8Array): void {
     try {
-      if (this.#isReceiving) this.#session?.receive(bytes);
+      if (this.#isReceiving) this.#handler?.receive(bytes);
       this.#charge(Math.max(bytes.length, MIN_COST));
     } catch (error) {
       this.#fail(error);
@@ -243,7 +251,7 @@ function metered(
   return (bytes) => {
     const now = time.epoch();
     // Restart the count after a pause, so that an idle client's pings do not add up to an upload.
-    count = now > countedAt + CHECK_SECONDS ? bytes : count + bytes;
+    count = now > countedAt + TICK_SECONDS ? bytes : count + bytes;
     countedAt = now;
     if (count < every.bytes || now < ranAt + every.seconds) return;
     count = 0;

@@ -8,7 +8,7 @@ import { equalBytes, utf8ToBytes } from "../../runtime/crypto/hash.ts";
 import { CLOSE, LOG_VERSION, encodeFrame, readClientFrame } from "../wire/log-frames.ts";
 import type { Outcome } from "../wire/log-frames.ts";
 import { INBOX_PATH, inboxChannel, inboxPath } from "../wire/inbox-address.ts";
-import type { Connection, Session } from "./connection.ts";
+import type { Connection, ProtocolHandler } from "./connection.ts";
 import { noteRefusal, checkInboxSpace } from "./inbox-space.ts";
 import type { Logs, RelayContext } from "./logs.ts";
 import { newMessage } from "./store/messages.ts";
@@ -76,7 +76,7 @@ export class Inboxes {
    * Returns the protocol handler for a guest. It answers greetings, pings and appends to this
    * inbox, and closes the connection on anything else.
    */
-  session(inbox: Inbox, connection: Connection): Session {
+  session(inbox: Inbox, connection: Connection): ProtocolHandler {
     const heartbeat = (): void => connection.send(encodeFrame({ type: "pong", isUnasked: true }));
     const receive = (bytes: Uint8Array): void => {
       const frame = readClientFrame(bytes);

@@ -7,7 +7,7 @@ import type { ClientFrame, Outcome, ServerFrame } from "../wire/log-frames.ts";
 import { piecesOf } from "../wire/pieces.ts";
 import type { Notices, RelayTopic } from "../wire/relay-client.ts";
 import type { Channels, Reading } from "./channels.ts";
-import type { Session } from "./connection.ts";
+import type { ProtocolHandler } from "./connection.ts";
 
 /**
  * Longer frames are sent in pieces of this size, so that a slow client sees progress. At 32 kbit/s,
@@ -15,7 +15,7 @@ import type { Session } from "./connection.ts";
  */
 const PIECE_BYTES = 8192;
 
-export class LogSession implements Session {
+export class LogSession implements ProtocolHandler {
   readonly #channels: Channels;
   readonly #subscriptions = new Map<number, Partial<Reading & RelayTopic>>();
   /**

@@ -1,6 +1,6 @@
 /** A relay's periodic work: liveness checks, changes by other processes, and retention. */
 import type { Clients } from "./clients.ts";
-import { CHECK_SECONDS } from "./connection.ts";
+import { TICK_SECONDS } from "./connection.ts";
 import type { DatabaseWatch } from "./database-watch.ts";
 import type { Heartbeats } from "./heartbeats.ts";
 import type { RelayContext } from "./logs.ts";
@@ -47,7 +47,7 @@ export function maintain(
   const timers = [
     every(WATCH_SECONDS, () => watch.check()),
     every(WATCH_SECONDS, () => database.isShared && heartbeats.beat()),
-    every(CHECK_SECONDS, () => {
+    every(TICK_SECONDS, () => {
       checks += 1;
       clients.checkLiveness();
       void clients.disconnectRevoked();

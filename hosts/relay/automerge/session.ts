@@ -9,10 +9,10 @@ import type { RelayTopic } from "../../wire/relay-client.ts";
 import { PING_DOCUMENT, readRelayMessage } from "../../wire/relay-messages.ts";
 import type { RelayMessage } from "../../wire/relay-messages.ts";
 import type { Channels } from "../channels.ts";
-import type { Session } from "../connection.ts";
+import type { ProtocolHandler } from "../connection.ts";
 import { ChannelDocument } from "./document.ts";
 
-export class AutomergeSession implements Session {
+export class AutomergeSession implements ProtocolHandler {
   readonly #channels: Channels;
   /**
    * The relay's peer id. It is new for each connection, so that the client starts from an empty
@@ -24,7 +24,7 @@ export class AutomergeSession implements Session {
   #clientId: string | undefined;
   #ephemeralCount = 0;
   /**
-   * True if the client has been uploading since the last `check`. `#hasSent` is true if the relay
+   * True if the client has been uploading since the last `onTick`. `#hasSent` is true if the relay
    * has sent anything since then.
    */
   #isUploading = false;
@@ -46,7 +46,7 @@ export class AutomergeSession implements Session {
   }
 
   /**
-   * Notes that the client is uploading, so that `check` sends a heartbeat if nothing else is sent.
+   * Notes that the client is uploading, so that `onTick` sends a heartbeat if nothing else is sent.
    * In this protocol only the greeting can serve as a heartbeat, and it is sent sparingly because
    * automerge-repo's adapter takes it for a new connection.
    */
@@ -54,7 +54,7 @@ export class AutomergeSession implements Session {
     this.#isUploading = true;
   }
 
-  check(): void {
+  onTick(): void {
     if (this.#isUploading && !this.#hasSent) this.#greet();
     this.#isUploading = false;
     this.#hasSent = false;

@@ -1,6 +1,6 @@
 /**
  * The server's connection to one client of a session. It sends and acknowledges only events that
- * are already stored.
+ * are already stored. A session has one client, unless it is a room, which several clients share.
  */
 import { WebSocket } from "ws";
 import { present } from "../../../dsl/support/defined-fields.ts";
@@ -31,7 +31,10 @@ export interface ClientLinkOptions {
   readonly isStored: boolean;
   /** Handles the client's events, and returns false if they are invalid. */
   readonly onFrame: (frame: Frame<"events">) => boolean;
-  /** Handles the client's reported wait, and returns true if it has changed. */
+  /**
+   * Handles a room client's report of the step and the parties that it is waiting for, which the
+   * server cannot know once its own roles have ended. Returns true if the recorded wait changed.
+   */
   readonly onWait: (wait: Frame<"events">["waiting"]) => boolean;
   /** Called when the client has left, or must be expelled. */
   readonly onEnd: (ending: Ending) => void;
@@ -41,8 +44,8 @@ export interface ClientLinkOptions {
 /** The session state that a client is sent along with the events. */
 export interface SessionStatus {
   /**
-   * Builds the frame with a room's parties and params. Returns `undefined` until the room is full,
-   * and outside a room.
+   * Builds the frame with the parties and params of a room (a session with several clients).
+   * Returns `undefined` until all of its clients have joined, and for any other session.
    */
   readonly roster: () => Frame<"roster"> | undefined;
   /** True once the server will write no more events. */
@@ -61,10 +64,13 @@ export interface SessionStatus {
 }
 
 /**
- * The bytes charged against `limits.sessionBytes` for a reconnection. `WAIT_COST` is charged for a
- * reported wait.
+ * The bytes charged against `limits.sessionBytes` per connection to a session that is not stored.
  */
 const CONNECTION_COST = 4096;
+/**
+ * The bytes charged against `limits.sessionBytes` when a client reports that it is waiting for
+ * something else, since the server records each such change.
+ */
 const WAIT_COST = 256;
 
 export class ClientLink {
@@ -111,7 +117,10 @@ export class ClientLink {
     return this.isConnected ? Math.max(this.heardAt, this.#attachedAt) : Infinity;
   }
 
-  /** The number of events that have been offered to the client. */
+  /**
+   * The number of events ever queued for the client, whether or not they have been sent. A client
+   * that has received more than this shows that the store was rolled back.
+   */
   get offered(): number {
     return this.#link.offered;
   }
@@ -207,8 +216,12 @@ export class ClientLink {
   }
 
   /**
-   * Returns the status fields of an events frame. The times of stalls (pauses after a failed step)
-   * are sent as seconds before now, since the client's clock may differ.
+   * Returns the status fields of an events frame. Two describe stalls (pauses after a failed step),
+   * in seconds before now, since the client's clock may differ:
+   * - `stall` is the time since the last stall ended, or `"now"` while a step is stalled or may be
+   * about to stall.
+   * - `stallAges` has three times for each recorded stall: the step's first attempt, the start of
+   * the stall and its end. The client extends its deadlines by these periods.
    */
   #status(): Pick<Frame<"events">, "isOver" | "stall" | "isPaused" | "stallAges"> {
     const { last, isPaused, periods } = this.#stalls;

@@ -90,8 +90,8 @@ export class DatabaseStore implements SessionStore {
       rate: limits.wakesPerSecond,
       tables: () => this.open(),
       kinds: () => this.#runnableKinds(),
-      attend: listener.onDue,
-      onTick: (tables) => this.#reportStranded(tables, time.epoch() - STRANDED_SECONDS),
+      wake: listener.onDue,
+      reportStranded: (tables) => this.#reportStranded(tables, time.epoch() - STRANDED_SECONDS),
       cleanUp: (tables) => retention.run(tables),
       onError: listener.onError,
     });
@@ -218,7 +218,7 @@ export class DatabaseStore implements SessionStore {
       },
       truncate: (version) => row.truncate(version),
       delete: () => row.delete(),
-      unload: (due) => this.#sweeper.expect(due),
+      unload: (due) => this.#sweeper.scheduleSweep(due),
     };
   }
 

@@ -12,12 +12,19 @@ export interface SweeperOptions {
   /** The most sessions to wake in a second. */
   readonly rate: number;
   readonly tables: () => Promise<SessionTables>;
-  /** Returns the kinds (version and key) of sessions that this process can run. */
+  /**
+   * Returns the kinds of session that this process can run. A kind is the digest of a protocol
+   * version together with the public key of the server that signs the session's events.
+   */
   readonly kinds: () => readonly string[];
   /** Wakes a session, and resolves when its work has begun. */
-  readonly attend: (id: string) => Promise<unknown>;
-  /** Called about every `TICK_SECONDS`, on a shared store only. */
-  readonly onTick: (tables: SessionTables) => Promise<void>;
+  readonly wake: (id: string) => Promise<unknown>;
+  /**
+   * Reports stranded sessions: overdue ones whose protocol version this process does not serve, and
+   * those whose server key it lacks. Called about every `STRANDED_CHECK_SECONDS`, and only on a
+   * shared store, where other processes can add such sessions.
+   */
+  readonly reportStranded: (tables: SessionTables) => Promise<void>;
   /** Called at every sweep. Returns the time at which it next needs to run. */
   readonly cleanUp: (tables: SessionTables) => Promise<number>;
   readonly onError: (error: unknown) => void;
@@ -33,7 +40,7 @@ const START_SECONDS = 3;
  * one.
  */
 const SHARED_SECONDS = 2;
-const TICK_SECONDS = 10;
+const STRANDED_CHECK_SECONDS = 10;
 /** The most due sessions that one query fetches. */
 const BATCH = 32;
 /**
@@ -48,7 +55,7 @@ export class Sweeper {
   readonly #options: SweeperOptions;
   readonly #changes = new Notifier();
   #nextSweepAt: number;
-  #tickAt = 0;
+  #strandedCheckAt = 0;
   isStopped = false;
   /**
    * The rate limit's current second: when it ends, and how many more sessions may be woken in it.
@@ -62,7 +69,7 @@ export class Sweeper {
   }
 
   /** Schedules a sweep of the store for the time at which an unloaded session must be woken. */
-  expect(due: number): void {
+  scheduleSweep(due: number): void {
     if (due >= this.#nextSweepAt) return;
     this.#nextSweepAt = Math.max(due, this.#options.time.epoch() + 1);
     this.#changes.notify();
@@ -90,20 +97,20 @@ export class Sweeper {
         if (!this.isStopped) onError(error);
         return time.epoch() + SHARED_SECONDS;
       });
-      this.expect(next);
+      this.scheduleSweep(next);
     }
   }
 
   /** Wakes all due sessions, and returns when to sweep again. */
   async #sweep(): Promise<number> {
-    const { time, kinds, onTick, cleanUp } = this.#options;
+    const { time, kinds, reportStranded, cleanUp } = this.#options;
     const tables = await this.#options.tables();
     let next = Infinity;
     for (const kind of kinds()) next = Math.min(next, await this.#sweepKind(tables, kind));
     const now = time.epoch();
-    if (tables.isShared && now >= this.#tickAt) {
-      this.#tickAt = now + TICK_SECONDS;
-      await onTick(tables);
+    if (tables.isShared && now >= this.#strandedCheckAt) {
+      this.#strandedCheckAt = now + STRANDED_CHECK_SECONDS;
+      await reportStranded(tables);
     }
     const cleanupAt = await cleanUp(tables);
     return Math.min(next, tables.isShared ? now + SHARED_SECONDS : cleanupAt);
@@ -127,10 +134,10 @@ export class Sweeper {
   }
 
   async #wake(id: string): Promise<void> {
-    const { time, attend, onError } = this.#options;
-    await attend(id).catch((error: unknown) => {
+    const { time, wake, onError } = this.#options;
+    await wake(id).catch((error: unknown) => {
       if (!this.isStopped) onError(error);
-      this.expect(time.epoch() + RETRY_SECONDS);
+      this.scheduleSweep(time.epoch() + RETRY_SECONDS);
     });
   }
 
