@@ -27,7 +27,7 @@ interface ValidChain {
    * The earliest hashes reached in the removed member's hash chain, from which the walk back
    * continues when those events arrive.
    */
-  readonly next: string[];
+  readonly earliest: string[];
 }
 
 /**
@@ -38,7 +38,7 @@ interface Ends {
   /** Hashes of the author's events that have no known successor in its hash chain. */
   readonly open: Set<string>;
   /** Hashes that a known event names as `previous`, but that have not arrived yet. */
-  readonly followed: Set<string>;
+  readonly missingPredecessors: Set<string>;
 }
 
 export class AuthorChains {
@@ -56,10 +56,10 @@ export class AuthorChains {
   /** Returns the nearest event, going back from a hash, that compaction has not dropped. */
   readonly #nearestKept: (hash: string | undefined) => string | undefined;
   /**
-   * Events whose successor in their author's hash chain is archived or expired, so they are not
-   * chain ends.
+   * Hashes of events whose successor in their author's hash chain has been evicted from memory
+   * (archived or expired). They would otherwise be mistaken for chain ends.
    */
-  readonly succeeded = new Set<string>();
+  readonly withEvictedSuccessor = new Set<string>();
   /**
    * For an author whose hash chain has several ends, caches the length at each, because counting it
    * reads the author's whole history.
@@ -88,16 +88,16 @@ export class AuthorChains {
   }
 
   /** Returns the author's events that have no successor in its chain, longest chain first. */
-  ends(author: string): readonly string[] {
-    const open = this.endsOf(author).toSorted();
+  endsLongestFirst(author: string): readonly string[] {
+    const open = this.unsortedEnds(author).toSorted();
     if (open.length < 2) return open;
     const lengths = this.#lengthsOf(open, author);
     for (const end of open) this.lengths.set(end, lengths.get(end) ?? 0);
     return open.toSorted((a, b) => (lengths.get(b) ?? 0) - (lengths.get(a) ?? 0));
   }
 
-  /** Like {@link ends}, but unsorted. */
-  endsOf(author: string): readonly string[] {
+  /** Returns the author's events that have no successor in its chain, in no particular order. */
+  unsortedEnds(author: string): readonly string[] {
     this.#recomputeStale();
     return [...(this.#ends.get(author)?.open ?? [])];
   }
@@ -132,8 +132,8 @@ export class AuthorChains {
     if (isOutsideChain(event)) return;
     // The ends of the author's hash chain will be recomputed from all of its events anyway.
     if (this.#stale.has(author)) return this.lengths.clear();
-    const { open, followed } = getOrMake(this.#ends, author, newEnds);
-    if (!followed.delete(hash) && !this.succeeded.has(hash)) open.add(hash);
+    const { open, missingPredecessors } = getOrMake(this.#ends, author, newEnds);
+    if (!missingPredecessors.delete(hash) && !this.withEvictedSuccessor.has(hash)) open.add(hash);
     // The event fills a gap, so the cached lengths of the chains through it are too short.
     else for (const end of open) this.lengths.delete(end);
     const before = this.#nearestKept(previous);
@@ -143,14 +143,14 @@ export class AuthorChains {
       this.lengths.delete(before);
       if (length !== undefined && before === previous && open.has(hash))
         this.lengths.set(hash, length + 1);
-    } else if (!this.#wasAdmitted(before)) followed.add(before);
+    } else if (!this.#wasAdmitted(before)) missingPredecessors.add(before);
   }
 
   /**
    * Marks the ends of all authors' hash chains for recomputation. Call it after events have been
    * deleted in bulk, as by compaction or expiry.
    */
-  relink(): void {
+  invalidateAllEnds(): void {
     for (const author of this.#ends.keys()) this.invalidateEnds(author);
   }
 
@@ -167,36 +167,41 @@ export class AuthorChains {
   #recomputeStale(): void {
     for (const author of this.#stale) {
       const own = this.#eventsOf(author).filter((event) => !isOutsideChain(event));
-      const followed = new Set(own.flatMap(({ previous }) => this.#nearestKept(previous) ?? []));
+      const predecessors = new Set(
+        own.flatMap(({ previous }) => this.#nearestKept(previous) ?? []),
+      );
       const hashes = own.map(({ hash }) => hash);
       const open = new Set(
-        hashes.filter((hash) => !followed.has(hash) && !this.succeeded.has(hash)),
+        hashes.filter((hash) => !predecessors.has(hash) && !this.withEvictedSuccessor.has(hash)),
       );
-      for (const hash of [...followed]) if (this.#wasAdmitted(hash)) followed.delete(hash);
-      this.#ends.set(author, { open, followed });
+      const missingPredecessors = new Set(
+        [...predecessors].filter((hash) => !this.#wasAdmitted(hash)),
+      );
+      this.#ends.set(author, { open, missingPredecessors });
     }
     this.#stale.clear();
   }
 
   /**
-   * Whether the event is one of a removed member's last valid events, or precedes one in its chain.
+   * Returns whether a removed member's event stays valid: the removal names it as one of the
+   * member's last events, or it precedes such an event in the member's chain.
    */
-  counts({ id, last }: FormerMember, hash: string): boolean {
+  isValidAfterRemoval({ id, last }: FormerMember, hash: string): boolean {
     let validChain = this.#former.get(id);
     if (validChain === undefined || validChain.last.join() !== last.join()) {
-      validChain = { last, hashes: new Set(last), next: [...last] };
+      validChain = { last, hashes: new Set(last), earliest: [...last] };
       this.#former.set(id, validChain);
     }
-    const { hashes, next } = validChain;
-    for (let at = next.length - 1; at >= 0; at -= 1) {
-      let before = this.#predecessorOf(next[at] ?? "", id);
+    const { hashes, earliest } = validChain;
+    for (let at = earliest.length - 1; at >= 0; at -= 1) {
+      let before = this.#predecessorOf(earliest[at] ?? "", id);
       while (typeof before === "string" && !hashes.has(before)) {
         hashes.add(before);
-        next[at] = before;
+        earliest[at] = before;
         before = this.#predecessorOf(before, id);
       }
       // Stop this walk: it has reached the start of the chain, or a hash that was already visited.
-      if (before !== unknown) next.splice(at, 1);
+      if (before !== unknown) earliest.splice(at, 1);
     }
     return hashes.has(hash);
   }
@@ -211,10 +216,10 @@ export function isOutsideChain({ type }: SignedEvent): boolean {
 }
 
 /**
- * Reorders the result of {@link AuthorChains.ends}. An event that only advertises the device's
- * format version ranks lowest, because the device may have written it before catching up with its
- * own chain. The best end stays first. The others are sorted newest first, because a removal can
- * name only a few ends, and a replica with gaps has many.
+ * Reorders the result of {@link AuthorChains.endsLongestFirst}. An event that only advertises the
+ * device's format version ranks lowest, because the device may have written it before catching up
+ * with its own chain. The best end stays first. The others are sorted newest first, because a
+ * removal can name only a few ends, and a replica with gaps has many.
  */
 export function rankedEnds(
   hashes: readonly string[],
@@ -227,5 +232,5 @@ export function rankedEnds(
 }
 
 function newEnds(): Ends {
-  return { open: new Set(), followed: new Set() };
+  return { open: new Set(), missingPredecessors: new Set() };
 }

@@ -99,11 +99,11 @@ export class EventIndex {
       state: this.state,
       events: () => this.inMemory(),
       get: (hash) => this.#inMemory.get(hash)?.event,
-      ends: (author) => this.#chains.endsOf(author),
+      ends: (author) => this.#chains.unsortedEnds(author),
       isLinked: (event) => this.#isLinked(event),
       load: (event) => {
         // The end of an author's hash chain is never archived, so this event has a successor.
-        this.#chains.succeeded.add(event.hash);
+        this.#chains.withEvictedSuccessor.add(event.hash);
         this.#load(event);
       },
       evict: (events) => this.#evict(events),
@@ -166,7 +166,7 @@ export class EventIndex {
 
   /** Returns the hashes of an author's last events, ordered by {@link rankedEnds}. */
   ends(author: string): readonly string[] {
-    return rankedEnds(this.#chains.ends(author), (hash) => this.find(hash));
+    return rankedEnds(this.#chains.endsLongestFirst(author), (hash) => this.find(hash));
   }
 
   /** Whether the event is unknown here: it is not admitted, pending, dropped or expired. */
@@ -231,7 +231,7 @@ export class EventIndex {
       constitution: this.state.constitution.hash,
       admitted: [...this.#inMemory.keys()],
       waiting: this.#pending.events().map(({ hash }) => hash),
-      succeeded: [...this.#chains.succeeded],
+      succeeded: [...this.#chains.withEvictedSuccessor],
       lengths: [...this.#chains.lengths],
       depths: [...this.session(this.#account).depths()],
       digests: hasClosed ? [] : [...tree.digests].filter(([prefix]) => prefix.length <= 2),
@@ -250,7 +250,7 @@ export class EventIndex {
     for (const [at, table] of history.tables.entries())
       table.bytes = checkpoint.tables[at] ?? table.bytes;
     for (const segment of checkpoint.segments) history.archive.segments.set(segment.id, segment);
-    for (const hash of checkpoint.succeeded) this.#chains.succeeded.add(hash);
+    for (const hash of checkpoint.succeeded) this.#chains.withEvictedSuccessor.add(hash);
     if (checkpoint.depths.length > 0)
       this.#sessions.set(this.#account, new SessionIndex([], new Map(checkpoint.depths)));
     for (const event of checkpoint.admitted.map(stored)) {
@@ -304,26 +304,27 @@ export class EventIndex {
   }
 
   /**
-   * Removes archived or expired events from memory, without reporting a retraction. Marks each
-   * predecessor as succeeded, so that it is not mistaken for its author's last event.
+   * Removes archived or expired events from memory, without reporting a retraction. Records that
+   * each predecessor has a successor, so that it is not mistaken for its author's last event.
    */
   #evict(links: readonly Link[]): void {
     const counted: SignedEvent[] = [];
     const ends = new Set(
       [...groupEvents(this.inMemory(), ({ author }) => author).keys()].flatMap((id) =>
-        this.#chains.endsOf(id),
+        this.#chains.unsortedEnds(id),
       ),
     );
     // The ends of the authors' hash chains can change only if one of them is removed, or an unseen
     // event fills a gap.
     if (links.some(({ hash }) => ends.has(hash) || !this.#inMemory.has(hash)))
-      this.#chains.relink();
+      this.#chains.invalidateAllEnds();
     // Remove the newest first, because the state's ordered folds recompute everything after a
     // removed item.
     for (const { hash, previous } of links.toReversed()) {
       const before = this.#skipDropped(previous);
-      if (before !== undefined && !this.history.has(before)) this.#chains.succeeded.add(before);
-      this.#chains.succeeded.delete(hash);
+      if (before !== undefined && !this.history.has(before))
+        this.#chains.withEvictedSuccessor.add(before);
+      this.#chains.withEvictedSuccessor.delete(hash);
       this.#comparedSet?.delete(hash);
       const candidate = this.#inMemory.get(hash) ?? this.#pending.get(hash);
       if (candidate === undefined) continue;
@@ -456,7 +457,9 @@ export class EventIndex {
       const waiting = this.#dependents
         .on(member.id)
         .filter(({ event }) => this.#pending.has(event.hash));
-      this.#recheck(waiting.filter(({ event }) => this.#chains.counts(member, event.hash)));
+      this.#recheck(
+        waiting.filter(({ event }) => this.#chains.isValidAfterRemoval(member, event.hash)),
+      );
     }
   }
 
@@ -472,7 +475,7 @@ export class EventIndex {
 
   /** Deletes a closed session's events, except those that survive compaction. */
   #dropCompactedEvents(id: string): void {
-    this.#chains.relink();
+    this.#chains.invalidateAllEnds();
     const events = this.session(id).candidates({ session: id });
     const kept = new Set(survivingEvents(events));
     const session = new SessionIndex();
@@ -535,7 +538,7 @@ export class EventIndex {
    * irreversible expiry.
    */
   #countsAfterRemoval(member: FormerMember, event: SignedEvent): boolean {
-    return this.history.isPermanent(event) || this.#chains.counts(member, event.hash);
+    return this.history.isPermanent(event) || this.#chains.isValidAfterRemoval(member, event.hash);
   }
 
   /**

@@ -78,7 +78,7 @@ export class FixedLedger implements Ledger {
       this.#sessions.delete(event.session);
       this.state.change(event, false);
     }
-    this.#chains.relink();
+    this.#chains.invalidateAllEnds();
   }
 
   hasExpired(session: string): boolean {
@@ -124,7 +124,7 @@ export class FixedLedger implements Ledger {
         .filter((each) => each.author === author)
         .slice(-1)
         .map(({ hash }) => hash);
-    return rankedEnds(this.#chains.ends(author), (hash) => this.get(hash));
+    return rankedEnds(this.#chains.endsLongestFirst(author), (hash) => this.get(hash));
   }
 
   equivocation(slot: Slot): readonly string[] {

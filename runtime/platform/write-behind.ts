@@ -25,7 +25,9 @@ export class WriteBehind<Change> {
 
   /**
    * @param write persists a batch of changes. If it fails, the unwritten ones are lost
-   * @param onError called when a write fails. Nothing is written or sent afterwards
+   * @param onError called with a `Storage` error when a write fails or `fail` is called, after
+   * which nothing is written or sent. Also called with any error that a held `send` throws, after
+   * which the queue continues
    */
   constructor(
     write: (changes: readonly Change[]) => Promise<void>,

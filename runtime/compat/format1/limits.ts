@@ -30,12 +30,23 @@ export function requireNonceSupport(ledger: Ledger, nonce: number, type: string)
     requireUpgrade(ledger, "going beyond 65,536 account events per device");
 }
 
-/** @throws ProtocolError `Outdated` if a member would reject a renewed voting key */
+/**
+ * Checks that all members can read a vote with this Merkle path, which proves the key that signed
+ * the vote. One tree of voting keys lasts for 1,024 account changes. Each renewal then adds a
+ * certificate for the next tree to the path, which makes it longer than format 1 allows.
+ * @throws ProtocolError `Outdated` if the path is that long, and a member reads only format 1
+ */
 export function requirePathSupport(ledger: Ledger, path: readonly Uint8Array[]): void {
   if (path.length > MAX_TREE_PATH) requireUpgrade(ledger, "voting after 1,024 account changes");
 }
 
-/** @throws ProtocolError `Outdated` if a remaining member could not read the successor */
+/**
+ * Checks that the members who stay in the account can read a successor: the constitution
+ * (membership configuration) that is proposed to replace the current one. A constitution lists all
+ * former members. If they make it too large for an event, the payload omits those that the current
+ * one lists, and sets `inherits`, a field that format 1 lacks.
+ * @throws ProtocolError `Outdated` if `inherits` is set, and a member who stays reads only format 1
+ */
 export function requireSuccessorSupport(
   ledger: Ledger,
   { constitution, inherits }: SuccessorPayload,
@@ -47,6 +58,7 @@ export function requireSuccessorSupport(
     requireFormat(ledger, remaining, 2, "an account with this many former members");
 }
 
+/** Throws `Outdated`, naming `feature`, unless all current members read format 2. */
 function requireUpgrade(ledger: Ledger, feature: string): void {
   requireFormat(
     ledger,

@@ -3,8 +3,9 @@
  * repairs losses: the peers compare digests of their event sets, and descend by hash prefix to
  * lists of hashes where they differ. No message depends on an earlier one, so loss and duplication
  * do no lasting harm.
- * Peers also exchange the leaves of closed sessions: the list of events that the account's snapshot
- * of a session covers. A replica whose own events differ needs that list before it can compact the
+ * Peers also exchange the `leaves` of closed sessions. The account's snapshot of a session holds
+ * only a root hash over its events, and each leaf identifies one of those events and its
+ * predecessor. A replica whose own events differ needs the leaves before it can compact the
  * session.
  */
 
@@ -89,16 +90,16 @@ export function replicate(
 const MAX_BATCH = 128;
 const MAX_BATCH_BYTES = 256 * 1024;
 
-/** The maximum number of requested hashes to remember, because a peer can announce any number. */
-const MAX_WANTED = 1 << 16;
+/** The most awaited or deferred hashes to remember, because a peer can announce any number. */
+const MAX_AWAITED = 1 << 16;
 
-/** A replica that has asked for more events than this is catching up. */
+/** A replica that awaits more of one peer's events than this is catching up. */
 const CATCHING_UP = 256;
 
-/** The hashes requested from one peer since the last full comparison began. */
+/** A peer's id, and the `#awaited` hashes of its replicator, for other replicators to read. */
 interface Requests {
   readonly peer: string;
-  readonly wanted: ReadonlySet<string>;
+  readonly awaited: ReadonlySet<string>;
 }
 
 /**
@@ -113,7 +114,11 @@ class PeerReplicator implements Replicator {
   readonly #ledger: MemoryLedger;
   readonly #channel: Channel;
   readonly #peer: string;
-  readonly #requested = new Set<string>();
+  /**
+   * The hashes of missing events that the peer has listed since the last full comparison began.
+   * Each was either requested from it or deferred, and is not considered again until the next one.
+   */
+  readonly #awaited = new Set<string>();
   /**
    * Events that were not requested because another peer was already asked for them. Each is
    * deferred only once.
@@ -136,7 +141,7 @@ class PeerReplicator implements Replicator {
     this.#ledger = ledger;
     this.#channel = channel;
     this.#peer = peer;
-    const requests = { peer, wanted: this.#requested };
+    const requests = { peer, awaited: this.#awaited };
     this.#allRequests =
       every === undefined
         ? new Set()
@@ -156,7 +161,7 @@ class PeerReplicator implements Replicator {
     const unknown = unclosed.filter((session) => ledger.leavesWhenClosed(session) === undefined);
     for (const sessions of batches(unknown, MAX_SESSIONS))
       this.#send({ kind: "unclosed", sessions });
-    this.#requested.clear();
+    this.#awaited.clear();
     for (const hash of this.#deferred) if (!ledger.lacks(hash)) this.#deferred.delete(hash);
     this.#sendDigests([""]);
   }
@@ -218,11 +223,13 @@ class PeerReplicator implements Replicator {
   }
 
   /**
-   * Admits a peer's events. History that a device downloads while catching up is not pushed to its
-   * other peers, who almost always have it.
+   * Admits a peer's events. The ledger then pushes them to its other peers, except those in
+   * `sentTo`, which have been sent them already. An answer to a request has an empty `sentTo`. If
+   * it is history that this device downloads while catching up, the other periodic replicators'
+   * peers are skipped too, since they almost always have it.
    */
   #receiveEvents({ events, sentTo }: Extract<Frame, { readonly kind: "events" }>): void {
-    const isCatchingUp = sentTo.length === 0 && this.#requested.size > CATCHING_UP;
+    const isCatchingUp = sentTo.length === 0 && this.#awaited.size > CATCHING_UP;
     const skipped = isCatchingUp ? [...this.#allRequests].map(({ peer }) => peer) : [];
     this.#ledger.receive(events, [this.#peer, ...sentTo, ...skipped]);
   }
@@ -232,9 +239,9 @@ class PeerReplicator implements Replicator {
    * includes it. An event is skipped only once, in case that peer never sends it.
    */
   #deferToOtherPeer(hash: string): boolean {
-    if (this.#deferred.delete(hash) || this.#deferred.size >= MAX_WANTED) return false;
+    if (this.#deferred.delete(hash) || this.#deferred.size >= MAX_AWAITED) return false;
     const isRequestedElsewhere = [...this.#allRequests].some(
-      ({ wanted }) => wanted.size > CATCHING_UP && wanted.has(hash),
+      ({ awaited }) => awaited.size > CATCHING_UP && awaited.has(hash),
     );
     if (isRequestedElsewhere) this.#deferred.add(hash);
     return isRequestedElsewhere;
@@ -250,7 +257,7 @@ class PeerReplicator implements Replicator {
     const shared = this.#ledger.shared();
     // The peer has begun a full comparison, so events that were requested and never arrived may be
     // requested again.
-    if (theirs.some(({ prefix }) => prefix === "")) this.#requested.clear();
+    if (theirs.some(({ prefix }) => prefix === "")) this.#awaited.clear();
     const different = theirs.filter(
       ({ prefix, digest }) => !equalBytes(digest, shared.digest(prefix)),
     );
@@ -285,10 +292,10 @@ class PeerReplicator implements Replicator {
   #compareLists({ parts: lists, isAnswer }: Extract<Frame, { readonly kind: "have" }>): void {
     const ledger = this.#ledger;
     const theirs = new Set(lists.flatMap(({ hashes }) => unpackHashes(hashes)));
-    const missing = [...theirs].filter((hash) => ledger.lacks(hash) && !this.#requested.has(hash));
+    const missing = [...theirs].filter((hash) => ledger.lacks(hash) && !this.#awaited.has(hash));
     const asked = missing.filter((hash) => !this.#deferToOtherPeer(hash));
-    if (this.#requested.size > MAX_WANTED) this.#requested.clear();
-    for (const hash of missing) this.#requested.add(hash);
+    if (this.#awaited.size > MAX_AWAITED) this.#awaited.clear();
+    for (const hash of missing) this.#awaited.add(hash);
     for (const some of batches(asked, MAX_HASHES)) {
       this.#send({ kind: "want", hashes: packHashes(some) });
     }
@@ -302,6 +309,11 @@ class PeerReplicator implements Replicator {
     );
   }
 
+  /**
+   * Sends events to the peer.
+   * @param sentTo ids of the devices that have the events or are being sent them, so that the peer
+   * does not forward them there
+   */
   #sendEvents(events: readonly SignedEvent[], sentTo: readonly string[]): void {
     for (const frame of eventFrames(events, sentTo)) this.#channel.send(frame);
   }

@@ -1,7 +1,8 @@
 /**
  * Vector clocks over side effects, which show the effects that precede a commit point: a message
- * after which earlier effects are never undone. The ledger's causal order cannot serve for that. It
- * stops at a call, and it also holds events that an author had received without waiting for them,
+ * after which earlier effects are never undone. The ledger's causal order cannot serve for that. A
+ * called choreography runs as a separate session, and that order does not link its events to the
+ * caller's. The order also includes events that an author had received without waiting for them,
  * such as those of a parallel block or of the next iteration.
  */
 import { lengthPrefixed, sha256Hex } from "../../crypto/hash.ts";
@@ -21,8 +22,14 @@ const COUNT_DIGITS = 12;
  */
 const MAX_THREADS = 1024;
 
-export function shortHash(...parts: readonly string[]): string {
+/** Returns the first 80 bits of a domain-separated SHA-256 hash of the parts, in hex. */
+function shortHash(...parts: readonly string[]): string {
   return sha256Hex(lengthPrefixed("aura/commit/v1", ...parts)).slice(0, 20);
+}
+
+/** Derives a thread's key in a clock from its device and role, or from its parent and its name. */
+export function threadId(owner: string, name: string): string {
+  return shortHash(owner, name);
 }
 
 /**
@@ -31,14 +38,18 @@ export function shortHash(...parts: readonly string[]): string {
  */
 export function stampOf(secret: string, thread: string, count: number): string {
   const digits = count.toString(16).padStart(COUNT_DIGITS, "0");
-  return digits + shortHash(secret, thread, digits);
+  const mac = shortHash(secret, thread, digits);
+  return digits + mac;
 }
 
-/** Returns the entries of a vector clock whose stamps were derived from this secret. */
-export function ownPart(secret: string, clock: Clock): Clock {
-  const isOwn = ([thread, stamp]: readonly [string, string]): boolean =>
+/**
+ * Returns the entries of a vector clock whose MACs are valid under a role's secret. That drops
+ * other roles' stamps, and forged ones.
+ */
+export function authenticatedStamps(secret: string, clock: Clock): Clock {
+  const hasValidMac = ([thread, stamp]: readonly [string, string]): boolean =>
     stamp === stampOf(secret, thread, Number.parseInt(stamp.slice(0, COUNT_DIGITS), 16));
-  return Object.fromEntries(Object.entries(clock).filter(isOwn));
+  return Object.fromEntries(Object.entries(clock).filter(hasValidMac));
 }
 
 /** Checks whether `clock` includes every side effect that `other` does. */

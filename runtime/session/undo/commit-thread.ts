@@ -22,7 +22,7 @@ import { isServer, isServerAlone } from "../finish/server-rule.ts";
 import type { RoleEnv } from "../role/role-env.ts";
 import type { Outlet } from "../send/group-write.ts";
 import { writeNote } from "../send/tally.ts";
-import { clockIn, merged, shortHash } from "./commit-clock.ts";
+import { clockIn, merged, threadId } from "./commit-clock.ts";
 import type { Clock } from "./commit-clock.ts";
 import { serverAbort } from "./commit-rule.ts";
 import type { Commits } from "./commits.ts";
@@ -48,7 +48,7 @@ export class Thread {
   readonly #root: RoleEnv;
   readonly #id: string;
 
-  constructor(commits: Commits, root: RoleEnv, id = shortHash(root.device.id, root.script.role)) {
+  constructor(commits: Commits, root: RoleEnv, id = threadId(root.device.id, root.script.role)) {
     this.#commits = commits;
     this.#root = root;
     this.#id = id;
@@ -60,7 +60,7 @@ export class Thread {
    * side effects.
    */
   fork(name: string): Thread {
-    const child = new Thread(this.#commits, this.#root, shortHash(this.#id, name));
+    const child = new Thread(this.#commits, this.#root, threadId(this.#id, name));
     child.past = this.past;
     return child;
   }

@@ -12,7 +12,7 @@ import { isServer } from "../finish/server-rule.ts";
 import type { Journal } from "../journal/journal.ts";
 import type { EffectTable } from "../journal/effect-table.ts";
 import { CausalPast } from "../role/causal-past.ts";
-import { clockIn, covers, merged, ownPart, stampOf } from "./commit-clock.ts";
+import { clockIn, covers, merged, authenticatedStamps, stampOf } from "./commit-clock.ts";
 import type { Clock } from "./commit-clock.ts";
 import { awaitedCommitters, isBinding } from "./commit-rule.ts";
 import type { CommitPoint, CommitEnv } from "./commit-rule.ts";
@@ -277,7 +277,7 @@ export class Commits {
    * Returns the entries of a vector clock of side effects that this role's secret authenticates.
    */
   #ownStamps(clock: Clock = {}): Clock {
-    return ownPart(this.#config.secret, clock);
+    return authenticatedStamps(this.#config.secret, clock);
   }
 
   #covers(clock: Clock, key: string): boolean {

@@ -49,9 +49,9 @@ export function swarm(seed: number, limits: SwarmLimits = {}): Scenario {
   const kinds = limits.faults ?? faultKinds;
   // Enable few kinds at once, because one fault can mask another. Kinds that the caller asked for
   // are enabled more often.
-  const share = limits.faults === undefined ? 0.3 : 0.7;
+  const kindProbability = limits.faults === undefined ? 0.3 : 0.7;
   const settings = {
-    share,
+    kindProbability,
     devices,
     healed,
     faulty,
@@ -66,6 +66,7 @@ export function swarm(seed: number, limits: SwarmLimits = {}): Scenario {
     strategy: limits.strategy ?? strategy,
     network: kinds.length === 0 ? {} : randomNetwork(new Chance(seed, "swarm", "network")),
     faults: kinds.flatMap((kind) =>
+      // A device is Byzantine from the start, so `corrupt` is never aimed at a step.
       aims && kind !== "corrupt"
         ? aimedFaults(kind, settings, seed)
         : timedFaults(kind, settings, seed),
@@ -81,8 +82,11 @@ function randomNetwork(chance: Chance): NetworkOptions {
 }
 
 interface FaultSettings {
-  /** The probability that a seed enables a given kind of fault. */
-  readonly share: number;
+  /**
+   * The probability that a seed enables a given kind of fault. `aimedFaults` squares it, and has a
+   * fixed probability for delays.
+   */
+  readonly kindProbability: number;
   readonly devices: readonly string[];
   /** The epoch by which all temporary faults have ended. */
   readonly healed: number;
@@ -101,9 +105,9 @@ function timedFaults(
   settings: FaultSettings,
   seed: number,
 ): readonly DeviceFault[] {
-  const { share, devices, healed, faulty, byzantine } = settings;
+  const { kindProbability, devices, healed, faulty, byzantine } = settings;
   const chance = new Chance(seed, "swarm", kind);
-  if (kind === "delay" || !chance.happens(share)) return [];
+  if (kind === "delay" || !chance.happens(kindProbability)) return [];
   if (kind === "corrupt")
     return byzantine.length === 0 ? [] : [{ kind, devices: byzantine, at: 0 }];
   return Array.from({ length: chance.between(1, 2) }, () => {
@@ -126,10 +130,10 @@ function timedFaults(
 }
 
 /**
- * Kinds of fault that are never aimed, because they would usually end the session before the step
- * is reached.
+ * The kinds of fault that a scenario omits altogether if its faults are aimed at protocol steps.
+ * They would usually end the session before the step of another fault is reached.
  */
-const notAimed: ReadonlySet<FaultKind> = new Set(["clock", "full"]);
+const omittedWhenAiming: ReadonlySet<FaultKind> = new Set(["clock", "full"]);
 
 /**
  * Draws the faults of one kind that are aimed: they begin at a protocol step, and end after a
@@ -137,14 +141,14 @@ const notAimed: ReadonlySet<FaultKind> = new Set(["clock", "full"]);
  */
 function aimedFaults(
   kind: FaultKind,
-  { share, devices, faulty }: FaultSettings,
+  { kindProbability, devices, faulty }: FaultSettings,
   seed: number,
 ): readonly DeviceFault[] {
-  if (notAimed.has(kind)) return [];
+  if (omittedWhenAiming.has(kind)) return [];
   const chance = new Chance(seed, "swarm", "aimed", kind);
   // A fault that lasts past a deadline nearly always changes the run, so generate fewer of them.
   // Delays are the mildest kind.
-  if (!chance.happens(kind === "delay" ? 0.85 : share * share)) return [];
+  if (!chance.happens(kind === "delay" ? 0.85 : kindProbability * kindProbability)) return [];
   return Array.from({ length: chance.between(1, kind === "delay" ? 3 : 2) }, () => {
     const most = kind === "delay" ? devices.length : kind === "partition" ? devices.length - 1 : 1;
     const affected = sample(devices, chance.happens(0.5) ? most : chance.between(1, most), chance);

@@ -37,8 +37,8 @@ const chain = Array.from({ length: 1000 }, (__, at) =>
 test("of many ends, the one that most came before is first, and each event is counted once", () => {
   const ends = Array.from({ length: 1000 }, (__, at) => made(`e${at}`, `c${at}`));
   const { trails, work } = trailsOf([...chain, ...ends]);
-  expect(trails.ends("alice").slice(0, 2)).toEqual(["e999", "e998"]);
-  expect(trails.ends("alice")).toHaveLength(1000);
+  expect(trails.endsLongestFirst("alice").slice(0, 2)).toEqual(["e999", "e998"]);
+  expect(trails.endsLongestFirst("alice")).toHaveLength(1000);
   expect(work.steps).toBeLessThan(10_000);
 });
 
@@ -48,8 +48,8 @@ test("thousands of events that are taken back are looked at when somebody asks, 
     byHash.delete(hash);
     trails.invalidateEnds(author);
   }
-  expect(trails.ends("alice")).toEqual(["c9"]);
+  expect(trails.endsLongestFirst("alice")).toEqual(["c9"]);
   trails.add(made("next", "c9"));
-  expect(trails.ends("alice")).toEqual(["next"]);
+  expect(trails.endsLongestFirst("alice")).toEqual(["next"]);
   expect(work.lists).toBe(1);
 });

@@ -4,7 +4,7 @@ import { ask, rejected } from "../../../index.ts";
 import type { Prompt } from "../../../index.ts";
 import { doubtOf } from "../../../runtime/index.ts";
 import { Journal } from "../../../runtime/session/journal/journal.ts";
-import { ownPart, stampOf } from "../../../runtime/session/undo/commit-clock.ts";
+import { authenticatedStamps, stampOf } from "../../../runtime/session/undo/commit-clock.ts";
 import { Thread } from "../../../runtime/session/undo/commit-thread.ts";
 import { Commits } from "../../../runtime/session/undo/commits.ts";
 import { Sites } from "../../../runtime/session/undo/undo-contexts.ts";
@@ -153,8 +153,8 @@ it("binds a sender that leaves its receiver's steps out of its record", async ()
 
 it("ignores a stamp that a peer has raised", () => {
   const stamp = stampOf("secret", "main", 1);
-  expect(ownPart("secret", { main: stamp })).toEqual({ main: stamp });
-  expect(ownPart("secret", { main: `f${stamp.slice(1)}`, other: stamp })).toEqual({});
+  expect(authenticatedStamps("secret", { main: stamp })).toEqual({ main: stamp });
+  expect(authenticatedStamps("secret", { main: `f${stamp.slice(1)}`, other: stamp })).toEqual({});
 });
 
 it("holds as many steps and journal entries after ten times the iterations", async () => {
