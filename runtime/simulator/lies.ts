@@ -5,16 +5,23 @@ import { validatePayload } from "../event/record.ts";
 
 /** One forgery of a payload. */
 export interface Forgery {
+  /** The kind of change, as described in `kindDescriptions`. */
   readonly kind: Kind;
   /** The forged payload field and the kind of change, such as `element=zeros`. */
   readonly name: string;
+  /**
+   * A description that completes a sentence whose subject is the device, such as "writes zeros as
+   * 'element'".
+   */
   readonly does: string;
+  /** Returns a copy of a payload with the field changed. */
   readonly forge: (honest: unknown) => unknown;
 }
 
 type Path = readonly string[];
 type Kind = keyof typeof kindDescriptions;
 
+/** For each kind of forgery, the value that replaces the honest field. */
 const kindDescriptions = {
   other: "another value that fits the schema",
   moved: "the same items in another order",
@@ -36,7 +43,7 @@ export function forgeriesOf(
   const fits = (payload: unknown) => "value" in validatePayload(event, payload);
   return fieldsOf(honest).flatMap((path) => {
     const field = path.join(".");
-    const changes = variants(valueAt(honest, path), names);
+    const changes = candidateChanges(valueAt(honest, path), names);
     return kinds.flatMap((kind): readonly Forgery[] => {
       const change = changes[kind]?.find((each) => {
         const after = withField(honest, path, each);
@@ -58,10 +65,13 @@ export function forgeriesOf(
 type Changes = readonly ((value: unknown) => unknown)[];
 
 /**
- * Returns candidate changes of a value, by kind. The caller takes the first candidate that has the
- * kind's effect.
+ * Returns candidate changes of a value, by kind. The caller takes the first candidate, except that
+ * an `other` must pass the schema and an `unfit` must fail it.
  */
-function variants(value: unknown, names: readonly string[]): Partial<Record<Kind, Changes>> {
+function candidateChanges(
+  value: unknown,
+  names: readonly string[],
+): Partial<Record<Kind, Changes>> {
   const unfit = ["?", 7, ["?"]].map((wrong) => () => wrong);
   if (isBytes(value)) {
     const { length } = value;

@@ -56,12 +56,14 @@ function* fillDefaults(
     const defaultInput = isMissing ? yield* settled(node.defaultInput?.()) : undefined;
     if (defaultInput !== undefined && canSend(defaultInput)) value = defaultInput;
   }
+  // If the schema without its fallback gives no value, the fallback output applies. Replace the
+  // input with one that parses to that output.
   const { withoutDefault } = node;
-  const withoutFallback = withoutDefault && (yield* parseCopy(withoutDefault, value));
+  const bareResult = withoutDefault && (yield* parseCopy(withoutDefault, value));
   if (
     withoutDefault &&
-    withoutFallback &&
-    ("issue" in withoutFallback || value === undefined || withoutFallback.value === undefined)
+    bareResult &&
+    ("issue" in bareResult || value === undefined || bareResult.value === undefined)
   ) {
     const parsed = yield* parseCopy(schema, value);
     if ("issue" in parsed) return input;
@@ -107,6 +109,8 @@ function* fillParts(
     if ("issue" in parsed) break;
     const wanted = yield* fillPart(stage, parsed.value);
     if (Object.is(wanted, parsed.value)) continue;
+    // A later stage added defaults, so find an input from which the earlier stages produce them.
+    // First try the current input plus the added fields.
     const merged = isPlainObject(value) && isPlainObject(wanted) ? [{ ...wanted, ...value }] : [];
     const found = yield* inputFor(before, wanted, [...merged, ...guessInputs(wanted)], canSend);
     if (found !== undefined) ({ value } = found);

@@ -13,6 +13,7 @@ const MAX_PARTS = 1000;
 
 const known = new WeakMap<Schema, SecretFields>();
 
+/** Returns the paths of the schema's secret fields. The result is cached for each schema. */
 export function secretFields(schema: Schema | undefined): SecretFields {
   return schema === undefined ? [] : getOrMake(known, schema, () => search(schema));
 }
@@ -24,6 +25,9 @@ export function secretFields(schema: Schema | undefined): SecretFields {
 function search(root: Schema): SecretFields {
   const found = Array<string[]>();
   const unexplored = Array<string[]>();
+  // A work list that grows during the loop. `above` holds the enclosing schemas, to detect
+  // recursion. `isInput` is false in a later stage of a pipe, whose fields need not match the
+  // input's, so the path stops growing there.
   const parts = [{ schema: root, path: Array<string>(), above: Array<Schema>(), isInput: true }];
   for (const { schema, path, above, isInput } of parts) {
     const add = (part: Schema, keys: readonly string[], readsInput = isInput): void => {

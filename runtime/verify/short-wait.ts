@@ -7,6 +7,7 @@ import { shortfallsOf } from "../interpreter/wait-rule.ts";
 import type { Quorum } from "../interpreter/wait-rule.ts";
 import type { Condition, Trait } from "./condition.ts";
 
+/** The events that decide the wait for one step. */
 export interface StepSlots {
   /** The model checker's name for the step's events. */
   readonly slot: string;
@@ -19,11 +20,11 @@ export interface StepSlots {
 /**
  * Returns the conditions under which a wait ends below its quorum. Any one of them is enough.
  *
- * Each shortfall of the interpreter needs `least` authors in certain states: counted, uncounted or
- * absent. In the model, an author is absent if it aborted without writing. A written event may be
- * uncounted only if the step has an `accept`.
- * @param counted the authors whose events count, if the model tracks them. They are left out of the
- * conditions
+ * Each condition translates one *shortfall*: the interpreter's rule that a wait ends once `least`
+ * authors are in certain states. An author is *counted* if its event was accepted, *uncounted* if
+ * the step's `accept` ignored its event, and *absent* if it aborted without writing.
+ * @param counted the authors already known to be counted, if the model tracks them. The conditions
+ * range over the other authors, and a shortfall that includes counted authors needs that many fewer
  */
 export function shortConditions(
   quorum: Quorum,
@@ -33,6 +34,9 @@ export function shortConditions(
   const among = quorum.authors.filter((author) => counted?.includes(author) !== true);
   return shortfallsOf(quorum).flatMap(({ states, least }) => {
     const hasCounted = states.includes("counted");
+    // The model does not record the verdict of `accept`, so with one, any writer may be uncounted.
+    // Without one, every writer is counted, and matters only if `counted` does not already list
+    // those.
     const writersQualify = isChecked || (hasCounted && counted === undefined);
     const abortersQualify = states.includes("absent");
     if (!writersQualify && !abortersQualify) return [];

@@ -46,6 +46,7 @@ export function diagramOf(trace: readonly TraceStep[], names: readonly string[])
   ].join("\n");
 }
 
+/** Lists the acts on the path to a violation that the search has found. */
 export function traceOf({ path }: Found, search: StateSearch): readonly TraceStep[] {
   return path.flatMap((step) =>
     step.move.acts.map((act) => ({
@@ -69,6 +70,7 @@ function describeAct(
   search: StateSearch,
 ): Pick<TraceStep, "from" | "text"> {
   const nameOf = (name: string) => names[search.names.indexOf(name)] ?? name;
+  // The model's device names end in a space and a digit.
   const said = text.replaceAll(/[\w-]+ \d/g, nameOf);
   if (heard === undefined) return { from: [], text: said };
   const authors = heard.among.filter((name) => {

@@ -29,24 +29,29 @@ export class Traits {
   }
 
   /**
-   * Checks a move's guard: the number of devices that have written the events it tests for must be
-   * within its bounds.
+   * Checks a move's guard: the number of devices that have its trait must be within its bounds.
+   * @param globalState the id of each device's automaton state
    */
-  holds(condition: Condition, world: readonly number[]): boolean {
+  holds(condition: Condition, globalState: readonly number[]): boolean {
     const { least, most = Infinity } = condition;
-    const have = this.count(condition, world);
+    const have = this.count(condition, globalState);
     return have >= least && have <= most;
   }
 
   /**
-   * Counts the devices in a move's guard (`condition`) that have written the events it tests for,
-   * or for which `could` returns true.
+   * Counts the devices in `condition.among` that have the condition's trait.
+   * @param could also counts a device without the trait, if it returns true for the id of its
+   * state. The search uses it to count the devices that may still gain the trait
    */
-  count(condition: Condition, world: readonly number[], could?: (id: number) => boolean): number {
+  count(
+    condition: Condition,
+    globalState: readonly number[],
+    could?: (id: number) => boolean,
+  ): number {
     const { players, known } = this.#cacheFor(condition);
     let count = 0;
     for (const player of players) {
-      const id = world[player] ?? -1;
+      const id = globalState[player] ?? -1;
       const has = (known[id] ??= hasTrait(this.#automaton.stateOf(id), condition));
       if (has || could?.(id) === true) count += 1;
     }

@@ -8,8 +8,10 @@ import { nowOf } from "../../time/time-source.ts";
 import { endOf, waitFor } from "../../wait/watch.ts";
 import type { Watch } from "../../wait/watch.ts";
 
+/** The number of checks that may fail before the first pause. */
 const FREE_CHECKS = 32;
-const BUSY = Symbol("busy");
+/** Ends the inner wait when its allowance of checks is used up. */
+const OUT_OF_CHECKS = Symbol("busy");
 
 /**
  * Like `waitFor`, but after many checks it pauses for an epoch between them, unless a role of the
@@ -17,21 +19,23 @@ const BUSY = Symbol("busy");
  */
 export function* waitPaced<Answer, Late>(watch: Watch<Answer, Late>): Task<Answer | Late> {
   const { ledger, sessions, time } = watch;
-  for (let checks = FREE_CHECKS; ; checks = 2) {
+  // After a pause, allow two checks: one at once, and one after the next change.
+  for (let checksLeft = FREE_CHECKS; ; checksLeft = 2) {
     const end = yield* waitFor({
       ...watch,
-      check: () => watch.check() ?? ((checks -= 1) > 0 ? undefined : BUSY),
+      check: () => watch.check() ?? ((checksLeft -= 1) > 0 ? undefined : OUT_OF_CHECKS),
     });
-    if (end !== BUSY) return end;
-    let hasRecord = false;
+    if (end !== OUT_OF_CHECKS) return end;
+    // Pause for one epoch, or until the deadline or a role's end record if that comes first.
+    let hasEndRecord = false;
     yield* waitFor({
       ...watch,
       listen: (wake) =>
         ledger.subscribe(({ session, step }) => {
-          hasRecord ||= sessions.includes(session) && recordStep(step) !== undefined;
-          if (hasRecord) wake();
+          hasEndRecord ||= sessions.includes(session) && recordStep(step) !== undefined;
+          if (hasEndRecord) wake();
         }),
-      check: () => hasRecord || undefined,
+      check: () => hasEndRecord || undefined,
       deadline: Math.min(endOf(watch), nowOf(time) + 1),
       awaited: undefined,
       atDeadline: () => true,

@@ -13,11 +13,13 @@ import type { Undoer } from "./undoer.ts";
 
 /** The objects that settle one role's side effects, that is, keep, undo or report them. */
 export interface Settling {
+  /** The device that ran the side effects, with its ledger and clock. */
   readonly owner: Owner;
+  /** Holds the role's unsettled side effects, and signals each change to them. */
   readonly review: EffectReview;
   /**
-   * Set for work on the steps with an `undo`. A deadline then does not pass while the device has
-   * yet to receive events.
+   * Calls the steps' `undo` functions. If set, waits use its settings, under which a deadline does
+   * not pass while the relay or server still holds events for the device.
    */
   readonly undoer?: Undoer | undefined;
 }
@@ -27,7 +29,10 @@ export function epochAfter({ owner: { time } }: Settling, seconds: number): numb
   return time.epoch() + epochsIn(seconds, time);
 }
 
-/** Waits until the condition holds. Returns false if the deadline passes first. */
+/**
+ * Waits until the condition holds. Returns false if the deadline passes first. Only `signal` and
+ * the host's shutdown (`off`) interrupt the wait.
+ */
 export function* awaitChange(
   { owner, review, undoer }: Settling,
   condition: () => boolean,
@@ -53,7 +58,9 @@ export function* awaitChange(
     kind: "NewEvents",
     need: 0,
     missing: () => [],
-    // With `isBusy`, the simulator lets the promise of a running action settle before time passes.
+    // Defining `isBusy` marks the wait as having a pending action, so the simulator lets that
+    // action's promise settle before time passes. Returning false says that the action may be
+    // waiting for input, and so must not block the simulation.
     ...(review.table.acting.length > 0 && { isBusy: () => false }),
   });
 }

@@ -5,9 +5,12 @@ import { callAuthor } from "../../interpreter/instruction.ts";
 import type { Action } from "../../interpreter/instruction.ts";
 
 export interface UndoableStep {
+  /** The function that performs the step's side effect. */
   readonly action: Action;
   /**
-   * The step's `undo`. An inline one takes only the context, and a passed one also gets the orphan.
+   * The function that reverses the step. One written in the choreography takes only the context.
+   * One that the application passes with its actions also gets the `Orphan`, which describes the
+   * call to reverse.
    */
   readonly undo: (...given: never) => unknown;
 }
@@ -15,6 +18,7 @@ export interface UndoableStep {
 export interface NamedScript {
   /** The script, in which each undoable action has its step's name in the property `undo`. */
   readonly script: Script;
+  /** The undoable steps, by name. */
   readonly steps: ReadonlyMap<string, UndoableStep>;
 }
 
@@ -29,6 +33,10 @@ interface Functions extends Partial<Record<"payload" | "action" | "decide", Acti
 
 const named = new WeakMap<Script, NamedScript>();
 
+/**
+ * Names each undoable step by its role, the labels of the calls around it, and its own label,
+ * joined by dots. The result is cached for each script.
+ */
 export function nameSteps(script: Script): NamedScript {
   const steps = new Map<string, UndoableStep>();
   const found = named.get(script) ?? { script: withNames(script, script.role, steps), steps };
@@ -36,6 +44,10 @@ export function nameSteps(script: Script): NamedScript {
   return found;
 }
 
+/**
+ * Returns a copy of the script with named actions, and adds their steps to `steps`. Each name
+ * starts with `path`.
+ */
 function withNames(script: Script, path: string, steps: Map<string, UndoableStep>): Script {
   const nameNode = (node: ScriptNode): ScriptNode => {
     let name = `${path}.${node.label}`;
@@ -48,6 +60,7 @@ function withNames(script: Script, path: string, steps: Map<string, UndoableStep
     while (steps.has(name)) name += "'";
     const field = "payload" in node ? "payload" : "action" in node ? "action" : "decide";
     steps.set(name, { action: own, undo });
+    // Put the name on a wrapper, because several steps may share the author's function.
     const run = (context: unknown): unknown => callAuthor(own, context);
     return { ...node, [field]: Object.assign(run, own, { undo: name }) };
   };

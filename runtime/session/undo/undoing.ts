@@ -25,10 +25,14 @@ export function* withUndo<Result>(
 ): Task<Result> {
   const { compensation } = settlement;
   if (compensation === undefined) return yield* play(undefined);
+  // Only simulated roles have `maxDoubt`, a time limit for learning whether to keep or undo.
   if (role.env.hosting.settings.maxDoubt === undefined) {
     void settlement.inBackground(compensation.work());
     return yield* play(earlierAbort(role));
   }
+  // Hold back the role's result or error until the compensation has ended. The compensation's
+  // error, which explains why steps were not undone, replaces the role's error. It replaces a
+  // result only if it is `InDoubt`: the session's outcome is still unknown.
   let takeOutcome = (): Result => {
     throw new TypeError("a role has ended without an outcome");
   };

@@ -35,4 +35,5 @@ export interface BaselineFacts {
   readonly payloads: ReadonlyMap<string, unknown>;
 }
 
+/** Derives all attacks of one kind, such as forging a payload, from a role's honest script. */
 export type Mutation = (script: Script, known: BaselineFacts) => readonly Attack[];

@@ -11,6 +11,10 @@ import { secondHalf } from "./byzantine-device.ts";
 import type { ByzantineDevice } from "./byzantine-device.ts";
 import type { Mutation } from "./mutation.ts";
 
+/**
+ * Returns the races in which the script's role is the arbiter, which a race names in its field
+ * `first`.
+ */
 function racesArbitratedBy({ role, steps }: Script): readonly RaceNode[] {
   return allNodes(steps)
     .filter(isRaceNode)
@@ -44,6 +48,10 @@ const winners: Mutation = (script) =>
       ]),
   }));
 
+/**
+ * Signs a copy of the attacker's winner record that names another block, and delivers it to half of
+ * the peers. The copy has the same nonce and parents, so the two records conflict.
+ */
 function announceSecondWinner(attacker: ByzantineDevice, { label }: RaceNode): void {
   const first = attacker.latest(wonStep(label));
   if (first === undefined) return;

@@ -25,6 +25,7 @@ export interface WorldOptions {
   readonly seed?: number | string;
 }
 
+/** The simulation in which an attack runs. */
 export interface AttackWorld {
   readonly simulation: Simulation;
   /** The most recently started session. */
@@ -79,8 +80,8 @@ export async function runSession(
       .flatMap((role) => role.waiting().map(({ epoch }) => epoch))
       .filter((epoch) => epoch < UNTIL_CANCELLED);
   while (honest.some(isRunning) && scheduler.epoch <= Math.max(latest, ...deadlines())) {
-    // Jump to the next deadline, so that a long sleep costs neither five-epoch steps nor
-    // heartbeats.
+    // Past `MAX_EPOCHS`, jump to the next deadline. Crossing a long sleep in this loop's small time
+    // steps would be slow. `perfect` turns off the periodic sync, as well as the latency.
     const next = Math.min(...deadlines());
     if (scheduler.epoch > latest && next > scheduler.epoch) {
       simulation.perfect();
@@ -98,6 +99,7 @@ export async function runSession(
     stuck: honest.filter(isRunning).map(({ place }) => place.device),
     own: endsOf(roles.filter(({ place }) => place.device === attacker)),
     refused: ledgers.flatMap((each) => each.quarantined().map(({ reason }) => reason)),
+    // The first honest device's ledger stands for all of them, here and in `proved`.
     events: ledgers.slice(0, 1).flatMap((ledger) => {
       const events = ledger.events({ session: world.session?.id ?? "" });
       return events.filter(({ author }) => author !== attacker);

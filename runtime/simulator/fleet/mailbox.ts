@@ -6,7 +6,11 @@ import type { SignedEvent } from "../../event/envelope.ts";
 import { getOrMake } from "../../get-or-make.ts";
 import type { MemoryLedger } from "../../ledger/memory.ts";
 
+/**
+ * One device's progress in exchanging events with the mailbox. It survives the device's restarts.
+ */
 interface Connection {
+  /** The replica that the device attached most recently. */
   ledger: MemoryLedger | undefined;
   /** The number of the log's events that the device has received. */
   position: number;
@@ -17,8 +21,10 @@ interface Connection {
 }
 
 export class FleetMailbox {
+  /** All uploaded events, in the order in which every device receives them. */
   readonly #log: SignedEvent[] = [];
-  readonly #readers = new Map<string, Connection>();
+  readonly #connections = new Map<string, Connection>();
+  /** Called when a device has written an event, so that the fleet schedules `deliver`. */
   readonly #onWrite: () => void;
 
   constructor(onWrite: () => void) {
@@ -27,23 +33,27 @@ export class FleetMailbox {
 
   /** Connects a device's replica to the mailbox. Call it each time that the device starts. */
   attach(device: string, ledger: MemoryLedger): void {
-    const reader = getOrMake(this.#readers, device, (): Connection => ({
+    const connection = getOrMake(this.#connections, device, (): Connection => ({
       ledger: undefined,
       position: 0,
       unsent: [],
       lateDelivery: -Infinity,
     }));
-    if (reader.ledger === ledger) return;
-    reader.ledger = ledger;
+    if (connection.ledger === ledger) return;
+    connection.ledger = ledger;
     ledger.subscribe((event) => {
-      if (event.author !== device || reader.ledger !== ledger) return;
-      reader.unsent.push(event);
+      if (event.author !== device || connection.ledger !== ledger) return;
+      connection.unsent.push(event);
       this.#onWrite();
     });
   }
 
+  /**
+   * Returns the last epoch in which the device uploaded events from an earlier epoch, or
+   * `-Infinity`. A client counts its timeout for the server's reply from then.
+   */
   lateDeliveryOf(device: string): number {
-    return this.#readers.get(device)?.lateDelivery ?? -Infinity;
+    return this.#connections.get(device)?.lateDelivery ?? -Infinity;
   }
 
   /**
@@ -51,17 +61,18 @@ export class FleetMailbox {
    * delivered.
    */
   deliver(isConnected: (device: string) => boolean, now: number): boolean {
-    const readers = [...this.#readers].flatMap(([device, reader]) =>
-      isConnected(device) ? reader : [],
+    const connected = [...this.#connections].flatMap(([device, connection]) =>
+      isConnected(device) ? connection : [],
     );
-    for (const reader of readers) {
-      if (reader.unsent.some(({ epoch }) => epoch < now)) reader.lateDelivery = now;
-      this.#log.push(...reader.unsent.splice(0));
+    for (const connection of connected) {
+      if (connection.unsent.some(({ epoch }) => epoch < now)) connection.lateDelivery = now;
+      this.#log.push(...connection.unsent.splice(0));
     }
-    const behind = readers.filter(({ position }) => position < this.#log.length);
-    for (const reader of behind) {
-      for (const { bytes } of this.#log.slice(reader.position)) reader.ledger?.append(bytes);
-      reader.position = this.#log.length;
+    const behind = connected.filter(({ position }) => position < this.#log.length);
+    for (const connection of behind) {
+      for (const { bytes } of this.#log.slice(connection.position))
+        connection.ledger?.append(bytes);
+      connection.position = this.#log.length;
     }
     return behind.length > 0;
   }

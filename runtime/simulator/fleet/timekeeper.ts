@@ -28,10 +28,13 @@ const MAX_ITERATIONS = 1000;
 
 export class Timekeeper {
   readonly #options: TimekeeperOptions;
+  /** The application's running actions. */
   readonly #actions = new RealWork();
   /** Asynchronous work other than actions: encryption, checks and `save`. */
   readonly #otherWork = new RealWork();
+  /** The tail of the queue of `command` calls. */
   #commands: Promise<unknown> = Promise.resolve();
+  /** The number of `command` calls that are queued or running. */
   #openCommands = 0;
   #isWakeScheduled = false;
   #isMoving = false;
@@ -48,14 +51,17 @@ export class Timekeeper {
    */
   driver(actionLimit: Patience | undefined, otherWorkLimit: Patience): typeof drive {
     return (task, off, onPause, onWake) => {
-      let resume: (() => void) | undefined;
+      let endWork: (() => void) | undefined;
       const trackPause = (pause?: Pause): void => {
-        resume?.();
+        endWork?.();
         this.wake();
         if (pause === undefined) return;
         if (actionLimit !== undefined) this.#actions.add(pause.calls ?? [], actionLimit);
         if (activityOf(pause) === "working")
-          this.#otherWork.add([new Promise<void>((resolve) => (resume = resolve))], otherWorkLimit);
+          this.#otherWork.add(
+            [new Promise<void>((resolve) => (endWork = resolve))],
+            otherWorkLimit,
+          );
         onPause?.(pause);
       };
       return drive(task, off, trackPause, onWake).finally(trackPause);
@@ -107,6 +113,7 @@ export class Timekeeper {
     });
   };
 
+  /** Lets time advance by itself while the test awaits a run (`mayMove`) and no command is open. */
   async #advanceWhileAwaited(): Promise<void> {
     const mayMove = (): boolean => this.#openCommands === 0 && this.#options.mayMove();
     if (this.#isMoving) return;

@@ -105,6 +105,7 @@ export class Hold {
     const now = world.scheduler.epoch;
     const waits = world.waiting().flatMap(({ device, epoch, kind }) => {
       const { state, time } = world.device(device);
+      // Convert the deadline from the device's clock to the simulation's.
       const end = Math.ceil(epoch) - time.epoch() + now;
       return state === "on" && Number.isFinite(end)
         ? { end, isSleep: kind === "EpochReached" }
@@ -112,6 +113,8 @@ export class Hold {
     });
     this.#due = Infinity;
     if (this.#deadlinesLeft === 0 || waits.length === 0) return this.#release();
+    // The end of a sleep is no timeout, so it does not count. Deadlines in the same epoch count as
+    // one.
     if (waits.some(({ end, isSleep }) => !isSleep && end <= now)) this.#deadlinesLeft -= 1;
     this.#planAt(Math.max(now + 1, Math.min(...waits.map(({ end }) => end))));
   }

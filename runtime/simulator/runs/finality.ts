@@ -12,6 +12,10 @@ import { nodesWithin } from "../../monitor/local-types.ts";
 import type { Notice } from "../../session/observe/notices.ts";
 import type { Trial } from "../trial.ts";
 
+/**
+ * Counts the undos during a run. Afterwards, `violations` compares them with the commit points on
+ * the ledger.
+ */
 export class FinalityWitness {
   readonly #trial: Trial;
   /**
@@ -45,6 +49,8 @@ export class FinalityWitness {
    */
   violations(events: readonly SignedEvent[]): readonly string[] {
     const { scripts, server } = this.#trial;
+    // With a server, only its events count: a client's commit point takes effect once the server
+    // has acknowledged it with a "seen" record.
     const isSent = (label: string): boolean =>
       events.some(
         ({ step, author }) =>
@@ -66,15 +72,17 @@ export class FinalityWitness {
    * Lists the undone steps that causally precede the step `label`, following received messages back
    * to their senders. Optional and per-member messages are not followed.
    *
-   * Notices do not name the iteration, so an undo inside a loop may belong to a later iteration
-   * that never committed. Without a server, the commit point's sender can be in only one such
-   * iteration, and so may undo a step once. For other roles, or with a server, undos inside loops
-   * are not checked.
+   * Normally any undo of such a step is a violation. In a loop, however, the undo may belong to a
+   * later iteration that never reached the commit point, and notices do not name the iteration.
+   * Without a server, the commit point's sender has at most one such iteration, its last, so one
+   * undo of each of its steps is allowed. For other roles, or with a server, undos inside loops are
+   * not checked.
    * @param seen the labels visited so far, of which the first is the commit point
    */
   #undoneBefore(role: string, label: string, seen: Set<string>): readonly string[] {
     const { scripts, server } = this.#trial;
     if (seen.has(label) || !this.#isUnique(role, label)) return [];
+    // The number of undos allowed for each step inside a loop.
     const last = seen.add(label).size === 1 && server === undefined ? 1 : Infinity;
     return nodesLeadingTo(scripts[role]?.steps ?? [], label, 0, last).flatMap(
       ({ node, allowed }) => {
@@ -114,9 +122,11 @@ function nodesLeadingTo(
   inLoop: number,
 ): readonly { readonly node: ScriptBody[number]; readonly allowed: number }[] {
   const at = body.findIndex((node) => allNodes([node]).some((each) => each.label === label));
+  // The step itself, or the loop, choice or block that contains it.
   const last = body[at];
   if (last === undefined) return [];
-  // Iterations that take another path do not reach the commit point.
+  // If an iteration can bypass the commit point, through a branch or an earlier `Again`, any number
+  // of iterations may be uncommitted, so allow any number of undos.
   const limit =
     allowed > 0 && (last.label !== label || body.slice(0, at).some(mayRepeat)) ? Infinity : allowed;
   const inner = last.instruction === "Loop" ? inLoop : allowed;

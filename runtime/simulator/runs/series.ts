@@ -58,6 +58,7 @@ export interface RunSummary {
   readonly broken: readonly Broken[];
 }
 
+/** Reduces a run's report to the facts that a series counts. */
 export function summaryOf({ scripts }: Trial, report: Report): RunSummary {
   const isOwn = ({ error }: End): boolean =>
     // Count only the outermost choreography's errors, because a callee can use the same labels and

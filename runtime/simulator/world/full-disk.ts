@@ -41,6 +41,8 @@ export function* retryOnFullDisk<Result>(
     } catch (error) {
       if (!disk.hasPower || !(error instanceof ProtocolError)) throw error;
       const isEndRecorded = recordsIn(ledger, session.id).endOf(script.role, device.id).hasEnded;
+      // Do not retry if the disk refused no write in this attempt, or if the role has recorded its
+      // end and failed for a reason other than storage.
       if (disk.refusals === refusals || (isEndRecorded && error.code !== "Storage"))
         throw isAboutUndo(error) ? error : (firstAbortError ?? error);
       if (seen.abort) firstAbortError ??= error;

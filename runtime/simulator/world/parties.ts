@@ -16,10 +16,18 @@ export interface PrivateRoster {
   readonly parties: readonly Party[];
 }
 
+/**
+ * Returns the secret key with which a simulated party decrypts sealed messages. It depends only on
+ * the party's id.
+ */
 export function sealingSecretOf(id: string): Uint8Array {
   return seededEntropy("simulated party", id)(32);
 }
 
+/**
+ * Builds the member list of a session's private ledger. The parties get encryption keys only if the
+ * scripts have sealed steps.
+ */
 export async function privateRoster(
   players: readonly Device[],
   scripts: ScriptsByRole,

@@ -23,7 +23,8 @@ interface RoleServices {
   /** Schedules the next step of a role that can continue. */
   readonly resume: (run: () => void) => void;
   /**
-   * Reports whether the role has a pending action that may answer in response to simulated events.
+   * Reports whether the role has a pending action that waits for input. While any role has one, the
+   * simulator flushes microtasks before each step, so that the action's answer can arrive.
    */
   readonly asks: (role: SimulatedRole, isAsking: boolean) => void;
   /** Reports the promises of user functions that the role waits for. */
@@ -36,6 +37,10 @@ export class SimulatedRole {
   readonly place: RolePlace;
   readonly #start: (signal: AbortSignal) => Task<Outcome>;
   readonly #services: RoleServices;
+  /**
+   * The current run of the role. A crash discards it, so a callback that holds another task is
+   * stale.
+   */
   #task: Task<void> | undefined;
   /** Returns the conditions that the role waits for. Absent unless it waits for events or time. */
   #wake: (() => readonly WakeCondition[]) | undefined;
@@ -121,6 +126,7 @@ export class SimulatedRole {
     this.#isExecuting = false;
     this.#acting = next.done === true ? undefined : next.value.acting;
     if (task !== this.#task) {
+      // The device crashed during this step, when `stop` could not close the generator.
       task.return();
       return;
     }

@@ -12,7 +12,7 @@ import { endlessLoops } from "../../interpreter/endless.ts";
 import { anySignal } from "../../time/signals.ts";
 import { simulatedWork } from "./real-work.ts";
 
-type Role = RoleOptions & { readonly signal: AbortSignal };
+type CancellableRoleOptions = RoleOptions & { readonly signal: AbortSignal };
 
 interface LimitOptions {
   readonly iterations: number | undefined;
@@ -20,6 +20,7 @@ interface LimitOptions {
   readonly ledger: RoleOptions["ledger"];
 }
 
+/** The part of an action's context that the added steps read. */
 interface LimitStepContext {
   /** The id of the session, call or segment in which the iteration ends. */
   readonly session: string;
@@ -37,7 +38,10 @@ const WITH_EXIT_LIMIT = 1000;
  * Returns the role's options, changed so that the role cancels itself after `iterations` iterations
  * of any stream. If that is `undefined`, the default limits apply.
  */
-export function withStreamsCut(role: Role, iterations: number | undefined): Role {
+export function withStreamsCut(
+  role: CancellableRoleOptions,
+  iterations: number | undefined,
+): CancellableRoleOptions {
   const end = new AbortController();
   const { time, ledger } = role;
   // Cancel one epoch later, so that receivers can finish the iterations already sent.
@@ -74,17 +78,18 @@ function withIterationLimit(script: Script, options: LimitOptions): Script {
     };
     return { instruction: "Compute", label, action };
   };
+  // All segments of a stream share one count, under the id of the session that contains them.
   const keyOf = (session: string, label: string): string =>
     `${sessionOn(ledger, session)?.segment?.of ?? session} ${label}`;
   const limitStep = (label: string): ScriptNode => {
     const limit = iterations ?? (endless.has(label) ? ENDLESS_LIMIT : WITH_EXIT_LIMIT);
-    const { length = 0 } = script.streams?.find(({ loop }) => loop === label) ?? {};
+    const { length: segmentLength = 0 } = script.streams?.find(({ loop }) => loop === label) ?? {};
     const action = (context: LimitStepContext): Promise<void> | undefined => {
       const { segment } = sessionOn(ledger, context.session) ?? {};
       const key = keyOf(context.session, label);
       // After a restart, a role replays only the stream's current segment, so count iterations from
       // that segment's start.
-      const count = (counts.get(key) ?? (segment?.index ?? 0) * length) + 1;
+      const count = (counts.get(key) ?? (segment?.index ?? 0) * segmentLength) + 1;
       counts.set(key, count);
       // Read the signal here, because simulated time passes only during an action that has read it,
       // and the cancellation needs one epoch.
