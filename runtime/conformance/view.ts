@@ -3,9 +3,13 @@ import type { Ledger } from "../ledger/ledger.ts";
 import { DEVICES, OPERATION, RELATIONSHIP, SESSIONS } from "./fixtures.ts";
 import type { Answers } from "./trial.ts";
 
+/** The fixture's first devices, and the members that `histories.ts` adds later. */
 const AUTHORS = [...DEVICES, "frank", "gran", "heidi"];
 
-/** Returns the results of a ledger's read queries for the test fixtures' authors and sessions. */
+/**
+ * Returns the results of a ledger's read queries for the test fixtures' authors and sessions. Each
+ * key describes its query.
+ */
 export function viewOf(ledger: Ledger): Answers {
   const views = [
     accountAnswers(ledger),

@@ -52,6 +52,10 @@ export function provesFactor(statement: FactorStatement, proof: Uint8Array): boo
   return challengeOf(statement, sumOfProducts([base, product], factors)) === c;
 }
 
+/**
+ * Returns the Fiat-Shamir challenge. `nonce` is the prover's commitment: `base` times its secret
+ * nonce.
+ */
 function challengeOf({ base, product, occasion }: FactorStatement, nonce: Uint8Array): bigint {
   return scalarFrom(sha512(lengthPrefixed("aura/factor-proof/v1", occasion, base, product, nonce)));
 }

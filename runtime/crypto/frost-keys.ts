@@ -7,6 +7,7 @@
 export interface FrostPublic {
   /** The number of signers needed for a signature, from 2 to `size`. */
   readonly threshold: number;
+  /** The number of shares of the key. */
   readonly size: number;
   /** The group's Ed25519 public key, which verifies its threshold signatures. */
   readonly groupKey: Uint8Array;

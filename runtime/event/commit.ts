@@ -1,26 +1,27 @@
 /**
- * Step names of the records that implement commit points. A commit point is a message after which
- * earlier side effects are never undone. The records carry vector clocks that identify those side
- * effects. All are `SessionComputed` records, which the monitor allows at any point.
+ * Step names of the records that implement commit points. When a session aborts, its roles undo
+ * their side effects, such as a payment. A commit point is a message with `commits`, which makes
+ * the effects that causally precede it final instead.
+ * To identify those effects, each gets an entry in a vector clock, and a sender writes its clock in
+ * a record just before its message. These records have the type `SessionComputed`, so the monitor,
+ * which checks events against their author's script, allows them at any point.
  */
 
 /**
- * The kinds of clock record. `past` precedes a message, and carries the vector clock of the side
- * effects before it. `commit` replaces `past` at a commit point. `seen` is a server's
- * acknowledgement of a client's commit point.
+ * The kinds of record that accompany a message. `past` precedes an ordinary message, and carries
+ * the vector clock of the side effects before it. `commit` does the same for a commit point. With
+ * `seen`, a session's server tells a client that its commit point has taken effect.
  */
 type Kind = "past" | "commit" | "seen";
 
 /**
- * The step of the record that a server writes just before it aborts. It holds the clock of all
- * committed side effects, and no later commit point counts.
+ * The step of the record that a session's server writes just before it aborts. It holds the clock
+ * of all committed side effects, and so fixes which commit points have taken effect. A later one
+ * makes nothing final.
  */
 export const FINAL_STEP = "computed.#final";
 
-/**
- * Returns the step name of the record that carries the vector clock of side effects for the message
- * of `step`.
- */
+/** Returns the step name of the record of this kind that accompanies the message of `step`. */
 export function clockStep(kind: Kind, step: string): string {
   return `computed.#${kind}.${step}`;
 }
@@ -34,6 +35,7 @@ export function clockedStep(kind: Kind, step: string): string | undefined {
   return step.startsWith(prefix) ? step.slice(prefix.length) : undefined;
 }
 
+/** Whether the step is {@link FINAL_STEP} or comes from {@link clockStep}. */
 export function isClockStep(step: string): boolean {
   return step.startsWith("computed.#");
 }

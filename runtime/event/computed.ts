@@ -1,16 +1,20 @@
 /**
  * The record in which a device publishes the hashes of values that it computed locally, just before
  * an event that depends on them. Receivers that compute the same values compare hashes to detect a
- * disagreement. The record is not a step of the protocol, so the monitor allows it at any point of
- * a role.
+ * disagreement.
+ * The record is not a step of the protocol, so the monitor, which checks events against their
+ * author's script, allows it at any point. Call counts ({@link callsStep}) and the vector clocks of
+ * `commit.ts` use the same event type.
  */
 import * as v from "valibot";
 import { event } from "../../dsl/model/event.ts";
 import { byName } from "./by-name.ts";
 
 /**
- * The hash of a computed value has two parts. This many leading hex digits hash the value's text
- * form, and the rest hash the detail that the text omits.
+ * The length in hex digits of the first part of a computed value's hash, which covers the value's
+ * description as text. A mismatch there is a disagreement. An optional second part covers the state
+ * behind the value's `toJSON` methods. A mismatch there proves nothing, because that state may hold
+ * a device's settings or caches.
  */
 export const TEXT_DIGITS = 32;
 
@@ -18,8 +22,9 @@ export const TEXT_DIGITS = 32;
 export const hashesShape = byName(v.string());
 
 /**
- * The payload of `SessionComputed`: the hashes of values that a device computed locally. `sealed`
- * holds those of values that may depend on a secret, encrypted to each receiver.
+ * The payload of `SessionComputed`. `hashes` holds the public hashes of locally computed values.
+ * Hashes of values that may depend on a secret are encrypted instead, and `sealed` maps each
+ * receiver's device id to its ciphertext.
  */
 const computedShape = v.strictObject({
   hashes: hashesShape,
@@ -39,8 +44,9 @@ export function computedStep(step: string): string {
 }
 
 /**
- * Returns the step name of a special `SessionComputed` record, whose `hashes` hold the number of
- * calls that the role completed at each label. A receipt's checker uses it to notice missing calls.
+ * Returns the step name of the `SessionComputed` record that counts a role's completed calls of
+ * other protocols. Its `hashes` field holds no hashes, but maps each call's label to a decimal
+ * count. A receipt's checker uses it to notice missing calls.
  */
 export function callsStep(role: string): string {
   return computedStep(`${role}.calls`);

@@ -9,8 +9,9 @@ import type { VotingKey } from "../crypto/voting-key.ts";
 
 /** @tier advanced */
 export interface Device {
-  /** Device id, as in the roster. */
+  /** The device's id, as in the roster (the list of members). */
   readonly id: string;
+  /** The key pair with which the device signs its events. */
   readonly signing: SignatureKeyPair;
   /**
    * Stores the secrets that the device generates for a session, until its roles in that session

@@ -20,8 +20,9 @@ export interface ErasableSecrets {
   /** Erases a secret. Does nothing if there is none of this name. */
   erase(name: string): Awaitable<void>;
   /**
-   * @internal Erases a secret at once, in a store that defers `erase`. Only for a secret that no
-   * later run of the session can need.
+   * @internal Erases a secret at once. Provided by a store whose `erase` leaves the secret in place
+   * for now, such as a client's session folder. Use it only for data that a resumed session cannot
+   * need, such as the obsolete pages of a journal.
    */
   discard?(name: string): Awaitable<void>;
 }

@@ -7,6 +7,10 @@ import * as v from "valibot";
 import { event } from "../../dsl/model/event.ts";
 import { labelOf } from "./addressed.ts";
 
+/**
+ * The payload of a ruling, that is, a `RaceWon` or `RaceLost` record: the label of the block that
+ * won or lost.
+ */
 const rulingShape = v.strictObject({ block: v.string() });
 
 /**

@@ -17,6 +17,7 @@ import type { Session } from "./session.ts";
 import type { Parser } from "../value/parse.ts";
 
 const info = "aura/send/v1";
+/** The limits on the size and nesting of a payload's CBOR encoding before encryption. */
 export const SEALED_LIMITS = Object.freeze({ maxBytes: 32 * 1024, maxDepth: 16 });
 
 const wire = v.strictObject({
@@ -108,7 +109,11 @@ export async function openPayload(
   }
 }
 
+/**
+ * Returns the associated data, which keeps a ciphertext from being decrypted in another session or
+ * slot.
+ */
 function aadOf({ session, step, iteration, event, from, to }: SealedPlace): Uint8Array {
-  const turn = iteration === 0 ? [] : [String(iteration)];
-  return labelled("aura/send/aad/v1", session.id, step, event.name, from, to, ...turn);
+  const iterationPart = iteration === 0 ? [] : [String(iteration)];
+  return labelled("aura/send/aad/v1", session.id, step, event.name, from, to, ...iterationPart);
 }

@@ -10,6 +10,7 @@ import type { InterpreterState } from "./instruction.ts";
 
 type Branch = Extract<ScriptNode, { readonly instruction: "Branch" }>;
 
+/** The cached facts about the branch named `branch`. */
 interface BranchPlan {
   readonly branch: string;
   /** The nodes that the branch can begin with. */
@@ -22,8 +23,9 @@ interface BranchPlan {
 }
 
 /**
- * Caches the plans of each choice, with the frames that they were computed for, because a
- * hand-written script may use one node in two places.
+ * Caches the plans of each choice, with the position in the script (`at`) for which they were
+ * computed. The later waits depend on that position, and a hand-written script may use one node in
+ * two places.
  */
 const plans = new WeakMap<
   Branch,

@@ -1,7 +1,7 @@
 /**
  * Counts how often a role has performed each step. The count becomes the `iteration` of the step's
- * next event, which tells repeated runs of a step apart. The same table also keeps each collect's
- * latest quorum size.
+ * next event, which tells repeated runs of a step apart. The same table also keeps the latest
+ * quorum size of each collect: a wait for messages from a family's members.
  */
 import type { ScriptNode } from "../../dsl/projection/script.ts";
 import type { Instruction, Performed } from "./instruction.ts";
@@ -20,8 +20,9 @@ export function neededBy(performed: Performed, label: string): number {
 
 /**
  * Returns the counts after `node` has been performed. `pending` is the instruction that was just
- * answered, which gives a collect's quorum size. A write with `only` also counts as a wait, so that
- * the selected member's counts match those of the members that waited.
+ * answered, which gives a collect's quorum size.
+ * With `only`, one selected member of a family writes a message and the other members wait for it.
+ * That write also counts as a wait, so that all members keep the same counts.
  */
 export function counted(
   performed: Performed,

@@ -23,7 +23,10 @@ export function endlessLoops(script: Script): ReadonlySet<string> {
   );
 }
 
-/** Whether the steps lead into a stream without an exit, also through calls. */
+/**
+ * Whether the steps lead into a stream without an exit, also through calls. A call with `onAbort`
+ * or `each` does not count, because the caller can continue without the callee's completion.
+ */
 export function isEndless(body: ScriptBody): boolean {
   return body.some((node) =>
     node.instruction === "RunSubProtocol"
@@ -47,7 +50,10 @@ function canEnd(body: ScriptBody): boolean {
   return body.every((node) => visit(node, true, PASSES));
 }
 
-/** For each kind of node, whether some path leads past it. */
+/**
+ * For each kind of node, whether some path leads past it. `canEnd` passes `true` as the state, so
+ * `skip` means yes.
+ */
 const PASSES: Cases<boolean> = {
   Branch: ({ branches }) => Object.values(branches).some(canEnd),
   Loop: ({ steps }) => canEnd(steps),

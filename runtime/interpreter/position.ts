@@ -1,6 +1,6 @@
 /**
  * A running role's current position in its script, as a tree that includes its parallel blocks and
- * calls.
+ * calls. `mayBeAsked` reads it to decide whether the role can still reach a step.
  */
 import type { InterpreterState } from "./instruction.ts";
 
@@ -9,7 +9,10 @@ export class Position {
   state: InterpreterState | undefined;
   /** The positions in the blocks of the current fork, or in the current call. */
   inner: readonly Position[] = [];
-  /** The block of a race that this position is in. */
+  /**
+   * The block of a race that this position is in. Once the block has lost, none of its steps can be
+   * reached.
+   */
   readonly block: { readonly isLost: boolean } | undefined;
 
   constructor(block?: Position["block"]) {

@@ -12,8 +12,8 @@ export interface ProtocolFacts {
   /** The waits of all roles for messages. */
   readonly waits: readonly EventWait[];
   /**
-   * The waits that can end without some member of the awaited role: those with a quorum,
-   * `onTimeout` or `only`.
+   * The waits that can end without some member of the awaited role, because they need just a
+   * quorum, continue after a timeout (`onTimeout`), or await one selected member (`only`).
    */
   readonly partialWaits: readonly EventWait[];
   /** For each role that has a script, the steps whose events it waits for. */
@@ -55,6 +55,10 @@ function computeFacts(scripts: readonly Script[]): ProtocolFacts {
   };
 }
 
+/**
+ * Returns the role whose event the node waits for, if any. A race waits for its arbiter (`first`),
+ * which records the winner.
+ */
 function awaitedRole(node: ScriptNode): string | undefined {
   if (isRaceNode(node)) return node.first;
   return "from" in node ? node.from : undefined;

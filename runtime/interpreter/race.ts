@@ -10,9 +10,12 @@ import { counted, iterationOf } from "./counts.ts";
 import { leading, nodeOf } from "./frames.ts";
 import type { InterpreterState, Performed, RaceRun } from "./instruction.ts";
 
+/**
+ * A role's values of earlier steps (`facts`), and its counts of how often it performed each step.
+ */
 type Known = Pick<InterpreterState, "facts" | "performed">;
 
-/** Whether a role's part of a block begins with a message that has `interrupts`. */
+/** Whether a role's part of a block begins with an interrupt, such as a cancellation. */
 export function isInterrupt(body: ScriptBody): boolean {
   return leading(body).some((node) => "interrupts" in node);
 }

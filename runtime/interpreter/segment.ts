@@ -19,9 +19,10 @@ export type Place = Pick<InterpreterState, "frames" | "outer">;
 
 /**
  * Returns the positions at which an iteration of the stream can begin for this role, in the
- * script's order. A segment starts at one of them.
+ * script's order. A segment starts at one of them. A stream's checkpoint stores its position as an
+ * index into this list.
  */
-export function entriesOf({ steps }: Script, stream: Stream): readonly Place[] {
+export function segmentEntries({ steps }: Script, stream: Stream): readonly Place[] {
   const entriesIn = (body: ScriptBody, { frames, outer }: Place, loop?: string): readonly Place[] =>
     body.flatMap((node, index) => {
       const here = { frames: [...frames, { body, index, ...present({ loop }) }], outer };
@@ -46,12 +47,15 @@ export function isEntry(frames: Frames, { firsts }: Stream): boolean {
 }
 
 /**
- * Returns the first instruction of segment number `index`. `state` must hold a position from
- * {@link entriesOf}, and the values that the iteration reads as `last`. The role is placed as if it
- * had just ended the previous segment's last iteration, so that its iteration numbers continue.
+ * Returns the first instruction of segment number `index`. The role is placed as if it had just
+ * ended the previous segment's last iteration, so that its iteration numbers continue.
+ * @param state holds a position from {@link segmentEntries}. To run the script, its `facts` must
+ * include the previous iteration's values, which the protocol's functions read as `last`
  */
 export function enterSegment(state: InterpreterState, stream: Stream, index: number): Step {
   const { loop, length } = stream;
+  // The interpreter counts a new iteration when one of a loop's first steps follows one of its last
+  // (`ends`). So record one of those as the latest step, in the iteration before the segment.
   const [step] = state.script.recursions?.find(({ label }) => label === loop)?.ends ?? [];
   const turns = [{ loop, turn: index * length - 1 }];
   const latest = step === undefined ? undefined : { step, turns };

@@ -1,15 +1,16 @@
 /**
- * Prevents a pin of fewer contributions than the quorum, which is possible after a collect with
- * `onTimeout: "absent"`. A pin is a broadcast that fixes which contributions of a collect count for
- * everyone.
+ * Keeps a role from sending a pin that lists fewer contributions than the quorum.
+ * A collect waits for contributions from a family's members, and devices may receive different
+ * ones. A pin is a broadcast that lists the contributions that count for everyone. With
+ * `onTimeout: "absent"`, a collect can end below its quorum, and a pin of it would not count.
  */
 import { nodeOf } from "./frames.ts";
 import type { InstructionResult, Pinnable, Step } from "./instruction.ts";
 import { failed, pinnableAt } from "./request.ts";
 
 /**
- * Returns the reason why these contributions to a collect are too few to pin (fix as those that
- * count for everyone), or `undefined` if they are a quorum.
+ * Returns the error text for a list of contributions that is shorter than the quorum, or
+ * `undefined` if it is long enough to pin.
  */
 export function pinShortfall(pinned: unknown, { collect, quorum }: Pinnable): string | undefined {
   if (!Array.isArray(pinned) || pinned.length >= quorum) return undefined;
@@ -17,17 +18,20 @@ export function pinShortfall(pinned: unknown, { collect, quorum }: Pinnable): st
 }
 
 /**
- * A pin is a broadcast that fixes which contributions of a collect count. If the instruction would
- * compute one that is below its quorum, returns the result to answer it with instead: `Overtaken`
- * skips an optional pin, and `Failed` aborts on any other. Otherwise returns `undefined`.
+ * Intercepts the instruction that would compute the payload of a pin below its quorum.
+ * @returns the result with which to answer that instruction instead of running it, or `undefined`
+ * for any other instruction
  */
 export function shortPin({ state, instruction }: Step): InstructionResult | undefined {
+  // With `names`, the instruction selects a writer or receiver, and computes no payload.
   if (instruction.kind !== "Compute" || instruction.names !== undefined) return undefined;
   const node = nodeOf(state.frames);
   const pins = node?.instruction === "WriteToLedger" ? pinnableAt(node.pins, state) : undefined;
+  // `quorum` exceeds `atLeast` only if the collect may time out below its quorum.
   if (pins === undefined || pins.quorum === pins.atLeast) return undefined;
   const what = pinShortfall(state.facts[pins.collect.label], pins);
   if (what === undefined) return undefined;
+  // An `open` step may end without its message, so skip the pin. Otherwise the role must abort.
   if (instruction.open !== undefined) return { kind: "Overtaken" };
   const todo =
     'Check the devices that are missing, or collect with atLeast: "all" to pin however many arrive';

@@ -33,6 +33,8 @@ export function timesOf(
   if (interrupts === true) return { within: Infinity };
   if (until !== undefined) return { within, date: () => dateAt(until, scope) };
   if (delay === undefined || datesIn(delay).length === 0) return { within };
+  // A date may hold the author up. Once it can reach the step, it still gets the step's own
+  // timeout.
   const withoutDelay = within - delayOf(delay, scope.session, turnIn(scope));
   return { within, notBefore: () => afterDates(delay, scope) + withoutDelay };
 }

@@ -20,6 +20,7 @@ import { FORMAT, FORMAT_SESSION } from "../format.ts";
 
 export { FORMAT_SESSION };
 
+/** The event type of an advertisement. */
 const TYPE = "SupportFormat";
 
 /**

@@ -1,9 +1,9 @@
 /**
  * Copies of notes (signed records outside any protocol session) that must outlast their author,
- * such as those needed to recover the account. When a device is removed, a replica retracts each of
- * its events that it cannot link to the device's last valid one, for example because the replica
- * was offline and has gaps. A copy is signed by the member that keeps it, so it survives that
- * removal.
+ * such as those needed to recover the account.
+ * When a device is removed, a replica keeps only the events that it can reach along the device's
+ * hash chain from its last valid one. A replica with a gap in that chain therefore retracts the
+ * earlier notes. A copy is signed by the member that keeps it, so it survives that removal.
  */
 import type { FormerMember, Member } from "../account/constitution.ts";
 import { EVENT_LIMITS, isSignedBy, readEvent } from "../event/envelope.ts";
@@ -21,10 +21,7 @@ import type { Note, NoteType } from "./notes.ts";
 export interface Copies {
   /** Hash of the latest constitution (membership configuration) that the copying member knows. */
   readonly constitution: string;
-  /**
-   * The bytes of the signed notes (records outside any session) that this member had not copied
-   * before.
-   */
+  /** The bytes of the signed notes that this member had not copied before. */
   readonly events: readonly Uint8Array[];
 }
 
@@ -34,15 +31,11 @@ export const copies: NoteType<Copies> = noteType(
   record<Copies>({ constitution: text({ max: 64 }), events: list(bytes()) }),
 );
 
-/**
- * A note (a signed record outside any session) that is known from the ledger itself, from members'
- * copies, or from both.
- */
+/** A note that is known from the ledger itself, from members' copies, or from both. */
 export interface KeptNote<Payload> {
   readonly note: Note<Payload>;
   /**
-   * Whether the original note, a signed record outside any session, is admitted on this ledger, and
-   * not only another member's copy of it.
+   * Whether the original note is admitted on this ledger, and not only another member's copy of it.
    */
   readonly isAdmitted: boolean;
   /** Ids of the members and removed devices that keep a copy of the note. */
@@ -58,6 +51,7 @@ interface Copied {
   isSigned?: boolean;
 }
 
+/** Caches the notes inside each `Copies` note, so that each is decoded and verified once. */
 const parsed = new WeakMap<SignedEvent, readonly Copied[]>();
 
 /**
@@ -70,8 +64,8 @@ export function currentAndFormerDevices({ state }: Ledger): readonly (Member | F
 }
 
 /**
- * The notes (signed records outside any protocol session) of the account's present and former
- * devices, whether on the ledger as originals or as members' copies.
+ * Returns the notes of this type by the account's present and former devices, whether on the ledger
+ * as originals or as members' copies.
  */
 export function keptNotes<Payload>(
   ledger: Ledger,
@@ -84,6 +78,7 @@ export function keptNotes<Payload>(
   for (const note of type.read(ledger))
     if (signingKeys.has(note.author)) found.set(note.hash, { note, isAdmitted: true, keepers: [] });
   for (const copy of copies.read(ledger)) {
+    // Accept copies from any current member, and from former devices.
     if (!signingKeys.has(copy.author) && ledger.state.member(copy.author) === undefined) continue;
     for (const copied of copiedIn(copy)) {
       const { event: note } = copied;

@@ -1,4 +1,8 @@
-/** Queries that leave out the archive, so that their cost does not grow with history. See `archive/finished.ts`. */
+/**
+ * Queries that leave out the archive, so that their cost does not grow with history. The archive
+ * holds the events on which the account's state does not depend. A ledger without these queries
+ * answers from all its events.
+ */
 import type { SessionState } from "../account/sessions.ts";
 import type { SignedEvent } from "../event/envelope.ts";
 import type { EventFilter } from "./filter.ts";

@@ -29,8 +29,12 @@ export function obsoleteSessions(events: readonly SignedEvent[]): ReadonlySet<st
   const segments = opened.flatMap(({ session }) => {
     const { id, segment } = session;
     if (segment === undefined) return [];
+    // A segment has two lists of roles: those whose end records decide its outcome, and all that
+    // take part.
     const decidingParticipants = castOf(session);
     const allParticipants = castOf(session, 1);
+    // A device has ended a segment if it completed it, or aborted the session that contains the
+    // stream.
     const isEnded = Object.keys(allParticipants).every((role) =>
       membersOf(allParticipants, role).every(
         (device) =>

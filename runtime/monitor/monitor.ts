@@ -35,7 +35,7 @@ import { VOTE, votedLabel } from "../event/vote.ts";
 import { usesParams } from "../interpreter/amount.ts";
 import { iterationOf } from "../interpreter/counts.ts";
 import { start } from "../interpreter/interpreter.ts";
-import { enterSegment, entriesOf } from "../interpreter/segment.ts";
+import { enterSegment, segmentEntries } from "../interpreter/segment.ts";
 import { isRefused } from "../value/parse.ts";
 import { awaitedIn } from "./awaited.ts";
 import { explain } from "./explain.ts";
@@ -288,7 +288,7 @@ export class SessionMonitor {
     return {
       states:
         stream &&
-        entriesOf(script, stream).map((place) =>
+        segmentEntries(script, stream).map((place) =>
           localState(enterSegment({ ...state, ...place }, stream, segment.index), 0),
         ),
     };

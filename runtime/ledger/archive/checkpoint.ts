@@ -13,7 +13,10 @@ export interface Checkpoint {
   readonly admitted: readonly string[];
   /** Hashes of the pending events, which may be admitted later. */
   readonly waiting: readonly string[];
-  /** Hashes of the events whose author's next event is archived or expired. */
+  /**
+   * Hashes of the events whose author's next event is archived or expired. They would otherwise be
+   * mistaken for the end of the author's hash chain.
+   */
   readonly succeeded: readonly string[];
   /** For authors with several last events, the length of the hash chain that ends at each. */
   readonly lengths: Entries<number>;
@@ -24,10 +27,11 @@ export interface Checkpoint {
    * prefix.
    */
   readonly digests: Entries<Uint8Array>;
+  /** The archive's segments: immutable files of events that have left memory. */
   readonly segments: readonly Segment[];
   /**
-   * The index tables as bytes, in this order: archived events, archived sessions, expired events
-   * and expired ids.
+   * The index tables as bytes, in this order: archived events, archived sessions, expired events,
+   * and the ids of expired sessions and applied expiry lists.
    */
   readonly tables: readonly Uint8Array[];
 }

@@ -1,7 +1,9 @@
 /**
  * Chooses the old events to delete, and builds the expiry list that names them and the vote for
- * that list. Each event is named by its leaf: its hash and its predecessor's hash. `expiry.ts`
- * describes the scheme.
+ * that list. Each event is named by its leaf: its hash and its predecessor's hash.
+ * Only finished events expire: those on which the account's state does not depend. They expire in
+ * units, such as a session or the votes for one counter value, and only a session's unit may be
+ * split over several lists.
  */
 import type { AccountPayload } from "../../account/events.ts";
 import { fromHex, joinBytes } from "../../crypto/hash.ts";

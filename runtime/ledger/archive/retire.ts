@@ -23,6 +23,10 @@ export function archiveFinished(history: History, policy: KeepPolicy): void {
   history.memory.evict(units.flatMap(({ events }) => events));
 }
 
+/**
+ * Returns the events in memory on which the account's state does not depend, oldest first. They are
+ * grouped into units that leave memory together, such as a session.
+ */
 export function finishedInMemory(history: History, policy: KeepPolicy): readonly EventUnit[] {
   const isExpired = (id: string): boolean => history.expiredIds.has(id);
   return finishedUnits({ ...history.memory, events: history.memory.events(), isExpired }, policy);

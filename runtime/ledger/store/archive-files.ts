@@ -16,8 +16,12 @@ import { CHECKPOINT_FILE, asideName, segmentFile, segmentOf } from "./names.ts";
 export class ArchiveFiles implements SegmentStore {
   /** The file problems found while opening the folder. */
   readonly problems: FileProblem[] = [];
-  /** Set when a read finds damage. No checkpoint is written after that. */
+  /**
+   * Set when a read finds damage. No checkpoint is written after that, so that the next opening
+   * verifies every segment.
+   */
   damage: ProtocolError | undefined;
+  /** Called when `damage` is set. */
   onDamage: ((error: ProtocolError) => void) | undefined;
   readonly #files: Files;
   readonly #folder: string;
@@ -43,7 +47,7 @@ export class ArchiveFiles implements SegmentStore {
 
   /**
    * Returns the first segment id that is encrypted with the current key. Lower ids use an earlier
-   * key, or none.
+   * key, or none, which identifies the segments that a key change has left stale.
    */
   keyFrom(): number {
     const { keyId } = this.#codec;

@@ -10,7 +10,7 @@ import { StreamContinued, continuedStep } from "../../event/continued.ts";
 import { rememberEndedDates } from "../../interpreter/dates.ts";
 import type { InterpreterState, Step, Turn } from "../../interpreter/instruction.ts";
 import { isEnding } from "../../interpreter/interpreter.ts";
-import { enterSegment, entriesOf, isEntry } from "../../interpreter/segment.ts";
+import { enterSegment, segmentEntries, isEntry } from "../../interpreter/segment.ts";
 import type { Place } from "../../interpreter/segment.ts";
 import type { Task } from "../../task.ts";
 import { checkBeforeRepeat } from "../../wait/aborts.ts";
@@ -203,7 +203,7 @@ export class StreamRun {
     const values = this.#iterationPastSegment(state.turns, stream)?.last ?? state.facts;
     const checkpoint: Checkpoint = {
       index: index + 1,
-      entry: entriesOf(script, stream).findIndex((place) => isSamePlace(place, state)),
+      entry: segmentEntries(script, stream).findIndex((place) => isSamePlace(place, state)),
       last: Object.fromEntries(last.map((label) => [label, values[label]])),
       earlierDates: rememberEndedDates(state, [
         { loop: stream.loop, turn: (index + 1) * stream.length },
@@ -277,7 +277,7 @@ export class StreamRun {
       performed: withoutStreamSteps(state.performed),
       earlierDates: checkpoint.earlierDates,
     };
-    const place = entriesOf(env.script, stream)[entry];
+    const place = segmentEntries(env.script, stream)[entry];
     return enterSegment({ ...state, ...known, ...place }, stream, index);
   }
 
