@@ -17,11 +17,17 @@ export function ownName(context: Pick<DkdContext, "entropy">): Uint8Array {
   return labelled("aura/dkd/input/v1", scalars.toBytes(ownBlind(context))).slice(0, 16);
 }
 
-/** Blinds the session's PRF input, and proves that the result comes from that input. */
-export function blindInput(context: DkdContext, about: DescribeDkdSession): BlindedInput {
-  const input = inputOf(context, about);
-  const blinded = blind(input, about.mask, context);
-  memoOf(context).proofs.getOrMake(proofKey(input, about.mask, context.self, blinded), () => true);
+/**
+ * Blinds the session's PRF input, and proves that the result comes from that input. The proof is
+ * cached as valid, so that this device does not verify its own.
+ */
+export function blindInput(context: DkdContext, request: DescribeDkdSession): BlindedInput {
+  const input = inputOf(context, request);
+  const blinded = blind(input, request.mask, context);
+  memoOf(context).proofs.getOrMake(
+    proofKey(input, request.mask, context.self, blinded),
+    () => true,
+  );
   return { name: ownName(context), ...blinded };
 }
 
@@ -31,15 +37,15 @@ export function blindInput(context: DkdContext, about: DescribeDkdSession): Blin
  */
 export function isSessionInput(
   context: DkdContext,
-  about: DescribeDkdSession,
+  request: DescribeDkdSession,
   author: string,
   blinded: BlindedInput,
 ): boolean {
   const { session } = context;
   const { proofs } = memoOf(context);
-  const input = inputOf(context, about);
-  return proofs.getOrMake(proofKey(input, about.mask, author, blinded), () =>
-    isBlinded(blinded, input, about.mask, { session, author }),
+  const input = inputOf(context, request);
+  return proofs.getOrMake(proofKey(input, request.mask, author, blinded), () =>
+    isBlinded(blinded, input, request.mask, { session, author }),
   );
 }
 

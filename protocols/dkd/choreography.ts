@@ -1,7 +1,11 @@
 /**
- * Deterministic key derivation: any `threshold` devices derive the same key for an application and
- * context, with a threshold version of the verifiable oblivious PRF of RFC 9497. Each device blinds
- * the input separately, so ledger readers cannot compute the key.
+ * Deterministic key derivation (DKD): any `threshold` devices derive the same key for an
+ * application and context, with a threshold version of the verifiable oblivious PRF of RFC 9497.
+ * Each device blinds the input separately, so ledger readers cannot compute the key.
+ * The `coordinator` requests the key, and each `participant` holds a share of the PRF key. Both
+ * publish their blinded inputs (`Initiate`, `Commit`). The participants evaluate them with their
+ * shares (`Reveal`), and each device combines and unblinds the evaluations of its own input
+ * (`Aggregate`).
  */
 import { choreography, everyone, many, one, type } from "../../dsl/index.ts";
 import type { AboutKey } from "../shared-key.ts";

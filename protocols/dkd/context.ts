@@ -7,8 +7,8 @@ import type { BlindedInput, DescribeDkdSession, RevealDkdPoint } from "./events.
 import type { Asking } from "../approval.ts";
 
 /**
- * Identifies the key to derive. It is sealed to the participating devices, and is not among the session's public
- * parameters.
+ * Identifies the key to derive. It is encrypted to the participating devices, and is not among the
+ * session's public parameters.
  * @tier everyday
  */
 export type DkdRequest = Pick<DescribeDkdSession, "application" | "context">;
@@ -17,7 +17,10 @@ export type DkdRequest = Pick<DescribeDkdSession, "application" | "context">;
 export interface Derivation extends DkdRequest {
   /** Id of the device that requests the key derivation. */
   readonly coordinator: string;
-  /** Every device that learns the key, including the one that is asked to help. Say so in the question. */
+  /**
+   * Ids of all devices that will learn the key, including the one that is asked to help. Show them
+   * to a user who is asked to approve.
+   */
   readonly devices: readonly string[];
   /** The session's id, in hex. It is the same if the question is repeated after a restart. */
   readonly session: string;
@@ -27,6 +30,7 @@ export interface Derivation extends DkdRequest {
 
 /** A device's private inputs to a key derivation. @tier advanced */
 export interface DkdDevice {
+  /** This device's share of the threshold key from which keys are derived. */
   readonly key: KeyShare;
   /**
    * Decides whether this device helps with a derivation. Called again if the device restarts during
@@ -67,6 +71,7 @@ export interface Described extends Initiated {
   readonly Describe: DescribeDkdSession;
 }
 
+/** An action's context after the participants have published their blinded inputs. */
 export interface Committed extends Initiated {
   readonly Commit: Collected<BlindedInput>;
 }

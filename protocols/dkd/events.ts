@@ -9,6 +9,7 @@ import { abortPayload, bytes, list, record, text } from "../../runtime/schema.ts
 export interface BlindedInput {
   /** A label by which the requesting device finds the PRF evaluations of its blinded input. */
   readonly name: Uint8Array;
+  /** The PRF input times the device's secret blinding scalar, as a ristretto255 element. */
   readonly element: Uint8Array;
   /** Proof that `element` blinds this session's input. Verifying it takes the decrypted request. */
   readonly proof: Uint8Array;
@@ -42,7 +43,10 @@ export const DescribeDkdSession = event(
   "device",
 );
 
-/** Commits a participant to the input that it wants to have evaluated. @tier advanced */
+/**
+ * A participant publishes its own blinded input, so that it learns the key too.
+ * @tier advanced
+ */
 export const RecordDkdCommitment = event("RecordDkdCommitment", blindedInput, "device");
 /** @tier advanced */
 export type RecordDkdCommitment = BlindedInput;

@@ -12,7 +12,10 @@ import type { RevealDkdPoint } from "./events.ts";
 interface Memo {
   /** The PRF input as a group element, keyed by a hash of the request and the shared key. */
   readonly inputs: BoundedCache<Uint8Array>;
-  /** Whether a proof holds, by the hash of the proof and its statement. This device's own are entered unchecked. */
+  /**
+   * Whether a proof holds, keyed by the hash of the proof and its statement. This device enters its
+   * own proofs when it makes them, without the full verification.
+   */
   readonly proofs: BoundedCache<boolean>;
 }
 

@@ -1,6 +1,10 @@
 /**
  * Distributed key generation: the members generate a threshold key that none of them ever holds in
  * full (Pedersen, 1991).
+ * Each member publishes a hash of its contribution (`Commit`), then deals shares of a random secret
+ * to all (`Deal`), and sums those that it received (`Share`). The members compare the resulting
+ * public data and report invalid shares (`Confirm`). A proven complaint fails the session
+ * (`Verify`).
  */
 import { choreography, everyone, many, type } from "../../dsl/index.ts";
 import { verify } from "./actions/everyone.ts";

@@ -42,7 +42,11 @@ export interface Part {
   readonly proof: Uint8Array;
 }
 
-export function ownPart(context: GenesisContext): Part {
+/**
+ * Returns the Feldman commitments to this member's polynomial, and the proof that it knows the
+ * secret.
+ */
+export function ownContribution(context: GenesisContext): Part {
   const polynomial = ownPolynomial(context);
   const coefficients = commitmentsTo(polynomial);
   const [secret = 0n] = polynomial;
@@ -64,7 +68,10 @@ export function secretStatement(
   return { base: baseElement, product, occasion };
 }
 
-/** Returns the hash that binds a member to the commitments and proof that it will reveal. */
+/**
+ * Returns the hash that a member publishes in the `Commit` step. It binds the member to the Feldman
+ * commitments and proof that it reveals in `Deal`.
+ */
 export function commitmentTo(
   session: string,
   author: string,

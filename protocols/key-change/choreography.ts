@@ -1,6 +1,10 @@
 /**
- * Publishes the plan of a key change and keeps it open across restarts. The other devices answer in ledger notes and
- * play no role here, because consent needs several overlapping quorums: the voters', and each key's threshold.
+ * Key change: one device proposes to generate, replace or reshare the account's threshold keys,
+ * waits for consent, and carries the change out. The session publishes the plan as its parameters,
+ * and lets the proposer resume after a restart.
+ * The other devices play no role here, and write their answers to the ledger outside the session.
+ * Consent needs several overlapping quorums: that of the account's voters, and a threshold of each
+ * key's holders.
  */
 import { choreography, one, type } from "../../dsl/index.ts";
 import { apply, awaitConsent } from "./actions/proposer.ts";

@@ -18,6 +18,7 @@ import type { Link } from "./secret.ts";
 export interface LinkRequest {
   /** The secret that `drawEphemeral` returned for this account's own offer. */
   readonly ephemeral: Uint8Array;
+  /** The other account's signed offer, with its public keys for this link. */
   readonly offer: SignedOffer;
   /** The other account's Ed25519 group key. Obtain it from a trusted source, not from the offer. */
   readonly groupKey: Uint8Array;
@@ -47,10 +48,11 @@ export interface LinkDevice {
   readonly key: KeyShare;
   /** Unix time, in seconds. */
   readonly now: () => number;
+  /** Decides whether this device applies its share to help make the link. */
   readonly approve: (linking: Linking, asking: Asking) => Awaitable<Verdict>;
   /**
-   * The request for the link (a secret shared with another account) to make. Only the coordinator
-   * passes it.
+   * The other account's offer, and this account's ephemeral secret. Only the coordinator passes
+   * them.
    */
   readonly request?: LinkRequest;
 }

@@ -1,6 +1,9 @@
 /**
  * Leased locks with fencing tokens. When several devices request a lock at once, a quorum of the
  * account's devices grants it to one. The winner is chosen by a hash that no device can influence.
+ * Each requester runs its own session, in the role `holder`. The voters record its request
+ * (`Hear`), wait for competing requests to arrive (`Meet`), and vote (`Grant`). The requester then
+ * shows the deciding votes (`Hold`), or backs off and retries.
  */
 import { choreography, everyone, many, one, type } from "../../dsl/index.ts";
 import type { VotingDevice } from "../ballot/shown-vote.ts";

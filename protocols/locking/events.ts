@@ -1,6 +1,6 @@
 /**
- * The events of the lock protocol. The votes that grant a lock are account events, which these
- * events only carry.
+ * The session events of the lock protocol. The votes that grant a lock are signed separately and
+ * belong to the account's ledger, outside any session. These events only carry copies of them.
  */
 import { event } from "../../dsl/index.ts";
 import { abortPayload, integer, nothing, record } from "../../runtime/schema.ts";

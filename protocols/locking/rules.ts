@@ -17,11 +17,19 @@ import type { VotesNeeded } from "../ballot/shown-vote.ts";
 import type { LockParams, Requested } from "./context.ts";
 import { recentEvents } from "../../runtime/ledger/live.ts";
 
+/**
+ * The content of a lock vote: `holder` gets the lock named `operation` with fencing token `token`,
+ * for `lease` epochs from epoch `from`, as requested in `session`.
+ */
 export type Grant = AccountPayload<"GrantOperationLock">;
 
 /** The largest difference between two clocks that locks tolerate, in epochs. */
 export const MAX_SKEW = 300;
 
+/**
+ * Returns the rule for how many votes grant the lock: the account's quorum, or a simple majority if
+ * the parameters ask for it.
+ */
 export function votesNeeded({ majority }: Pick<LockParams, "majority">): VotesNeeded {
   return majority === true ? byMajority : byQuorum;
 }
@@ -39,9 +47,9 @@ export function lockVotes(ledger: Ledger, operation: string): VoteSequence {
 
 /**
  * Returns true if the device may vote for a grant. The lease must be current, and the token above
- * the device's earlier votes. The latest decided grant must have expired or been released, and so
- * must every grant that this device has voted for, since late votes could still decide one of
- * those.
+ * the device's earlier votes. The latest grant that won a majority must have expired or been
+ * released. So must every grant that this device has voted for, since late votes could still make
+ * one of those win.
  */
 export function canGrant(
   ledger: Ledger,
@@ -51,6 +59,8 @@ export function canGrant(
   const { operation, token, from, lease } = grant;
   const isLeaseCurrent = from <= epoch + MAX_SKEW && epoch < from + lease;
   if (!isLeaseCurrent || isVoid(ledger, grant)) return false;
+  // Another grant is out of the way if it is void, or if its lease ended before the new one starts
+  // and at least `lag` epochs ago.
   const hasEnded = (other: Grant, lag: number): boolean =>
     other.from + other.lease <= Math.min(from, epoch - lag) || isVoid(ledger, other);
   const latest = latestGrant(ledger, operation);
@@ -69,7 +79,7 @@ export function canGrant(
   );
 }
 
-/** Returns the grants of a lock that the device has recently voted for. */
+/** Returns the grants of a lock that the device has voted for. Superseded votes may be omitted. */
 export function grantsVotedForBy(
   ledger: Ledger,
   operation: string,

@@ -12,7 +12,9 @@ import type * as events from "./events.ts";
 /** @tier advanced */
 export interface NewDevice {
   readonly device: string;
+  /** The public key that verifies the device's events. */
   readonly signingKey: Uint8Array;
+  /** The public key that will verify the device's votes on account changes. */
   readonly votingKey: VotingKey;
 }
 
@@ -23,13 +25,17 @@ export interface AccountRecovery {
    * completes.
    */
   readonly add: readonly NewDevice[];
-  /** The lost devices, each with the hashes of its last valid events. */
+  /**
+   * The lost devices. `last` has the hex hashes of a device's latest known events: only those and
+   * its earlier events stay valid, so a thief cannot add any.
+   */
   readonly remove: readonly { readonly device: string; readonly last: readonly string[] }[];
 }
 
 /**
- * The public parameters of a recovery, as {@link planRecovery} builds them. The key to reshare is
- * the guardians' package.
+ * The public parameters of a recovery, as {@link planRecovery} builds them. `packageHash` and
+ * `threshold` describe the guardians' sharing of the key, from which the new devices get their
+ * shares.
  * @tier advanced
  */
 export interface RecoveryParams extends ResharingParams, AccountRecovery {
@@ -81,6 +87,7 @@ export interface RecoveryRequest {
  * @tier advanced
  */
 export interface RecoveryDevice extends ResharingDevice {
+  /** This device's replica of the ledger of the account being recovered. */
   readonly ledger: Ledger;
   /** Asks the guardian's user to approve. The user should first call the account's owner. */
   readonly confirm: (

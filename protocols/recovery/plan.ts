@@ -38,10 +38,14 @@ export function planRecovery(
   sponsor: string,
   { ledger, shared, add, remove, threshold, cooldown }: RecoveryPlan,
 ) {
+  // A guardian that was removed from the account is still listed in the package, but cannot take
+  // part.
   const guardians = shared.members.filter((id) =>
     ledger.state.constitution.former.every((one) => one.id !== id),
   );
   const quorum = shared.threshold;
+  // The cooldown and the number of vetoes depend on earlier attempts. This session has no id yet,
+  // so none is excluded.
   const terms = vetoTerms(ledger, { session: "", guardians, threshold: quorum }, cooldown);
   const params: RecoveryParams = {
     ...aboutKey(shared),
@@ -57,7 +61,10 @@ export function planRecovery(
   return { params, participants };
 }
 
-/** @throws ProtocolError `InvalidInput` if `id` is not a device of the account */
+/**
+ * Returns the membership record of a device that the recovery adds.
+ * @throws ProtocolError `InvalidInput` if `id` is not a device of the account
+ */
 function newMember({ state }: Ledger, id: string): DeviceMember {
   const member = state.member(id);
   if (member?.kind === "device") return member;

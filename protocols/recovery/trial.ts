@@ -1,6 +1,6 @@
 /**
- * Simulation fixture for recovery. The first device is the owner's and is online, the others are
- * guardians, and the last is also the new device.
+ * Simulation fixture for recovery. The first device is the owner's: it is reported as lost, but is
+ * online and could veto. The others are guardians, and the last is also the new device.
  */
 import { accepted } from "../../dsl/index.ts";
 import { accountRoster } from "../../runtime/account/authority.ts";
@@ -17,22 +17,29 @@ const cooldown = 10;
 
 export const trial = trialOf({
   scripts: recoveryScripts,
+  // The property to check: a guardian deals only after it has approved and the cooldown has passed.
   holds: (_, events) => {
     const epochOf = (name: string, guardian: string): number | undefined =>
       events.find(({ type, author }) => type === name && author === guardian)?.epoch;
-    const hasty = events.find(
+    const prematureDealing = events.find(
       ({ type, author, epoch }) =>
         type === DistributeSubShare.name &&
         epoch < (epochOf(GuardianApproval.name, author) ?? Infinity) + cooldown,
     );
-    return hasty && `${hasty.author} dealt its share during the cooldown, or without approving`;
+    return (
+      prematureDealing &&
+      `${prematureDealing.author} dealt its share during the cooldown, or without approving`
+    );
   },
   begin: ({ devices, roster: { account }, threshold, random }) => {
     const ids = devices.map(({ id }) => id);
     const others = ids.slice(1);
+    // The guardians. If there are too few for the threshold, the owner's device is one too.
     const members = others.length < threshold ? ids : others;
     const [sponsor = ""] = members;
     const key = dealTrialKey({ account, members, threshold }, random);
+    // Generates a public voting key that covers 4 membership configurations, starting with number
+    // `height`.
     const voteFrom = (height: number) => votingKeyOf(makeVotingSecret(random(32), height, 4));
     // In the simulator's own account the new device is an ordinary member, so the recovery gets a
     // separate ledger on which only the first device votes.

@@ -2,6 +2,10 @@
  * Resharing: a key's holders deal new shares of it, for other members or another threshold. The key
  * stays the same and is never reconstructed (Desmedt and Jajodia, "Redistributing Secret Shares to
  * New Access Structures", 1997; with the checks of Wong, Wang and Wing, 2002).
+ * Each `dealer` (a current holder) splits its share into a sub-share for each `member` (a new
+ * holder). The `proposer` chooses which dealings count (`PinDealers`), so that all members combine
+ * the same ones. Those determine the new *package*, the public description of the holders and their
+ * shares.
  */
 import { choreography, everyone, many, one, type } from "../../dsl/index.ts";
 import type { VotingDevice } from "../ballot/shown-vote.ts";

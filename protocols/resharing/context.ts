@@ -72,7 +72,8 @@ export interface ResharingDevice {
   /**
    * Has the account adopt the new package, with `AccountKeeper.change`. Only the proposer of
    * `protectedResharing` needs it. Called again after a restart.
-   * @param leaving the value of `remove` when the session began
+   * @param leaving ids of the devices to remove in the same change: the input `remove`, as it was
+   * when the session began
    */
   readonly adopt?: (
     key: GroupKey,
@@ -114,6 +115,10 @@ export interface Acknowledged extends Shared {
   readonly Acknowledge: Collected<events.AcknowledgeSubShares>;
 }
 
+/**
+ * The proposer's context in `protectedResharing`, once it holds the lock and the nested resharing
+ * has finished.
+ */
 export interface Reshared extends ActionContext<ProtectedParams, ResharingDevice> {
   readonly Lock: HeldLock;
   readonly Reshare: events.FinalizeResharing;

@@ -1,6 +1,9 @@
 /**
- * Rewrap: rotates the data key that an account's devices share, after a change of members. One
- * device sends the new key and all earlier ones, encrypted, to each device that is online.
+ * Rewrap: after a change of members, rotates the *data key*, the symmetric key with which an
+ * account's devices encrypt secrets for each other.
+ * One device (`keeper`) announces the new key's id (`Name`), and sends that key and the earlier
+ * ones, encrypted, to each `member` (`Hand`). The members that are online store them and confirm
+ * (`Keep`).
  */
 import { choreography, many, one, type } from "../../dsl/index.ts";
 import { hand, name } from "./actions/keeper.ts";

@@ -25,13 +25,13 @@ export interface NamedSecret {
   readonly secret: Uint8Array;
 }
 
-const FILE = "member-keys";
+const KEYS_ENTRY = "member-keys";
 /**
  * The store entry for old keys that no longer fit in a `HandKeys` event. They still decrypt on this
  * device.
  */
-const OVERFLOW = "member-keys-overflow";
-const NAME_BYTES = 16;
+const OVERFLOW_ENTRY = "member-keys-overflow";
+const KEY_ID_BYTES = 16;
 const damaged = {
   what: "the stored keyring is damaged, or from another version",
   todo: "Delete member-keys from the store, and run rewrap with another device",
@@ -50,10 +50,14 @@ export class Keyring {
 
   /** Returns this device's data keys, or `undefined` if it has never received any. */
   keys(): Promise<MemberKeys | undefined> {
-    return loadValues(this.#store, FILE, memberKeys, damaged);
+    return loadValues(this.#store, KEYS_ENTRY, memberKeys, damaged);
   }
 
-  /** Merges keys into the keyring, and stores them durably before it resolves. */
+  /**
+   * Merges keys into the keyring, and stores them durably before it resolves. The given key becomes
+   * current, unless this device has one with a lower id for the same constitution. Replaced keys
+   * are kept for decryption.
+   */
   add(given: MemberKeys): Promise<void> {
     return this.#serially(async () => {
       const own = await this.keys();
@@ -61,8 +65,8 @@ export class Keyring {
       const remaining = new Set([keys.present, ...earlier].map((key) => toHex(key)));
       const displaced = own?.earlier.filter((key) => !remaining.has(toHex(key))) ?? [];
       if (displaced.length > 0)
-        await this.#store.save(OVERFLOW, encode([...displaced, ...(await this.#overflow())]));
-      await this.#store.save(FILE, encode({ ...keys, earlier: [...earlier] }));
+        await this.#store.save(OVERFLOW_ENTRY, encode([...displaced, ...(await this.#overflow())]));
+      await this.#store.save(KEYS_ENTRY, encode({ ...keys, earlier: [...earlier] }));
     });
   }
 
@@ -89,16 +93,16 @@ export class Keyring {
    * wrong or the bytes were altered
    */
   async unwrap(name: string, wrapped: Uint8Array): Promise<Uint8Array> {
-    const id = wrapped.subarray(0, NAME_BYTES);
+    const id = wrapped.subarray(0, KEY_ID_BYTES);
     const key =
       keyNamed(await this.keys(), id) ??
       (await this.#overflow()).find((old) => equalBytes(nameOfKey(old), id));
     if (key === undefined) throw missingKeyError("the key that encrypts this secret");
-    return openAtRest(wrapped.subarray(NAME_BYTES), key, aadOf(name));
+    return openAtRest(wrapped.subarray(KEY_ID_BYTES), key, aadOf(name));
   }
 
   async #overflow(): Promise<readonly Uint8Array[]> {
-    return (await loadValues(this.#store, OVERFLOW, list(bytes(32)), damaged)) ?? [];
+    return (await loadValues(this.#store, OVERFLOW_ENTRY, list(bytes(32)), damaged)) ?? [];
   }
 }
 

@@ -11,8 +11,9 @@ export function initiate(context: DkdContext): BlindedInput {
 }
 
 /**
- * Returns the application and context to derive a key for, which are sent encrypted to each
- * participant.
+ * Returns the request that is sent encrypted to each participant: the application and context to
+ * derive a key for, and the random `mask` without which the blinding proofs cannot be verified.
+ * Every call in a session returns the same mask.
  */
 export function describe({ device, entropy, self }: DkdContext): DescribeDkdSession {
   const { request } = device;

@@ -5,7 +5,7 @@ import type { MadeShare } from "../../dealing.ts";
 import { packageHash, publicPackageOf } from "../../shared-key.ts";
 import type { Committed, Dealt, GenesisContext, Shared } from "../context.ts";
 import type { CommitGenesis, ConfirmGenesis, DealGenesis } from "../events.ts";
-import { commitmentTo, ownPart, ownPolynomial } from "../polynomial.ts";
+import { commitmentTo, ownContribution, ownPolynomial } from "../polynomial.ts";
 
 /**
  * Commits to this member's polynomial. Without a commitment, a member that saw the others'
@@ -13,7 +13,7 @@ import { commitmentTo, ownPart, ownPolynomial } from "../polynomial.ts";
  */
 export async function commit(context: GenesisContext): Promise<CommitGenesis> {
   const { session, self, participants } = context;
-  const commitment = commitmentTo(session, self, ownPart(context));
+  const commitment = commitmentTo(session, self, ownContribution(context));
   return { commitment, keys: await keysFor(participants.member, context) };
 }
 
@@ -24,7 +24,7 @@ export async function commit(context: GenesisContext): Promise<CommitGenesis> {
 export async function deal(context: Committed): Promise<DealGenesis> {
   const { self, participants, Commit } = context;
   const members = keysFrom(Commit, participants.member, participants.member.indexOf(self));
-  const { proof } = ownPart(context);
+  const { proof } = ownContribution(context);
   return { ...(await dealTo(members, ownPolynomial(context), context)), proof };
 }
 

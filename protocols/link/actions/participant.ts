@@ -8,7 +8,10 @@ import { linkKey } from "../context.ts";
 import type { Asked, Described } from "../context.ts";
 import type { EvaluateLink } from "../events.ts";
 
-/** Asks this device's policy. If it declines, the device leaves and the others continue. */
+/**
+ * Checks the offer's expiry, and asks this device's policy whether to help link the accounts. If it
+ * declines, the device leaves the session and the others continue.
+ */
 export async function approve(context: Described): Promise<true> {
   requireApproval(await judge(context), context.self, "the link");
   return true;

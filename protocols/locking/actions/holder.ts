@@ -15,7 +15,11 @@ import {
   votesNeeded,
 } from "../rules.ts";
 
-/** Requests the next fencing token, with a lease that starts in the current epoch. */
+/**
+ * Requests the lock with a lease that starts in the current epoch. The fencing token is the lowest
+ * that a quorum can still vote for, that is above the latest grant, and that is above all that this
+ * device has released.
+ */
 export function request({ device, params, self, epoch }: LockContext): RequestOperationLock {
   const { ledger } = device.keeper;
   const { operation } = params;
@@ -39,9 +43,12 @@ export function isGranted(context: Requested): boolean {
   const { ledger } = device.keeper;
   const grant = grantAt(ledger, operation, token);
   if (grant?.holder === self && !isVoid(ledger, grant)) {
-    // Another session of this device was granted the same token, so it must not be released here.
+    // If the token went to another session of this device, this request has failed, but releasing
+    // the token would take the lock from that session.
     if (grant.session !== session) return false;
     const lock = ledger.state.lock(operation);
+    // `state.lock` shows only grants by a full quorum, so for a majority lock check the lease
+    // directly.
     const isInForce =
       params.majority === true
         ? epoch < from + params.lease

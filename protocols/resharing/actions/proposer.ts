@@ -31,8 +31,8 @@ export function finalize({ Package }: Pick<Packaged, "Package">): FinalizeReshar
 }
 
 /**
- * Has the account adopt the reshared key's new public package, and returns the payload that
- * announces it.
+ * The `Complete` step of `protectedResharing`: has the account adopt the new public package under
+ * the lock's fencing token, and returns the payload that announces the adoption.
  */
 export async function complete(context: Reshared): Promise<CompleteResharing> {
   const { params, device, Lock, Reshare } = context;

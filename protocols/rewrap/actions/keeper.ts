@@ -21,8 +21,8 @@ export async function name(context: RewrapContext): Promise<NameKey> {
 }
 
 /**
- * Returns all data keys of the keeper, the device that distributes them. They are sent encrypted to
- * one member.
+ * Returns the payload that is encrypted to the member `to`: the announced data key as `present`,
+ * and the other keys of this device's keyring as `earlier`.
  */
 export async function hand(context: Named & Addressee): Promise<HandKeys> {
   const { self, device, Name, to } = context;

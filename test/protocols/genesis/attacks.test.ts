@@ -3,7 +3,7 @@ import { describe, expect, it } from "vitest";
 import type { Script } from "../../../dsl/projection/script.ts";
 import type { Committed, GenesisContext } from "../../../protocols/genesis/context.ts";
 import { dealTo, keysFrom, secretFor } from "../../../protocols/dealing.ts";
-import { commitmentTo, ownPart } from "../../../protocols/genesis/polynomial.ts";
+import { commitmentTo, ownContribution } from "../../../protocols/genesis/polynomial.ts";
 import type { Part } from "../../../protocols/genesis/polynomial.ts";
 import { genesisScripts } from "../../../protocols/index.ts";
 import type { CommitGenesis, ConfirmGenesis, DealGenesis } from "../../../protocols/index.ts";
@@ -20,12 +20,12 @@ const { member } = genesisScripts;
 /** Bob shows something else, and has committed to it. */
 function showing(change: (own: Part, context: GenesisContext) => Part): Script {
   const committing = lying(member, "Commit", (own: CommitGenesis, context: GenesisContext) => {
-    const shown = change(ownPart(context), context);
+    const shown = change(ownContribution(context), context);
     return { ...own, commitment: commitmentTo(context.session, context.self, shown) };
   });
   return lying(committing, "Deal", (own: DealGenesis, context: GenesisContext) => ({
     ...own,
-    ...change(ownPart(context), context),
+    ...change(ownContribution(context), context),
   }));
 }
 
@@ -56,13 +56,13 @@ describe("a member that cheats is named, and the session ends", () => {
       "shows again what it has shown in another session",
       "Deal",
       "BadProof",
-      showing((_, context) => ownPart({ ...context, session: "another" })),
+      showing((_, context) => ownContribution({ ...context, session: "another" })),
     ],
     [
       "shows what is another member's",
       "Deal",
       "BadProof",
-      showing((_, context) => ownPart({ ...context, self: "carol" })),
+      showing((_, context) => ownContribution({ ...context, self: "carol" })),
     ],
     ["shows a polynomial of another threshold", "Deal", "BadPolynomial", showing(cut)],
     ["shows one of a lower degree", "Deal", "BadPolynomial", showing(withIdentity)],
@@ -72,7 +72,10 @@ describe("a member that cheats is named, and the session ends", () => {
       "DealMismatch",
       lying(member, "Deal", (own: DealGenesis, context: GenesisContext) => ({
         ...own,
-        ...ownPart({ ...context, entropy: () => seededEntropy("ground until the key suits it") }),
+        ...ownContribution({
+          ...context,
+          entropy: () => seededEntropy("ground until the key suits it"),
+        }),
       })),
     ],
     [
