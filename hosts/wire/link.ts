@@ -1,6 +1,7 @@
 /**
- * Exchanges the events of a private ledger with one peer, with acknowledgements, and resumes on
- * each new connection.
+ * Exchanges one session's events between a client and a server. Each side *offers* (queues) events
+ * for its peer and acknowledges the number that it has received, so that a new connection resumes
+ * where the last one ended. An event's *position* is its index among all offered events.
  */
 import { EVENT_LIMITS } from "../../runtime/event/envelope.ts";
 import type { SignedEvent } from "../../runtime/event/envelope.ts";
@@ -27,6 +28,9 @@ export class Link {
   #sent = 0;
   #acknowledged = 0;
   #isFlushDue = false;
+  /**
+   * True if the next connection is a reconnection, before which either side may have missed events.
+   */
   #wasAttached: boolean;
 
   /** @param isResumed true if the peer may have written events before the first connection */
@@ -116,9 +120,9 @@ export class Link {
   sendNow(): void {
     this.#isFlushDue = false;
     do {
+      const from = Math.max(this.#sent, this.#droppedCount);
       // Keep each message within the maximum size of one event, since on a slow link a browser sees
       // nothing until a message is complete.
-      const from = Math.max(this.#sent, this.#droppedCount);
       const events = firstBatch(
         this.#outbound.slice(from - this.#droppedCount),
         EVENT_LIMITS.maxBytes,

@@ -10,6 +10,10 @@ import { encode } from "../../runtime/value/cbor.ts";
 
 export const LOG_VERSION = 2;
 export const MAX_MESSAGE_BYTES: number = 1024 * 1024;
+/**
+ * The largest WebSocket message that the relay accepts, including the frame around a stored
+ * message.
+ */
 export const MAX_WIRE_BYTES: number = 2 * MAX_MESSAGE_BYTES;
 
 const MAX_DEPTH = 32;
@@ -41,6 +45,12 @@ const budget = v.optional(v.picklist(["quota", "headroom"]));
  */
 const range = v.optional(v.object({ after: cursor, upTo: cursor }));
 
+/**
+ * The frames that a client sends. `append` and `truncate` change a channel's log, and get a
+ * `result`. `read` subscribes to a log, and `more` asks for its next `page`. `listen` subscribes to
+ * a topic, whose messages are not stored, and `publish` sends on that subscription. `stop` ends
+ * either kind of subscription.
+ */
 const clientFrame = v.variant("type", [
   v.object({ type: v.literal("append"), id, channel: name, message, lifetime, budget }),
   v.object({ type: v.literal("publish"), id, message, to: v.optional(name) }),
@@ -55,6 +65,11 @@ const clientFrame = v.variant("type", [
   v.object({ type: v.literal("join"), senderId: name, logVersion: id, takesPieces: flag }),
 ]);
 
+/**
+ * The frames that the relay sends. `page` answers `read` and `more`, and `message` delivers a
+ * topic's message. A `result` is `done`, `quota` if there is no space, or `unavailable` if the
+ * request could not be carried out.
+ */
 const serverFrame = v.variant("type", [
   v.object({
     type: v.literal("page"),
@@ -85,7 +100,11 @@ export type ClientFrame = v.InferOutput<typeof clientFrame>;
 export type ServerFrame = v.InferOutput<typeof serverFrame>;
 export type Outcome = Extract<ServerFrame, { type: "result" }>["outcome"];
 
-/** WebSocket close codes. */
+/**
+ * The WebSocket close codes for a relay that stops or drops the connection (`stopping`), a
+ * malformed frame (`invalid`), a revoked token (`revoked`), and too many open channels
+ * (`subscriptions`).
+ */
 export const CLOSE = { stopping: 1001, invalid: 1002, revoked: 4001, subscriptions: 4002 } as const;
 
 export function encodeFrame(frame: ClientFrame | ServerFrame): Uint8Array {

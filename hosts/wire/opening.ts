@@ -51,11 +51,12 @@ export function castOf(
 /**
  * Computes the session for a roster. Its id covers the params and each party's roles and keys, so
  * parties with the same id agree on all of those.
- * @param ledger the private ledger of the roster's parties
+ * @param ledger the ledger that the roster's parties, which share no account, keep for this session
+ * alone
  * @param roster needs a random `nonce` if it has no client, whose fresh id would otherwise make the
  * session unique
- * @param hasAcceptedParams true if this party has accepted the params before. They are then used as
- * sent if the schema refuses them
+ * @param hasAcceptedParams true if this party has accepted the params before, as when it resumes
+ * the session. They are then used as sent if the schema refuses them
  * @throws ProtocolError `InvalidInput` for params that the schema refuses
  */
 export function sessionOf(
@@ -70,6 +71,7 @@ export function sessionOf(
     roster: { account: ledger.account, constitution: ledger.state.constitution },
     script: scriptHeaderOf(protocol),
     participants,
+    // By default, hash the parties' sealing keys, so that the session's id covers them.
     nonce: roster.nonce ?? labelled("aura/web/opening/v1", ...keys),
     sealingKeys: sealingKeysFor(Object.values(protocol.scripts), participants, ledger),
   };

@@ -7,6 +7,7 @@ import type { TimeSource } from "../../runtime/time/time-source.ts";
 
 export function inSeconds(time: TimeSource): TimeSource {
   const { epochMs = 1000 } = time;
+  // A clock without `fraction` only knows whole epochs, so its timers are rounded up to one.
   const isContinuous = time.fraction !== undefined;
   const now = (): number => (nowOf(time) * epochMs) / 1000;
   const seconds: TimeSource = {
@@ -17,6 +18,8 @@ export function inSeconds(time: TimeSource): TimeSource {
       return time.at(isContinuous ? epoch : Math.ceil(epoch), callback, order);
     },
   };
+  // Lets `nowOf` read the time at once, instead of adding separate readings of `epoch` and
+  // `fraction`.
   if (isContinuous) exactReadings.set(Object.freeze(seconds), now);
   return seconds;
 }

@@ -19,52 +19,48 @@ import { integer, list, oneOf, record, text } from "../../runtime/schema.ts";
 export type SkipKind = "counters" | "locks";
 
 /**
- * The number of counter values or lock tokens that are skipped when votes may have been forgotten,
- * so that none is issued twice. For counters it covers several of the largest ranges. For locks it
- * is small enough that voters of version 0.2 still vote for the next token.
+ * The amount by which one skip raises the floors. For counters it covers several of the largest
+ * ranges. For locks it is small enough that voters of version 0.2 still vote for the next token.
  */
 export const SKIP_SIZE: Readonly<Record<SkipKind, number>> = {
   counters: 10_000_000,
   locks: 500_000,
 };
 
+/** The ledger note of a skip, which raises the floors of all counters or of all locks. */
 export interface Skip {
   readonly kind: SkipKind;
-  /**
-   * How many skips (jumps past values that may already have been issued) the author has made for
-   * this `kind`.
-   */
+  /** The number of skips that the author has made for this `kind`, including this one. */
   readonly count: number;
   /**
-   * The account's age in epochs if every voter may have forgotten earlier skips (jumps past all
-   * issued values), and otherwise 0. It is added to the floors above which counters or locks issue
-   * values, to put them above those of a forgotten skip.
+   * An extra amount by which the floors rise. It is normally 0. If every voter may have forgotten
+   * earlier skips, `count` could repeat a forgotten one, so this is the account's age in epochs,
+   * which only grows.
    */
   readonly age: number;
   /**
-   * Hash of the membership configuration whose adoption made counters and lock tokens skip ahead,
-   * so that its other voters do not skip again. Empty if a restore from a backup caused the skip.
+   * The hash of the constitution (membership configuration) whose adoption caused the skip, so that
+   * its other voters do not skip again. Empty if a restore from a backup caused it.
    */
   readonly constitution: string;
 }
 
+/** Raises the floor of one counter or lock. */
 export interface HighMark {
   /** The ledger step that holds the votes on the counter or lock. */
   readonly step: string;
-  /**
-   * The floor above which the counter or lock issues values, minus the values passed over by skips
-   * (the jumps made when votes may have been lost).
-   */
+  /** The new floor, minus the amount that all skips add to it (`skippedIn`). */
   readonly offset: number;
 }
 
 /**
- * The most skips per device. A skip passes over counter values or lock tokens whose votes may have
- * been lost. Together with `MAX_AGE` and `MAX_OFFSET`, this limit keeps 1,024 Byzantine devices
- * from using up the 2^48 values.
+ * The limit on a skip's `count`. Together with `MAX_AGE` and `MAX_OFFSET`, it keeps 1,024 Byzantine
+ * devices from using up the 2^48 counter values or lock tokens.
  */
 export const MAX_SKIPS: number = 2 ** 13;
+/** The limit on a skip's `age`. */
 export const MAX_AGE: number = 2 ** 45;
+/** The limit on a high mark's `offset`. */
 export const MAX_OFFSET: number = 2 ** 47;
 /**
  * The most high marks in one ledger note. A high mark raises the floor above which a counter's

@@ -44,9 +44,10 @@ export function showVote(vote: SignedEvent | undefined): ShownVote {
 }
 
 /**
- * Accepts a vote if it is the sender's own and its payload equals `wanted`. An abstention or a vote
- * for something else is ignored without blame, and another device's vote is rejected. As a side
- * effect, the vote is appended to the ledger, which validates it.
+ * Accepts a vote if it is the sender's own and has the payload `wanted`, the grant that this
+ * session requests. An abstention or a vote for something else is ignored without blame
+ * (`uncounted`), and another device's vote is rejected. As a side effect, the vote is appended to
+ * the ledger, which validates it.
  */
 export function countsFor(
   { vote }: ShownVote,
@@ -73,7 +74,10 @@ export interface ShownVotes {
 
 export const shownVotes = record<ShownVotes>({ votes: list(bytesOfVote, { max: 64 }) });
 
-/** Returns the number of votes that a decision needs under a constitution. */
+/**
+ * Returns the number of votes that a decision needs under a constitution (the account's membership
+ * configuration).
+ */
 export type VotesNeeded = (constitution: Constitution) => number;
 
 export const byQuorum: VotesNeeded = ({ quorum }) => quorum;

@@ -38,6 +38,7 @@ export type CountContext = ActionContext<
 > &
   TurnContext;
 
+/** The context of the actions that follow the current iteration's `Propose` message. */
 export type Proposed = CountContext & { readonly Propose: ProposeCount };
 
 /** Consecutive counter values that are reserved for one device. @tier everyday */

@@ -20,6 +20,7 @@ import { lockForServing, waitForServedFiles } from "../../database/sqlite-lock.t
 import { DiskSpace } from "../../database/sqlite-space.ts";
 import { createTables } from "../../database/tables.ts";
 
+/** Keeps each account's used bytes and last sequence number in step with its messages. */
 const TRIGGERS = `
   CREATE TRIGGER aura_charge AFTER INSERT ON aura_messages BEGIN
     UPDATE aura_accounts SET used = used + NEW.size, last_seq = NEW.seq WHERE name = NEW.account;
@@ -31,7 +32,11 @@ const TRIGGERS = `
  * Stores a random id, which distinguishes this database and its backups from one that replaces it.
  */
 const NEW_ID = "INSERT INTO aura_settings VALUES ('id', hex(randomblob(16)));";
-/** The query that decides a message's status and sequence number before it is inserted. */
+/**
+ * The query that decides a message's status and sequence number before it is inserted. Its
+ * parameters are the account (`$1`), the channel (`$2`), the message's digest (`$3`), the size to
+ * check against the limit (`$4`), and that limit as a multiple of the account's quota (`$5`).
+ */
 const PLAN = `
   SELECT last_seq + 1 AS seq,
     (SELECT coalesce(max(seq), 0) FROM aura_messages WHERE account = $1 AND channel = $2) AS previous,
@@ -41,7 +46,8 @@ const PLAN = `
   FROM aura_accounts WHERE name = $1`;
 /**
  * Inserts a message if `PLAN` allows it. It repeats that query, so that all of a transaction's
- * statements can be sent at once.
+ * statements can be sent at once. The further parameters are the message's lifetime (`$6`), the
+ * current time (`$7`), the size to charge (`$8`) and the body (`$9`).
  */
 const INSERT = `
   INSERT INTO aura_messages SELECT $1, $2, seq, $3, $6, $7, $8, $9 FROM (${PLAN}) WHERE status = 'stored'`;
@@ -49,6 +55,7 @@ const HAS_SETTINGS = "SELECT 1 FROM sqlite_schema WHERE name = 'aura_settings'";
 /** Detects a restore: SQLite's backup API, which `.restore` uses, raises the schema version. */
 const INCARNATION = "SELECT schema_version FROM pragma_schema_version";
 const INDEX_FILE_BYTES = 64 * 1024;
+/** A row of `PLAN`. An unknown account yields no row, and counts as revoked. */
 const plan = v.optional(
   v.object({
     status: v.picklist(["stored", "duplicate", "quota", "revoked"]),
@@ -59,6 +66,11 @@ const plan = v.optional(
 );
 const planRows = v.tuple([plan]);
 
+/**
+ * Opens the relay's database, and creates it if it is new.
+ * @param use `serve` locks out a second relay process. `manage` takes no such lock, so that a
+ * management command can run beside the relay
+ */
 export async function openSqlite(
   name: string,
   clock: TimeSource,
@@ -146,6 +158,7 @@ function planAndInsert(
   now: number,
 ): Statement[] {
   const size = body.length + ROW_BYTES;
+  // A permanent message may exceed the limit by `RESERVE_BYTES`, but is charged in full.
   const reserve = lifetime === "permanent" ? RESERVE_BYTES : 0;
   const planned = [account, channel, digest, size - reserve, quotas];
   return [

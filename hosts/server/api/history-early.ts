@@ -17,7 +17,9 @@ import type { ServedEntry } from "./history-users.ts";
 
 /**
  * Returns the history entry for an early answer, or `undefined` if its step is not a message or the
- * schema rejects it.
+ * schema rejects it. An answer that names no iteration (`turn`) is listed for the one after its
+ * step's latest prompt.
+ * @param epochMs the length of an epoch in milliseconds, by which the answer's time becomes a date
  */
 export async function earlyEntry(
   manifest: Manifest,

@@ -34,10 +34,11 @@ export function rolesOfUser({ start, seats }: Manifest, owner: string): readonly
  * the role at that point.
  */
 export function sendersIn({
-  record: { users: clients },
+  record: { users: authenticatedUsers },
   manifest,
   events,
 }: StoredSession): (event: SignedEvent, role: string) => unknown {
+  // Number each party's events from 1, counting all that log compaction has dropped first.
   const counts = new Map(Object.entries(manifest.dropped?.counts ?? {}));
   const ordinals = new Map<string, number>();
   for (const { author, hash } of events) {
@@ -46,20 +47,22 @@ export function sendersIn({
     ordinals.set(hash, count);
   }
   return ({ author: party, epoch, hash }, role) => {
-    // Find the first reassignment after the event. A reassignment records its time and how many
-    // events each party had written. Compare both, since an event's ordinal is too high if a
-    // long-running session has since dropped later events from its log.
+    // The event is the former user's if it precedes a reassignment: by its time, or by its ordinal,
+    // compared with the `counts` at which the new user's events begin. While `counts` is absent,
+    // none has begun. The ordinal alone is not enough, since it is too high for an event that
+    // compaction kept while dropping later ones.
     const former = reassignmentsAt(manifest, { party, role }).find(
-      (end) =>
-        epoch < Math.floor(end.at) ||
-        end.counts === undefined ||
-        (ordinals.get(hash) ?? 0) <= (end.counts[party] ?? 0),
+      (reassignment) =>
+        epoch < Math.floor(reassignment.at) ||
+        reassignment.counts === undefined ||
+        (ordinals.get(hash) ?? 0) <= (reassignment.counts[party] ?? 0),
     );
     const { user } =
       former ??
       assigneeAt(manifest, { party, role }) ??
       manifest.seats.find(({ id }) => id === party) ??
       {};
-    return clients.get(party) ?? (user === undefined ? undefined : restore(user));
+    // Prefer the value that `authenticate` returned for a client to the manifest's serialized copy.
+    return authenticatedUsers.get(party) ?? (user === undefined ? undefined : restore(user));
   };
 }

@@ -27,6 +27,7 @@ export async function leaveSession(
   if (typeof text !== "string")
     throw invalidArgument("the option reason is invalid", "Pass a string");
   const why = reasonText(text);
+  // Once the cancellation has begun, an error must say that it may still have taken effect.
   let mayBeStored = false;
   const hasLeft = await sessions
     .lookUp(id, (rowId) =>
@@ -57,6 +58,8 @@ function partiesOf({ start }: Manifest, user: unknown): readonly string[] {
       what: "the user is not a member of a family that the server plays in this session",
       todo: "Pass a user that service.start listed as a member. To end the whole session, call service.cancel",
     });
+  // Without a single role, the first member runs as the lead party `SERVER`, instead of as a party
+  // of its own.
   if (members.some(({ party }) => party === SERVER))
     throw new ProtocolError({
       code: "InvalidState",

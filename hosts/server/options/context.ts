@@ -10,18 +10,26 @@ export interface ServiceContext {
   readonly settings: Settings;
   /** The served protocol, including its earlier versions. */
   readonly served: AnyProtocol;
+  /** The roles that the server plays. */
   readonly roles: readonly string[];
   readonly time: TimeSource;
   readonly reporter: Reporter;
+  /** Decides which web origins may connect. */
   readonly origins: Origins;
+  /** Warns about unencrypted messages that a client can read although they are not sent to it. */
   readonly unsealed: UnsealedSteps;
   readonly limits: Required<ServeLimits>;
+  /**
+   * The service's durations. `handshake`, `close` and `room` are the options `handshakeTimeout`,
+   * `closeTimeout` and `roomTimeout`, and `lease` and `retention` the options of those names.
+   * `cache` is how long an idle session stays in memory.
+   */
   readonly seconds: Readonly<
     Record<"handshake" | "close" | "lease" | "retention" | "room" | "cache", number>
   >;
   /** Returns true if a session of this version may have a side effect on the server. */
   readonly hasEffects: (version: AnyProtocol) => boolean;
-  /** Returns the role's steps whose action may be `ask`. */
+  /** Returns the role's steps that may prompt a person, because their action may be `ask`. */
   readonly askedOf: (version: AnyProtocol, role: string) => readonly string[];
   /** Returns a strictly increasing time in microseconds, for ordering sessions and prompts. */
   readonly nextOrder: () => number;

@@ -12,7 +12,7 @@ import type { Settings } from "./serve-options.ts";
 /**
  * Returns the scripts of the server's roles, with their actions bound unless `actions` is a
  * per-session function.
- * @throws ProtocolError `InvalidInput` for actions that do not fit
+ * @throws ProtocolError `InvalidInput` if the `actions` option does not match the roles' steps
  */
 export function servedScripts(protocol: Versioned, { role, actions }: Settings): readonly Script[] {
   const roles = [role].flat();
@@ -27,6 +27,6 @@ export function servedScripts(protocol: Versioned, { role, actions }: Settings):
  */
 export function mayHaveEffects(protocol: Versioned, settings: Settings): boolean {
   const scripts = servedScripts(protocol, settings);
-  const isOpen = typeof settings.actions === "function" && takesActions(scripts);
-  return settings.save !== undefined || hasOnceStep(scripts) || isOpen;
+  const mayHaveUndo = typeof settings.actions === "function" && takesActions(scripts);
+  return settings.save !== undefined || hasOnceStep(scripts) || mayHaveUndo;
 }

@@ -3,8 +3,9 @@ import { getOrMake } from "../../../runtime/get-or-make.ts";
 import type { Manifest } from "../state/manifest.ts";
 
 /**
- * A listener for a session's writes. `manifest` is given only for this process's own writes. The
- * version `Infinity` means that the listener must read the session again.
+ * A listener for a session's writes. `version` is the stored session's version after the write, or
+ * `Infinity` if the listener must read the session again. `manifest` is given only for this
+ * process's own writes.
  */
 type Watcher = (version: number, manifest?: Manifest) => void;
 
@@ -23,6 +24,7 @@ export class SessionWatchers {
     return () => void (watchers.delete(watcher) && watchers.size === 0 && this.#byId.delete(id));
   }
 
+  /** Reports a write to the session's watchers. */
   tell(id: string, version: number, manifest?: Manifest): void {
     for (const watcher of this.#byId.get(id) ?? []) watcher(version, manifest);
   }
@@ -32,6 +34,7 @@ export class SessionWatchers {
     this.wakeAll();
   }
 
+  /** Makes every watcher read its session again. */
   wakeAll(): void {
     for (const id of this.ids) this.tell(id, Infinity);
   }

@@ -25,7 +25,8 @@ export function routesOf({ step, state }: PromptRequest): readonly Route[] | und
 
 /**
  * Lists the routes from the choice at `place`, descending into a branch that begins with another
- * prompted choice.
+ * prompted choice. A route's `payload` says where its message's value comes from: a person
+ * (`asked`), nowhere (`empty`) or a function (`computed`).
  */
 function routesFrom(place: Place, state: InterpreterState): readonly Route[] {
   const choice = nodeOf(place.frames)?.label ?? "";

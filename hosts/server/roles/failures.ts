@@ -23,7 +23,10 @@ export function thrownBy(failure: unknown): unknown {
   return failure instanceof ResumeFailure ? (failure.cause ?? failure) : failure;
 }
 
-/** Returns true if a client or a person caused the error, so that it needs no warning. */
+/**
+ * Returns true if a client or a person caused the error, so that it needs no warning. A timeout
+ * that has an error of the application as its cause is not routine.
+ */
 export function isRoutine(failure: unknown): boolean {
   return (
     failure instanceof ProtocolError &&

@@ -40,9 +40,9 @@ export class RolePositions {
   }
 
   /**
-   * Returns true if the role may still reach this step. The role may not know yet that another
-   * branch was taken, so the step is also ruled out once one of the server's single roles, which
-   * requires its message, has moved past it.
+   * Returns true if the role may still reach this step, and so be prompted for it. The role may not
+   * know yet that another branch was taken, so the server's single (non-family) roles are consulted
+   * too. The step is ruled out if one of them must receive its message but can no longer reach it.
    */
   mayBeAsked({ party, role, step, turn }: Slot): boolean {
     const { ledger, before, client } = this.#scope;
@@ -54,6 +54,10 @@ export class RolePositions {
   }
 }
 
+/**
+ * Lists the interpreter states of these positions, including those in their parallel blocks and
+ * calls.
+ */
 function statesOf(positions: readonly Position[]): readonly Position["state"][] {
   return positions.flatMap(({ state, inner }) => [state, ...statesOf(inner)]);
 }

@@ -8,7 +8,7 @@ import type { Manifest } from "../state/manifest.ts";
 
 const ROLE_BYTES = 80_000;
 const EVENT_BYTES = 6000;
-/** The estimated heap overhead of the session itself, and of each of its calls. */
+/** The estimated heap overhead of the session itself, and of each subprotocol that it calls. */
 const SESSION_BYTES = 12_000;
 /**
  * The number of in-memory copies of stored data, which is held both encoded and decoded. The roles

@@ -10,8 +10,8 @@ export interface StoreTraits {
   /** True if other processes may use the store. */
   readonly isShared: boolean;
   /**
-   * Identifies this opening of the session store. In a store that is not shared, a session's lease
-   * from another opening is void.
+   * An id that changes each time the store is opened. In a store that is not shared, a lease that
+   * was taken under another id is void.
    */
   readonly opening: string;
 }
@@ -22,6 +22,7 @@ export interface StoreTraits {
  */
 export interface Terms extends Venue {
   readonly store: StoreTraits;
+  /** How long a lease lasts, and how long an ended session is kept. */
   readonly seconds: Readonly<Record<"lease" | "retention", number>>;
   /** The fencing token under which this copy of the session takes the lease. */
   readonly holder: string;

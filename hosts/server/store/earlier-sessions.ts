@@ -9,17 +9,20 @@ import type { ManifestRow } from "./session-row.ts";
 import type { SessionTables, StoredManifest } from "./session-tables.ts";
 
 /**
- * Indexes all earlier sessions, unless that is already done for each key.
- * @param keys the keys with which `open` can decrypt a row
+ * Adds the index keys of all sessions from earlier releases. A setting per server key records that
+ * this is done, since a process can index only the sessions that it can decrypt.
+ * @param keys the server keys with which `open` can decrypt a row
  */
 export async function indexEarlierSessions(
   tables: SessionTables,
   keys: readonly ServerKey[],
   open: (row: StoredManifest) => ManifestRow | undefined,
 ): Promise<void> {
-  const marks = keys.map(({ publicKey }) => `indexed ${tables.service} ${publicKey}`);
-  if (!(await Promise.all(marks.map((mark) => tables.setting(mark)))).includes(undefined)) return;
+  const doneMarkers = keys.map(({ publicKey }) => `indexed ${tables.service} ${publicKey}`);
+  if (!(await Promise.all(doneMarkers.map((marker) => tables.setting(marker)))).includes(undefined))
+    return;
   for await (const rows of pagesOf(tables.all)) {
+    // Releases without the index stored no `order`.
     const earlier = rows
       .flatMap((row) => open(row) ?? [])
       .filter(({ manifest }) => manifest.order === undefined);
@@ -27,5 +30,5 @@ export async function indexEarlierSessions(
       earlier.flatMap(({ id, manifest }) => indexKeys(id, manifest).map((key) => ({ id, key }))),
     );
   }
-  for (const mark of marks) await tables.setting(mark, "1");
+  for (const marker of doneMarkers) await tables.setting(marker, "1");
 }

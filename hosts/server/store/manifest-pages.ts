@@ -16,8 +16,9 @@ const MIN_FURTHER_ROWS = 32;
 
 /**
  * Extends a query with each session's `version`, `kind` and manifest (the column `head`), stopping
- * when the page is full. Both databases know a manifest's length without reading it.
+ * when the page is full. SQLite and PostgreSQL both know a manifest's length without reading it.
  * @param rows a query with a limit that selects the `id` of sessions of the service `$1`
+ * @param order the `ORDER BY` expression for those rows
  */
 export function withManifests(rows: string, order: string): string {
   // Use subqueries, because with stale statistics a join may read all of the service's sessions.

@@ -38,6 +38,7 @@ export class Retention {
     const { time, period } = this.#options;
     const now = time.epoch();
     if (now < this.#runAt) return this.#runAt;
+    // If the rest throws, the next attempt waits this long.
     this.#runAt = now + RETRY_SECONDS;
     const { seconds, until } = await period.current(tables);
     if (now >= this.#cleanup.nextAt || seconds < this.#cleanup.seconds) {
@@ -49,6 +50,7 @@ export class Retention {
         await tables.expire(now - (await period.current(tables)).seconds);
       }
     }
+    // Run again at the next cleanup, or earlier if the period must be read again (`until`).
     return (this.#runAt = Math.min(until, this.#cleanup.nextAt));
   }
 

@@ -15,9 +15,9 @@ export function propose({ device, params, epoch }: CountContext): ProposeCount {
 }
 
 /**
- * Whether the account's state shows the proposed counter values as reserved by this session. The
- * expiry is compared too, because an earlier try may have reserved the same values with another
- * expiry.
+ * Returns true if the account's state shows the proposed counter values as reserved by this
+ * session. The expiry is compared too, because an earlier proposal of this session may have
+ * reserved the same values with another expiry.
  */
 export function isTaken(context: Proposed): boolean {
   const { first, expires } = valuesOf(context);
@@ -32,5 +32,6 @@ export function take(context: Proposed): ShownVotes {
   const { ledger } = context.device.keeper;
   const { first, size } = valuesOf(context);
   const sequence = counterVotes(ledger, context.params.relationship);
+  // The votes on a range are numbered by its last value.
   return showVotes(ledger, sequence, first + size - 1, countOf(context).payload);
 }

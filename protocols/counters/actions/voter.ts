@@ -11,8 +11,8 @@ import type { Count } from "../rules.ts";
 import { countOf, valuesOf } from "./everyone.ts";
 
 /**
- * A competing request for counter values: its first value, the epoch at which it expires, and the
- * vote that would grant it.
+ * A competing request for counter values: the first value, the epoch at which a range expires, and
+ * the vote (`count`) that would grant the request.
  */
 interface Claim {
   readonly first: number;
@@ -41,12 +41,13 @@ export async function vote(context: Proposed): Promise<ShownVote> {
   const { self, epoch, params } = context;
   const { keeper } = context.device;
   const { ledger } = keeper;
-  const own = countOf(context);
-  const isOwn = ({ payload }: SignedEvent): boolean => show(payload) === show(own.payload);
+  const sessionVote = countOf(context);
+  const isSessionVote = ({ payload }: SignedEvent): boolean =>
+    show(payload) === show(sessionVote.payload);
   const cast = await keeper.vote(() => {
     const sequence = counterVotes(ledger, params.relationship);
     // Repeat an earlier vote for this proposal, which may have been cast before a restart.
-    if (votesOf(ledger, sequence, self).some(isOwn)) return own;
+    if (votesOf(ledger, sequence, self).some(isSessionVote)) return sessionVote;
     return rivals
       .inOrder(keeper, sequence)
       .find(
