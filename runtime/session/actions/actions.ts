@@ -65,7 +65,7 @@ import { recordAttempt, wasCutOff } from "./cut-off.ts";
 import { DeviceUse } from "./device-use.ts";
 import { isForEmptyMessage } from "./empty-message.ts";
 import { nextDate } from "./next-writes.ts";
-import { rethrowOwn } from "./own-error.ts";
+import { rethrowUserError } from "./own-error.ts";
 import { watchReads } from "./reads.ts";
 import { rerunAction } from "./rerun.ts";
 import type { Needs } from "./rerun.ts";
@@ -717,7 +717,7 @@ export class Actions {
       noteAnswered(this.#env, step, this.#journalKey(call), use);
       return { value: end.answer };
     }
-    if (end.status === "threw") return rethrowOwn(end.error);
+    if (end.status === "threw") return rethrowUserError(end.error);
     if (end.over instanceof ProtocolError) throw end.over;
     return undefined;
   }

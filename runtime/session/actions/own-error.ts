@@ -16,13 +16,14 @@ const REASONS_PASSED_ON = new Set<ProtocolErrorReason | undefined>([
   "Failed",
 ]);
 
+/** The `ProtocolError`s that users' functions have thrown, shared by all copies of this package. */
 const userErrors = acrossCopies("thrown.1", new WeakSet<ProtocolError>());
 
 /**
- * Rethrows the error of a user's function, and marks it for {@link isOwnError}. A `ProtocolError`
+ * Rethrows the error of a user's function, and marks it for {@link isUserError}. A `ProtocolError`
  * keeps its code, but gets the reason `ActionFailed` unless its reason is in `REASONS_PASSED_ON`.
  */
-export function rethrowOwn(cause: unknown): never {
+export function rethrowUserError(cause: unknown): never {
   if (!(cause instanceof ProtocolError)) throw cause;
   userErrors.add(cause);
   if (REASONS_PASSED_ON.has(cause.reason)) throw cause;
@@ -43,19 +44,20 @@ export function rethrowOwn(cause: unknown): never {
  * Checks whether an error came from a user's function, and not from the runtime itself. Anything
  * that is not a `ProtocolError` counts as the user's.
  */
-export function isOwnError(error: unknown): boolean {
+export function isUserError(error: unknown): boolean {
   if (!(error instanceof ProtocolError)) return true;
   return [error, error.cause].some((each) => each instanceof ProtocolError && userErrors.has(each));
 }
 
 /**
- * Returns the version of an error that another party may read. A user's function, its answer or
- * this device's storage can put private text into an error, so those errors keep only their code
- * and reason. Aborts, timeouts and verdicts are meant to be read.
+ * Returns the version of an error that another party may read. The runtime's errors with a reason,
+ * such as aborts and timeouts, are unchanged. A user's error, or one whose reason is absent or
+ * `ActionFailed`, keeps only its code and reason: it may quote private text from a user's function,
+ * that function's result or this device's storage.
  */
 export function concealed(error: ProtocolError): ProtocolError {
   const { code, reason } = error;
-  if (!isOwnError(error) && reason !== undefined && reason !== "ActionFailed") return error;
+  if (!isUserError(error) && reason !== undefined && reason !== "ActionFailed") return error;
   return new ProtocolError({ code, reason, what: "its role failed", todo: "" });
 }
 

@@ -1,6 +1,7 @@
 /**
  * Observes which step values a user's function reads from its context, even if it reads them in a
- * helper.
+ * helper. The runtime learns from this whether a result depends on a value that is secret, or that
+ * can differ between devices.
  */
 import type { Facts } from "../../interpreter/instruction.ts";
 

@@ -1,7 +1,7 @@
 /**
- * Finds the date at which a prompt's block will lose its race, because a rival block ends with a
- * `wait` until that date. This works even before the arbiter, the role that decides the race, has
- * reached that `wait`.
+ * Finds the date at which a prompt loses a race, because a rival block ends with a `wait` until
+ * that date. A server stores the date with the prompt, so that an answer gets no extra time if the
+ * arbiter, the role that decides the race, is late in reaching that `wait`.
  */
 import { isRaceNode } from "../../../dsl/projection/race-node.ts";
 import { latestDate } from "../../interpreter/dates.ts";
@@ -13,18 +13,19 @@ import type { RoleEnv } from "../role/role-env.ts";
 import type { PromptRequest } from "./asking.ts";
 
 /**
- * Returns the earliest known date at which another block wins a race around the prompt, including
- * the races around its calls.
+ * Returns the earliest known epoch at which a rival block wins a race around the prompt, or
+ * `undefined` if there is none. The races of calling sessions count too.
  */
 export function rivalDateOf({ env, state, step }: PromptRequest): number | undefined {
   const date = firstRivalDate(env, state, step.label);
   return date === Infinity ? undefined : date;
 }
 
+/** Like `rivalDateOf`, for the step `label`, with `Infinity` for no date. */
 function firstRivalDate(env: RoleEnv, state: InterpreterState, label: string): number {
   const own = (blockAt(env, label)?.ids ?? [])
     .filter(({ session }) => session === env.session.id)
-    .flatMap((block) => datesOfRivals(env, block))
+    .flatMap((block) => rivalDateKeys(env, block))
     // The date may depend on a message that only the rival block has seen, so also use the value
     // that the rival block computed. 0 means unknown.
     .map((name) => Math.max(latestDate(name, state), env.dates.get(name) ?? 0) || Infinity);
@@ -32,8 +33,11 @@ function firstRivalDate(env: RoleEnv, state: InterpreterState, label: string): n
   return Math.min(...own, from ? firstRivalDate(from.env, from.state, from.label) : Infinity);
 }
 
-/** Returns the names of the dates in the arbiter's final `wait` of each other block. */
-function datesOfRivals({ scripts }: RoleEnv, { race, block }: BlockId): readonly string[] {
+/**
+ * Returns the `until` dates of the `wait` with which the arbiter ends each other block of the race.
+ * They are keys of `script.dates`, and still have to be evaluated.
+ */
+function rivalDateKeys({ scripts }: RoleEnv, { race, block }: BlockId): readonly string[] {
   return Object.values(scripts)
     .flatMap((script) =>
       nodesOf(script, race)

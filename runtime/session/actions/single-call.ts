@@ -1,7 +1,8 @@
 /**
- * Avoids repeating an action with `commits` or `retry` during a replay, because such an action
- * usually reaches another system. It is still called again, with a warning, if the role needs its
- * state on `device` or cannot journal its answer.
+ * Avoids calling an action again when its role replays after a restart, if its step has `retry` or
+ * is a commit point (`commits`). Such an action usually reaches another system. It is still called
+ * again, with a warning, if its answer cannot be journalled, or if it reads `device`, the private
+ * inputs, where it may keep state that the replay must rebuild.
  */
 import type { Instruction } from "../../interpreter/instruction.ts";
 import { warnOnce } from "../../warning.ts";
@@ -31,8 +32,9 @@ export function isSingleCall({ once, retry, commits }: Compute): boolean {
 }
 
 /**
- * Journals that an action has answered and need not be called again. The entry is durable after the
- * journal's next flush.
+ * Journals that an action has answered without reading `device`, and so need not be called again.
+ * The entry is durable after the journal's next flush.
+ * @param key identifies this call of the action in the journal
  */
 export function noteAnswered(env: RoleEnv, step: Compute, key: string, use: DeviceUse): void {
   if (isSingleCall(step) && env.script.rerun !== false && !use.mayLeaveState)
@@ -47,6 +49,7 @@ export function needsRerun({ secret }: RoleEnv, key: string, use: DeviceUse): bo
   return use.mayLeaveState || secret.journal.recovered(STATELESS + key) === undefined;
 }
 
+/** Warns once if a replay must repeat an action that has `retry` or `commits`. */
 export function warnOfRepeat(env: RoleEnv, step: Compute, cause: keyof typeof REPEAT_CAUSES): void {
   if (!isSingleCall(step)) return;
   warnOnce(

@@ -9,7 +9,7 @@ import { callAuthor } from "../../interpreter/instruction.ts";
 import type { Action, Facts, Step } from "../../interpreter/instruction.ts";
 import { dependsOnTiming, quorumOf } from "../../interpreter/wait-rule.ts";
 import { andThen, isPromise } from "../../task.ts";
-import { rethrowOwn } from "./own-error.ts";
+import { rethrowUserError } from "./own-error.ts";
 import { watchReads } from "./reads.ts";
 
 /** A verdict that blames nobody, with an explanation for the error. */
@@ -71,9 +71,11 @@ export class Views {
     };
     try {
       const verdict = callAuthor(accept, payload, watched);
-      return isPromise(verdict) ? verdict.then(withoutBlame, rethrowOwn) : withoutBlame(verdict);
+      return isPromise(verdict)
+        ? verdict.then(withoutBlame, rethrowUserError)
+        : withoutBlame(verdict);
     } catch (error) {
-      return rethrowOwn(error);
+      return rethrowUserError(error);
     }
   }
 }

@@ -1,6 +1,7 @@
 /**
- * Derives the nested session of a call. Params whose schema may vary are journalled, so that a
- * replay gets the same session.
+ * Derives the nested session of a call. The session's id depends on the params, so they are
+ * journalled if their schema may parse the same value differently later. A replay then gets the
+ * same session.
  */
 import type { Session } from "../../event/session.ts";
 import { childSession, childSessionFromWire } from "../../origin/child-session.ts";

@@ -12,12 +12,15 @@ import type { EventWriter } from "../send/write.ts";
 interface Caller {
   readonly env: RoleEnv;
   readonly writer: EventWriter;
+  /** The calls that the role has completed. */
   readonly callees: readonly { readonly env: RoleEnv }[];
 }
 
 /**
- * Writes the number of the role's completed calls to the ledger, unless a participant runs a
- * release whose monitor would report that record as a fault.
+ * Writes the number of the role's completed calls at each label to the ledger. The segments of a
+ * stream are nested sessions too, but do not count. Writes nothing if the script's format predates
+ * the comparison of results, or if a participant runs a release whose monitor would report the
+ * record as a fault.
  */
 export function recordCalls({ env, writer, callees }: Caller): void {
   const { ledger, session, script, rules } = env;

@@ -14,7 +14,10 @@ import { abortRecord } from "../role/abort-record.ts";
 
 type Participant = Parameters<typeof writeRecordAlone>[0];
 
-/** Checks whether the script has an `undo`, or belongs to a contract whose role may pass one. */
+/**
+ * Checks whether the role may have steps to undo: its script has an `undo`, or leaves actions for
+ * the application to pass in, which may have one.
+ */
 export function mayUndo(script: Script): boolean {
   return hasUndoSteps(script) || takesActions([script]);
 }
@@ -32,6 +35,7 @@ export function writeLateAbort(
   const { role } = script;
   if (recordsIn(ledger, session.id).endOf(role, device.id).hasEnded) return;
   const place = { protocol: session.protocol, role, device: device.id };
+  // Keep private text from other parties, and from devices that may not read a sealed payload.
   const shown = isBetweenParties(ledger) || isSealed([script]) ? concealed(error) : error;
   const payload = abortRecord(shown, [], mayUndo(script));
   writeRecordAlone(participant, { step: abortedStep(role), event: script.abort, payload, place });

@@ -15,8 +15,10 @@ import type { RoleAbort } from "./abort.ts";
 import { isServer } from "./server-rule.ts";
 
 /**
- * Calls `run` until it succeeds, waiting for the operator's retry after each failure if the server
- * may stall.
+ * Calls `run`, the application's `save`. After a failure, a server that may stall waits for the
+ * operator's retry and calls it again, unless `save` refused deliberately (`Declined` or
+ * `Rejected`) or the role has already failed.
+ * @param label the step at which a failure is reported
  * @throws the error of `run` if there is no retry; on a server, the role is aborted first, unless
  * the host was paused
  */

@@ -1,5 +1,5 @@
 /**
- * Follows a ledger for one reader of `run.history()`. It yields each message once, and keeps its
+ * Follows a ledger for one consumer of `run.history()`. It yields each message once, and keeps its
  * `status` current.
  */
 import type { HistoryEntry, MessageStatus } from "../../../dsl/application/history.ts";
@@ -16,6 +16,7 @@ interface YieldedMessage {
 }
 
 export class HistoryFeed {
+  /** Wakes the consumer when the ledger gets an event. */
   readonly #onEvent: () => void;
   /** The messages already yielded, by event hash. */
   readonly #yielded = new Map<string, YieldedMessage>();
@@ -31,12 +32,13 @@ export class HistoryFeed {
     this.#onEvent = onEvent;
   }
 
-  /** Yields the entries that the reader has not seen yet. */
+  /** Yields the entries that the consumer has not seen yet. */
   async *news(source: HistorySource): AsyncGenerator<HistoryEntry, void> {
     const reader = this.#reader?.source === source ? this.#reader : this.#follow(source);
     if (this.#hasLeftSegment) this.#refreshAll();
     for (const message of reader.news()) {
       const earlier = this.#yielded.get(message.event.hash);
+      // A new source delivers old messages again. Take their status from it, but do not yield them.
       if (earlier !== undefined) Object.assign(earlier, { reader, message });
       const entry = earlier ? undefined : await reader.entryOf(message);
       if (entry === undefined) continue;

@@ -8,6 +8,7 @@ import type { Ledger } from "../../ledger/ledger.ts";
  * parents are all in its own session, so they do not order a call against its caller. Within one
  * epoch, a caller's events come first by default. Those written after the call still follow it,
  * because each follows its author's previous event.
+ * @param depthOf returns how deeply the event's session is nested in calls
  */
 export function inHistoryOrder(
   ledger: Ledger,
@@ -22,8 +23,9 @@ export function inHistoryOrder(
 }
 
 /**
- * Finds the author's previous event among `all`. It skips events of unrelated sessions within the
- * same epoch, where time does not settle the order.
+ * Returns the hash of the author's previous event among `all`, or `""` if none is found. The search
+ * skips the events of unrelated sessions only within the same epoch, where time does not settle the
+ * order.
  */
 function previousAmong(ledger: Ledger, event: SignedEvent, all: ReadonlySet<string>): string {
   let hash = event.previous ?? "";

@@ -11,24 +11,26 @@ import { writeRecordAlone } from "../send/write.ts";
 import type { Participant } from "../send/write.ts";
 
 /**
- * Writes this device's abort records, if a peer's abort has the `[undo]` tag, which asks every role
- * to record its end. Call it for an aborted session that this device is not running.
+ * Writes an abort record for each of this device's roles that has not ended, if a peer's abort says
+ * that it may have steps to undo (`hasUndo`). That peer waits for every role to record its end.
+ * Call it for an aborted session that this device is not running.
  */
 export function acknowledgeAbort(participant: Omit<Participant, "session">, id: string): void {
   const { ledger, device } = participant;
-  const asking = ledger
+  const peerAbort = ledger
     .events({ session: id })
     .find((each) => abortCauseOf(each)?.hasUndo === true);
-  const session = asking && sessionOn(ledger, id);
-  if (asking === undefined || session === undefined) return;
-  const aborts = { by: [], left: [], decided: true, cause: abortCauseOf(asking) };
+  const session = peerAbort && sessionOn(ledger, id);
+  if (peerAbort === undefined || session === undefined) return;
+  // Give the peer's abort as the cause of this device's.
+  const aborts = { by: [], left: [], decided: true, cause: abortCauseOf(peerAbort) };
   for (const role of rolesPlayedBy(session.participants, device.id))
     if (!recordsIn(ledger, id).endOf(role, device.id).hasEnded)
       writeRecordAlone(
         { ...participant, session },
         {
           step: abortedStep(role),
-          event: event(asking.type, abortPayload, "device"),
+          event: event(peerAbort.type, abortPayload, "device"),
           payload: abortRecord(abortedError(aborts, {}, []), []),
           place: {},
         },

@@ -5,9 +5,11 @@ import { waitUntil } from "../../time/wait-until.ts";
 import type { Settlement } from "./settlement.ts";
 
 /**
- * Waits up to `ms` for the hosts' running side effects, and then abandons the rest.
- * @param all returns the hosts; it is called repeatedly, because sessions with contacts come and go
- * @param clocks the first to reach the limit ends the wait
+ * Stops new `once` actions from starting, and waits up to `ms` for the running side effects. Those
+ * that are still running then are reported with an unknown outcome.
+ * @param all returns each host's `Settlement`, which tracks its side effects. It is called
+ * repeatedly, because sessions with contacts come and go
+ * @param clocks the wait ends as soon as one of these clocks has advanced by `ms`
  */
 export async function closeHosts(
   all: () => readonly Settlement[],

@@ -7,6 +7,7 @@ import { isPlainObject } from "../../value/plain.ts";
 import { snapshotOf } from "../../value/snapshot.ts";
 
 export interface RestoredInputs {
+  /** The plain data of the inputs, as read back from storage. */
   readonly data?: unknown;
   /**
    * True if `data` holds all of the device's private inputs, so that none must come from the
@@ -16,6 +17,7 @@ export interface RestoredInputs {
 }
 
 export interface StoredInputs extends Pick<RestoredInputs, "isWhole"> {
+  /** The serialised plain data of the inputs. Absent if none could be stored. */
   readonly snapshot?: string;
 }
 

@@ -1,6 +1,6 @@
 /**
- * Identifies a block of a race, so that the ledger can show whether its steps count, even for a
- * role that is not replayed.
+ * Reads from the ledger whether a block of a race has lost. This needs only the block's id, so it
+ * works even for a role that is not replayed.
  */
 import { blockIn, lostStep, wonStep } from "../../event/race.ts";
 import type { Ledger } from "../../ledger/ledger.ts";
@@ -33,8 +33,8 @@ export function areRivals(some: readonly BlockId[], others: readonly BlockId[]):
 }
 
 /**
- * Checks whether the arbiter's records show that a block has lost. Its signature is enough, because
- * the session fails if the record breaks a rule.
+ * Checks whether the arbiter has recorded that this block lost, or that another won. Any record
+ * that the arbiter signed is trusted, because the session fails if the record breaks a rule.
  */
 export function hasLost(
   ledger: Ledger,

@@ -14,8 +14,10 @@ export function replaysFirst({ isResumed }: RoleSecret): boolean {
 }
 
 /**
- * Checks whether work due at the epoch `due` must wait for earlier work, because the session has
- * only reached `reached`.
+ * Checks whether a timeout or a step must queue behind earlier work, so that overdue work runs in
+ * the order of its times.
+ * @param due the epoch at which the timeout or step was due
+ * @param reached the epoch up to which the session has caught up, which may lag behind the clock
  */
 export function waitsForEarlier(due: number, reached: number): boolean {
   return due > reached;

@@ -4,10 +4,12 @@ import type { TimeSource } from "../../time/time-source.ts";
 import { Timeline } from "./timeline.ts";
 
 export interface SharedRun {
+  /** Orders the roles' overdue timeouts and steps after a restart or a suspension. */
   readonly timeline: Timeline;
   /**
-   * The schemas' outputs for stored answers to prompts, from when the host accepted them, by the
-   * keys of `Readings`.
+   * The parsed form of each answer to a prompt, as its schema returned it when the host accepted
+   * the answer. The roles reuse it instead of validating the answer again. `Readings` defines the
+   * keys.
    */
   readonly accepted: Map<string, string>;
   /**

@@ -3,7 +3,10 @@ import type { Awaitable, Verdict } from "../../../dsl/model/action.ts";
 import { andThen } from "../../task.ts";
 import type { Journal } from "./journal.ts";
 
-/** Built-in checks that give the same verdict on every replay, and so need no write to the disk for each event. */
+/**
+ * The built-in `accept` functions that give the same verdict on every replay. Their verdicts are
+ * not journalled, which saves a disk write for each event.
+ */
 export const pureChecks: WeakSet<object> = new WeakSet();
 
 /** Checks whether an earlier run accepted the event with this hash. */
@@ -20,9 +23,12 @@ export function wasUncounted(journal: Journal, hash: string): boolean {
 }
 
 /**
- * Journals a verdict and returns it. The entry is durable after the journal's next flush.
- * @param isInRace true if the session can outlive an uncounted event that it needs, so that a
- * replay reaches the event again
+ * Journals the verdict of `accept` on the event `hash`, and returns it. An acceptance is always
+ * journalled, and a rejection never. An uncounted event is journalled only in a race, and not if
+ * its author computed a different value than this device (`differs`). The entry is durable after
+ * the journal's next flush.
+ * @param isInRace true if the step is in a race's block. The session can then outlive an uncounted
+ * event that the step needs, so a replay reaches the event again
  */
 export function journalVerdict(
   journal: Journal,

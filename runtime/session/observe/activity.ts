@@ -5,10 +5,10 @@ import type { Pause } from "../../task.ts";
 /**
  * The activities of a role, from the busiest to the quietest:
  *
- * - `advancing`: a role has been woken, and will report again without waiting for anything.
+ * - `advancing`: a role has been woken, and runs until its next pause.
  * - `working`: a role waits for encryption, a check, storage or `save`.
  * - `acting`: a role waits for one of the application's actions.
- * - `held`: a role waits for its host, as for the backlog.
+ * - `held`: a role waits for its own host, for example to read the queue of unread messages.
  * - `idle`: every role waits for a message, a time or a person.
  */
 const ACTIVITIES = ["advancing", "working", "acting", "held", "idle"] as const;

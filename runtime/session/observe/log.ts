@@ -30,6 +30,7 @@ const levels: Readonly<Record<Notice["kind"], keyof Logger>> = {
  */
 export function loggingTo(logger: Logger): Observer {
   return (notice) => {
+    // Also warn of values that could not be compared with the peers', and of an action's retry.
     const level = "uncompared" in notice || "attempt" in notice ? "warn" : levels[notice.kind];
     logger[level](notice, `${notice.step} ${notice.kind}`);
   };

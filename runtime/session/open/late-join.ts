@@ -13,9 +13,10 @@ import { nodesWithin } from "../../monitor/local-types.ts";
 import type { ScriptsByRole } from "../../monitor/local-types.ts";
 
 /**
- * Checks whether another device that has not ended still waits for one of this device's messages. A
+ * Checks whether this device sends a message that a role on another, unfinished device waits for. A
  * step that a single-device role also waited for is excluded, because that role's completion shows
- * that the step is over.
+ * that the step is over. Always false without a single-device role, or if a script's format does
+ * not allow late joining.
  */
 export function isStillAwaited(
   { ledger, device }: { readonly ledger: Ledger; readonly device: string },

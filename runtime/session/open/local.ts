@@ -1,4 +1,7 @@
-/** A new account whose devices all run in this process, each with its own keys and ledger. */
+/**
+ * Creates a throwaway account whose devices all run in this process, each with its own keys and
+ * ledger.
+ */
 import { accountRoster } from "../../account/authority.ts";
 import { systemEntropy } from "../../crypto/system-entropy.ts";
 import { CONTINUED } from "../../event/continued.ts";
@@ -46,7 +49,7 @@ export function localAgents(...names: readonly string[]): readonly DeviceAgent[]
 /** Deletes the old segments of streams, because there is no disk to archive them on. */
 function deleteOldSegments({ history }: MemoryLedger): void {
   const events = history.memory.events();
-  const passed = obsoleteSessions(events);
-  const leaves = events.filter(({ session }) => passed.has(session)).map(leafOf);
-  if (passed.size > 0) history.forget(leaves, [...passed]);
+  const obsolete = obsoleteSessions(events);
+  const leaves = events.filter(({ session }) => obsolete.has(session)).map(leafOf);
+  if (obsolete.size > 0) history.forget(leaves, [...obsolete]);
 }

@@ -7,7 +7,7 @@ import { settled } from "../../task.ts";
 import type { Task } from "../../task.ts";
 import { abortWatch } from "../../wait/aborts.ts";
 import type { SessionWait } from "../../wait/aborts.ts";
-import { isOwnError } from "../actions/own-error.ts";
+import { isUserError } from "../actions/own-error.ts";
 import { StepStall, hasStalled, isRefusal } from "../actions/step-stall.ts";
 import { causeOf } from "../journal/cause.ts";
 import { mayStall } from "../role/overdue.ts";
@@ -44,7 +44,7 @@ export function* judgeOrStall(env: RoleEnv, { label, hash, judge, waitAt }: Chec
     } catch (error) {
       const { signals, aborts } = waitAt(label);
       const isOver = signals.some(({ aborted }) => aborted) || aborts().decided;
-      if (isOver || !isOwnError(error) || isRefusal(error)) throw error;
+      if (isOver || !isUserError(error) || isRefusal(error)) throw error;
       stall.begin({ attempts: stall.attempts + 1, cause: causeOf(error), since }, error);
     }
   }

@@ -13,10 +13,16 @@ import type { RoleEnv } from "../role/role-env.ts";
 export interface ReplyLimit {
   /** The name under which the deadline is journalled. */
   readonly slot: string;
+  /** The epoch at which the wait times out, unless it is postponed. */
   readonly deadline: number;
-  /** The epochs that the peers have to reply to the client's message. */
+  /**
+   * The number of epochs that the peers have to reply to the client's message. `Infinity` for a
+   * wait without a deadline, which needs no postponing.
+   */
   readonly within: number;
-  /** True if a timeout would fail the role. */
+  /**
+   * True if a timeout would fail the role. Only then do the server's stalls postpone the deadline.
+   */
   readonly isRequired?: boolean | undefined;
 }
 
@@ -37,10 +43,12 @@ export function* awaitReply<End>(
     return yield* waitFor(watchUntil(deadline));
   const lastStall = isRequired === true && within > 0 ? backlog?.lastStall : undefined;
   const postponedDeadline = (watch: Watch<End, End>): number => {
+    // Consider the server's last stall only once the wait would otherwise time out.
     const isExpired = nowOf(time) >= endOf(watch) && backlog?.isStalled?.() !== true;
     return Math.max(lateDelivery(), lastStall && isExpired ? lastStall() : -Infinity) + within;
   };
-  // A postponed wait begins again, so earlier stalls do not extend it.
+  // Builds the wait for a postponed deadline. Its start (`since`) moves too, so that the stalls
+  // before that start are not added to the deadline.
   const restarted = (until: number): Watch<End, End> => {
     const watch = watchUntil(until);
     return { ...watch, awaited: watch.awaited && { ...watch.awaited, since: until - within } };

@@ -31,7 +31,7 @@ import { quorumWatch } from "./quorum.ts";
 import type { Contributions, QuorumWait } from "./quorum.ts";
 import { awaitReply } from "./reply.ts";
 import type { ReplyLimit } from "./reply.ts";
-import { silentBehind } from "./silent.ts";
+import { rootBlockers } from "./silent.ts";
 
 interface StepWaitsHooks {
   /** Gather and validate the incoming events, with one collector for each step and iteration. */
@@ -420,7 +420,7 @@ export class StepWaits {
       awaited,
       // If the deadline includes time for earlier steps, the author may itself be waiting. Report
       // the devices that it waits for.
-      silent: (missing) => (isDelayed === true ? silentBehind(missing, this.#env) : missing),
+      silent: (missing) => (isDelayed === true ? rootBlockers(missing, this.#env) : missing),
     };
   }
 }

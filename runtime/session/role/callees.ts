@@ -8,19 +8,22 @@ import type { Ledger } from "../../ledger/ledger.ts";
 import { recentSessions } from "../../ledger/live.ts";
 import { sessionOn } from "../journal/opened-session.ts";
 
+/** A nested session, with the place from which it was called. */
 interface Callee {
   readonly session: Session;
+  /** The id of the calling session. */
   readonly parent: string;
   readonly label: string;
   readonly iteration: number;
 }
 
 /**
- * The parsed callees by opening record. They are cached, because every search reads all recent
- * sessions.
+ * Caches the callee that each opening record starts, as a list that is empty for a session that is
+ * no call. Every search reads all recent sessions.
  */
 const calls = new WeakMap<SignedEvent, readonly Callee[]>();
 
+/** Returns the recent sessions that the step `label` of the session `parent` has called. */
 export function calleesOf(ledger: Ledger, parent: string, label: string): readonly Callee[] {
   const all = recentSessions(ledger).flatMap(({ id }) => {
     const [opening] = ledger.events({ session: id, step: openedStep });

@@ -1,6 +1,7 @@
 /**
- * Remembers the branches that a role took at choices that every role computes for itself, in its
- * session and its calls. No message announces such a choice, so the ledger does not show it.
+ * Remembers the branches that a role took at choices by `everyone`, in its session and its calls.
+ * Each role computes such a choice for itself, so the ledger does not show it.
+ * `finish/ledger-view.ts` uses the branches to work out how far the other roles have progressed.
  */
 import type { Script } from "../../../dsl/projection/script.ts";
 import type { Session } from "../../event/session.ts";
@@ -9,8 +10,9 @@ import { hasStream } from "../../monitor/local-types.ts";
 import type { Hosting } from "../journal/hosting.ts";
 
 /**
- * Returns a record of choices if the server has a role. Otherwise all devices must decide alike
- * from the ledger. A stream gets none, because its choices are unbounded.
+ * Returns an empty record of choices if the server plays a role. A session without a server gets
+ * none, because all of its devices must compute the same progress, and so use only the ledger.
+ * Neither does a script with a stream (an unbounded loop), whose record would grow without limit.
  */
 export function choicesFor(
   script: Script,

@@ -15,8 +15,9 @@ import { checkBeforeRepeat } from "../../wait/aborts.ts";
 import type { RoleEnv } from "./role-env.ts";
 
 /**
- * Reads and parses the contributions that a pin names. A pin is a broadcast that fixes which
- * contributions of a `collect` count for everyone.
+ * Reads and parses the contributions that a pin names.
+ * @param pin the payload of the pin's message
+ * @param pins describes the `collect` whose contributions are pinned
  * @throws ProtocolError `Aborted` if an asynchronous schema rejects one on this device, because a
  * pin is adopted whole or not at all
  */

@@ -14,9 +14,15 @@ import type { CallSite, RoleEnv } from "../role/role-env.ts";
 type Call = Extract<Instruction, { readonly kind: "RunSubProtocol" }>;
 
 /**
- * Returns the functions that extend the deadlines in one call. Each takes `path`, the labels that
- * lead to a wait in the callee. It answers for this role's wait, or for that of the callee's role
- * `peer`.
+ * Returns two functions that extend the deadlines in one call, taking the enclosing calls into
+ * account:
+ *
+ * - `delayAt` returns the number of epochs to add to a wait.
+ * - `afterDatesAt` returns the epoch until which the sender may be held up by an `until` date in a
+ *   caller, or 0.
+ *
+ * Both take `path`, the space-separated labels that lead to the wait in the callee. They describe
+ * this role's wait, unless `peer` names another role of the callee.
  */
 export function callDelays(
   caller: RoleEnv,

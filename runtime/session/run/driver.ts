@@ -23,7 +23,7 @@ import { withParsedParams } from "../../origin/params.ts";
 import { flushMicrotasks, settled, sideBySide } from "../../task.ts";
 import type { Task } from "../../task.ts";
 import { mayVary } from "../../value/varying.ts";
-import { isOwnError } from "../actions/own-error.ts";
+import { isUserError } from "../actions/own-error.ts";
 import { callOverError } from "../actions/step-over.ts";
 import { isRefusal } from "../actions/step-stall.ts";
 import { calledSession } from "../calls/called-session.ts";
@@ -464,7 +464,7 @@ function reportOwnFailure({ env }: Stages, error: ProtocolError): void {
   // A timeout between two attempts has the action's last error as its cause. A cancellation's cause
   // only repeats its reason.
   const hasCause = cause !== undefined && cause !== detail;
-  if (hasCause || code === "ActionFailed" || isOwnError(error))
+  if (hasCause || code === "ActionFailed" || isUserError(error))
     tellError(error, env.effects.host.options);
 }
 

@@ -20,6 +20,9 @@ import type { Task } from "../../task.ts";
 import { awaitLock } from "../calls/await-lock.ts";
 import type { Stages } from "./stages.ts";
 
+/**
+ * An instruction that the host performs and answers with a result, unlike one that ends the role.
+ */
 export type Request = Exclude<Instruction, Ending>;
 
 /**
@@ -44,17 +47,21 @@ export function* guard(
   const node = nodeOf(state.frames);
   // A call with `each` computes its params later, for each member.
   if (node && "each" in node) return { result: { kind: "Computed", value: undefined } };
+  // Detect whether the call's params derive from a sealed value.
   if (node?.instruction === "RunSubProtocol")
     return { request: { ...instruction, action: calls.sealedParams.track(label, action) } };
+  // A single role's action (no `given`) may read a View, a value that can differ between devices.
+  // Its result is then a View too.
   if (node?.instruction === "Compute" && node.given === undefined)
     return { request: { ...instruction, action: views.track(label, action) } };
   return { request: instruction };
 }
 
 /**
- * Starts receiving the contributions to a group-signed `collect` before this member computes its
- * own. Each contribution needs the other members' signature shares, so a member must judge theirs
- * while its own is still unsigned.
+ * Starts receiving the other members' contributions to a `collect` before this member computes its
+ * own, if they need the account's group signature. A contribution is signed only once enough
+ * members have judged it and sent signature shares, so a member must judge the others' while its
+ * own is still unsigned.
  */
 function expectGroupEvents({ collectors, options }: Stages, state: InterpreterState): void {
   const write = nodeOf(state.frames);

@@ -24,6 +24,8 @@ export function noteForHistory(
     const { label, to, iteration, sealedTo } = instruction;
     const step = to === undefined ? label : addressedStep(label, to);
     const slot = { session: session.id, step, iteration, authors: [device.id] };
+    // Remember the plaintext of this role's sealed message, of which the ledger has only the
+    // ciphertext.
     const sealed = sealedTo === undefined ? [] : ledger.events(slot);
     history.note(
       session.id,
@@ -37,6 +39,7 @@ export function noteForHistory(
   const events = eventsIn(result);
   for (const { label, iteration, sealed } of endedWaits(instruction, result)) {
     history.note(session.id, sealed ? events.map(({ hash, payload }) => [hash, payload]) : []);
+    // A wait is required if the role needs all of the step's messages, and is not in a race.
     const isRequired =
       receivingRole(script, label)?.isPartial === false && !stages.env.blocks.get(label);
     const wait = { session: session.id, role: script.role, label, isRequired };
@@ -46,9 +49,9 @@ export function noteForHistory(
 }
 
 /**
- * Returns the waits that an instruction has ended. A `check` is included, because it can accept a
- * message that came too late for its wait. A successful choice ends none, because the chosen
- * branch's first step has its own wait.
+ * Returns the waits that an instruction has ended. A `check` of a step that this role has performed
+ * is included, because it can accept a message that came too late for its wait. A successful choice
+ * ends none, because the chosen branch's first step has its own wait.
  */
 function endedWaits(instruction: Instruction, result: InstructionResult): readonly Wanted[] {
   if (instruction.kind === "AwaitBranch" && result.kind === "Failed")

@@ -10,6 +10,7 @@ import { leading } from "../../interpreter/frames.ts";
 import type { RaceBlock } from "../role/race-block.ts";
 import type { RoleEnv } from "../role/role-env.ts";
 
+/** The period in which one block keeps its race open. */
 export interface Timespan {
   /**
    * The epoch from which the block keeps the race open. Absent while it waits for its interrupt, a
@@ -21,9 +22,11 @@ export interface Timespan {
 }
 
 /**
- * Returns the blocks among `open`, those that have not failed, that keep the race open. Returns
- * none if all of their interrupts were sent after the other blocks had failed, which an arbiter can
- * find when it catches up after a restart.
+ * Returns the blocks that keep the race open: those in `open` that are not waiting for an
+ * interrupt. Returns none if all of their interrupts were sent after the other blocks had failed,
+ * which an arbiter can find when it catches up after a restart.
+ * @param open the blocks that have not failed
+ * @param all all blocks of the race
  */
 export function keepingOpen<Block extends Timespan>(
   open: readonly Block[],

@@ -14,17 +14,24 @@ import type { RoleEnv } from "../role/role-env.ts";
 /** The signed fields of a session's origin that a segment copies, or that link it to its caller. */
 interface OriginFields {
   readonly params: unknown;
+  /**
+   * The devices that play each role: the session's `participants`, under their name on the wire.
+   */
   readonly cast: unknown;
+  /** The id of the calling session. Absent in a top-level session. */
   readonly parent?: string;
+  /** The label of the call, or of the loop for a segment. */
   readonly label?: string;
 }
 
 /**
  * Derives the session of the segment with this index. Every device derives the same id, without a
- * message.
+ * message. The segment inherits the settings of `base`, except its expiry.
+ * @param base the session in which the stream begins
  */
 export function segmentOf(base: Session, stream: Stream, index: number): Session {
   const { loop, roles: all, optional = [] } = stream;
+  // Two lists: the roles whose ends decide the segment's outcome, and all roles that take part.
   const roles = [all.filter((role) => !optional.includes(role)), all];
   const { expires: _, ...inherited } = base;
   const { id: parent, protocol, digest, groupKey } = base;
@@ -46,9 +53,11 @@ export function segmentAround(env: RoleEnv, stream: Stream, id: string): number 
   const session = sessionOn(env.ledger, id);
   if (session === undefined) return 0;
   const { parent, label = "" } = decodeOrigin(session);
+  // Climb to the session that is nested directly in the one where the stream begins.
   if (parent !== env.session.id)
     return parent === undefined ? parent : segmentAround(env, stream, parent);
   if (session.segment?.loop === stream.loop) return session.segment.index;
+  // A call from one of the stream's steps belongs to segment 0, which has no session of its own.
   return stream.steps.includes(label.split(".", 1)[0] ?? "") ? 0 : undefined;
 }
 

@@ -30,7 +30,8 @@ export class Stepper<Result> {
 
   /**
    * Starts the role, which stops at its first breakpoint.
-   * @param off drops the role's task, as in `drive`
+   * @param play builds the role's task, which must call the breakpoint between instructions
+   * @param off fires when the host shuts down, which drops the task at its next pause
    */
   constructor(play: (breakpoint: Breakpoint) => Task<Result>, off: AbortSignal) {
     this.#off = off;
@@ -49,12 +50,17 @@ export class Stepper<Result> {
     return this.#state === "ended";
   }
 
+  /**
+   * Lets the role run one instruction, and returns that with its result. Once the role has ended,
+   * it resolves to `undefined`, or rejects with the role's error.
+   */
   step(): Promise<ExecutedInstruction | undefined> {
     if (this.hasEnded) return this.#result.then(() => undefined);
     this.#resume();
     return new Promise((reply) => this.#requests.push(reply));
   }
 
+  /** Lets the role run to its end without further stops, and returns its result. */
   run(): Promise<Result> {
     if (!this.hasEnded) this.#state = "running";
     this.#resume();

@@ -9,7 +9,10 @@ import type { Task } from "../../task.ts";
 import type { RoleEnv } from "../role/role-env.ts";
 import { offeredBy } from "./offers.ts";
 
-/** The most receivers of a sealed hash. Each takes 1.2 kB of an event's 64 kB. */
+/**
+ * The maximum number of receivers of a sealed hash. Each receiver's ciphertext takes 1.2 kB of an
+ * event's 64 kB.
+ */
 const MAX_RECEIVERS = 40;
 
 interface Slot {

@@ -39,6 +39,7 @@ export function areTalliesRequested({ ledger, session }: RoleEnv): boolean {
   return ledger.events({ session: session.id, step: REQUEST }).length > 0;
 }
 
+/** Checks whether the ledger has this receiver's tally of the wait at `label`. */
 export function hasTally(
   { ledger, session }: RoleEnv,
   { role, device }: Receiver,
@@ -49,7 +50,11 @@ export function hasTally(
   return ledger.events({ session: session.id, step, iteration, authors: [device] }).length > 0;
 }
 
-/** Writes a record that lists the given events by author, unless the role has ended. */
+/**
+ * Writes a `SessionComputed` record, such as a tally, that maps the authors of `events` to the
+ * events' hashes. Without `events`, the record is only a marker. Writes nothing if the role has
+ * ended.
+ */
 export function writeNote(
   role: Author,
   step: string,
