@@ -3,6 +3,7 @@
 /** The part of an action's context that identifies the device's session. */
 export interface InSession {
   readonly session: string;
+  /** The device's private inputs to the session. Only the object's identity is used. */
   readonly device: object;
 }
 
@@ -10,11 +11,12 @@ export interface InSession {
  * Returns a getter for a value that is created on first use in each session. The value is keyed
  * weakly by the device's inputs object, so no other device sees it, and it is freed with the
  * inputs. It does not survive a restart, so an action must give the same result without it.
- * @param sessions how many of the latest sessions keep their value, if they share one inputs object
+ * @param maxSessions how many of the latest sessions keep their value, if they share one inputs
+ * object
  */
 export function sessionMemo<Value>(
   make: () => Value,
-  sessions: number = 1,
+  maxSessions: number = 1,
 ): (context: InSession) => Value {
   const byInputs = new WeakMap<
     object,
@@ -25,7 +27,7 @@ export function sessionMemo<Value>(
     const kept = latest.find((entry) => entry.session === session);
     if (kept !== undefined) return kept.value;
     const value = make();
-    byInputs.set(device, [{ session, value }, ...latest].slice(0, sessions));
+    byInputs.set(device, [{ session, value }, ...latest].slice(0, maxSessions));
     return value;
   };
 }

@@ -1,6 +1,7 @@
 /**
- * ASCII text is its own UTF-8 encoding. For short text, a loop is faster than `TextEncoder`: with that in the CBOR writer,
- * a message costs about 6% more (`npm run bench -- message`).
+ * Fast paths for ASCII text, which is its own UTF-8 encoding. For short text, a loop is faster than
+ * `TextEncoder`, which makes a message about 6% slower if the CBOR writer uses it
+ * (`npm run bench -- message`).
  */
 
 export function isAscii(text: string): boolean {

@@ -1,6 +1,7 @@
 /**
- * The data keys of a keyring as plain data, one key per constitution, and the rule for merging two
- * sets.
+ * The contents of a keyring as plain data, and the rule for merging two of them. A data key is a
+ * symmetric key that all devices of an account share, to encrypt its data and documents. Each
+ * constitution (membership configuration) has its own.
  */
 import { equalBytes, labelled, toHex } from "../../runtime/crypto/hash.ts";
 import { bytes, list, record, text } from "../../runtime/schema.ts";
@@ -41,14 +42,14 @@ export function nameOfKey(key: Uint8Array): Uint8Array {
  */
 export function mergeKeys(own: MemberKeys | undefined, given: MemberKeys): MemberKeys {
   const { constitution } = given;
-  const rivals = [given, ...(own?.constitution === constitution ? [own] : [])];
-  const [present = given.present] = rivals
+  const candidates = [given, ...(own?.constitution === constitution ? [own] : [])];
+  const [present = given.present] = candidates
     .map((each) => each.present)
-    .toSorted((a, b) => (hexName(a) < hexName(b) ? -1 : 1));
+    .toSorted((a, b) => (hexKeyId(a) < hexKeyId(b) ? -1 : 1));
   // Own keys come first, so that an overlong received list cannot push them out.
   const keys = [own?.present ?? [], given.present, own?.earlier ?? [], given.earlier].flat();
-  const all = new Map(keys.map((key) => [hexName(key), key]));
-  all.delete(hexName(present));
+  const all = new Map(keys.map((key) => [hexKeyId(key), key]));
+  all.delete(hexKeyId(present));
   return { constitution, present, earlier: [...all.values()].slice(0, MAX_EARLIER) };
 }
 
@@ -61,6 +62,6 @@ function keysOf(keys: MemberKeys | undefined): readonly Uint8Array[] {
   return keys === undefined ? [] : [keys.present, ...keys.earlier];
 }
 
-function hexName(key: Uint8Array): string {
+function hexKeyId(key: Uint8Array): string {
   return toHex(nameOfKey(key));
 }

@@ -9,7 +9,7 @@ export const trial = trialOf({
     const { roster, devices } = setting;
     const rings = new Map(devices.map(({ id }) => [id, new Keyring(memorySecrets())]));
     return {
-      // The keeper is a member, too.
+      // The device that sends the keys (the `keeper` role) also plays `member`.
       participants: {
         ...participantsOf(rewrapScripts, setting),
         member: devices.map(({ id }) => id),

@@ -16,8 +16,8 @@ import type {
 } from "./events.ts";
 import { maskShare, maskSignature } from "./sealed-statement.ts";
 
-// These checks are pure: they read only the params, the key and statement that the params fix, and
-// the coordinator's broadcasts.
+// A replay gives these checks the same verdicts, so the verdicts need not be journaled. They read
+// only the params, the key and statement that the params fix, and the coordinator's broadcasts.
 for (const check of [commitsWell, pinsCommitters, verifiesShare, holdsForKey, leavesOutSigners])
   pureChecks.add(check);
 

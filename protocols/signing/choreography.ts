@@ -1,8 +1,8 @@
 /**
  * Threshold signing: any `threshold` devices produce one Ed25519 signature with a key that none of
  * them holds in full (FROST, RFC 9591). The first devices to commit are the signers, so an offline
- * device causes no delay. FROST is not robust: if a share is invalid or missing, the next attempt
- * excludes its signer.
+ * device causes no delay. FROST is not robust: if a share is invalid, or missing after three epochs
+ * (seconds, by default), the next attempt excludes its signer.
  */
 import { choreography, many, one, type } from "../../dsl/index.ts";
 import { aggregate, finalize, isSigned, pin, retry } from "./actions/coordinator.ts";

@@ -10,7 +10,12 @@ import type { UnsealedStatement } from "./sealed-statement.ts";
 import type { Statement } from "./statement.ts";
 import type { Asking } from "../approval.ts";
 
-/** The slot and content of an event that the coordinator asks the group to sign. @tier advanced */
+/**
+ * The group event that the coordinator asks the signers to sign. A group event is a ledger event
+ * that needs the account's threshold signature. The omitted account is the key's, and the author is
+ * the coordinator.
+ * @tier advanced
+ */
 export type EventAsked = Omit<GroupEvent, "account" | "author">;
 
 /**
@@ -60,6 +65,7 @@ export interface Attempting extends SigningContext, TurnContext {
   readonly last: { readonly Retry?: RetrySigning };
 }
 
+/** An action's context after the signers' nonce commitments have been collected. */
 export interface Committed extends Attempting {
   readonly Commit: Collected<CommitNonces>;
 }
@@ -69,6 +75,9 @@ export interface Pinned extends Attempting {
   readonly Attempt: PinSigners;
 }
 
+/**
+ * An action's context after the signature shares have been collected, or that step has timed out.
+ */
 export interface Shared extends Pinned {
   readonly Share: Collected<ShareSignature> | undefined;
 }

@@ -47,8 +47,8 @@ function verdictOf(judge: string, signing: Session, ledger: Ledger): Verdict | u
   const events = ledger.events({ session: signing.id, authors: [judge] });
   // A signer commits to its nonces only after it has approved.
   if (events.some(({ step }) => step === "Commit")) return accepted;
-  const left = events.find(({ step }) => step === abortedStep("signer"));
-  if (left === undefined) return undefined;
-  if (abortCauseOf(left)?.detail === APPROVED_WITHOUT_SHARE) return accepted;
+  const abortRecord = events.find(({ step }) => step === abortedStep("signer"));
+  if (abortRecord === undefined) return undefined;
+  if (abortCauseOf(abortRecord)?.detail === APPROVED_WITHOUT_SHARE) return accepted;
   return rejected("ReceiverRefused", `${judge} does not accept the event`);
 }

@@ -1,4 +1,7 @@
-/** The variant of the signing protocol in which a device asks the others to sign a group event. */
+/**
+ * The variant of the signing protocol in which a device asks the others to sign a group event: a
+ * ledger event that needs the account's threshold signature.
+ */
 import { fits, anything, bytes, integer, record, text } from "../../runtime/schema.ts";
 import type { Schema } from "../../runtime/schema.ts";
 import type { GroupEvent } from "../../runtime/event/group-signed.ts";
@@ -42,7 +45,8 @@ export const eventSigning = Object.freeze({
 
 /**
  * Returns the events that the author has recently asked the group to sign for the same session,
- * step and iteration as `event`, keyed by the id of the signing session.
+ * step and iteration as `event`, keyed by the id of the signing session. Signers sign only one
+ * content for such a slot, and this is how they and the author remember it after a restart.
  */
 export function askedBefore(ledger: Ledger, event: GroupEvent): ReadonlyMap<string, GroupEvent> {
   const { account, author } = event;

@@ -30,7 +30,10 @@ export const PinSigners = event(
   "device",
 );
 
-/** A signer's signature share. Empty if the signer was not selected or has lost its nonces. @tier advanced */
+/**
+ * A selected signer's signature share. Empty if the signer has lost its nonces, as after a restart.
+ * @tier advanced
+ */
 export interface ShareSignature {
   readonly share: Uint8Array;
 }

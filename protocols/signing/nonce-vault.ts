@@ -1,11 +1,10 @@
 /**
  * Holds a device's FROST nonces and ensures that each is used once. Using a nonce for two messages
- * or commitment lists reveals the key share (RFC 9591, section 7.3), and the ledger cannot prevent
- * that, since a device may lose its copy.
- *
+ * or commitment lists reveals the key share (RFC 9591, section 7.3). The ledger cannot prevent
+ * that, since a device may lose its replica and so forget that it has signed.
  * Nonces therefore come from fresh randomness, not the session's reproducible stream, and exist
- * only in memory. Before a signature share is released, a durable mark records that its nonces are
- * spent.
+ * only in memory. Before a signature share is released, a durable mark (the nonces' commitment, in
+ * hex) records that they are spent.
  */
 import type { Awaitable } from "../../dsl/model/action.ts";
 import type { RandomBytes } from "../../dsl/index.ts";

@@ -6,7 +6,7 @@ import { hkdf } from "../../runtime/crypto/kdf.ts";
 import { lengthPrefixed } from "../../runtime/crypto/hash.ts";
 import type { Statement } from "./statement.ts";
 
-/** The decrypted parameters of a sealed session. */
+/** The decrypted parameters of a signing session whose statement is encrypted. */
 export interface UnsealedStatement extends Omit<Statement, "account"> {
   /**
    * 32 random bytes that derive the masks which hide the signature and its shares from ledger

@@ -1,6 +1,6 @@
 /**
- * The variant of the signing protocol in which a device asks the others to sign an application's
- * statement.
+ * The signing protocol with a schema that admits only params that carry an application's statement,
+ * and not a ledger event.
  */
 import { bytes, integer, record, text } from "../../runtime/schema.ts";
 import type { Schema } from "../../runtime/schema.ts";

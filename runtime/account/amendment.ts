@@ -1,4 +1,7 @@
-/** Builds and validates the successor of a constitution, the account's membership configuration. */
+/**
+ * Builds and validates a successor: the constitution (an account's membership configuration) that
+ * is to replace the current one.
+ */
 import { toHex } from "../crypto/hash.ts";
 import { show } from "../event/show.ts";
 import { MAX_ENDS } from "./constitution-schema.ts";
@@ -28,7 +31,7 @@ export function amendConstitution(
 ): Constitution {
   const leaving = before.members.filter((member) => remove.includes(member.id));
   const changed = new Set([...add.map((member) => member.id), ...remove]);
-  const left = leaving.map(({ id, kind, signingKey }) => ({
+  const newlyRemoved = leaving.map(({ id, kind, signingKey }) => ({
     id,
     kind,
     signingKey,
@@ -39,7 +42,7 @@ export function amendConstitution(
     height: before.height + 1,
     previous: before.hash,
     members: sortedById([...before.members.filter((member) => !changed.has(member.id)), ...add]),
-    former: sortedById([...before.former, ...left]),
+    former: sortedById([...before.former, ...newlyRemoved]),
     keys: [...before.keys.filter(({ keyset }) => !renewed.has(keyset)), ...keys].toSorted((a, b) =>
       a.keyset < b.keyset ? -1 : 1,
     ),
@@ -65,8 +68,8 @@ export function successionFault(
     if (same === undefined) return `${one.id} is listed neither as a member nor as removed`;
     if (!hasSameIdentity(one, same)) return `${one.id} has another signing key in it`;
     // An existing voting key must not change, or a proposal that adds a device could also take over
-    // everyone's votes. A member without one may get one, as a new member may, because the
-    // approving users see that.
+    // everyone's votes. A member that has no voting key may be given one: like a new member, that
+    // change is visible to the users who approve the proposal.
     const votes = votingKeyText(one);
     if (votes !== "" && members.has(one.id) && votes !== votingKeyText(members.get(one.id)))
       return `${one.id} has another voting key in it`;

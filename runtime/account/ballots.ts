@@ -1,7 +1,7 @@
 /**
- * Tallies the votes on locks, counters, snapshots and session epochs. A proposal is decided once a
- * quorum has voted for identical content under one constitution (membership configuration), which
- * must be the current one or an ancestor of it.
+ * Tallies the votes on locks, counters, snapshots and `BumpSessionEpoch` (which revokes presence
+ * tickets). A proposal is decided once a quorum has voted for identical content under one
+ * constitution (membership configuration), which must be the current one or an ancestor of it.
  */
 import { labelled, toHex } from "../crypto/hash.ts";
 import { encode } from "../value/cbor.ts";
@@ -22,7 +22,10 @@ export interface Ballot {
 }
 
 interface Tally extends Ballot {
-  /** Device id → the number of its vote events for this proposal. */
+  /**
+   * Device id → the number of its vote events for this proposal. A device counts as one vote until
+   * all of its events are retracted.
+   */
   readonly votes: Map<string, number>;
   isDecided: boolean;
 }
@@ -47,8 +50,8 @@ export class Ballots {
     const ballot = getOrMake(this.#tallies, hash, () => {
       return { hash, constitution, fact, votes, isDecided: false };
     });
-    const left = (ballot.votes.get(author) ?? 0) + (isAdded ? 1 : -1);
-    if (left > 0) ballot.votes.set(author, left);
+    const remaining = (ballot.votes.get(author) ?? 0) + (isAdded ? 1 : -1);
+    if (remaining > 0) ballot.votes.set(author, remaining);
     else ballot.votes.delete(author);
     const changed = this.#updateDecided([ballot]);
     if (ballot.votes.size === 0) this.#tallies.delete(hash);
@@ -56,8 +59,8 @@ export class Ballots {
   }
 
   /**
-   * Recounts all ballots after the lineage of constitutions has changed. Returns the same as
-   * {@link change}.
+   * Recounts all ballots after the current constitution or its ancestors have changed.
+   * @returns the ballots that became decided, or ceased to be
    */
   countAgain(): readonly Ballot[] {
     return this.#updateDecided([...this.#tallies.values()]);

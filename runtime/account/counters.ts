@@ -1,6 +1,7 @@
 /**
  * Computes the state of one of the account's shared counters from the reservations that a quorum
- * voted for. Each value is issued at most once, and a value whose vote was split is skipped.
+ * voted for. Each value is issued at most once. A value for which no device won a quorum is
+ * skipped.
  */
 import type { AccountFact } from "./events.ts";
 import { OrderedFold } from "./ordered-fold.ts";
@@ -30,6 +31,7 @@ export interface Counter {
   readonly latest: readonly Reservation[];
 }
 
+/** A reservation with its sort key, whose position is the first reserved value. */
 interface Claim extends Ordered {
   readonly reservation: Reservation;
 }

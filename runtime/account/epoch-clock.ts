@@ -1,6 +1,7 @@
 /**
- * Derives the account's epoch, a clock that no single device controls, from the epochs in its
- * devices' events.
+ * Derives the account's epoch, a clock that no single device controls. Every event carries its
+ * author's time in epochs (seconds, by default). Only events with `device` authorization count, not
+ * votes or guardians' events.
  */
 import type { SignedEvent } from "../event/envelope.ts";
 import { quorumOf } from "./constitution.ts";
@@ -27,10 +28,10 @@ export class EpochClock {
   remove({ author, epoch, authorization }: SignedEvent): void {
     const epochs = this.#eventCounts.get(author);
     if (authorization.kind !== "device" || epochs === undefined) return;
-    const left = (epochs.get(epoch) ?? 0) - 1;
-    if (left > 0) epochs.set(epoch, left);
+    const remaining = (epochs.get(epoch) ?? 0) - 1;
+    if (remaining > 0) epochs.set(epoch, remaining);
     else epochs.delete(epoch);
-    if (left > 0 || epoch !== this.#latest.get(author)) return;
+    if (remaining > 0 || epoch !== this.#latest.get(author)) return;
     const latest = [...epochs.keys()].reduce((a, b) => Math.max(a, b), 0);
     this.#setLatest(author, latest);
   }

@@ -1,6 +1,7 @@
 /**
- * The account state of a ledger whose members never change. It tracks only sessions and the epoch,
- * and reports no locks, counters or tickets.
+ * The account state of a `FixedLedger`, the small ledger for browser bundles whose members never
+ * change. It tracks only sessions and the epoch. That ledger refuses account events, so queries for
+ * locks, counters, presence tickets and snapshots return their initial values.
  */
 import type { SignedEvent } from "../event/envelope.ts";
 import { getOrMake } from "../get-or-make.ts";
@@ -17,6 +18,7 @@ import type { AccountView } from "./state.ts";
 export class FixedState implements AccountView {
   readonly roster: AccountRoster;
   readonly constitution: Constitution;
+  /** The generation of presence tickets (short-lived bearer tokens). Only a vote could raise it. */
   readonly sessionEpoch = 0;
   readonly snapshot = undefined;
   readonly #clock = new EpochClock();
@@ -62,6 +64,10 @@ export class FixedState implements AccountView {
 
   closedRoot(): undefined {}
 
+  /**
+   * Hashes the state in the same layout as a full ledger does; the `null` stands for the absent
+   * snapshot. Sessions are hashed as of epoch 0, because the epoch is hashed separately.
+   */
   hash(): Uint8Array {
     return stateHash([
       ["constitution", () => plainConstitution(this.constitution)],

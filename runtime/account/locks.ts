@@ -1,7 +1,8 @@
 /**
- * Folds the decided grants and the releases of one lock into its state. One device at a time holds
- * the lock, for a lease and under an increasing fencing token. A grant takes effect if the previous
- * one was released, has expired by its start, or belongs to a removed device.
+ * Computes the state of one of the account's locks from its releases and the grants that a quorum
+ * voted for. One device at a time holds the lock, for a lease and under an increasing fencing
+ * token. A grant takes effect if the previous one was released, has expired by its start, or
+ * belongs to a removed device.
  */
 import { present } from "../../dsl/support/defined-fields.ts";
 import type { AccountFact, AccountPayload } from "./events.ts";
@@ -18,6 +19,7 @@ export interface OperationLock {
   readonly holder: string;
   /** Hex id of the session in which the lock was requested. */
   readonly session: string;
+  /** The first epoch in which the lock is held. */
   readonly from: number;
   /** The first epoch in which the lock is no longer held. */
   readonly until: number;
@@ -31,6 +33,7 @@ export type LockFact = Extract<
   { readonly type: "GrantOperationLock" | "ReleaseOperationLock" }
 >;
 
+/** A grant or release, with its sort key. */
 interface LockStep extends Ordered {
   readonly author: string;
   /** The members that had been removed when a grant of the lock was voted on. */
@@ -47,7 +50,10 @@ interface LockState {
   readonly before?: OperationLock;
   /** The highest fencing token of any grant of the lock. */
   readonly token: number;
-  /** The content of the last grant, to tell a repeated grant from a conflicting one. */
+  /**
+   * The holder, session, start and lease of the last grant, to tell a repeated grant from a
+   * conflicting one. Empty after a conflict, so that every further grant of that token is void too.
+   */
   readonly content?: string;
 }
 
@@ -77,6 +83,7 @@ export class LockBook {
     isAdded: boolean,
   ): void {
     const isGrant = fact.type === "GrantOperationLock";
+    // Sort by token, with a token's release after its grant.
     const position = 2 * fact.payload.token + (isGrant ? 0 : 1);
     const step = { position, hash: by.hash, author: by.author, removed: by.removed ?? [], fact };
     if (isAdded) this.#steps.add(step);
@@ -112,6 +119,7 @@ function applyGrant(
   const { lock } = state;
   const isFree =
     lock === undefined || lock.isReleased || from >= lock.until || removed.includes(lock.holder);
+  // A grant of a lock that is still held has no effect, but uses up its token.
   if (!isFree) return withLock({ token, content }, lock, lock);
   const until = from + lease;
   const next = { token, holder, session, from, until, isReleased: false, event };

@@ -1,16 +1,15 @@
 /**
  * Derives a session's outcome from the completion and abort records on the ledger, independently of
  * their order.
- *
  * The single-device roles decide: the session is completed once each of them has completed, and
- * aborted once any has aborted. If all roles are families (played by several devices), completion
- * takes more than half of every family, and an abort takes half of any family.
- *
+ * aborted once any has aborted. If all roles are families (played by several devices), it is
+ * completed once more than half of every family has completed, and aborted once at least half of
+ * any family has aborted.
  * Completion overrides an abort. Both can be recorded, because one device may time out on something
  * that another has already done. The status therefore moves only from open to aborted to completed,
  * unless a record is retracted, and an abort stands until the whole session is completed. The
- * caller decides which records are valid; a completion is valid if the monitor finds that its
- * author had seen everything that its role waits for.
+ * caller decides which records are valid; a completion is valid if the monitor, which checks events
+ * against the scripts, finds that its author had seen everything that its role waits for.
  */
 import * as v from "valibot";
 import type { Blame } from "../../dsl/errors/errors.ts";

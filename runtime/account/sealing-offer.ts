@@ -1,6 +1,7 @@
 /**
- * The payload schema of `OfferSealingKey`. It has its own module because a web client needs it, but
- * none of the other account events.
+ * The payload schema of `OfferSealingKey`, the event by which a device publishes a key for
+ * encrypting messages to it. `serial` orders a device's offers, and the highest is the newest. The
+ * schema has its own module because a web client needs it, but none of the other account events.
  */
 import * as v from "valibot";
 import { isBytes } from "../../dsl/support/built-ins.ts";

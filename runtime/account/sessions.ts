@@ -13,10 +13,12 @@ import { sessionOutcome } from "./outcome.ts";
 import type { SessionOutcome } from "./outcome.ts";
 
 export type SessionStatus =
-  /** The session is open, but no step has been taken. */
+  /** The session has an opening record, but no step has been taken. */
   | "Pending"
   | "Active"
-  /** The session waits for a cooldown to end. */
+  /**
+   * The session is in a `wait` step: a cooldown record names an epoch that has not been reached.
+   */
   | "Cooldown"
   | "Completed"
   | "Aborted"
@@ -54,6 +56,7 @@ export class SessionBook {
   readonly #id: string;
   /** The session's records other than protocol steps, by event hash. */
   readonly #records = new Map<string, Recorded>();
+  /** The number of the session's events that are protocol steps. */
   #steps = 0;
   /**
    * The last computed state, cached until the events change, because an account has many finished
@@ -89,6 +92,7 @@ export class SessionBook {
   /** Returns the session's state at an epoch, or `undefined` if no opening record is known. */
   at(epoch: number): SessionState | undefined {
     const { state } = this.#cached ?? {};
+    // A completed or aborted state does not depend on the epoch, so it stays cached.
     const hasEnded = state?.status === "Completed" || state?.status === "Aborted";
     if (!hasEnded && this.#cached?.epoch !== epoch)
       this.#cached = { epoch, state: this.#findAt(epoch) };

@@ -1,4 +1,7 @@
-/** Builds the read-only view of the account that a choreography's actions receive as `account`. */
+/**
+ * Builds the read-only view of the account that a choreography's actions receive as `account`. It
+ * shows a lock only if that is held at `epoch`.
+ */
 import type { Account } from "../../dsl/model/action.ts";
 import { isHeld } from "./locks.ts";
 import type { AccountView } from "./state.ts";
@@ -14,6 +17,6 @@ export function accountAt(state: AccountView, epoch: number): Account {
       const { holder, token, until } = lock;
       return Object.freeze({ holder, token, until });
     },
-    counter: (relationship: string) => state.counter(relationship).value,
+    counter: (counterId: string) => state.counter(counterId).value,
   });
 }

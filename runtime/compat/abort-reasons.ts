@@ -1,17 +1,17 @@
 /**
  * Recovers a machine-readable reason from the English sentence in an abort record or a server's
- * refusal. Released devices (formats 1 and 2) write only that sentence. The patterns describe data
- * that already exists: never reword them.
+ * refusal. Devices that run an earlier release (wire formats 1 and 2) write only that sentence. The
+ * patterns describe data that already exists: never reword them.
  */
 import type { ProtocolErrorReason } from "../../dsl/errors/errors.ts";
 
-type Sentences = readonly (readonly [RegExp, ProtocolErrorReason])[];
+type ReasonPatterns = readonly (readonly [RegExp, ProtocolErrorReason])[];
 
 /**
  * Maps the sentence of an abort record to its reason. The first match wins, and a pattern's capture
  * group is text that a user supplied.
  */
-const ABORT_PATTERNS: Sentences = [
+const ABORT_PATTERNS: ReasonPatterns = [
   [/^Aborted: this device cancelled its part: it declined the invitation$/, "Declined"],
   [/^Aborted: this device cancelled its part: (its handler failed)$/, "Declined"],
   [/^Aborted: this device cancelled its part(?:: (.*))?$/s, "Cancelled"],
@@ -33,13 +33,14 @@ const QUOTED_ABORT =
   /^Aborted: the session was (?:aborted|given up) by [^"]*"((?:[^"\\\p{Cc}]|\\["\\bfnrt]|\\u[\da-f]{4})*)/u;
 
 /**
- * Matches the start of an abort record's sentence: its code, and the words that released devices
- * look for. They must stay at the start.
+ * Matches the start of an abort record's sentence: its error code, and the words that earlier
+ * releases look for. They must stay at the start.
  */
 const OPENING =
   /^\w+:(?: this device cancelled its part| the session was aborted by| it does not have this version of the protocol)?/;
 
-const REFUSAL_PATTERNS: Sentences = [
+/** Maps the sentence with which a server refused a client to its reason. The first match wins. */
+const REFUSAL_PATTERNS: ReasonPatterns = [
   [/too many open sessions$/, "ServerFull"],
   [/^the server no longer has/, "ServerRestarted"],
   [/shutting down$/, "ServerClosing"],
@@ -51,24 +52,25 @@ const REFUSAL_PATTERNS: Sentences = [
 
 interface Translation {
   readonly reason?: ProtocolErrorReason | undefined;
+  /** The text that the matching pattern captured, such as a user's reason for cancelling. */
   readonly detail?: string | undefined;
 }
 
-function translate(sentence: string, sentences: Sentences): Translation {
-  const [pattern, reason] = sentences.find(([each]) => each.test(sentence)) ?? [];
+function translate(sentence: string, patterns: ReasonPatterns): Translation {
+  const [pattern, reason] = patterns.find(([each]) => each.test(sentence)) ?? [];
   return { reason, detail: pattern?.exec(sentence)?.[1] };
 }
 
 /**
- * Returns the reason that an abort record's sentence expresses, if that is more specific than its
- * error code.
+ * Returns the reason and detail of an abort record's sentence. Both are `undefined` if no pattern
+ * matches, and the caller then falls back on the error code.
  */
 export function translateRecord(sentence: string): Translation {
   return translate(sentence, ABORT_PATTERNS);
 }
 
 /**
- * Returns the prefix of an abort record's sentence that released devices match on, and that must
+ * Returns the prefix of an abort record's sentence that earlier releases match on, and that must
  * therefore stay first. Empty if the sentence has no error code.
  */
 export function openingOf(sentence: string): string {
@@ -81,17 +83,22 @@ export function quotedRecord(sentence: string): string | undefined {
   return quoted === undefined ? undefined : String(JSON.parse(`"${quoted}"`));
 }
 
-/** The reason for which a released server refused a client. */
+/**
+ * Returns the reason for which a server of an earlier release refused a client, or `Declined` if
+ * the sentence is unknown.
+ */
 export function translateRefusal(sentence: string): ProtocolErrorReason {
   return translate(sentence, REFUSAL_PATTERNS).reason ?? "Declined";
 }
 
 /**
- * Returns true if a recovery ended without a veto, given the abort sentences of the owner's devices
- * and of the sponsor (the guardian that started it). Each owner must have timed out or followed
- * another device's abort, and the sponsor, if it aborted, must have timed out or cancelled for
- * another reason than a veto. Guardians of all releases must reach the same verdict, so this rule
- * reads the sentences as format 2 does.
+ * Returns true if an aborted account recovery expired or was withdrawn, and was not vetoed. Each of
+ * the owner's devices that aborted must have timed out or followed another device's abort. A stolen
+ * device could word its veto as a timeout, so the sponsor's abort, if any, must also be a timeout,
+ * or a cancellation that is not a veto. Guardians of all releases must reach the same verdict, so
+ * this rule reads the sentences as format 2 does.
+ * @param owners the abort sentences of the devices of the account's owner
+ * @param sponsors the abort sentences of the sponsor, the guardian that started the recovery
  */
 export function abortsShowNoVeto(owners: readonly string[], sponsors: readonly string[]): boolean {
   const isReaction = /^(Timeout|Aborted: the session was aborted by)/;

@@ -1,6 +1,7 @@
 /**
  * The behaviour of a session that depends on its format, the version of the library's wire format.
- * `rules.ts` picks the implementation.
+ * There are two implementations: one for sessions that format 1 devices can join, and the current
+ * one. `rulesFor` picks between them.
  */
 import type { Contribution } from "../../dsl/model/action.ts";
 import type { ErrorPlace } from "../../dsl/errors/errors.ts";
@@ -13,9 +14,9 @@ import type { Outgoing, Sending } from "../value/outgoing.ts";
 import type { SessionWait } from "../wait/aborts.ts";
 
 /**
- * The two possible nested sessions of a call whose params derive from an encrypted message. Format
- * 1 publishes such params on the ledger, and later formats withhold them, so the session ids
- * differ.
+ * The two possible nested sessions of a sub-protocol call whose params are computed from an
+ * encrypted message. Format 1 publishes such params on the ledger, and later formats withhold them,
+ * so the session ids differ.
  */
 export interface CalleeForms {
   readonly withheld: Session;
@@ -23,8 +24,16 @@ export interface CalleeForms {
 }
 
 export interface FormatRules {
-  /** Converts validated params to the form in which a new session is opened with them. */
+  /**
+   * Returns the params with which to open a session, given the caller's validated ones. Format 1
+   * fills in the schema's defaults here, because its actions get the params unparsed.
+   */
   readonly openingParams: (params: unknown, schema: PayloadSchema<unknown> | undefined) => unknown;
+  /**
+   * Returns the wire form of a session's params, or the reason why they cannot be sent.
+   * @param sending the schema and size limits
+   * @param protocol the protocol's name, for error messages
+   */
   readonly encodeParams: (params: unknown, sending: Sending, protocol: string) => Outgoing;
   /** Whether actions get the output of the params schema, and not the decoded value. */
   readonly parsesParams: boolean;
@@ -58,8 +67,16 @@ export interface FormatRules {
     wait: SessionWait,
     patience: number,
   ) => Task<Session>;
-  /** Whether devices compare their agreed values before they return. */
+  /**
+   * Whether devices compare hashes of their results, and of the values and branches that every role
+   * computes for itself, to detect that they have diverged. The interpreter also tests this flag
+   * for other behaviour that format 1 lacks, such as waiting for a device's other roles before
+   * completing.
+   */
   readonly comparesResults: boolean;
-  /** Whether a family member can still join once all single-device roles have completed. */
+  /**
+   * Whether a device that plays a role of several devices (a family) can still join the session
+   * once all single-device roles have completed.
+   */
   readonly joinsCompleted: boolean;
 }

@@ -1,6 +1,7 @@
 /**
- * Everything in a session that depends on its format. A role picks its rules once, when it starts, and the stages ask
- * the rules instead of testing the format. Format 0 scripts are converted when loaded, and follow the rules of format 1.
+ * Selects the rules for everything in a session that depends on its wire format. A role picks its
+ * rules once, when it starts, and the interpreter asks them instead of testing the format. Format 0
+ * scripts are converted when loaded, and follow the rules of format 1.
  */
 import type { Script } from "../../dsl/projection/script.ts";
 import { outgoing, outgoingTask } from "../value/outgoing.ts";
@@ -20,8 +21,9 @@ const currentRules: FormatRules = {
 };
 
 /**
- * Format 1 rules apply if the script runs under a digest that format 1 devices know. So all participants pick the same
- * rules, without waiting for each other's format advertisements.
+ * Returns the rules of format 1 if the script runs under a digest (version hash) that format 1
+ * devices know, and otherwise the current rules. The choice depends only on the script, so all
+ * participants agree without first learning which formats the others support.
  */
 export function rulesFor(script: Pick<Script, "digest" | "legacyDigest" | "format">): FormatRules {
   const isFormat1 = script.format === undefined || script.digest === script.legacyDigest;

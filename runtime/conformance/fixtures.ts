@@ -19,7 +19,7 @@ export const DEVICES = ["alice", "bob", "carol", "dave", "erin"] as const;
 /** The name of the lock that the tests use. */
 export const OPERATION = "resharing";
 /** The id of the counter that the tests use. */
-export const RELATIONSHIP = "ab".repeat(32);
+export const COUNTER_ID = "ab".repeat(32);
 
 const pairs = new Map<string, SignatureKeyPair>();
 
@@ -58,8 +58,8 @@ export const SESSION = "5e".repeat(32);
 export const OTHER_SESSION = "07".repeat(32);
 
 /**
- * A properly opened session. Its id is the hash of its origin, so its opening and ending records
- * count.
+ * A session that can be opened on the ledger. Its id is the hash of its `origin`, the payload of
+ * its opening record, so its opening and ending records count.
  */
 export const OPENED_SESSION = openSession({
   roster: ROSTER,
@@ -104,7 +104,10 @@ export function stepBy(
   return signEvent(bodyOf({ author, ...fields }), keyPairFor(signer).secretKey);
 }
 
-/** Returns a signed account event in its prescribed slot. */
+/**
+ * Returns a signed account event, in the step and iteration that its type and payload require. If
+ * the type needs a vote, the event is the author's vote.
+ */
 export function accountEvent<Name extends AccountEventName>(
   type: Name,
   payload: AccountPayload<Name>,

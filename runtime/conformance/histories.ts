@@ -8,7 +8,7 @@ import {
   DEVICES,
   OPERATION,
   OTHER_SESSION,
-  RELATIONSHIP,
+  COUNTER_ID,
   SESSION,
   OPENED_SESSION,
   VOTERS,
@@ -67,14 +67,15 @@ export function accountHistory(random: Random, length: number): readonly Uint8Ar
 
 /**
  * Two chains of three membership configurations each, with the votes that adopt them, as one flat
- * list. They share the first and fork at the second (indexes 1 and 4).
+ * list. They share the first and fork at the second (indexes 1 and 4), where both remove `frank`
+ * but record different last events for him.
  */
-const rivalChains: readonly Adoption[] = [0, 1].flatMap((way) => {
-  const last = { frank: stepBy("frank", { payload: way, epoch: 3 }).hash };
+const rivalChains: readonly Adoption[] = [0, 1].flatMap((chain) => {
+  const last = { frank: stepBy("frank", { payload: chain, epoch: 3 }).hash };
   const first = adopted({ add: [deviceMember("frank"), guardianMember("gran")] });
   const second = adopted({ add: [deviceMember("heidi")], remove: ["frank"] }, first.next, last);
-  const other = adopted({ remove: way === 0 ? ["carol", "gran"] : ["heidi"] }, second.next);
-  return [first, second, other];
+  const third = adopted({ remove: chain === 0 ? ["carol", "gran"] : ["heidi"] }, second.next);
+  return [first, second, third];
 });
 const firstVotes = rivalChains.slice(0, 1).flatMap(({ votes }) => votes.map(({ bytes }) => bytes));
 
@@ -110,13 +111,13 @@ const makers: readonly ((random: Random) => Uint8Array)[] = [
   (random) =>
     accountEvent("BumpSessionEpoch", { to: 1 + random.below(3) }, randomVoteFields(random)).bytes,
   (random) => {
-    const about = { relationship: RELATIONSHIP, session: "07", device: randomMember(random) };
+    const about = { relationship: COUNTER_ID, session: "07", device: randomMember(random) };
     const payload = { ...about, previous: random.below(5) };
     return accountEvent("IncrementCounter", payload, randomVoteFields(random)).bytes;
   },
   (random) => {
     const range = { start: 1 + random.below(5), size: 1 + random.below(3), expires: 30 };
-    const about = { relationship: RELATIONSHIP, session: "07", device: randomMember(random) };
+    const about = { relationship: COUNTER_ID, session: "07", device: randomMember(random) };
     const payload = { ...about, ...range };
     return accountEvent("ReserveCounterRange", payload, randomVoteFields(random)).bytes;
   },

@@ -28,7 +28,9 @@ export interface Law {
 /** A failed assertion of the suite, as opposed to an error that the ledger threw. */
 class NonConformance extends ProtocolError {}
 
+/** The most characters of a value that an error shows. */
 const MAX_SHOWN = 300;
+/** The number of characters that an error shows before the first difference. */
 const SHOWN_BEFORE = 80;
 
 /**
@@ -52,15 +54,18 @@ export class LawTrial {
     return ledger;
   }
 
-  /** Repeats a check `count` times with different random choices and growing input sizes. */
+  /**
+   * Repeats a check `count` times with different random choices. `size.of(most)` gives an input
+   * size that grows with each run, up to `most` in the last.
+   */
   async runs(
     count: number,
-    one: (random: Random, size: { readonly of: (most: number) => number }) => Promise<void>,
+    check: (random: Random, size: { readonly of: (most: number) => number }) => Promise<void>,
   ): Promise<void> {
     for (let run = 1; run <= count; run++) {
       this.#runLabel = ` (run ${run} of ${count})`;
       const size = { of: (most: number) => Math.max(1, Math.floor((most * run) / count)) };
-      await one(randomOf(this.#options.seed, this.#law, String(run)), size);
+      await check(randomOf(this.#options.seed, this.#law, String(run)), size);
     }
     this.#runLabel = "";
   }

@@ -1,6 +1,6 @@
 /** Collects the results of all read queries of a ledger, so that two ledgers can be compared. */
 import type { Ledger } from "../ledger/ledger.ts";
-import { DEVICES, OPERATION, RELATIONSHIP, SESSIONS } from "./fixtures.ts";
+import { DEVICES, OPERATION, COUNTER_ID, SESSIONS } from "./fixtures.ts";
 import type { Answers } from "./trial.ts";
 
 /** The fixture's first devices, and the members that `histories.ts` adds later. */
@@ -27,7 +27,7 @@ function accountAnswers(ledger: Ledger): Answers {
     "state.sessionEpoch": state.sessionEpoch,
     "state.epoch": state.epoch,
     "state.sessions()": state.sessions(),
-    "state.counter(…)": state.counter(RELATIONSHIP),
+    "state.counter(…)": state.counter(COUNTER_ID),
     "state.lock(…)": state.lock(OPERATION),
     "state.nextToken(…)": state.nextToken(OPERATION),
     "state.snapshot": state.snapshot,

@@ -40,6 +40,7 @@ export function aggregate(context: Shared): Attempted {
   return { signature: maskSignature(context, signature) };
 }
 
+/** An action's context after the coordinator has tried to aggregate the shares. */
 interface Ended extends Attempting {
   readonly Aggregate: Attempted;
 }
@@ -51,7 +52,11 @@ export function isSigned({ Aggregate }: Ended): "Finalize" | "Retry" {
   return "signature" in Aggregate ? "Finalize" : "Retry";
 }
 
-/** Publishes the aggregated signature. */
+/**
+ * Publishes the aggregated signature.
+ * @throws ProtocolError `InvalidState` if the `Finalize` branch was chosen, but `Aggregate` holds
+ * no signature
+ */
 export function finalize({ Aggregate }: Ended): FinalizeSignature {
   if ("signature" in Aggregate) return { signature: Aggregate.signature };
   throw new ProtocolError({

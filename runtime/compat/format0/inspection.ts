@@ -1,4 +1,7 @@
-/** Completes the inspection of a format 0 ledger with the events that today's rules do not admit. */
+/**
+ * Corrects the inspection (the summary of sessions, heads and losses) of a replayed format 0
+ * ledger, so that it covers all logged events, including those that the current rules do not admit.
+ */
 import type { LedgerInspection, SessionInspection } from "../../ledger/store/inspection.ts";
 import type { Format0Ledger } from "./ledger.ts";
 

@@ -34,6 +34,7 @@ export interface Format0Ledger extends Format0Origin {
   readonly closed: readonly Format0Closed[];
   /** The number of events that have disappeared since the ledger was last open. */
   readonly lost: number;
+  /** The log and state files that are damaged, and the log files that are missing. */
   readonly problems: readonly FileProblem[];
 }
 

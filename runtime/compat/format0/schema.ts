@@ -24,11 +24,16 @@ export function format0AccountId(devices: readonly Format0Device[]): string {
 export interface Format0Origin {
   readonly account: string;
   readonly device: string;
+  /** The number of times that the device had opened the ledger when it wrote the file. */
   readonly incarnation: number;
   /** The devices that the account was created with. */
   readonly devices: readonly Format0Device[];
 }
 
+/**
+ * A decoded format 0 event. Unlike a current one, it has no link to its author's previous event,
+ * and may be authorized by the account's threshold signature instead of votes.
+ */
 export interface Format0Body extends Omit<
   SignedEvent,
   "authorization" | "hash" | "bytes" | "previous"

@@ -1,8 +1,10 @@
 /**
  * Converts role scripts that were generated in format 0, the library's oldest, to the current
  * layout. They differ in two ways. A call names its role mapping `cast` instead of `roles`. And
- * they lack `recursions`, the table of each loop's steps, which is rebuilt here with each iteration
- * ending at the loop's `Again`.
+ * they lack `recursions`, the table from which the interpreter counts a loop's iterations: a new
+ * one begins when a step in `begins` follows a step in `ends`.
+ * The table is rebuilt here by treating the loop's jump back (the `Again` instruction) as a step.
+ * That step is the only end, and any step of the loop can be a beginning.
  */
 import { allNodes, changedBody } from "../../../dsl/projection/script.ts";
 import type { Recursion, Script, ScriptNode } from "../../../dsl/projection/script.ts";
@@ -39,11 +41,15 @@ export function fromFormat0<S extends Script>(script: S): S {
   return { ...script, steps, ...(!hasStepOutsideLoop && { recursions }) };
 }
 
-/** Returns a synthetic label for a loop's `Again`, which no real step can have. */
+/** Returns the label under which a loop's jump back counts as a step. No real step can have it. */
 function loopEndLabel(loop: string): string {
   return `again ${loop}`;
 }
 
+/**
+ * Returns the labels that a node adds to a loop's `steps`: a step's own and those of its branches,
+ * or that of a loop's jump back.
+ */
 function labelsOf(node: ScriptNode): readonly string[] {
   if (node.instruction === "Loop") return [loopEndLabel(node.label)];
   return isStep(node)
@@ -51,6 +57,10 @@ function labelsOf(node: ScriptNode): readonly string[] {
     : [];
 }
 
+/**
+ * Gives a sub-protocol call its `roles`, and converts the called script. Other nodes are returned
+ * unchanged.
+ */
 function upgradeCall(
   node: ScriptNode & { readonly cast?: Readonly<Record<string, string>> },
 ): ScriptNode {

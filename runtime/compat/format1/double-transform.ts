@@ -12,7 +12,11 @@ import { sameValue } from "../../value/canonical.ts";
 import { parse } from "../../value/parse.ts";
 import { mutableCopy } from "../../value/plain.ts";
 
-/** @throws ProtocolError `Outdated`, without blame, if this device would continue with another value than the author */
+/**
+ * Parses each payload from a format 1 author once more. If that changes the value, the transform is
+ * not idempotent, and this device's value may differ from the author's.
+ * @throws ProtocolError `Outdated` in that case, without blame
+ */
 export function refuseDoubleTransform(
   events: readonly Contribution<unknown>[],
   event: AnyEvent,
@@ -20,8 +24,8 @@ export function refuseDoubleTransform(
 ): void {
   for (const { author, payload } of events) {
     if (author === device.id || formatOf(ledger, author) > 1) continue;
-    const again = parse(event.schema, mutableCopy(payload));
-    if ("issue" in again || sameValue(again.value, payload)) continue;
+    const reparsed = parse(event.schema, mutableCopy(payload));
+    if ("issue" in reparsed || sameValue(reparsed.value, payload)) continue;
     throw new ProtocolError({
       code: "Outdated",
       what: `${author} runs a version that applies the transform of ${event.name} twice`,

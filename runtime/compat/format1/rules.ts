@@ -19,6 +19,7 @@ export const format1Rules: FormatRules = {
   encodeParams(params, sending, protocol) {
     const result = outgoing(params, { format1: true, ...sending, schema: undefined });
     if ("wire" in result) return result;
+    // Format 1 cannot carry these params. If the current encoding can, advise an upgrade.
     const current = outgoing(params, { ...sending, schema: undefined });
     if ("issue" in current) return current;
     return { ...result, todo: `Run aura generate for ${protocol}, and update all its devices` };

@@ -41,7 +41,7 @@ function appendAll(ledger: Ledger, events: readonly SignedEvent[]): void {
   for (const { bytes } of events) ledger.append(bytes);
 }
 
-/** Whether compaction drops this event: it is Bob's or Carol's first step. */
+/** Selects two of the events that compaction drops: Bob's and Carol's first steps. */
 const isDroppedStep = ({ author, step }: SignedEvent): boolean =>
   author !== "alice" && step === "Step1";
 

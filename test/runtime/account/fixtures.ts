@@ -5,7 +5,7 @@ import type { Ledger } from "../../../runtime/ledger/ledger.ts";
 import { snapshotOf } from "../../../runtime/ledger/snapshot.ts";
 
 export {
-  RELATIONSHIP,
+  COUNTER_ID,
   ROSTER,
   SESSION,
   accountEvent,

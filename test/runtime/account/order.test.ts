@@ -1,6 +1,6 @@
 /** The conformance suite asks for one state whatever the order; here, that its histories get somewhere. */
 import { expect, test } from "vitest";
-import { OPERATION, RELATIONSHIP, ROSTER } from "../../../runtime/conformance/fixtures.ts";
+import { OPERATION, COUNTER_ID, ROSTER } from "../../../runtime/conformance/fixtures.ts";
 import { accountHistory } from "../../../runtime/conformance/histories.ts";
 import { randomOf } from "../../../runtime/conformance/random.ts";
 import { MemoryLedger } from "../../../runtime/ledger/memory.ts";
@@ -22,7 +22,7 @@ test("accounts go on, devices come and go, events wait and are taken back", () =
     seen.left += Number(state.constitution.former.length > 0);
     seen.retracted += Number(isRetracted);
     seen.waited += Number(ledger.waiting().length > 0);
-    seen.counted += Number(state.counter(RELATIONSHIP).value > 0);
+    seen.counted += Number(state.counter(COUNTER_ID).value > 0);
     seen.locked += Number(state.lock(OPERATION) !== undefined);
     seen.sessions += Number(state.sessions().length > 0);
   }

@@ -7,7 +7,7 @@ import { accountAt } from "../../../runtime/account/summary.ts";
 import type { SignedEvent } from "../../../runtime/event/envelope.ts";
 import { MemoryLedger } from "../../../runtime/ledger/memory.ts";
 import {
-  RELATIONSHIP,
+  COUNTER_ID,
   SESSION,
   ROSTER,
   accountEvent,
@@ -157,13 +157,13 @@ describe("the operation lock", () => {
 });
 
 describe("counters", () => {
-  const about = { relationship: RELATIONSHIP, session: SESSION };
+  const about = { relationship: COUNTER_ID, session: SESSION };
   const increment = (previous: number, device: string) =>
     decision("IncrementCounter", { ...about, previous, device });
   const reserve = (start: number, size: number, device = "bob") =>
     decision("ReserveCounterRange", { ...about, start, size, device, expires: 50 });
   const counter = (...events: readonly Events[]) =>
-    ledgerOf(...events.flat()).state.counter(RELATIONSHIP);
+    ledgerOf(...events.flat()).state.counter(COUNTER_ID);
 
   test("of two devices that count on at once, one has the value, the same in any order", () => {
     const both = [increment(0, "alice"), increment(0, "bob")];

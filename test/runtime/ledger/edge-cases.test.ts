@@ -5,7 +5,7 @@ import { toHex } from "../../../runtime/crypto/hash.ts";
 import type { SignedEvent } from "../../../runtime/event/envelope.ts";
 import { MemoryLedger } from "../../../runtime/ledger/memory.ts";
 import {
-  RELATIONSHIP,
+  COUNTER_ID,
   ROSTER,
   SESSION,
   decision,
@@ -121,15 +121,15 @@ describe("events of devices", () => {
 });
 
 describe("counters", () => {
-  const about = { relationship: RELATIONSHIP, session: SESSION };
+  const about = { relationship: COUNTER_ID, session: SESSION };
   const reserve = (start: number, size: number, expires: number) =>
     decision("ReserveCounterRange", { ...about, start, size, device: "bob", expires });
 
   test("expired reservation: its values are not given out again", () => {
     const ledger = ledgerOf(...reserve(1, 5, 3), stepEvent("alice", { epoch: 9 }));
-    expect(ledger.state.counter(RELATIONSHIP).value).toBe(5);
+    expect(ledger.state.counter(COUNTER_ID).value).toBe(5);
     for (const { bytes } of reserve(1, 5, 30)) ledger.append(bytes);
-    expect(ledger.state.counter(RELATIONSHIP)).toMatchObject({
+    expect(ledger.state.counter(COUNTER_ID)).toMatchObject({
       value: 5,
       latest: [{ first: 1, size: 5 }],
     });
@@ -146,7 +146,7 @@ describe("counters", () => {
       decision("IncrementCounter", { ...about, previous, device });
     const ledger = ledgerOf(...step(0, "alice"), ...step(1, "bob"));
     for (const { bytes } of step(1, "alice")) ledger.append(bytes);
-    expect(ledger.state.counter(RELATIONSHIP).value).toBe(2);
+    expect(ledger.state.counter(COUNTER_ID).value).toBe(2);
   });
 });
 
