@@ -46,9 +46,9 @@ export function castVote(
   const ownVotes = ledger.events({ session, step, iteration, authors: [voter.id] });
   const content = encode(payload);
   const { hash } = ledger.state.constitution;
-  // Votes are tallied per constitution (membership configuration), so after a membership change the
-  // same vote is signed again. In every other case, the device's earlier vote in this slot is
-  // returned.
+  // Reuse an earlier vote in this slot if it was cast under the current constitution (membership
+  // configuration), or if it is for another outcome, which must never be contradicted. Votes are
+  // tallied per constitution, so the same vote under an older one is signed again.
   const earlier = ownVotes.find(
     ({ authorization: by, ...one }) =>
       (by.kind === "vote" && by.constitution === hash) ||
@@ -73,8 +73,9 @@ export function hasOwnHistory(
   last: string | undefined,
   abandoned: readonly string[] = [],
 ): boolean {
-  // Ignore format advertisements: a device writes one before it has caught up, and it contradicts
-  // nothing.
+  // `ends` has the last event of each branch of the device's chain, so every entry after the first
+  // is a fork. Ignore format advertisements: a device writes one before it has caught up, and it
+  // contradicts nothing.
   const ends = ledger.ends(device).filter((hash) => ledger.get(hash)?.session !== FORMAT_SESSION);
   return (
     (last === undefined || ledger.get(last) !== undefined || ledger.hasExpired?.(last) === true) &&

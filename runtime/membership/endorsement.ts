@@ -44,6 +44,10 @@ const endorsement = record<Endorsement>({
   proof: bytes(64),
 });
 
+/**
+ * Reads and writes endorsements as notes, the signed ledger records that belong to no protocol
+ * session.
+ */
 export const endorsements = noteType("recovery", "EndorseRecovery", endorsement);
 
 /** Adds to a guardian's claim the proof that it holds `share`. */
@@ -77,6 +81,7 @@ export function endorsingQuorum(
       show(payload.commitments),
       () => new Map<number, SignedEvent>(),
     );
+    // Count each guardian and each share number only once.
     if ([...quorum.values()].every((other) => other.author !== author))
       quorum.set(payload.number, event);
     if (quorum.size === payload.commitments.length) return [...quorum.values()];
@@ -84,6 +89,10 @@ export function endorsingQuorum(
   return [];
 }
 
+/**
+ * Checks that a guardian of the constitution `base` signed the endorsement, and proves that it
+ * holds a share of one of that constitution's group keys.
+ */
 function isValid(event: SignedEvent, claim: Endorsement, base: Constitution): boolean {
   const author = base.members.find(({ id }) => id === event.author);
   const [groupKey = new Uint8Array()] = claim.commitments;

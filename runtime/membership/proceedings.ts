@@ -104,6 +104,7 @@ export function proposalOf(from: string, on: Constitution, next: Constitution): 
  * @param self the device's id
  * @param proposals the result of {@link proposalsIn}
  * @param isWanted whether the device's user has agreed to that constitution
+ * @param isWithdrawn whether the proposal of the constitution with that hash has been withdrawn
  */
 export function nextMoveIn(
   ledger: Ledger,

@@ -1,8 +1,8 @@
 /**
- * The ledger records that refuse, withdraw or expire a proposed membership change. Each refers to
- * one `ProposeConstitution` event, so the same change can be proposed again. They only make a
- * device abstain from the consensus, which is always safe, so devices that ignore them cause no
- * split.
+ * The notes (signed ledger records outside any session) that refuse, withdraw or expire a proposed
+ * membership change. Each has in `event` the hash of one `ProposeConstitution` event, so the same
+ * change can be proposed again. They only make a device abstain from the consensus, which is always
+ * safe, so devices that ignore them cause no split.
  */
 import { peerText } from "../event/peer-text.ts";
 import { formatOf } from "../ledger/format-support.ts";
@@ -13,10 +13,12 @@ import { boolean, integer, optional, record, text } from "../schema.ts";
 import type { ProposalEvent } from "./proceedings.ts";
 
 const proposalReference = record<{ readonly event: string }>({ event: text() });
+/** A voter's note that it refuses a proposal. */
 export const refusals = noteType("proposals", "ProposalRefused", proposalReference);
 /**
  * The reason for a refusal. It is a separate note, written first, because earlier releases allow no
- * extra field in a refusal. `event` is the hash of a proposal or a loss report.
+ * extra field in a refusal. `event` is the hash of a proposal, or of a report that a device is
+ * lost.
  */
 export const refusalReasons = noteType(
   "proposals",
@@ -30,10 +32,12 @@ export const refusalReasons = noteType(
  * The ledger record of agreement to a membership change that was withdrawn and then proposed again.
  */
 export const renewals = noteType("proposals", "ProposalAgreedAgain", proposalReference);
+/** A proposer's note that it withdraws its own proposal. */
 export const withdrawals = noteType("proposals", "ProposalWithdrawn", proposalReference);
 /**
- * The epoch `at` which a proposal expires. Its author also withdraws it after a restart, unless it
- * is `resumable`.
+ * A proposer's note that its proposal expires at the epoch `at`. A proposer that restarts withdraws
+ * the proposal, unless it is `resumable`, which means that the caller will request the same change
+ * again.
  */
 export const expiries = noteType(
   "proposals",

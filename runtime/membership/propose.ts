@@ -29,7 +29,7 @@ export function factsIn<Name extends AccountEventName>(ledger: Ledger, type: Nam
 
 /**
  * Builds and signs an account event that needs no vote.
- * @param epoch the event's epoch
+ * @param epoch the device's current time, in epochs
  * @throws ProtocolError `InvalidInput` for an invalid payload, or a type that is voted on
  * @tier advanced
  */
@@ -51,8 +51,10 @@ export function factEvent<Name extends AccountEventName>(
 }
 
 /**
- * Builds and signs a device's vote under the current constitution.
- * @param epoch the event's epoch
+ * Builds and signs a device's vote under the current constitution (membership configuration). A
+ * vote has no parents, and is signed with the forward-secure key for that constitution's height
+ * (sequence number).
+ * @param epoch the device's current time, in epochs
  * @throws ProtocolError `InvalidInput` for an invalid payload, or a type that is not voted on; `InvalidState` if the
  *   device has erased its voting key for this height
  * @tier advanced
@@ -77,6 +79,10 @@ export function voteEvent<Name extends AccountEventName>(
   return signEvent(body, secretKey);
 }
 
+/**
+ * Returns the fields that append an event to its author's chain: the next sequence number, and the
+ * hash of the author's last event.
+ */
 function authorFields(ledger: Ledger, author: string, type: AccountEventName) {
   const [previous] = ledger.ends(author);
   const nonce = ledger.nextNonce(author, ledger.account);
@@ -84,6 +90,10 @@ function authorFields(ledger: Ledger, author: string, type: AccountEventName) {
   return { author, nonce, ...(previous === undefined ? {} : { previous }) };
 }
 
+/**
+ * Checks the payload, and that events of this type are authorised as `kind`: by one device, or by
+ * votes. Returns the fields that follow from the type and payload.
+ */
 function validatedFields(
   { account }: Ledger,
   kind: "device" | "vote",

@@ -1,4 +1,7 @@
-/** Infers from a peer's events which devices its role is waiting for. */
+/**
+ * Infers which devices a peer is waiting for, by following its role's script over the events that
+ * it has seen.
+ */
 import type { Participants } from "../../dsl/model/role.ts";
 import { authorsOf } from "../interpreter/wait-rule.ts";
 import { flattenForks } from "./explain.ts";
@@ -7,8 +10,9 @@ import type { LocalState } from "./local-state.ts";
 import type { SeenWorld } from "./seen-world.ts";
 
 /**
- * Returns the devices whose events a peer's role lacks. The list is empty if the role may be able
- * to write, or if the search is cut short.
+ * Returns the ids of the devices whose events a peer's role needs before it can continue. The list
+ * is empty if the role may be able to write or abort, or if the search of its reachable states hits
+ * its step limit.
  * @param from the interpreter states that the role may be in
  * @param world the events that the peer is known to have seen
  */
@@ -27,6 +31,7 @@ export function awaitedIn(
     if (!("wanted" in wait) || wait.kind === "CheckForEvent" || world.awaited(wait) !== "missing")
       return [];
     const { wanted } = wait;
+    // Count each expected author's events separately, and keep the authors with none.
     return authorsOf(wanted, participants).filter(
       (only) => world.tally({ ...wanted, only }).have === 0,
     );

@@ -1,4 +1,8 @@
-/** Derives a session's outcome from only those end records that the monitor accepts. */
+/**
+ * Derives a session's outcome from its end records, the events in which roles complete or abort. A
+ * record counts only if the monitor, which checks events against the protocol's scripts, accepts
+ * it.
+ */
 import { sessionOutcome } from "../account/outcome.ts";
 import type { SessionOutcome } from "../account/outcome.ts";
 import type { SignedEvent } from "../event/envelope.ts";

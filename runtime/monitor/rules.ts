@@ -1,8 +1,15 @@
-/** The monitor's rules and verdicts. Anyone with the protocol's scripts can check each rule. */
+/**
+ * The rules and verdicts of the monitor, which checks that each event of a session follows the
+ * protocol. Anyone with the protocol's scripts can check each rule.
+ */
 
 import type { SignedEvent } from "../event/envelope.ts";
 
-/** Every rule's description, by name. */
+/**
+ * Every rule's description, by name. A family is a role that several devices play. A slot is one
+ * author's place in one iteration of a step. An end record says that a role completed or aborted. A
+ * collect gathers a family's messages, and a pin is the broadcast that fixes which of them count.
+ */
 export const rules = Object.freeze({
   NotItsStep: "a device writes only the steps of its own roles",
   WrongEvent: "an event has the type that its step declares",

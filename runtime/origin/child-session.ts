@@ -43,7 +43,10 @@ export function childSession(parent: Session, calling: Calling): Session {
   return childSessionFromWire(parent, calling, paramsToWire(calling.script, calling.params, true));
 }
 
-/** Like {@link childSession}, with the params in their wire form. */
+/**
+ * Like {@link childSession}, with the params in their wire form.
+ * @param parser replaces the default way of applying the params schema
+ */
 export function childSessionFromWire(
   parent: Session,
   calling: Calling,
@@ -65,21 +68,21 @@ export function childSessionFromWire(
     ]),
   );
   const { account, pace, epochMs, sealingKeys, groupKey } = parent;
-  const turn = iteration === 0 ? {} : { iteration };
+  const iterationField = iteration === 0 ? {} : { iteration };
   // Repeat the group key in the child's origin, so that its events can be verified without the
   // parent session.
-  const key = present({ groupKey });
+  const groupKeyField = present({ groupKey });
   const originFields = {
     parent: parent.id,
     label,
     protocol,
     digest,
     params: wire,
-    ...turn,
-    ...key,
+    ...iterationField,
+    ...groupKeyField,
   };
-  const binding = encode({ ...originFields, cast: participants });
-  const origin = Object.freeze({ kind: "called", bytes: binding } as const);
+  const originBytes = encode({ ...originFields, cast: participants });
+  const origin = Object.freeze({ kind: "called", bytes: originBytes } as const);
   const id = idOf(origin);
   // These settings are inherited without being hashed again, because the parent's id covers them.
   const inherited = present({ pace, epochMs, sealingKeys, groupKey });

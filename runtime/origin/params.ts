@@ -21,13 +21,15 @@ export type ScriptHead = Pick<Script, "protocol" | "digest" | "legacyDigest" | "
 
 /**
  * Validates a session's params, and encodes them for the ledger.
- * @param isShared whether every device computes the params, as those of a call
+ * @param isShared whether every device computes the params, as for a sub-protocol call. All must
+ * then produce the same bytes, even if they run different releases
  * @throws ProtocolError `InvalidInput` for params that the schema refuses or that cannot be sent
  */
 export function paramsToWire(script: ScriptHead, params: unknown, isShared = false): CborValue {
   const sending = {
     schema: script.params,
     maxBytes: EVENT_LIMITS.maxBytes,
+    // The params are nested in the session's origin, which is decoded with a depth limit of 32.
     maxDepth: 31,
     isShared,
   };
@@ -59,8 +61,8 @@ export function parseParams(schema: Script["params"], params: unknown, parser = 
 }
 
 /**
- * Parses the params of a session that this device has already joined. If the schema fails on them,
- * they are used as they were sent.
+ * A parser for the params of a session that this device has already joined. It never refuses them,
+ * since they were accepted before: if the schema fails on them, they are used as they were sent.
  */
 export const joinedParams: Parser = (schema, value) => {
   const parsed = parseAccepted(schema, mutableCopy(value));

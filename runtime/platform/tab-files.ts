@@ -44,6 +44,7 @@ export async function openTab(
   const writing = new WriteBehind<FileChange>((changes) => database.write(changes), onError);
   try {
     if (access.isReadOnly !== true) unlock = await lockDevice(`aura/${name}`, access);
+    // A read-only tab has no lock, so `unlock` is unset and its changes stay in memory.
     const files = new TabFiles(
       await database.read(),
       (change) => unlock && writing.add(change),
@@ -82,6 +83,10 @@ async function lockDevice(name: string, access: DiskAccess): Promise<() => Promi
   }
 }
 
+/**
+ * Files in memory. Each is a list of parts, one for its creation and one for each append, so that
+ * an append stores only the new bytes.
+ */
 class TabFiles implements Files {
   readonly written: () => Promise<void>;
   readonly #files = new Map<string, Uint8Array[]>();
@@ -176,6 +181,7 @@ class TabFiles implements Files {
     this.#files.set(path, file);
   }
 
+  /** Returns a file's parts. Throws if the file does not exist. */
   #parts(path: string): Uint8Array[] {
     const file = this.#files.get(path);
     if (file === undefined) throw new Error(`there is no file ${path}`);

@@ -29,6 +29,8 @@ export function creationEntry(first: Constitution): AccountChange {
 /**
  * Returns the last constitution that an unbroken chain of votes links to the account's first. Later
  * ones could be forged.
+ * @param changes one entry for each constitution of the roster, oldest first, so `changes[at + 1]`
+ * is the change that replaced `earlier[at]`
  */
 export function lastProved(
   { earlier, constitution }: AccountRoster,
@@ -45,13 +47,17 @@ export function memberOf({ members, former }: Constitution, id: string) {
   return [...members, ...former].find((member) => member.id === id);
 }
 
-export function describeChange(one: Constitution, previous: Constitution | undefined): string {
+/**
+ * Describes in words how the constitution `next` differs from `previous`, which is `undefined` for
+ * the account's first.
+ */
+export function describeChange(next: Constitution, previous: Constitution | undefined): string {
   const joinIds = (list: Constitution["members"]) => list.map(({ id }) => id).join(", ");
-  if (previous === undefined) return `the account begins with ${joinIds(one.members)}`;
+  if (previous === undefined) return `the account begins with ${joinIds(next.members)}`;
   const idsOf = (list: Constitution["members"]) => new Set(list.map(({ id }) => id));
-  const now = idsOf(one.members);
+  const now = idsOf(next.members);
   const then = idsOf(previous.members);
-  const came = one.members.filter(({ id }) => !then.has(id));
+  const came = next.members.filter(({ id }) => !then.has(id));
   const left = previous.members.filter(({ id }) => !now.has(id));
   const changes = [
     ...(came.length > 0 ? [`${joinIds(came)} joins`] : []),

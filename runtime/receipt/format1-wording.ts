@@ -1,6 +1,7 @@
 /**
- * Rewords a receipt as a format 1 device would have made it for the same session: with values in
- * wire form, and without comparing the results' commitments.
+ * Rewords a receipt as a device on ledger format 1 would have made it, so that such a device's
+ * receipts still verify. It shows payloads and params in their undecoded wire form, and has no
+ * warning that devices ended with different results.
  */
 import type { SignedEvent } from "../event/envelope.ts";
 import { readRecord } from "../event/record.ts";

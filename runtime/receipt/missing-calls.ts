@@ -20,6 +20,7 @@ import { openedBy } from "./sessions.ts";
 export function withMissingCalls(receipt: Receipt, events: readonly SignedEvent[]): Receipt {
   const sessions = new Map(openedBy(events).map((session) => [session.id, session]));
   const paths = new Map(receipt.calls?.map(({ session, step }) => [session, `${step}.`]));
+  // The ids of the calls that the receipt shows as completed, by calling session, device and step.
   const completed = new Map<string, Set<string>>();
   for (const { session, step, author } of events) {
     const site = recordStep(step)?.kind === "completed" ? sessions.get(session)?.site : undefined;
@@ -29,6 +30,8 @@ export function withMissingCalls(receipt: Receipt, events: readonly SignedEvent[
   const doubts = events.flatMap(({ session, step, author, payload }) => {
     const roles = Object.keys(sessions.get(session)?.participants ?? {});
     if (!isComputedPayload(payload) || !roles.some((role) => step === callsStep(role))) return [];
+    // In a role's record of its calls, `hashes` holds no hashes, but the number of completed calls
+    // at each step.
     return Object.entries(payload.hashes).flatMap(([label, count]) => {
       const lacking = Number(count) - (completed.get(`${session} ${author} ${label}`)?.size ?? 0);
       const calls = `${counted(lacking, "call")} of ${paths.get(session) ?? ""}${label}`;

@@ -8,7 +8,10 @@ import { fromWire } from "../value/wire.ts";
 import { currentWording } from "./wording.ts";
 import type { Wording } from "./wording.ts";
 
-/** Describes an event in a phrase that follows its author's name. */
+/**
+ * Describes an event in a phrase that follows its author's name. The runtime's own records, such as
+ * an opening or an abort, have fixed phrases, and any other event shows its `payload`.
+ */
 export function eventInWords(
   event: SignedEvent,
   wording: Wording = currentWording,
@@ -29,6 +32,7 @@ export function valueInWords(value: unknown, wording: Wording = currentWording):
   const fields = fieldsOf(value);
   if (fields === undefined) return inWords(value, wording);
   const { to, sealed } = Object.fromEntries(fields);
+  // A payload that is encrypted to one device has exactly the fields `to` and `sealed`.
   if (fields.length === 2 && typeof to === "string" && isBytes(sealed))
     return `${counted(sealed.length, "byte")} that only ${nameInWords(to)} can read`;
   if (fields.length === 0) return wording.empty;

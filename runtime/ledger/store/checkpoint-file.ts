@@ -14,10 +14,17 @@ import type { RecordCodec } from "./codec.ts";
 export interface StoredCheckpoint extends Checkpoint {
   /** The id of the key that encrypted the checkpoint; empty without encryption. */
   readonly keyId: string;
-  /** Archive segments with an id below this were encrypted under a key other than `keyId`. */
+  /**
+   * The id of the first archive segment (a file of old events) that uses `keyId`. Segments with
+   * lower ids use another key or none, and are due to be rewritten.
+   */
   readonly keyFrom: number;
 }
 
+/**
+ * The most bytes of an index table in one record. A whole table could exceed the size limit of a
+ * record.
+ */
 const PIECE_BYTES = 16 * 1024 * 1024;
 const LIMITS = { maxBytes: 64 * 1024 * 1024, maxDepth: 8 };
 
@@ -27,6 +34,10 @@ const counts = v.array(v.tuple([text, count]));
 const steps = v.array(
   v.object({ step: text, type: text, first: count, last: count, decided: count }),
 );
+/**
+ * The schema of the first record: the fields of `StoredCheckpoint`, with counts in place of the
+ * tables.
+ */
 const header = v.object({
   constitution: text,
   admitted: v.array(text),

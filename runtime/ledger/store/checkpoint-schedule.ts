@@ -1,7 +1,7 @@
 /**
- * Decides when to write a checkpoint, the saved index that makes a ledger quick to reopen. Its cost
- * grows with the events in memory and with the archive's index, so the number of new events that it
- * waits for grows too.
+ * Decides when to write a checkpoint, the saved index that makes a ledger quick to reopen. A
+ * checkpoint's cost grows with the number of events, in memory and archived, so a larger ledger
+ * waits for more new events between checkpoints.
  */
 import type { Checkpoint } from "../archive/checkpoint.ts";
 import type { StoredLedger } from "./stored-ledger.ts";
@@ -20,6 +20,7 @@ export class CheckpointSchedule {
     this.#ledger = ledger;
     if (last !== undefined) {
       this.#inMemoryAtCheckpoint = last.admitted.length;
+      // Table 2 lists the expired events, in entries of `LEAF_BYTES` each.
       this.#expiredAtCheckpoint = (last.tables[2]?.length ?? 0) / LEAF_BYTES;
       this.#constitutionAtCheckpoint = last.constitution;
     }
@@ -30,8 +31,9 @@ export class CheckpointSchedule {
    */
   isDue(isClosing: boolean): boolean {
     const { history, state, total } = this.#ledger;
-    // Checkpoint at once after an expiry, so that deleted events leave the disk, and after a
-    // membership change, because replaying a removal reads the whole archive.
+    // Checkpoint at once after old events have expired, so that they leave the disk. Do so too
+    // after a membership change, because replaying a member's removal on the next opening would
+    // read the whole archive.
     if (history.expired.size !== this.#expiredAtCheckpoint) return true;
     if (
       history.archive.segments.size > 0 &&

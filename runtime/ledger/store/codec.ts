@@ -21,7 +21,10 @@ const HEADER_BYTES = 9;
 export class RecordCodec {
   /** The id of the key that now encrypts the ledger; empty without one. */
   keyId = "";
-  /** Whether a ledger record was read that is not encrypted under the current key. */
+  /**
+   * Whether a record was read that is not encrypted under the current key. The store then rewrites
+   * the folder's files under that key.
+   */
   hasReadStale = false;
   #keys: LedgerKeys | undefined;
   #byId = new Map<string, Uint8Array>();
@@ -30,6 +33,7 @@ export class RecordCodec {
     if (keys !== undefined) this.use(keys);
   }
 
+  /** Replaces the keys with which records are encrypted and decrypted from now on. */
   use(keys: LedgerKeys): void {
     this.#keys = keys;
     this.#byId = new Map(keys.all.map((key) => [idOf(key), key]));
@@ -47,7 +51,8 @@ export class RecordCodec {
 
   /**
    * Reads and decrypts the records in a file's bytes.
-   * @throws ProtocolError `Storage` for a record under an unknown key, `Outdated` for a newer one
+   * @throws ProtocolError `Storage` for a record under an unknown key, `Outdated` for a record in a
+   * newer format
    */
   read(path: string, bytes: Uint8Array): RecordReading {
     const reading = readRecords(bytes);

@@ -26,7 +26,10 @@ export interface Recovered {
   readonly admitted: readonly Uint8Array[];
   /** The number of stored records that are not admitted, but pending or quarantined. */
   readonly refused: number;
-  /** The stored records that the ledger neither admits nor keeps as pending. */
+  /**
+   * The refused records that the ledger does not keep as pending either. The store copies them
+   * whenever it rewrites the log, so that they are not lost.
+   */
   readonly unadmitted?: readonly Uint8Array[];
 }
 
@@ -50,9 +53,11 @@ export function recover(
   };
   // Skip the pending events that the checkpoint restored, because checking one again would read its
   // author's whole history.
-  const resumed = new Set(ledger.waiting().map(({ hash }) => hash));
+  const pendingFromCheckpoint = new Set(ledger.waiting().map(({ hash }) => hash));
   const wasResumed = ledger.size > 0;
-  const count = (): number => {
+  // Events from a checkpoint and expired events need not pass through this replay, so with either
+  // the ledger's own totals are used.
+  const countEvents = (): number => {
     const expired = ledger.history.expired.size;
     return wasResumed || expired > 0 ? ledger.size + expired : restoredHashes.size;
   };
@@ -61,7 +66,10 @@ export function recover(
   const refused = stored.filter(restoreFails).filter(restoreFails);
   for (const bytes of refused) refuseNewerEvent(`an event in ${folder}`, bytes);
   const lost = (): number =>
-    Math.max(0, (state?.events ?? 0) - count() - countRetracted(state, refused, restoredHashes));
+    Math.max(
+      0,
+      (state?.events ?? 0) - countEvents() - countRetracted(state, refused, restoredHashes),
+    );
   const areLogsIntact = problems.length === 0 && lost() === 0;
   const copies = areLogsIntact ? [] : documents.flatMap((document) => document.events);
   const restoresNewEvent = (bytes: Uint8Array): boolean => {
@@ -70,7 +78,11 @@ export function recover(
     return !restoreFails(bytes) && restoredHashes.size > before;
   };
   const recovered = copies.filter(restoresNewEvent);
-  const waiting = (state?.waiting ?? []).filter((bytes) => !resumed.has(eventHash(bytes)));
+  const waiting = (state?.waiting ?? []).filter(
+    (bytes) => !pendingFromCheckpoint.has(eventHash(bytes)),
+  );
+  // A first pass over the formerly pending events, which may depend on each other. The second,
+  // below, collects those that are admitted.
   for (const bytes of waiting) ledger.restore(bytes);
   const unadmitted = refused.filter((bytes) => ledger.lacks(eventHash(bytes)));
   return {
@@ -78,7 +90,7 @@ export function recover(
     admitted: waiting.filter(restoresNewEvent),
     refused: refused.length,
     unadmitted,
-    events: count(),
+    events: countEvents(),
     lost: lost(),
   };
 }

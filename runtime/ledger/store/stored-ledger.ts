@@ -17,7 +17,8 @@ export class StoredLedger extends MemoryLedger {
   /** Called after a compaction, with the closed sessions whose events it dropped. */
   onCompact: ((sessions: readonly string[]) => void) | undefined;
   /**
-   * Called before the ledger switches to another roster, so that the roster can be stored first.
+   * Called before the ledger switches to another roster (the membership that it trusts without
+   * votes), so that the roster can be stored first.
    */
   onAdopt: ((roster: AccountRoster) => void) | undefined;
 
@@ -41,7 +42,8 @@ export class StoredLedger extends MemoryLedger {
   /**
    * Rebuilds the quarantine, the list of rejected inputs, after a replay. A replay can reject an
    * event and accept it later, as when it is stored before the vote that admits its author. Such
-   * entries are dropped.
+   * entries are dropped. `Closed` entries, for events that came too late for their session's
+   * snapshot, stay although the ledger knows those events.
    * @param stored the quarantine when the folder was last open
    */
   restoreQuarantine(stored: readonly Quarantined[]): void {
@@ -116,10 +118,12 @@ export function loadLedger(loading: LoadOptions): LoadedLedger {
     loadLedger({ ...loading, checkpoint: undefined });
   if (checkpoint !== undefined && !ledger.resume(checkpoint, contents))
     return loadWithoutCheckpoint();
-  const uncovered = archive.ids().filter((id) => !ledger.history.archive.segments.has(id));
-  // Restore the newest first. A removed member's event is admitted only after its successor, and
-  // until then it waits in a bounded buffer, which could overflow.
-  const archived = uncovered.flatMap((id) => archive.salvage(id)).toReversed();
+  const segmentsOutsideCheckpoint = archive
+    .ids()
+    .filter((id) => !ledger.history.archive.segments.has(id));
+  // Restore the newest first. A removed member's event is admitted only after that member's next
+  // event, and until then it waits in a bounded buffer, which could overflow.
+  const archived = segmentsOutsideCheckpoint.flatMap((id) => archive.salvage(id)).toReversed();
   const found = recover(folder, contents, archived, ledger);
   ledger.restoreQuarantine(contents.state?.refusals ?? []);
   if (archive.damage === undefined) return { ledger, found, resumed: checkpoint };

@@ -34,6 +34,10 @@ interface SavedDocument {
 interface ChangeListener {
   /** Device id. */
   readonly peer: string;
+  /**
+   * Called with each new event, as an Automerge change. `sentTo` has the ids of the devices that
+   * have it or were sent it, including the sender.
+   */
   change(name: DocumentName, change: Uint8Array, sentTo: readonly string[]): void;
   /** Never called, because every event travels in a change. The same holds for `advanced`. */
   event?(event: SignedEvent): void;
@@ -52,7 +56,11 @@ interface AutomergeLedgerOptions {
   readonly store?: WriteEvents;
 }
 
-/** A `MemoryLedger` that saves and loads Automerge documents. If you have a `Repo`, use `replicateWith` instead. @tier advanced */
+/**
+ * A `MemoryLedger` that saves and loads Automerge documents. To replicate through a `Repo` of
+ * automerge-repo, use `replicateWith` instead.
+ * @tier advanced
+ */
 export class AutomergeLedger extends MemoryLedger {
   readonly #device: string;
   /** The documents that could not be read. They are saved again unchanged. */

@@ -1,6 +1,7 @@
 /**
- * Lets the runtime recognise `ask` among actions. The prompting code is attached to `ask`, so only
- * applications that use it load that code.
+ * The interface between the runtime and `ask`. An application passes `ask` as a step's action when
+ * a person provides the answer; the step is then a prompt, listed in `run.prompts()`. The prompting
+ * code is attached to `ask`, so only applications that use it load that code.
  *
  * `ask` may come from another copy of this package, of another version (see `acrossCopies`). The
  * property names in this file must therefore not change.
@@ -12,15 +13,23 @@ import type { Watch } from "../../wait/watch.ts";
 import type { Progress } from "../observe/progress.ts";
 import type { RoleEnv } from "../role/role-env.ts";
 
-/** The properties of the `ask` function, including those that binding it to a step adds. */
+/**
+ * The properties that the runtime reads from `ask`, or from a wrapper that adapts it to one step.
+ */
 export interface AskFunction {
   /**
    * Shows the prompt, and waits for its answer. Returns `undefined` if the step ends without one.
    */
   readonly asks: (request: PromptRequest) => Task<{ readonly value: unknown } | undefined>;
-  /** The role, and the labels of the calls around the step. */
+  /**
+   * The role to name in the prompt, followed by the labels of the sub-protocol calls that enclose
+   * the step.
+   */
   readonly path?: readonly string[];
-  /** If set, replaces `params` in the prompt's context, for a session of an earlier version. */
+  /**
+   * If set, the prompt shows these params instead of the session's own. Used for a session that
+   * began under an earlier version of the protocol.
+   */
   readonly params?: unknown;
 }
 
@@ -31,8 +40,15 @@ export interface PromptHost {
    * the host offers no way to read prompts.
    */
   readonly progress: Progress | undefined;
+  /**
+   * The length of an epoch in milliseconds, to express a prompt's deadline as a time. Defaults to
+   * 1000.
+   */
   readonly epochMs: number | undefined;
-  /** Returns the session ids of the calls that the role has completed. */
+  /**
+   * Returns the session ids of the sub-protocol calls that the role has completed. Their events are
+   * read to compute the peers' deadlines.
+   */
   readonly callees: () => readonly string[];
 }
 
@@ -45,9 +61,14 @@ export interface PromptRequest extends PromptHost {
   readonly step: Extract<Instruction, { readonly kind: "Compute" }> & {
     readonly action: AskFunction;
   };
+  /**
+   * The interpreter's state at the step, from which the next messages and their deadlines are
+   * found.
+   */
   readonly state: InterpreterState;
   /** The journal key of the answer. */
   readonly key: string;
+  /** A UUID for this execution of the step on this device. It stays the same after a restart. */
   readonly idempotencyKey: string;
   /** Returns the options that all waits at the prompt's step share. */
   readonly wait: () => SessionWait;

@@ -1,22 +1,25 @@
 /**
- * Recognises an attempt of an action, inside a race, that a restart interrupted. The other blocks'
- * timers kept running meanwhile, so those that are overdue must fire before the attempt is
- * repeated.
+ * Detects that a restart interrupted an action (the user's function for a step) inside a race,
+ * whose blocks of steps run concurrently until one wins. The timers of the rival blocks kept
+ * running while the device was down, so the overdue ones must fire before the action is called
+ * again.
  */
 import { drive } from "../../task.ts";
 import type { Journal } from "../journal/journal.ts";
 
 /**
- * Checks whether this attempt of an action began before a restart.
- * @param key the journal key of the call's answer
+ * Checks whether the journal shows that this attempt of an action had already begun before the
+ * restart.
+ * @param key the journal key under which the action's result is stored
+ * @param attempt the number of the attempt, from 1; each retry has the next
  */
 export function wasCutOff(journal: Journal, key: string, attempt: number): boolean {
   return journal.recovered(`began ${key}`) === String(attempt);
 }
 
 /**
- * Journals that an attempt has begun. Call it when the role has to wait, because an action that
- * answers at once needs no entry.
+ * Journals that an attempt has begun, for `wasCutOff`. Call it only when the action's result is
+ * pending, because a restart cannot interrupt an action that returns at once.
  */
 export function recordAttempt(journal: Journal, key: string, attempt: number): void {
   journal.record(`began ${key}`, String(attempt));

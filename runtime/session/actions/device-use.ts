@@ -5,11 +5,15 @@
  */
 import type { RoleEnv } from "../role/role-env.ts";
 
-/** Tracks the use of `device` by one call of an action or an `accept`. */
+/**
+ * Tracks the use of `device` by one call of a user's function: a step's action, or the `accept`
+ * that validates a received message.
+ */
 export class DeviceUse {
   readonly #env: RoleEnv;
   readonly #label: string;
   #hasRead = false;
+  /** Whether the function's synchronous part has ended. An async function may still be running. */
   #hasReturned = false;
 
   constructor(env: RoleEnv, label: string) {

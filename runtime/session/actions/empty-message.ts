@@ -1,6 +1,7 @@
 /**
- * Empty messages, which have no schema. Their sender may pass an action, which controls only when
- * the message is sent.
+ * Recognises empty messages, which a choreography declares without a payload schema. Their sender
+ * needs no action (a function of the user), but may pass one. The message is then sent when that
+ * action returns, and stays empty.
  */
 import { isPassed } from "../../../dsl/model/contract.ts";
 import type { AnyEvent } from "../../../dsl/model/event.ts";
@@ -28,8 +29,9 @@ function isEmptyWrite(node: ScriptNode): boolean {
 }
 
 /**
- * Checks whether the role may pass an action for this node, but need not. If the same label
- * requires an action in another branch or version, the action belongs there.
+ * Checks whether the node writes an empty message for which the role may pass an action. Actions
+ * are passed by label, so this is false if a node with the same label, in another branch or
+ * version, requires one: the passed action is meant for that node.
  * @param scripts the role's script, in each version
  */
 export function takesOptionalAction(node: ScriptNode, scripts: readonly Script[]): boolean {
@@ -40,12 +42,19 @@ export function takesOptionalAction(node: ScriptNode, scripts: readonly Script[]
 
 const hasEmptyWrite = /* @__PURE__ */ cachedNodeTest(isEmptyWrite);
 
-/** Checks whether a role can pass any action to these scripts, and so also an `undo`. */
+/**
+ * Checks whether these scripts have a step for which the role must or may pass an action at run
+ * time. Such an action can come with an `undo`, so the role may have side effects that the scripts
+ * do not declare.
+ */
 export function takesActions(scripts: readonly Script[]): boolean {
   return hasPassedSteps(scripts) || scripts.some(hasEmptyWrite);
 }
 
-/** Marks an action whose answer goes to its `undo` and to `onOrphan`, but not into the message. */
+/**
+ * Marks `run` as the action of an empty message. Its result is not sent. Only the action's `undo`
+ * receives it, and `onOrphan`, the callback for side effects that no session's result accounts for.
+ */
 export function forEmptyMessage<Run extends object>(run: Run): Run {
   return Object.assign(run, { isForEmptyMessage: true });
 }

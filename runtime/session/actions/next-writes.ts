@@ -1,4 +1,7 @@
-/** Looks ahead from an action to the messages that it leads to. */
+/**
+ * Looks ahead in a role's script from a running action (the user's function for a step) to the
+ * messages that follow it. Their deadlines limit how long the action or its prompt may take.
+ */
 import { isEventWrite } from "../../../dsl/projection/script.ts";
 import type { EventWrite } from "../../../dsl/projection/script.ts";
 import { dateAt } from "../../interpreter/dates.ts";
@@ -6,18 +9,18 @@ import { leading, remaining } from "../../interpreter/frames.ts";
 import type { InterpreterState } from "../../interpreter/instruction.ts";
 
 /**
- * Returns a getter for the date (`until`, an absolute deadline) of the message that the role's
- * current actions lead to. At a choice it is the latest date among the branches' messages, ignoring
- * branches that abort. Returns `undefined` if any of those messages has no date, or the date cannot
- * be computed yet.
+ * Returns a getter for the date of the role's next message: the epoch of its absolute deadline,
+ * `until`. If a choice comes first, it is the latest date among the messages that begin its
+ * branches. Returns `undefined` if any of those messages has no date, or the date cannot be
+ * computed yet.
  */
 export function nextDate(state: InterpreterState): (() => number) | undefined {
   if (state.script.dates === undefined) return undefined;
-  const names = nextWrites(state).map(({ until }) => until);
-  const dates = names.filter((name) => name !== undefined);
-  if (dates.length === 0 || dates.length < names.length) return undefined;
-  // The date may depend on a value that every role computes. It is unknown while such a computation
-  // is still ahead.
+  const untilNames = nextWrites(state).map(({ until }) => until);
+  const dates = untilNames.filter((name) => name !== undefined);
+  if (dates.length === 0 || dates.length < untilNames.length) return undefined;
+  // A date may depend on a step that every role computes, which is a `Compute` node with `given`.
+  // It is unknown while such a step precedes the next message.
   const first = remaining(state.frames).find(
     (node) => node.instruction !== "Compute" || "given" in node,
   );
@@ -25,7 +28,11 @@ export function nextDate(state: InterpreterState): (() => number) | undefined {
   return () => Math.max(...dates.map((name) => dateAt(name, state)));
 }
 
-/** Returns the messages that the role can send next, if only actions precede them. */
+/**
+ * Returns the messages that the role can send next, skipping its actions (`Compute` nodes). At a
+ * choice there is one for each branch that begins with a message. Empty if another instruction,
+ * such as a wait, comes first.
+ */
 export function nextWrites(state: InterpreterState): readonly EventWrite[] {
   return leading(
     remaining(state.frames).filter(({ instruction }) => instruction !== "Compute"),
