@@ -17,7 +17,8 @@ export type SessionStatus =
   | "Pending"
   | "Active"
   /**
-   * The session is in a `wait` step: a cooldown record names an epoch that has not been reached.
+   * A `StartCooldown` event has announced that the session waits until an epoch, which has not been
+   * reached.
    */
   | "Cooldown"
   | "Completed"
