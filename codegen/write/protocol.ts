@@ -26,26 +26,26 @@ export function printProtocol(choreography: SourceChoreography): string {
   const type = capitalized(`${exportName}Choreography`);
   // A contract leaves actions for the application to pass, and the type of each refers to the
   // choreography's type. An interface saves the compiler from evaluating that for every action.
-  const source = isContract(global) ? `${type}Named` : `typeof ${type}`;
+  const choreographyType = isContract(global) ? `${type}Named` : `typeof ${type}`;
   // A second type argument lists any loops whose iterations a role cannot count, because it has no
   // step in some of them. The actions that it passes for those loops get no `turn`.
-  const typeArguments = [source, ...uncountedLoops(choreography)].join(", ");
+  const typeArguments = [choreographyType, ...uncountedLoops(choreography)].join(", ");
   const scriptModule = (role: string) =>
     `./${scriptFile(global.name, role, names)}${moduleExtension(file)}`;
-  const bindingFor = (role: string): string =>
+  const localScriptName = (role: string): string =>
     scriptBinding(
       role,
       params?.names.map(({ local }) => local),
     );
-  const withBinding = (role: string, separator: string): string =>
-    bindingFor(role) === role ? role : `${role}${separator}${bindingFor(role)}`;
+  const withAliasIfRenamed = (role: string, separator: string): string =>
+    localScriptName(role) === role ? role : `${role}${separator}${localScriptName(role)}`;
   return [
     markLine(choreography),
     "",
     ...names
       .toSorted()
       .map((role) =>
-        printImport([withBinding(role, " as ")], JSON.stringify(scriptModule(role)), false),
+        printImport([withAliasIfRenamed(role, " as ")], JSON.stringify(scriptModule(role)), false),
       ),
     ...(params === undefined ? [] : [printSchemaImports(params, file)]),
     printImport(["ProtocolOf"], JSON.stringify(relocate(languageModule)), true),
@@ -55,11 +55,11 @@ export function printProtocol(choreography: SourceChoreography): string {
     `/** The protocol ${global.name}, with the script of each role. Pass it to a host to run it. */`,
     `export const ${exportName}: ProtocolOf<${typeArguments}> = {`,
     `  name: "${global.name}",`,
-    `  digest: ${bindingFor(names[0] ?? "")}.digest,`,
+    `  digest: ${localScriptName(names[0] ?? "")}.digest,`,
     ...printRoles(global.roles),
     ...printRecord(
       "scripts",
-      names.map((role) => withBinding(role, ": ")),
+      names.map((role) => withAliasIfRenamed(role, ": ")),
     ),
     ...(params === undefined ? [] : [`  params: ${indented(params.text, "  ")},`]),
     "};",
