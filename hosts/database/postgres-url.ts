@@ -13,8 +13,8 @@ export interface PostgresAddress {
 }
 
 /**
- * The values of `ssl` that postgres.js, asyncpg and JDBC accept. `pg` would mistake an unknown
- * string for an options object.
+ * The values of `ssl` that turn TLS off in postgres.js, asyncpg and JDBC; `SSL_ON` has those that
+ * turn it on. `pg` would mistake an unknown string for an options object.
  */
 const SSL_OFF = /^(?:false|off|no|disable)$/i;
 const SSL_ON = /^(?:true|on|yes|allow|prefer|require|verify-ca|verify-full)$/i;

@@ -72,8 +72,8 @@ interface FileReading {
 
 /**
  * Reads every file of a ledger folder, and lists the problems found. Bytes after the recorded
- * length of a failed write are ignored, and the state file reveals files that are missing or
- * shorter than they were.
+ * length of a failed write are left out and listed as torn. The state file reveals files that are
+ * missing or shorter than they were.
  * @throws ProtocolError `Outdated` for a folder of another format
  */
 export function readFolder(

@@ -272,7 +272,7 @@ export class PlanRunner {
   }
 
   /**
-   * Waits until this device has no open resharing, such as one resumed after a restart, and then
+   * Waits until this device leads no open resharing, such as one resumed after a restart, and then
    * until the `resharing` lock is released or its current lease ends. It does not take the lock.
    */
   async #awaitLockFree(signal: AbortSignal): Promise<void> {

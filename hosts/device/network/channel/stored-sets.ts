@@ -31,7 +31,7 @@ export class StoredSets {
   readonly #stopWatching: (() => void) | undefined;
   #membership: StoredSet | undefined;
   #records: StoredSet | undefined;
-  /** The record sets under earlier channel keys, which are waiting to be deleted. */
+  /** The sets of recovery records that the relay holds under earlier channel keys, until they are deleted. */
   readonly #superseded: StoredSet[] = [];
 
   constructor(options: StoredSetsOptions, board: RelayChannel) {
