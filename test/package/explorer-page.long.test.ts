@@ -78,7 +78,7 @@ async function press(page: Page, times: number): Promise<void> {
 
 it("says of dkd what it is for, and why a device waits, as one steps through", async () => {
   const page = await open("dkd");
-  expect(await page.innerText("header")).toContain("any threshold devices derive one key");
+  expect(await page.innerText("header")).toContain("any threshold devices derive the same key");
   await press(page, 1);
   expect(await page.innerText(".lanes li:first-child")).toMatch(
     /phone\s+as coordinator\s+waits for Commit from phone, laptop and tablet, until 10s after the start/,
