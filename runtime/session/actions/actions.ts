@@ -244,6 +244,8 @@ export class Actions {
     const answer = needsRerun(env, key, use)
       ? yield* rerunAction({ env, replay, label, use }, run, this.#hooks.waitAt(label), needs)
       : undefined;
+    // Without a completed call, it is unknown which values the action reads, so assume that the
+    // step is derived.
     if (answer === undefined) env.computed.derived.add(label);
     else noteAnswered(env, step, key, use);
     if (use.mayLeaveState) warnOfRepeat(env, step, "device");
@@ -337,6 +339,7 @@ export class Actions {
       return earlier;
     }
     const pending = { step, call, state: earlier ? undefined : at, isWritten: state === "written" };
+    // Outside a replay too, the action is called only for its state on `device`.
     if (earlier !== undefined) {
       yield* this.#attempt(pending);
       return earlier;
@@ -344,6 +347,7 @@ export class Actions {
     const answer = yield* this.#unlessSkipped(step, call, this.#callWithRetries(pending));
     if (answer === undefined) return undefined;
     const value = isForEmptyMessage(action) ? {} : answer.value;
+    // The earlier answer was journalled only as a hash, so the action had to be called again.
     if (entry?.startsWith(OPAQUE) === true) warnOfRepeat(this.#env, step, "opaque");
     // An agreed value with `retry` or `commits` is journalled too, to spare a replay the call.
     if (!isJournalled(step) && !(step.isAgreed === true && isSingleCall(step))) return { value };
@@ -401,6 +405,7 @@ export class Actions {
         const answer = isDue ? yield* this.#attempt(pending, attempts) : undefined;
         if (answer !== undefined && attempts.canStall)
           yield* this.#stallIfInvalid(pending, answer, attempts);
+        // This attempt has failed, and a retry or a stall follows.
         if (attempts.number > number) continue;
         yield* attempts.end(answer !== undefined);
         return answer;
@@ -427,6 +432,7 @@ export class Actions {
     } catch (error) {
       attempts.stall(error);
       const row = effects.all.get(this.#journalKey(call));
+      // The side effect has happened, so its `undo` may need even an invalid answer.
       if (row !== undefined) effects.setAside(row, value);
     }
   }
@@ -517,6 +523,8 @@ export class Actions {
     // flush took time.
     if ((once === true || isCommon !== true) && !(yield* this.#mayStart(step, state))) {
       const key = this.#journalKey(call);
+      // Withdraw the journalled intent, so that an action that never began is not undone or
+      // reported.
       if (once === true && !effects.all.has(key)) effects.drop(key);
       return undefined;
     }
@@ -758,7 +766,8 @@ export class Actions {
   /**
    * Journals an answer and flushes the journal. An answer that is not plain data is stored only as
    * a hash, which shows after a restart whether the action answered differently.
-   * @param mayDefer true to leave the disk sync to the next flush
+   * @param mayDefer true to leave the disk sync to the next flush. The entry still survives a crash
+   * of the process, but perhaps not a power cut
    */
   *#journalAnswer(
     { label, once, writes, to }: Compute,

@@ -82,7 +82,9 @@ function* askPerson(request: PromptRequest): Task<{ readonly value: unknown } | 
       check: () => openPrompt.valid ?? asStepEnd(watch.check()),
       atDeadline: () => ({ over: watch.atDeadline() }),
       listen: (wake) => openPrompt.listen(wake),
+      // The role waits for a person's input, and is not computing.
       isBusy: () => false,
+      // The wait is for a person, so it names no device.
       isExternal: true,
       // Show the prompt only when the role really waits, so that a step that is already over shows
       // none.
@@ -94,6 +96,8 @@ function* askPerson(request: PromptRequest): Task<{ readonly value: unknown } | 
     });
     if ("over" in end) {
       if (end.over instanceof ProtocolError) throw end.over;
+      // Unlike a withdrawn prompt, an expired one can still limit how far outages extend the waits
+      // for it.
       unregisterPrompt?.("expired");
       return undefined;
     }

@@ -27,11 +27,15 @@ import { StepStall, hasStalled, isRefusal } from "./step-stall.ts";
 const PREFIX = "attempts ";
 /** The result of the wait for a retry whose backoff has elapsed. */
 const DUE = "due";
-/** The result of the wait for an action that has used up its step's time. */
+/**
+ * The result of the wait for an action that has missed its step's deadline. The session then
+ * stalls.
+ */
 export const OVERDUE = "overdue";
 /**
- * The journalled retry state. `retryAt` is the epoch of the next attempt, and is absent if none
- * follows because the step ended without an answer. `since` is the epoch of the first attempt.
+ * The journalled retry state. `retryAt` is the epoch of the next attempt. It is 0 while no attempt
+ * has failed, and absent if none follows because the step ended without an answer. `since` is the
+ * epoch of the first attempt.
  */
 const stateShape = v.object({
   failures: v.number(),
@@ -159,6 +163,7 @@ export class Attempts {
     if (retryAt === undefined) return false;
     if (this.#recentFailures > 0) {
       const end = yield* this.#awaitBackoff(retryAt, this.limited(needed()), notices);
+      // If the step's deadline passes during the backoff, stall instead of retrying.
       if (end !== OVERDUE) return end === DUE;
       this.#beginStall();
     }
@@ -210,6 +215,8 @@ export class Attempts {
     if (retryAt > nowOf(this.#env.time))
       notices.tell(step, { kind: "waiting", from: [], have: 0, need: 0, deadline, attempt });
     const isRetryBeforeDeadline = Math.max(retryAt, nowOf(this.#env.time)) < endOf(needed);
+    // If the retry comes first, end the wait then. Outages must not extend the backoff (`awaited`),
+    // and the retry must run before the deadlines of the same epoch (`order`).
     const wait = waitFor({
       ...needed,
       ...(isRetryBeforeDeadline && {

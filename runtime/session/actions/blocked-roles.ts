@@ -85,6 +85,8 @@ function findStops(unsent: readonly string[], scripts: ScriptsByRole): StopsByRo
     // A step that blocks a role in a loop's current iteration comes before any in the next one.
     for (const [role, found] of walks)
       if (found.length > 0 && !stops.has(role)) stops.set(role, found);
+    // A role that is blocked before it repeats a loop also misses the next iteration, so walk again
+    // with each such loop blocked from its start.
     if (foundLoops.size === blockedLoops.size) return stops;
     blockedLoops = new Set(foundLoops);
   }
@@ -111,6 +113,8 @@ function isBlockedAfter(
     const path = pathOf(place);
     if (isBlocked && isAuthor) walk.missing.add(path);
     if (isBlocked || !walk.missing.has(path)) return isBlocked;
+    // A role continues after an optional wait has timed out. A wait for one of the `unsent`
+    // messages is a stop even so, because its timeout already ends the prompt.
     const isOptionalWait = "onTimeout" in node && !walk.unsent.includes(path);
     if (isOptionalWait) walk.omitted.push(place);
     else walk.stops.push({ ...place, omitted: [...walk.omitted] });

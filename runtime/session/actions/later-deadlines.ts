@@ -1,8 +1,10 @@
 /**
  * Finds the deadlines of later steps that also limit a prompt. If A's prompt leads to a message to
- * B, and C waits for B's next message, C can time out before B does, and so end the session. A
- * *stop* is the step at which a role blocks while the prompt is unanswered (see
- * `blocked-roles.ts`). A date (`until`) is an absolute deadline.
+ * B, and C waits for B's next message, C can time out before B does, and so end the session.
+ *
+ * A *stop* is the first required step that a role cannot pass while the prompt is unanswered. On
+ * its path there, the role may wait in vain for optional messages, its `omitted` waits. A *date*
+ * (`until`) is an absolute deadline. A *call* runs another choreography as a nested session.
  */
 import { isRaceNode } from "../../../dsl/projection/race-node.ts";
 import { allNodes } from "../../../dsl/projection/script.ts";
@@ -58,8 +60,9 @@ export function laterDeadlines(
 }
 
 /**
- * Estimates the epoch at which a role times out at its blocking step. Returns `Infinity` if that is
- * unknown, or would not end the session.
+ * Estimates the epoch at which a role times out at its stop: the time of its last event, plus its
+ * sleeps, its `omitted` waits and the stop's own timeout. Returns `Infinity` if that is unknown, or
+ * would not end the session.
  */
 function timeoutAtStop(env: RoleEnv, state: InterpreterState, stop: Stop, role: string): number {
   const { node, calls, omitted } = stop;
@@ -73,19 +76,20 @@ function timeoutAtStop(env: RoleEnv, state: InterpreterState, stop: Stop, role: 
     return Infinity;
   const [path] = pathsTo((each) => each === (calls[0] ?? node), env.scripts[role]?.steps ?? []);
   if (path === undefined) return Infinity;
+  // Leave out the omitted waits, because `totalWait` counts their time.
   const before = path[1].filter((each) => !omitted.some((wait) => wait.node === each));
   if (!hasReachedStop(env, stop, before)) return Infinity;
-  const span = [...omitted, stop].reduce(
+  const totalWait = [...omitted, stop].reduce(
     (sum, each) => sum + waitLengthAt(env, turn, each, role),
     0,
   );
-  const eventsIn = (passed: readonly CallingNode[]): readonly SignedEvent[] =>
-    passed.flatMap((each) => messagesIn(env, each));
+  const eventsIn = (precedingNodes: readonly CallingNode[]): readonly SignedEvent[] =>
+    precedingNodes.flatMap((each) => messagesIn(env, each));
   return endOfWait(
     { env, turn, state, eventsIn, isAwaited: () => false },
     [path[0], before],
     role,
-    span,
+    totalWait,
   );
 }
 
@@ -103,36 +107,46 @@ function hasUnknownEnd({ node, calls }: Place, isEvaluated: boolean): boolean {
 }
 
 /**
- * Checks that the role has reached its blocking step, or has only sleeps left before it, according
- * to the ledger. Otherwise the start of its wait is unknown.
+ * Checks that the ledger shows that the role has reached its stop, or has only sleeps left before
+ * it. Otherwise the start of its wait is unknown.
+ * @param before the nodes that can precede the stop in the role's own script, or precede the
+ * outermost call around it
  */
 function hasReachedStop(env: RoleEnv, { node, calls, choice }: Stop, before: ScriptBody): boolean {
+  // A race counts as one step, which the record of its winner shows to be done.
   const nodesInRaces = new Set(
     before.filter(isRaceNode).flatMap((race) => allNodes<ScriptNode>([race]).slice(1)),
   );
-  const passed = [...before.filter((each) => !nodesInRaces.has(each)), ...calls];
+  const precedingNodes = [...before.filter((each) => !nodesInRaces.has(each)), ...calls];
   const events = [
     ...env.ledger.events({ session: env.session.id }),
-    ...passed.flatMap((each) => ("script" in each ? messagesIn(env, each) : [])),
+    ...precedingNodes.flatMap((each) => ("script" in each ? messagesIn(env, each) : [])),
   ];
   const labels = new Set(events.map(({ step }) => messageLabel(step)));
-  const steps = passed.flatMap((each) => ("script" in each ? allNodes(each.script.steps) : each));
+  const steps = precedingNodes.flatMap((each) =>
+    "script" in each ? allNodes(each.script.steps) : each,
+  );
   const taken = withoutOtherBranches(steps, events);
   const lastRecorded = taken.findLastIndex((each) =>
     isRaceNode(each) ? labels.has(wonStep(each.label)) : "event" in each && labels.has(each.label),
   );
+  // Sleeps (`epochs`) in `before` do not count, because `endOfWait` adds their length. It does not
+  // add those inside a call.
   const takesTime = (each: ScriptNode): boolean =>
     "epochs" in each
       ? !before.includes(each)
       : "event" in each || isRaceNode(each) || ["Compute", "Branch"].includes(each.instruction);
   // Find the first step that takes time after the last one that the ledger shows.
   const next = taken.slice(lastRecorded + 1).find(takesTime);
+  // A role that waits to learn another role's choice (`from`) is already waiting for the first
+  // messages of its branches.
   return next === undefined || next === node || (next === choice && "from" in next);
 }
 
 /**
- * Returns the length, in epochs, of a role's wait at a blocking step. Each enclosing call can add a
- * delay, because its roles enter it at different times. At a race, the slowest block counts.
+ * Returns the length, in epochs, of a role's wait at a stop or an omitted message. Each enclosing
+ * call can add a delay, because its roles enter it at different times. At a race, the slowest block
+ * counts, and the result is `Infinity` if the race lists no block's duration.
  */
 function waitLengthAt(env: RoleEnv, turn: number, { node, calls }: Place, role: string): number {
   const { session, call } = env;
@@ -149,10 +163,13 @@ function waitLengthAt(env: RoleEnv, turn: number, { node, calls }: Place, role: 
   const spans = delaysOf(node.delays ?? {}, session, turn);
   return spans.size === 0
     ? Infinity
-    : Math.max(...Array.from(spans, ([block, span]) => span + delayOf(block)));
+    : Math.max(...Array.from(spans, ([block, totalWait]) => totalWait + delayOf(block)));
 }
 
-/** Returns the messages that a role has sent or received in a call. */
+/**
+ * Returns the messages that a role has sent or received in a call. Returns none if the ledger has
+ * no `state` that lists its sessions.
+ */
 function messagesIn(env: RoleEnv, { label, script }: CallingNode): readonly SignedEvent[] {
   const labels = new Set(scriptFacts(script).nodes.map((node) => node.label));
   return ("state" in env.ledger ? calleesOf(env.ledger, env.session.id, label) : [])

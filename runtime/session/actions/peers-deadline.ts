@@ -67,6 +67,8 @@ export function nextDeadline(env: RoleEnv): number {
   const ownLabels = new Set(own.map(({ step }) => labelOf(step)));
   const unsentWrites = writes.filter((node) => !ownLabels.has(node.label) || looped.includes(node));
   const labels = unsentWrites.map(({ label }) => label);
+  // The role's position is unknown during a replay, so assume the first iteration, and ignore the
+  // events of calls.
   const position = { env, eventsIn: () => [], turn: 0, isAwaited: () => false };
   const ends = Object.values(scripts).flatMap(({ role, steps }) =>
     pathsTo(isWaitFor(labels), steps).map((path) => endOfWait(position, path, role)),
@@ -78,6 +80,7 @@ export function nextDeadline(env: RoleEnv): number {
     .filter(isEventWait)
     .map((node) => {
       const amounts = amountsOf(node, session, 0);
+      // `what` marks a duration that cannot be evaluated here, which sets no limit.
       return "what" in amounts ? Infinity : now + amounts.within;
     });
   return Math.min(...[...ends, ...inCalls, session.expires ?? Infinity].filter((end) => end > now));
@@ -111,7 +114,10 @@ export function nextMessages(state: InterpreterState): readonly string[] {
   return firstWrites(remaining([...state.outer, ...state.frames]));
 }
 
-/** Returns the labels that the role may write first in a list of steps. */
+/**
+ * Returns the labels that the role may write first in a list of steps. The search does not continue
+ * past a call, or into a loop's next iteration.
+ */
 function firstWrites(body: ScriptBody): readonly string[] {
   const inside = (node: ScriptNode, later: readonly string[]): readonly string[] => {
     const labels = bodiesIn<ScriptNode>(node).flatMap(firstWrites);
@@ -191,10 +197,14 @@ export function pathsTo(
 }
 
 /**
- * Estimates the epoch at which a peer's wait times out. The wait starts at the latest event of the
- * steps before it, plus any sleeps since. Its end is that start plus its length, moved by dates and
- * by a server's outages.
- * @param span the length of the wait, if its node alone does not give it
+ * Estimates the epoch at which a peer's wait times out, in three steps:
+ * 1. The wait starts at the latest event of the steps before it, or at present if there is none,
+ *    plus any sleeps since.
+ * 2. It ends after its length, or later if the message's author first waits for a date.
+ * 3. Outages and stalls (waits for an operator's retry) extend that end.
+ *
+ * A wait with its own date ends at that date. A wait for an interrupt has no deadline.
+ * @param span the length of the wait in epochs, if its node alone does not give it
  */
 export function endOfWait(
   { env, eventsIn, turn, state, isAwaited }: SenderPosition,
@@ -227,7 +237,8 @@ export function endOfWait(
     ...allNodes<ScriptNode>(before.filter(isRaceNode)),
     ...(called.length > 0 ? calls : []),
   ];
-  // A member of a family writes its own contribution just before it waits for the others'.
+  // A member of a family (a role with several devices) writes its own contribution just before it
+  // waits for the others'. That write has the wait's label, and is not an earlier message.
   const earlier = before.at(-1)?.label === wait.label ? before.slice(0, -1) : before;
   const lastEventLabels = events.flatMap(({ step, epoch }) =>
     epoch === latest ? messageLabel(step) : [],
@@ -358,7 +369,10 @@ function afterWaits(
   );
 }
 
-/** Returns the total epochs of these nodes' timeouts and sleeps. */
+/**
+ * Returns the total epochs of these nodes' timeouts and sleeps. A node with an invalid duration
+ * adds nothing.
+ */
 export function totalWaitEpochs(nodes: ScriptBody, { session }: RoleEnv, turn: number): number {
   return nodes.reduce((span, node) => {
     const amounts = amountsOf(node, session, turn);

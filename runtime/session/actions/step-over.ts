@@ -64,6 +64,8 @@ export function needsTallies(env: RoleEnv, { label, open }: Compute): boolean {
   const isMember = typeof session.participants[script.role] !== "string";
   if (hosting.rule.decider !== "server" || !isMember || open === undefined || open.wait)
     return false;
+  // Tallies help only if a list of receivers decides whether the message counts, and not if a vote
+  // does or it always counts.
   return typeof receiversOf(env, label) === "object" && !areTalliesRequested(env);
 }
 
@@ -98,6 +100,7 @@ function receiversHavePassed(
 ): boolean {
   const { ledger, session, script, device, monitor } = env;
   const receivers = receiversOf(env, label);
+  // This message always counts.
   if (receivers === undefined) return false;
   const others = (receivers === "vote" ? playersOf(env) : receivers)
     .filter((each) => each.role !== script.role || each.device !== device.id)
@@ -131,12 +134,16 @@ function mayStoreReplica({ session, script }: RoleEnv, { action }: Compute): boo
  * - The role's next step, after any further `local` steps of its own, is a message whose receivers
  *   have continued without it.
  * - No later step can read or return the value, except more such messages.
+ *
+ * The result is false inside a parallel block (`outer`), because the steps after the fork are not
+ * searched.
  */
 function isUselessLocalStep(env: RoleEnv, { frames, outer }: InterpreterState): boolean {
   const { body = [], index = 0 } = frames.at(-1) ?? {};
   const nextMessageIndex = body.findIndex(
     (node, at) => at > index && (node.instruction !== "Compute" || node.given !== undefined),
   );
+  // The iteration `Infinity` requires that the receivers are past every iteration of the message.
   const isUnneededMessage = (node: ScriptNode | undefined): boolean =>
     node !== undefined &&
     isEventWrite(node) &&

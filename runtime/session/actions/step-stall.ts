@@ -128,6 +128,7 @@ export class StepStall {
     const failure = { step: this.#step, attempts, cause: waiting.cause };
     // A server treats the stall as an outage, which extends the waits that depend on this step.
     const endOutage = backlog?.lateness?.begin(waiting.since);
+    // The period runs from the first attempt until the present, and extends the session's timeouts.
     const recordStallPeriod = (): void =>
       timeline.stalls.addPeriod([Math.floor(waiting.since), waiting.at, time.epoch()]);
     try {
@@ -136,6 +137,7 @@ export class StepStall {
       const end = yield* waitFor({
         ...needed,
         check: () => needed.check() ?? (isRetried() ? RETRIED : undefined),
+        // An operator may take any time to retry.
         deadline: Infinity,
         awaited: undefined,
         missing: () => [],

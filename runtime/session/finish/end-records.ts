@@ -73,6 +73,8 @@ export class EndRecords {
         this.#isOwn(event) ||
         (this.#isFromSingleDeviceRole(event) && !toleratedAborts.includes(event)),
     );
+    // Choose the abort whose cause is reported: the one that ends this session, else the caller's
+    // (`undefined`), else the awaited role's, else any.
     const ending = deciding ?? (outer.decided ? undefined : (ofRole[0] ?? events[0]));
     const endingCause = ending === undefined ? outer.cause : abortCauseOf(ending);
     const causes = events.flatMap((event) => abortCauseOf(event) ?? []);

@@ -241,8 +241,10 @@ export class ResultCheck {
   }
 
   /**
-   * Returns the devices whose hashes of their computed values are still awaited and could change
-   * the verdict.
+   * Returns the devices whose hashes are still awaited and could change the verdict:
+   * - none, once a required device differs;
+   * - the pending required devices, if the session has any required device;
+   * - otherwise the pending devices that have taken part, until a majority agrees with this device.
    */
   missing(): readonly string[] {
     const pending = this.#peersWithStatus("pending");

@@ -102,6 +102,7 @@ export function trace(
   const tracer = new Tracer(view, script, device, workFilter);
   const facts = scriptFacts(script);
   const writes = facts.writes.filter((node) => !facts.raced.includes(node));
+  // A path fits only if it has passed every message that the device has written outside races.
   const paths = tracer
     .body(script.steps, [START])
     .filter((path) =>
@@ -464,7 +465,7 @@ class Tracer {
 
 /**
  * Returns the number of events that a write produces. A `send` to a family has one for each member,
- * except the sender.
+ * except the sender, unless `toOnly` selects a single receiver.
  */
 function eventCount({ toEach, toOnly, addressed }: EventWrite, { participants }: Session): number {
   if (toEach === undefined || toOnly !== undefined) return 1;

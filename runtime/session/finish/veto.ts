@@ -153,7 +153,10 @@ function cooldownsIn(level: RoleAbort): readonly Cooldown[] {
   );
 }
 
-/** Returns the labels of the writes that can only come after the step `label`. */
+/**
+ * Returns the labels of the writes that cannot precede the step `label` or run in parallel with it.
+ * An event with such a label shows that its author is past that step.
+ */
 function stepsAfter(label: string, script: Pick<Script, "steps">): ReadonlySet<string> {
   const earlier = new Set(writesBefore(label, script.steps));
   return new Set(
@@ -225,7 +228,7 @@ function hasPassed({ level, device, role, laterSteps }: Omit<Cooldown, "node">):
     .some(({ step }) => laterSteps.has(step) || laterSteps.has(labelOf(step)));
 }
 
-/** Returns the sleeping role's end records in the root session. */
+/** Returns the sleeping role's end records in the outermost session. */
 function sleeperEnd({ level, device, role }: Pick<Cooldown, "level" | "device" | "role">): RoleEnd {
   const { ledger, session, call } = level.env;
   return level.caller === undefined

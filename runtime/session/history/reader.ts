@@ -69,6 +69,8 @@ export class HistoryReader {
    */
   take(event: SignedEvent): void {
     if (this.#scopes.has(event.session)) return void this.#unread.set(event.hash, event);
+    // An event of an unknown session matters only if it opens that session, which may be a call of
+    // this history.
     if (event.step !== openedStep) return;
     this.#unattached = this.#unattached.concat(sessionOn(this.source.ledger, event.session) ?? []);
     this.#attachCalls();
@@ -130,6 +132,8 @@ export class HistoryReader {
     const { ledger, viewers } = this.source;
     const depthOf = ({ session }: SignedEvent): number => this.#scopes.get(session)?.depth ?? 0;
     for (const event of inHistoryOrder(ledger, [...this.#unread.values()], depthOf)) {
+      // The scope is `undefined` if the ledger has dropped the event or its session since it was
+      // queued.
       const scope = ledger.get(event.hash) && this.#scopes.get(event.session);
       if (scope?.follow(event).status === "waiting") continue;
       this.#unread.delete(event.hash);
@@ -156,6 +160,7 @@ export class HistoryReader {
     const { ledger } = this.source;
     const isKept = (id: string): boolean => ledger.heads(id).length > 0;
     for (const [id, { caller }] of this.#scopes) if (caller && !isKept(id)) this.#scopes.delete(id);
+    // Repeat until nothing changes, because an attached session may be the caller of another.
     for (let count = Infinity; this.#unattached.length < count;) {
       count = this.#unattached.length;
       this.#unattached = this.#unattached.filter((session) => {

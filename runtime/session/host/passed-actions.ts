@@ -133,6 +133,8 @@ function bind(script: Script, entries: unknown, keys: readonly string[]): Script
     if (isAsk(code) && part !== "run")
       refuse(script, `ask cannot be the ${part} of '${label}'`, "Pass a function", label);
     const bound = code.bind(isBareFunction ? entries : entry);
+    // Binding drops the property that marks `ask`, so copy it. `path` gives the prompt its role and
+    // the labels of its calls.
     return isAsk(code) ? Object.assign(bound, code, { path: keys }) : bound;
   };
   const bindNode = (node: ScriptNode): ScriptNode => {
@@ -157,6 +159,7 @@ function bind(script: Script, entries: unknown, keys: readonly string[]): Script
       refuse(script, what, "Move this accept into the contract", label);
     }
     const checked = withCheck(node, check);
+    // An empty message needs no action, but the role may pass one for its side effect.
     const hasOptionalAction =
       takesOptionalAction(node, [script]) && takeFunction(label, "run") !== undefined;
     const field = hasOptionalAction ? "payload" : passedField(node);
@@ -277,6 +280,7 @@ function withCheck(node: ScriptNode, own: AnyAccept | undefined): ScriptNode {
       : andThen(callAuthor(shared, ...given), (verdict: Verdict) =>
           verdict.accepted ? own(...given) : verdict,
         );
+  // Clear `given`, the list that limits a function to values that all devices share.
   return withFields(node, { accept, given: undefined, isPrivatelyChecked: true });
 }
 
