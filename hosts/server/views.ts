@@ -1,8 +1,10 @@
 /**
  * Converts a session's manifest (its stored state) to the objects that the application sees in
- * callbacks and lists. A *seat* is a client's place in a session, a *room* is a session of several
- * clients, and a *workflow* is one that the server starts (`manifest.start`). A *prompt* is a step
- * that waits for a person's answer, and a *wait* is a step that waits for other parties' messages.
+ * callbacks and lists. A *seat* is a client's place in a session, and a *room* is a session of
+ * several clients. A *workflow* is a session that the application drives, by starting it
+ * (`manifest.start`) or by answering its prompts. A *prompt* is a step that waits for a person's
+ * answer, and a *wait* is a step that waits for the messages of the parties in its `from`, or for
+ * none if that is empty, as with a timer.
  */
 import { present } from "../../dsl/support/defined-fields.ts";
 import type { Participants } from "../../dsl/model/role.ts";
@@ -47,8 +49,10 @@ type Users = ReadonlyMap<string, unknown>;
 
 /**
  * Builds the `client` argument of the application's callbacks, or returns `undefined` if the ledger
- * lacks the session's opening. Its `user` is the first of the session's users. A room or a workflow
- * also has `users`, by role or party id.
+ * lacks the session's opening. Its `user` is the first of the session's users. A room or a session
+ * from `service.start` also has `users`, by role or party id.
+ * Params that the server has already accepted (it has joined the session, or formed it as a room or
+ * by `service.start`) are parsed with `joinedParams`, which never refuses them.
  */
 export function clientOf(
   { served, protocol, users: liveUsers }: SessionContext,
@@ -144,18 +148,22 @@ export function toListEntry(
 }
 
 /**
- * Selects the waits for messages that a session's list entry shows: all of them, except in a
- * workflow. There, a wait for the server's own parties is omitted, since the entry already shows
- * the prompt or action that holds them up. If a workflow would then show nothing at all, and is
- * neither about to run (`wake` is 0) nor failed, the wait with the earliest deadline is shown.
+ * Selects the waits that a session's list entry shows: all of them, except in a workflow. There it
+ * shows one wait per step, and omits those that would only repeat the entry's prompts and running
+ * actions.
  */
 function waitsToList(manifest: Manifest, waits: readonly Wait[]): readonly Wait[] {
   if (!isWorkflow(manifest)) return waits;
   const own = new Set(ownParties(manifest).map(({ id }) => id));
   const promptedSteps = new Set(openPrompts(manifest).map(labelOf));
+  // A wait for only the server's own parties is held up by a prompt or action that is listed
+  // already. A wait for no party is listed unless its step is listed as a prompt.
   const externalWaits = waits.filter(({ step, from }) =>
     from.length === 0 ? !promptedSteps.has(step) : from.some((party) => !own.has(party)),
   );
+  // If nothing would explain why the workflow is idle, show the wait that expires first. No
+  // explanation is needed if its roles are ready to run (`wake` is 0), or a failed step awaits a
+  // retry.
   if (
     externalWaits.length + promptedSteps.size + (manifest.running?.length ?? 0) === 0 &&
     manifest.wake !== 0 &&
@@ -264,6 +272,10 @@ function userOf({ id, user }: Seat, liveUsers: Users): unknown {
   return liveUsers.has(id) || user === undefined ? liveUsers.get(id) : restore(user);
 }
 
+/**
+ * Converts Unix seconds to a `Date`. "No deadline" becomes `NEVER`, the latest time that a `Date`
+ * can hold.
+ */
 function dateOf(seconds: number): Date {
   return new Date(Math.min(seconds, NEVER) * 1000);
 }

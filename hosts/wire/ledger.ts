@@ -53,7 +53,10 @@ export class PartyLedger {
   readonly #parties: readonly Party[];
   readonly #self: string;
   #dropped: Dropped | undefined;
-  /** True if a role has finished a segment of an unbounded loop since the last `dropPassed`. */
+  /**
+   * True if a role has finished a segment of an unbounded loop since the last `dropPassed`.
+   * Otherwise that method skips its search for events to drop.
+   */
   #mayDrop = false;
 
   /**

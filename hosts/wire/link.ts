@@ -17,6 +17,7 @@ export class Link {
   isDone = false;
   /** True if the peer's latest frame said that it will write no more events. */
   isPeerDone = false;
+  /** The offered events that have not been dropped, including acknowledged ones. */
   #outbound: Pick<SignedEvent, "bytes">[] = [];
   /**
    * The number of offered events that were dropped with the finished segments of an unbounded loop.
@@ -26,6 +27,7 @@ export class Link {
   #send: ((frame: Frame<"events">) => void) | undefined;
   /** The position of the next event to send on the current connection. */
   #sent = 0;
+  /** The number of offered events that the peer's latest frame said it has. */
   #acknowledged = 0;
   #isFlushDue = false;
   /**
@@ -63,6 +65,8 @@ export class Link {
   /**
    * Replaces the offered events with `kept`, after the ledger has dropped old ones. That renumbers
    * the events, so a peer that lacks a dropped one may get some others twice.
+   * @param dropped the total number of events for the peer that have been dropped so far, which
+   * becomes the position of the first kept one
    */
   rebase(dropped: number, kept: readonly Pick<SignedEvent, "bytes">[]): void {
     this.#droppedCount = dropped;

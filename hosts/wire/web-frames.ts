@@ -49,8 +49,10 @@ const frame = v.union([
     // True if the sender has sent all its events, and will write no more.
     isDone: v.boolean(),
     /**
-     * The position of this frame's first event among all that the sender has offered. Present once
-     * the sender has dropped old events of an unbounded loop.
+     * The index of this frame's first event among all the events that the sender has for this peer,
+     * dropped ones included. The receiver sets its `have` from it. It is present once the sender
+     * has dropped old events of an unbounded loop, which it then cannot send again. Without it, the
+     * frame continues where the last one ended.
      */
     from: v.optional(have),
     /** True if the sender has more events than fit into this frame. */
@@ -63,9 +65,11 @@ const frame = v.union([
     /** Sent by the server of a room: true once every party has ended its roles. */
     isOver: flag,
     /**
-     * Sent by a server with `onFailure: "stall"`, where a failed step stalls (waits for a retry)
-     * instead of aborting. It is `"now"` if a step is stalled or may stall now, or else the seconds
-     * since the last stall. Version 0.3 ignores it.
+     * Sent by a server with `onFailure: "stall"`, where a failed or overdue step *stalls* (waits
+     * for an operator's retry) instead of aborting. It keeps the client from timing out because of
+     * a stall. The value is the seconds since the last stall ended, or `"now"` during one. It is
+     * also `"now"` while an action is running or due, since a hang is detected only at a deadline,
+     * and the client must not time out first. Version 0.3 ignores it.
      */
     stall: v.optional(v.union([v.literal("now"), have])),
     /**
@@ -74,8 +78,10 @@ const frame = v.union([
      */
     isPaused: flag,
     /**
-     * Sent by a server with `onFailure: "stall"`: for each stall, how many seconds ago the step was
-     * first tried, stalled, and stopped stalling.
+     * Sent by a server with `onFailure: "stall"`: the recorded stall periods, by which the client
+     * extends its deadlines. Each has the step's first attempt, the start of the stall and the
+     * period's end, in seconds before now, since the two clocks may differ. A stall that is still
+     * going on is signalled by `isPaused`.
      */
     stallAges: v.optional(
       v.array(v.pipe(v.tuple([v.number(), v.number(), v.number()]), v.readonly())),
@@ -111,8 +117,11 @@ const frame = v.union([
     login: v.optional(
       v.object({
         /**
-         * True if the server has already admitted this client since it started, or if the client
-         * presents no other credential than the one that it was admitted with.
+         * The client's claim that its login is still the one that was admitted to the session. The
+         * server relies on it where comparing credentials cannot decide: to skip authenticating
+         * again if the old or new credential is missing, and to recognize an anonymous user. The
+         * client sets it if it is merely reconnecting (this run was admitted before), or if it
+         * resumes a stored session with the same credential or none.
          */
         isKnown: v.boolean(),
         /**
@@ -137,7 +146,11 @@ const frame = v.union([
     // The device id that the server has assigned to the client.
     client: id,
     have,
-    /** True if the server has side effects: a step marked `once`, or a `save` callback. */
+    /**
+     * True if the server has side effects: a step marked `once`, or a `save` callback. A client
+     * that loses the session then cannot assume that nothing happened, and reports an unknown
+     * outcome.
+     */
     hasEffects: flag,
     /** True if the server has a store, and keeps the session while the client is offline. */
     isDurable: flag,
@@ -182,13 +195,13 @@ const frame = v.union([
      */
     hasFailed: flag,
     /**
-     * True if only this server process refuses, and only for now. The session, if there is one, is
-     * unharmed.
+     * True if the refusal rejects only this connection attempt. The session, if there is one, is
+     * unharmed, and a later attempt may succeed.
      */
     isTemporary: flag,
     /**
-     * Qualifies `isTemporary`: true if retrying with the same login is pointless, although another
-     * login may be admitted.
+     * Set with `isTemporary` if the cause is the client's login. The session is kept, but a later
+     * attempt needs a renewed or different login.
      */
     isDenied: flag,
     /**

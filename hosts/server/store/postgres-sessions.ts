@@ -15,10 +15,11 @@ import type { SessionWrite } from "./session-tables.ts";
 
 /**
  * The condition for one session's rows. The write statements share these parameters: `$1` service,
- * `$2` id, `$3` new version, `$4` to `$10` the other columns of `aura_sessions` in order, `$11` new
- * events, `$12` new secrets, `$13` seat tokens and `$14` their owners.
- * `UPDATE` adds `$15` (whether to erase earlier secrets), `$16` (the expected stamp, a prefix of
- * the stored manifest) and `$17` (the tokens of the seats to delete, or null for all).
+ * `$2` id, `$3` new version, `$4` to `$10` the other columns in the order of `CREATE` (see
+ * `SessionWrite`), `$11` new events, `$12` new secrets, `$13` the tokens of new seats (index rows),
+ * or null if the seats are unchanged, and `$14` their users. `UPDATE` adds `$15` (whether to erase
+ * earlier secrets), `$16` (the expected stamp: the random prefix of the stored manifest, which
+ * identifies a write) and `$17` (the tokens of the seats to delete, or null for all).
  */
 const THIS_SESSION = "service = $1 AND id = $2";
 /**
@@ -65,8 +66,9 @@ const UPDATE = `
  * Selects a watched session's current version, for polling. `watched.owner` is its service, and
  * `watched.name` its id.
  */
-const VERSION =
+const SELECT_WATCHED_VERSION =
   "SELECT version FROM aura_sessions WHERE service = watched.owner AND id = watched.name";
+/** The most expired sessions that one statement deletes. */
 const BATCH_SESSIONS = 200;
 const DELETE_EXPIRED = `
   DELETE FROM aura_sessions WHERE ctid = ANY (ARRAY(
@@ -74,6 +76,11 @@ const DELETE_EXPIRED = `
     ORDER BY expires LIMIT ${BATCH_SESSIONS} FOR UPDATE SKIP LOCKED))
   RETURNING 1`;
 
+/**
+ * Connects to the database, sets up its tables, and listens for writes. Each write or deletion is
+ * announced to other processes as the text `WRITER SERVICE VERSION ID`, of which `onNotice` gets
+ * `VERSION ID` as its `text`.
+ */
 export async function openPostgresSessions(
   url: string,
   clock: TimeSource,
@@ -94,7 +101,7 @@ export async function openPostgresSessions(
       },
       onReconnect: listener.onReconnect,
       keys: listener.watched,
-      version: VERSION,
+      version: SELECT_WATCHED_VERSION,
       onVersion: (service, id, version) => listener.onWrite({ service, name: "" }, id, version),
     })
     .catch(fail);

@@ -9,6 +9,7 @@ import type { SessionTables } from "./session-tables.ts";
 
 export interface PeriodOptions {
   readonly time: TimeSource;
+  /** This process's configured retention period, or the default. */
   readonly seconds: number;
   /** True if the application did not set `retention`. */
   readonly isDefault: boolean;
@@ -26,13 +27,19 @@ const GRACE_SECONDS = 15;
 
 export class RetentionPeriod {
   readonly #options: PeriodOptions;
+  /** This process's retention period: the configured one, or a longer one that it has inherited. */
   #seconds: number;
   /**
-   * The times of the first and last announcements of this process's retention period to the other
-   * processes, in the current unbroken series.
+   * The times of the first and last announcements of this process's retention in the current
+   * series. A pause of more than two announcement intervals counts as an outage, and starts a new
+   * series and with it a grace period.
    */
   #announced = { first: -Infinity, last: -Infinity };
   #attempt: Promise<void> = Promise.resolve();
+  /**
+   * When to announce again, which is a second after a failure. It is `Infinity` while an attempt
+   * runs, and after a success on an unshared store, where no other process needs a renewal.
+   */
   #nextAttemptAt = -Infinity;
 
   constructor(options: PeriodOptions) {
@@ -107,8 +114,8 @@ export class RetentionPeriod {
 }
 
 /**
- * Returns the retention period for ended sessions that applied when a process last recorded its own
- * in the store, or 0 if none has.
+ * Returns the retention period that applied at the store's latest announcement, or 0 if there is
+ * none. In a shared store, that is the longest of the announcements that were still valid then.
  */
 async function lastRetention(tables: SessionTables): Promise<number> {
   const all = await tables.retentions();

@@ -22,6 +22,7 @@ const PAGES_AT_ONCE = 20;
 
 export class Retention {
   readonly #options: RetentionOptions;
+  /** The time before which `run` does nothing. */
   #runAt = -Infinity;
   /**
    * The time of the next cleanup, and the retention period that the last one used. A shorter period
@@ -33,7 +34,11 @@ export class Retention {
     this.#options = options;
   }
 
-  /** Deletes expired sessions if a cleanup is due, and returns when to call this again. */
+  /**
+   * Deletes expired sessions if a cleanup is due, and returns when to call this again. A cleanup
+   * first stores the end times that earlier releases omitted, and is due again at once while more
+   * of those may remain.
+   */
   async run(tables: SessionTables): Promise<number> {
     const { time, period } = this.#options;
     const now = time.epoch();

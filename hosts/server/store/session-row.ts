@@ -167,7 +167,8 @@ export class SessionRow {
 
   /**
    * Reads the changes after version `after`. Returns `current` if there are none, and `lost` if the
-   * session was deleted or replaced.
+   * session was deleted, replaced or rolled back. An `after` of 0 means that the caller has seen no
+   * version, so a missing row is then no loss.
    */
   async read(after: number): Promise<Revision | "current" | "lost"> {
     const row = await this.tables.read(this.id, after);
@@ -234,6 +235,10 @@ export class SessionRow {
     return { seats: added, unseated: removed.map(({ token }) => token) };
   }
 
+  /**
+   * Returns all rows that index the session: those for its clients' tokens, and those for its sort
+   * keys in lists, which count against no user's limit.
+   */
   #seatRows(manifest: Manifest): readonly StoredSeat[] {
     const keys = indexKeys(this.id, manifest).map((key) => this.tables.service + key);
     return [...tokensOf(manifest), ...keys.map((token) => ({ token, owner: undefined }))];
@@ -267,8 +272,10 @@ function seatsMissingFrom(
 }
 
 /**
- * Returns false if the session was deleted and another has taken its id. A missing `order` is
- * tolerated, because a write by version 0.2 drops it.
+ * Returns false if the session was deleted and another has taken its row id. It compares the
+ * creation time (`since`, and `order` in microseconds) and the id on the ledger (`session`), which
+ * a new session gets only later. A missing `order` is tolerated, because a write by version 0.2
+ * drops it.
  */
 function isSameSession(earlier: Manifest, later: Manifest): boolean {
   return (

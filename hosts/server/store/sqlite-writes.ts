@@ -14,25 +14,25 @@ import type { SessionWrite } from "./session-tables.ts";
  * An SQL condition for optimistic locking. It matches the session only if its stored version is one
  * below the new one (`$3`) and, if `$11` is given, its stored manifest begins with those bytes.
  */
-const PREVIOUS = `service = $1 AND id = $2 AND version = $3 - 1 AND ($11 IS NULL OR ${STAMP} = $11)`;
+const IS_PREVIOUS_VERSION = `service = $1 AND id = $2 AND version = $3 - 1 AND ($11 IS NULL OR ${STAMP} = $11)`;
 const CREATE = `
   INSERT INTO aura_sessions VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10) ON CONFLICT DO NOTHING`;
 /**
  * The common update, which sets only the columns that change, because SQLite rewrites the index
  * entries of every column that is set.
  */
-const ADVANCE = `
+const UPDATE_COMMON = `
   UPDATE aura_sessions SET version = $3, due = $8, expires = $9, head = $10
-  WHERE ${PREVIOUS}
+  WHERE ${IS_PREVIOUS_VERSION}
     AND kind = $4 AND room IS $5 AND session IS $6 AND is_open = $7`;
 /**
- * The general update, which is tried if `ADVANCE` matches no row. It changes nothing if another
- * session has the room, and never reopens a closed session.
+ * The general update, which is tried if `UPDATE_COMMON` matches no row. It changes nothing if
+ * another open session has the same room name, and never reopens a closed session.
  */
-const REPLACE = `
+const UPDATE_ALL = `
   UPDATE OR IGNORE aura_sessions SET version = $3, kind = $4, room = $5, session = $6,
     is_open = is_open AND $7, due = $8, expires = $9, head = $10
-  WHERE ${PREVIOUS}`;
+  WHERE ${IS_PREVIOUS_VERSION}`;
 const ERASE_SECRETS = `
   UPDATE aura_session_log SET secrets = NULL WHERE service = $1 AND id = $2 AND secrets IS NOT NULL`;
 const LOG = "INSERT INTO aura_session_log VALUES ($1, $2, $3, $4, $5)";
@@ -85,7 +85,7 @@ export class SqliteWrites {
       batch.forEach(({ resolve }, at) => resolve(results[at] === true));
     } catch (error) {
       // Retry a failed batch one write at a time, since the cause may be a single write, such as
-      // one too large for the disk.
+      // one too large for the disk. A batch that has used up its deadline is not retried.
       const retriesSingly = batch.length > 1 && this.#clock.epoch() < deadline;
       for (const pending of batch) {
         if (retriesSingly) void this.#commit([pending]);
@@ -109,7 +109,8 @@ export class SqliteWrites {
       this.#file.run(sql, bound(values)) > 0;
     const row = [version, kind, room, session, Number(isOpen), due, expires, bufferOf(head)];
     const update = (sql: string): boolean => run(sql, ...row, bufferOf(write.replaces));
-    if (!(version === 1 ? run(CREATE, ...row) : update(ADVANCE) || update(REPLACE))) return false;
+    if (!(version === 1 ? run(CREATE, ...row) : update(UPDATE_COMMON) || update(UPDATE_ALL)))
+      return false;
     const details: Statement[] = [];
     const add = (sql: string, ...values: readonly unknown[]): void =>
       void details.push(["run", sql, bound(values)]);

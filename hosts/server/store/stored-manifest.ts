@@ -227,9 +227,10 @@ export function encodeManifest(value: Manifest): Uint8Array {
 }
 
 /**
- * Returns the format version to store with a manifest: 3 if it has reassignments, 2 for another
- * workflow, and otherwise 1. An earlier release refuses versions that it does not know, so the
- * lowest possible one lets it keep running the sessions that it understands.
+ * Returns the format version to store with a manifest: 3 if a role has been reassigned to another
+ * user, otherwise 2 for a workflow (a session that the application started, or that has had a
+ * prompt or an answer), and otherwise 1. An earlier release refuses versions that it does not know,
+ * so the lowest possible one lets it keep running the sessions that it understands.
  */
 function lowestFormatVersion(value: Manifest): number {
   if (value.reassignments !== undefined) return VERSION;
@@ -261,7 +262,11 @@ function withTakenTurns(stored: v.InferOutput<typeof inbox>): Inbox {
   const { prompts, answers, tickets } = stored;
   const unanswered = [...prompts, ...answers.filter(isPending)];
   const asked = stored.asked.map((each): AskedSlot => {
+    // The step's last iteration that may have consumed an answer: its latest prompted one (`turn`),
+    // or the one before if that still has an open prompt or a pending answer.
     const last = (each.turn ?? 0) - Number(unanswered.some(isAt(each)));
+    // An answer's ticket (id) outlives it, so surplus tickets show that answers have left the
+    // inbox.
     const mayHaveTaken = last >= 0 && tickets.length > answers.length;
     return { ...each, taken: each.taken ?? (mayHaveTaken ? [[0, last]] : []) };
   });
@@ -270,7 +275,8 @@ function withTakenTurns(stored: v.InferOutput<typeof inbox>): Inbox {
 
 /**
  * Recomputes the user id hash (`owner`) of a client's entry that version 0.2 stored, since that
- * version recognized fewer kinds of user ids.
+ * version recognized fewer kinds of user ids. Such an entry is recognized by its lack of a
+ * `credential`.
  */
 function withCurrentOwner(stored: Seat): Seat {
   if (stored.credential !== undefined || stored.user === undefined) return stored;

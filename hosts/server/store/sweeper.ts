@@ -54,6 +54,10 @@ const RETRY_SECONDS = 10;
 export class Sweeper {
   readonly #options: SweeperOptions;
   readonly #changes = new Notifier();
+  /**
+   * The time of the next sweep, or `Infinity` for none. It is reset to `Infinity` as a sweep
+   * begins, so that requests during that sweep are kept.
+   */
   #nextSweepAt: number;
   #strandedCheckAt = 0;
   isStopped = false;
@@ -68,7 +72,11 @@ export class Sweeper {
     void detached(() => this.#run());
   }
 
-  /** Schedules a sweep of the store for the time at which an unloaded session must be woken. */
+  /**
+   * Brings the next sweep forward to `due`, the time at which an unloaded session must be woken,
+   * unless one is scheduled by then. It stays at least a second away, so that an overdue session
+   * cannot cause a busy loop.
+   */
   scheduleSweep(due: number): void {
     if (due >= this.#nextSweepAt) return;
     this.#nextSweepAt = Math.max(due, this.#options.time.epoch() + 1);
@@ -101,7 +109,10 @@ export class Sweeper {
     }
   }
 
-  /** Wakes all due sessions, and returns when to sweep again. */
+  /**
+   * Wakes all due sessions, runs the cleanup, and returns when to sweep again. A shared store is
+   * swept every `SHARED_SECONDS`, so it needs no extra sweep for the next cleanup.
+   */
   async #sweep(): Promise<number> {
     const { time, kinds, reportStranded, cleanUp } = this.#options;
     const tables = await this.#options.tables();
