@@ -2,6 +2,8 @@
  * `service.start`: creates a session under an id that the application chooses, unless it already
  * exists. Each named user either answers prompts for a role that the server plays, or connects as a
  * client to the session's *room*, which waits until all such roles are taken.
+ * A *single role* has one player, and a *family* has several members. An `owner` is the hash of a
+ * user's id.
  */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { Script } from "../../../dsl/projection/script.ts";
@@ -67,6 +69,7 @@ export async function startSession(
   try {
     while (!(await tryCreate(context, sessions, request, true)));
   } catch (error) {
+    // The first attempt may have written the session, so the error must say that it may exist.
     throw afterWrite("start", error);
   }
 }
@@ -99,7 +102,8 @@ async function tryCreate(
     throw roomTaken(room.name);
   const outcome = await sessions.create(id, context.served, {
     manifest: (key) => ({ ...assignServerParties(context, start, key), seats: [], room }),
-    // Return before the write completes, so that the session can leave memory with that same write.
+    // Wrap the promise, so that `create` returns before the write completes. It then releases the
+    // session, which can leave memory with that same write.
     store: (session, secret) => ({ stored: session.start(secret) }),
   });
   if (outcome === "full") throw new ProtocolError(TOO_MANY_SESSIONS);
@@ -107,8 +111,8 @@ async function tryCreate(
 }
 
 /**
- * Returns a session's start arguments, with each `owner` (the hash of a user's id) as it was before
- * any reassignment.
+ * Returns a session's start arguments, with each `owner` as it was before any reassignment, so that
+ * a repeated `start` still matches.
  */
 function originalStart(manifest: Manifest | undefined): Start | undefined {
   if (manifest?.start === undefined) return undefined;
@@ -120,9 +124,9 @@ function originalStart(manifest: Manifest | undefined): Start | undefined {
 }
 
 /**
- * Throws if a family on the server may veto a wait, and the server plays no single-device role. A
- * member vetoes by leaving the session. But without such a role, the family's first member acts as
- * the server's own party, which decides the outcome and cannot leave.
+ * Throws if a family on the server may veto a wait, and the server plays no single role. A member
+ * vetoes by leaving the session. But without such a role, the family's first member acts as the
+ * server's own party, which decides the outcome and cannot leave.
  */
 function refuseVetoes({ served, roles }: ServiceContext): void {
   if (roles.some((role) => served.roles[role] === "one")) return;
@@ -151,6 +155,7 @@ function parseAssignees({ served, roles }: ServiceContext, given: unknown): read
   return Object.entries(served.roles).flatMap(([role, kind]) => {
     const name = `users.${role}`;
     const named = users[role];
+    // Users are optional, except for a family on the server, whose members they define.
     if (!Object.hasOwn(users, role) && (kind === "one" || !roles.includes(role))) return [];
     const list: readonly unknown[] = Array.isArray(named) ? named : [named];
     if (kind === "one" && Array.isArray(named))
@@ -173,8 +178,8 @@ function parseAssignees({ served, roles }: ServiceContext, given: unknown): read
 
 /**
  * Assigns a party, an identity on the session's ledger, to each user whose role the server plays.
- * Single-device roles share the party `"server"`, and each family member gets a party and key of
- * its own. If the server has no single-device role, the first family member becomes `"server"`.
+ * Single roles share the party `"server"`, and each family member gets a party and key of its own.
+ * If the server has no single role, the first family member becomes `"server"`.
  */
 function assignServerParties(
   { served, roles }: ServiceContext,

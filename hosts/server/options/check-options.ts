@@ -67,6 +67,8 @@ export function contextOf(served: AnyProtocol, given: Settings): ServiceContext 
   const unsealed = new UnsealedSteps(served);
   for (const version of versionsOf(served)) {
     const others = Object.keys(version.roles).filter((role) => !roles.includes(role));
+    // Warn about unencrypted messages that a client which plays all other roles can read. The
+    // clients of a room are checked when they enter.
     if (others.length > 0) unsealed.warn(version, others, false);
   }
   const effects = new Map<AnyProtocol, boolean>();
@@ -116,7 +118,8 @@ function isKey(key: unknown): boolean {
 
 /**
  * Checks the options `server` and `authenticate`, which are required if clients play a role. With
- * `invitedOnly` and a store they are optional, since clients may connect to another process.
+ * `invitedOnly` and a store they are optional, since clients may connect to another process. A
+ * `server` without `authenticate` is tolerated if clients play no role.
  */
 function requireClientOptions(settings: Settings, clientRoles: readonly string[]): void {
   const { server, authenticate, invitedOnly, store } = settings;
@@ -140,9 +143,10 @@ function requireClientOptions(settings: Settings, clientRoles: readonly string[]
 }
 
 /**
- * Returns true if the server plays no role.
- * @throws ProtocolError `InvalidInput` if `save`, `actions` or `inputs` shows that `role` was
- * forgotten
+ * Returns true if the options give the server no role, so that it only connects its clients and
+ * keeps their ledger.
+ * @throws ProtocolError `InvalidInput` if `role` is missing or empty although `save`, `actions` or
+ * `inputs` is passed, which only a role can use
  */
 function isRoleless({ role, save, actions, inputs }: Partial<Settings>): boolean {
   if ([role ?? []].flat().length > 0) return false;
@@ -176,6 +180,7 @@ function resolveLimits({ limits: given, store }: Settings): ServiceContext["limi
   for (const [name, limit] of Object.entries(limits)) requirePositive(`limits.${name}`, limit);
   const cache = { cachedSessions, cachedBytes };
   for (const [name, limit] of Object.entries(cache))
+    // A limit of 0 disables the cache.
     if (limit !== 0) requirePositive(`limits.${name}`, limit);
   return { ...limits, ...cache };
 }

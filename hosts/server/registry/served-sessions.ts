@@ -93,6 +93,8 @@ export class ServedSessions {
               (this.resident.get(id) ?? this.cache.get(id))?.hear(version);
               this.watchers.tell(id, version);
             },
+            // Notifications of writes may have been missed while the database was disconnected, so
+            // treat every copy as stale.
             onReconnect: () => {
               this.cache.clear();
               this.resident.forEach((session) => session.hear());
@@ -127,7 +129,11 @@ export class ServedSessions {
     return by === "token" && this.resident.has(value) ? value : this.store.find(by, value);
   }
 
-  /** Builds a session's entry for `service.list`. */
+  /**
+   * Builds a session's entry for `service.list`. It adds what the stored manifest cannot show: a
+   * stall because this process lacks the protocol's version, and the current activity of roles that
+   * run here.
+   */
   listed({ id, manifest: stored, users = new Map() }: ManifestRow): OpenSession {
     const stall = stallOf(stored, this.#context.served);
     const manifest = { ...stored, stall, ...this.resident.get(id)?.activity };
@@ -135,8 +141,8 @@ export class ServedSessions {
   }
 
   /**
-   * Runs `work` on a session, loading it if necessary. If `work` returns `undefined`, it runs again
-   * on a fresh copy.
+   * Runs `work` on a session, loading it if necessary. If the copy leaves memory meanwhile, `work`
+   * returns `undefined`, and runs again on a fresh copy.
    * @param optimistic a variant of `work` that is tried first on a cached copy, without reading the
    * store. That copy may be stale, so the variant must confirm its result with the store, or return
    * `undefined`
@@ -211,6 +217,7 @@ export class ServedSessions {
       // Wait until a rival session with this id is stored, so that the caller's retry finds it.
       return existing?.refreshed().then(() => undefined);
     if (isFull()) return "full";
+    // Reject with `Closed` during a shutdown. Only a client's in-memory session is exempt.
     if (this.store.isDurable || own.start !== undefined) this.#requireRunning();
     const { digest } = protocol;
     const since = time.epoch();

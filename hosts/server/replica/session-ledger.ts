@@ -49,7 +49,10 @@ interface SessionLedgerOptions {
    * role runs in this process.
    */
   readonly intake: () => Intake | undefined;
-  /** Called when the roles receive an event that arrived through another process. */
+  /**
+   * Called when the roles receive an event that arrived through another process. Its client may
+   * have reconnected there, so the roles can stop waiting for unread messages here.
+   */
   readonly onForwarded: () => void;
   /**
    * Called to end a client's part in the session, because it sent invalid events or its role
@@ -125,9 +128,9 @@ export class SessionLedger {
   }
 
   /**
-   * Returns true if the session is an open room (it has several clients) in which no client has a
-   * step left. The room can then close, and an offline client can still fetch its result
-   * afterwards.
+   * Returns true if the session is a room (it has several clients) that has not ended, and no
+   * client has a step left. The room can then close, and an offline client can still fetch its
+   * result afterwards.
    */
   areStepsOver(ledger: Ledger = this.ledger): boolean {
     const { replica, context } = this.#options;
@@ -188,8 +191,9 @@ export class SessionLedger {
   }
 
   /**
-   * Brings the ledger that the server's roles read up to date with the stored log, except for
-   * events that they may not see yet, and returns it.
+   * Brings the ledger that the server's roles read up to date with the stored log, and returns it.
+   * While roles run, it stops at the first event that they may not see yet. Otherwise it adds all
+   * events.
    */
   #syncRolesLedger(): PartyLedger {
     const { intake, onForwarded: onEvent } = this.#options;
@@ -235,8 +239,9 @@ export class SessionLedger {
     const { replica, context, onEnd } = this.#options;
     const seat = replica.draft.seats.find((each) => each.id === id);
     if (isGathering(replica.manifest)) return frame.events.length === 0;
-    // Still accept events from a client that has merely disconnected. If its seat or the session
-    // has ended for any other reason, ignore them.
+    // Accept events if nothing has ended, which is what the default stands for, or if the client
+    // has merely disconnected. If its seat or the session has ended for any other reason, ignore
+    // them.
     const { reason = "Disconnected" } = seat?.ending ?? replica.draft.ending ?? {};
     if (seat === undefined || reason !== "Disconnected") return true;
     const events = readEvents(frame.events);
@@ -258,7 +263,8 @@ export class SessionLedger {
     const now = context.time.epoch();
     if (ended.length > 0 && replica.draft.isDone && this.areStepsOver(ledger))
       replica.update((manifest) => withOver(manifest, now));
-    // A stream has no final deadline, so `streamDesertionTime` uses this time to end it.
+    // Record when all of the client's roles have aborted. A stream (an unbounded loop) has no final
+    // deadline, so `streamDesertionTime` counts from this time to end it.
     if (replica.hasStreams && seat.abortedAt === undefined && ends.every((end) => end.abort))
       replica.update(withSeat(id, { abortedAt: now }));
     return isValid;
@@ -273,6 +279,8 @@ export class SessionLedger {
     const { replica, context } = this.#options;
     const { protocol, time } = context;
     const { id: session } = opened;
+    // On the session's first event, work out which parties its streams require, and how long a
+    // client may be offline.
     const stream =
       replica.draft.isOpened === true ? undefined : protocol && streamTerms(protocol, opened);
     const news = { session, stream, isAborted: isAborted(ledger, session) };

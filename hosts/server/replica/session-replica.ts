@@ -19,6 +19,10 @@ import { SessionSecrets } from "../store/session-secrets.ts";
 import type { RecordWriteOptions, SessionRecord } from "../store/session-store.ts";
 import type { SessionContext } from "./session-context.ts";
 
+/**
+ * The replica's store record and callbacks. The inherited `refusal` is passed to each write, and
+ * builds the frame for a client that reconnects after the session's end.
+ */
 interface ReplicaOptions extends Pick<RecordWriteOptions, "refusal"> {
   readonly context: SessionContext;
   readonly record: SessionRecord;
@@ -48,6 +52,10 @@ export class SessionReplica {
    * whenever `manifest.dropped` changes.
    */
   readonly events: SignedEvent[] = [];
+  /**
+   * The secrets of the server's roles, such as their journals and the key that decrypts sealed
+   * messages. They are stored as a log of edits.
+   */
   readonly secrets = new SessionSecrets(() => this.touch());
   /**
    * True if the protocol has a stream: an unbounded loop, whose finished segments may be dropped
@@ -84,9 +92,13 @@ export class SessionReplica {
     this.#options = options;
     this.hasStreams = Object.values(options.context.protocol?.scripts ?? {}).some(hasStream);
     this.manifest = this.draft = "manifest" in first ? first.manifest : first;
+    // `first` is the stored revision of an existing session, or only the manifest of a new one.
     if ("manifest" in first) this.#adoptRevision(first);
   }
 
+  /**
+   * `busy` during a read or write, `dirty` if there are changes to write, and otherwise `clean`.
+   */
   get status(): Report["replica"] {
     if (this.#io === "busy") return "busy";
     return this.#writes.done < this.#writes.wanted ? "dirty" : "clean";
@@ -294,6 +306,8 @@ export class SessionReplica {
     this.#reads.done = includedInWrite.reads;
     onWritten(manifest, before);
     this.#ioDone.notify();
+    // This write was a compaction and contains the whole log, so the earlier entries can be
+    // deleted.
     if (manifest.dropped?.version === version) await record.truncate(version);
   }
 

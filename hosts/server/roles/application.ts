@@ -46,8 +46,9 @@ export class ApplicationCalls {
   /** The state of the application's `save` in this run of the session's roles. */
   save: "unused" | "running" | "returned" | "failed" = "unused";
   /**
-   * True if no client is waiting for the roles to begin, so that a failure of `inputs` or `actions`
-   * can stall the session instead of ending it.
+   * True if the roles are resumed, or if a stored session began through `service.start` or has an
+   * offline client in its room. No client is then waiting for the roles to begin, so a failure of
+   * `inputs` or `actions` can stall the session instead of ending it.
    */
   readonly isWoken: boolean;
   /**
@@ -75,7 +76,8 @@ export class ApplicationCalls {
 
   /**
    * True if a stored session's `save` has begun, here or before a restart, and has not ended here.
-   * Aborts wait for it.
+   * Aborts wait for it, since the result may be saved. They do not wait while a failed step awaits
+   * `service.retry` (`failures`), so that the session can be cancelled.
    */
   get isSavePending(): boolean {
     const { context, replica } = this.#scope;
@@ -110,7 +112,8 @@ export class ApplicationCalls {
     const { settings, protocol } = context;
     const { client, cancelling, abandoned, callbacks } = caller;
     // A result may derive from sealed (encrypted) messages, and would outlive the erasure of their
-    // keys. So store it only without them, or for `service.result` in a workflow.
+    // keys. So store it only without them, or if the application starts or answers the session, and
+    // so needs it for `service.result`.
     const storesResult =
       isWorkflow(replica.draft) || !isSealed(Object.values(protocol?.scripts ?? {}));
     const snapshot = storesResult && snapshotOf(result);
@@ -126,6 +129,8 @@ export class ApplicationCalls {
       cancelling.abort(new Cancellation(ending.reason, ending.why));
     if (cancelling.signal.aborted) throw this.#cancellation(caller);
     this.save = "running";
+    // With `onFailure: "stall"`, a failed `save` waits for `service.retry`, unless it threw
+    // deliberately to end the session (`isRefusal`) or the server has stopped waiting for it.
     const shouldStall = (error: unknown): boolean =>
       settings.onFailure === "stall" && !isRefusal(error) && !abandoned.aborted;
     const onError = (error: unknown): void => void (shouldStall(error) || caller.onError(error));
@@ -194,8 +199,9 @@ export class ApplicationCalls {
   }
 
   /**
-   * Calls a function, but stops waiting for it when the signal fires. Its error is reported even
-   * after that.
+   * Calls a function, but stops waiting for it when the signal fires. Its error goes to `onError`
+   * even after that. The rejection wraps the error in `Reported`, so that callers do not report it
+   * again.
    */
   #callUntil(signal: AbortSignal, call: () => unknown, caller: Caller): Promise<unknown> {
     return new Promise((resolve, reject) => {

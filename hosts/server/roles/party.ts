@@ -120,6 +120,10 @@ export class ServerParty {
       source.watch(onChange);
   }
 
+  /**
+   * What the party's roles are doing. Unless they are paused at a wait, they count as `held`
+   * (waiting for their host) before they start, and as `working` afterwards.
+   */
   get activity(): Activity {
     if (this.#stage === "stopped") return "idle";
     if (this.progress.pauses.length > 0) return this.progress.activity;
@@ -145,8 +149,8 @@ export class ServerParty {
   }
 
   /**
-   * Describes the failure of an `undo` or of `onOrphan`, while a side effect is still to be undone
-   * or reported.
+   * The message of a failed `undo` or `onOrphan`, for as long as its side effect is still to be
+   * undone or reported. Otherwise `undefined`.
    */
   get unhandled(): string | undefined {
     const { hasUnhandled, hasUndo } = this.host.settlement;
@@ -212,6 +216,8 @@ export class ServerParty {
     }
     const { participants, pace, digest } = invitation.session;
     const expected = castOf(protocol, [...ownParties(before), ...before.seats]);
+    // The client wrote the opening event. Keep it from choosing other participants or another
+    // version than it was admitted with, and from scaling the deadlines (`pace`).
     if (!sameValue({ ...participants }, expected) || pace !== undefined || digest !== before.digest)
       return { reason: "Rejected", why: "it does not match the client's greeting" };
     replica.update(withJoined);
@@ -263,6 +269,8 @@ export class ServerParty {
       abandoned,
       cancelling: this.#cancelling,
       callbacks: this.host.settlement.callbacks,
+      // All parties share one call of each application function, so only the lead reports its
+      // error.
       onError: (error) => void (isLead && this.reporter.error(error, client)),
     };
     const options: object = {
@@ -353,8 +361,9 @@ export class ServerParty {
   }
 
   /**
-   * Returns true if a failure should stall the session for another attempt. A cancelled role needs
-   * one only if it may have steps to undo.
+   * Returns true if a failure should stall the session for another attempt. That requires that no
+   * client is waiting for the roles to begin (`isWoken`), and that they have no result yet. A
+   * cancelled role needs another attempt only if it may have steps to undo.
    */
   async #needsAnotherAttempt(invitation: AnyInvitation): Promise<boolean> {
     if (
@@ -367,8 +376,10 @@ export class ServerParty {
   }
 
   /**
-   * Returns true if the session may be stalled instead of ended. An optional role's abort does not
-   * rule that out, since the server's roles may still complete.
+   * Returns true if the session may be stalled instead of ended. It must be stored, and must
+   * neither have been cancelled while stalled nor have failed before any side effect
+   * (`isExpendable`). An optional role's abort does not count as a failure, since the server's
+   * roles may still complete.
    */
   #mayStall({ session }: AnyInvitation): boolean {
     const { context, replica, ledger } = this.#scope;
@@ -433,7 +444,8 @@ export class ServerParty {
     if (!application.isSaveInDoubt) return handler;
     const onError = (error: unknown): void => this.reporter.error(error, client);
     return (orphan) => {
-      // The saved result may rely on this action, so report it as an error if it has a side effect
+      // The saved result may rely on this action if its role was only interrupted (`resumes`), or
+      // has ended or failed. So do not undo it, but report an error if it has a side effect
       // (`once`).
       if (application.isSaveInDoubt && (orphan.resumes || !this.#isRunningWithoutFailure()))
         return void (orphan.once && onError(saveInDoubtError(orphan)));

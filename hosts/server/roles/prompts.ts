@@ -70,7 +70,10 @@ const UNSTORED_FIELDS = new Set(["device", "entropy", "signal", "account", "epoc
 const HOLD_SECONDS = 30;
 
 export class SessionPrompts {
-  /** True if the answer to a prompt has just been delivered, and its role has not run since. */
+  /**
+   * True for one microtask after an answer is delivered to its prompt. The role has not run yet,
+   * and must not be mistaken for idle. This is unrelated to a reassignment's handover.
+   */
   isHandingOver = false;
   /**
    * Each role's position in its script, which shows whether it can still reach an answer's step.
@@ -93,7 +96,8 @@ export class SessionPrompts {
     | undefined;
   /**
    * The step of the answer that was last delivered to a prompt. That step's next answer waits while
-   * a role is still sending.
+   * a role is still sending, since the resulting message may complete a quorum and close the next
+   * prompt.
    */
   #lastStep: string | undefined;
 
@@ -180,6 +184,8 @@ export class SessionPrompts {
       ...this.#unreachedBranchAnswers(activity),
     ]);
     if (activity === "idle") this.release();
+    // A *handover* is the part of a reassignment in which the role still sends its former user's
+    // answers. The new user's answers wait until it is complete.
     if (hasPendingHandover(replica.draft) && !isSending(activity) && !off.aborted)
       replica.update(completeHandovers(replica.draft, events.counts));
     const pending = pendingAnswers(replica.draft).filter(
@@ -358,10 +364,14 @@ export class SessionPrompts {
       step,
       turn: turnOf(prompt),
       once: request?.step.once === true,
+      // Several steps can share a label. This index selects the one whose schema the answer must
+      // fit.
       form: forms.findIndex(({ writes }) => writes?.event === event),
       routes: this.#routesOf(prompt),
+      // Prompts give milliseconds, and the manifest stores seconds.
       deadline: deadline === undefined ? undefined : deadline / 1000,
       ...datesOf(prompt),
+      // Schedule the first call of `onPrompt`. The time 0 makes it due at once.
       notice: settings.onPrompt && { at: 0, failures: 0 },
     };
     const fields = this.#serializeContext(prompt);

@@ -58,7 +58,10 @@ type RunState =
     };
 
 export class RoleRunner {
-  /** The errors thrown by steps that wait for `service.retry` in this run, by step label. */
+  /**
+   * The errors thrown by steps that wait for `service.retry` in this run, by step label. They are
+   * kept for the report to `onError`, which follows once the failure is stored.
+   */
   readonly thrownAt: Map<string, unknown> = new Map();
   readonly #scope: RunScope;
   readonly #application: ApplicationCalls;
@@ -75,10 +78,7 @@ export class RoleRunner {
   readonly #abandoning = new AbortController();
   /** Fires when the lead party has stopped, which its family members wait for. */
   readonly #leadEnd = new AbortController();
-  /**
-   * Ends the outage, which extends deadlines, that runs from when the roles were due until they can
-   * act.
-   */
+  /** Ends the period of lateness that runs from when the roles were due until they can act. */
   #endLateness: () => void;
   #state: RunState = { stage: "playing" };
   #cancelSaveTimeout: (() => void) | undefined;
@@ -118,6 +118,7 @@ export class RoleRunner {
     stalls.periods = before.stallPeriods ?? [];
     stalls.onStall = ({ step }, thrown) => void this.thrownAt.set(step, thrown);
     const common = { ...scope, application, backlog, abandoned: this.#abandoning.signal };
+    // Every party listens to these signals, so turn off Node's warning about too many listeners.
     if (ids.length > 1) setMaxListeners(0, scope.off, common.abandoned, this.#leadEnd.signal);
     const createParty = (id: string): ServerParty => new ServerParty(id, common, this.#hosting(id));
     this.#lead = createParty(SERVER);
@@ -207,8 +208,9 @@ export class RoleRunner {
   }
 
   /**
-   * Continues roles that were kept in the cache without the lease. All their answers were stored
-   * before that, so their next action need not wait for a write.
+   * Continues roles that stayed in memory while the session was cached, once this process has the
+   * lease again. The results of their actions were stored before it released the lease, so their
+   * next action need not wait for a write.
    */
   unsuspend(): void {
     const { context, replica } = this.#scope;
@@ -292,6 +294,8 @@ export class RoleRunner {
     if (off.aborted) return;
     if (end instanceof ResumeFailure) this.#state = { stage: "failed", failure: end };
     else {
+      // The roles have ended, so erase the key that decrypts the messages sealed to them, for
+      // forward secrecy.
       void replica.secrets.erasable.erase(SEALING_SECRET);
       this.#state = { stage: "finished", ending: end, at: context.time.epoch() };
     }
@@ -327,6 +331,8 @@ export class RoleRunner {
     const { serverRoles, wasJoined } = replica.draft;
     const { reporter, host } = this.#lead;
     const { onReceipt } = context.settings;
+    // A session gets no receipt unless it was opened, and the server's roles, if any, have joined
+    // it.
     if (client === undefined || (serverRoles.length > 0 && wasJoined !== true)) return;
     // Report a client that has rejected a message although the server's roles completed.
     const rejection = lateRejection(events.ledger, client.session, host.hosting);
@@ -350,6 +356,7 @@ export class RoleRunner {
       isActing: this.isActing,
       hasActed: this.hasActed,
       activity: busiest([activity, hasInput ? "held" : "idle"]),
+      // List the waits for a party or a time. Local ones, such as for the store, are left out.
       waits: pauses
         .flatMap(({ wake }) => wake?.() ?? [])
         .filter((condition) => !isLocal(condition))

@@ -139,7 +139,10 @@ export class ServerSession {
     };
   }
 
-  /** Stores a new session. Resolves with false if another session has its id or its room. */
+  /**
+   * Stores a new session. Unless it is a room, which must first fill, the same write claims its
+   * lease. Resolves with false if another session has its id or its room.
+   */
   create(sealingSecret: Uint8Array | undefined): Promise<boolean> {
     const { context } = this;
     const replica = this.#replica;
@@ -151,7 +154,10 @@ export class ServerSession {
     return replica.flushed();
   }
 
-  /** Stores a new session for `service.start`. If it has no clients, its roles begin at once. */
+  /**
+   * Stores a new session for `service.start`. If it has no clients, its roles begin at once, on the
+   * assumption that the write and its claim to the lease will succeed.
+   */
   async start(sealingSecret: Uint8Array | undefined): Promise<boolean> {
     const { start, room } = this.manifest;
     const driver = this.#driver;
@@ -178,6 +184,9 @@ export class ServerSession {
     const { replica, lease, clients, residency } = this.#driver;
     if (!this.isResident) return undefined;
     const objection = this.#applyRefusable<Objection>((manifest) => applyAnswer(manifest, reply));
+    // Run the roles before the write only if the session has no lease holder and no stall, and no
+    // write is in flight. A lost conflict discards this copy, so it must have no connected client
+    // either.
     const isUnclaimed = (replica.draft.lease ?? replica.draft.stall) === undefined;
     if (
       isUnclaimed &&
@@ -251,8 +260,9 @@ export class ServerSession {
   }
 
   /**
-   * Returns a client's place in a room to it, after another client of the same user has borrowed
-   * it. Resolves with true if the client now has the place.
+   * Returns a seat in a room to the client with this token, which another client of the same user
+   * has displaced. That works only until the session begins. Resolves with true if the client now
+   * has the seat.
    */
   async reclaim(token: string): Promise<boolean | undefined> {
     this.#replica.update((manifest) => withSeatReclaimed(manifest, token));
@@ -278,7 +288,8 @@ export class ServerSession {
     if (this.isResident) this.#driver.clients.attach(socket, token, have, isResumed);
     else socket.close();
     // Retry a stalled session when a client connects, since a deployment may have removed the
-    // cause.
+    // cause. `earliest` limits how soon, and is absent after a crash, when a client may trigger no
+    // attempt.
     this.#replica.update(withRetryBy(this.manifest.stall?.earliest ?? Infinity));
   }
 
@@ -463,8 +474,8 @@ export class ServerSession {
   }
 
   /**
-   * Stops waiting for the session when a shutdown reaches its deadline. A stored session is then
-   * dropped, and its lease expires.
+   * Stops waiting for the session's actions when a shutdown reaches its deadline. An in-memory
+   * session ends with `OutcomeUnknown`. A stored one stays open, for another process to resume.
    */
   abandon(): void {
     const { roles } = this.#driver;

@@ -62,6 +62,11 @@ export class SessionClients {
     this.backlog = new LinkBacklog(options.context.time, () => this.#all().some(isOpen));
   }
 
+  /**
+   * The connections' state, as input for the session's state machine. `heardAt` is the time of the
+   * latest message, or else of the session's creation. `silenceTime` is when the next silent
+   * connection is closed, or `Infinity` without one.
+   */
   get report(): ClientsReport {
     const links = this.#all();
     return {
@@ -113,6 +118,8 @@ export class SessionClients {
     const status = this.#statusForClients(manifest);
     const needsAbort = needsAbortRecord(manifest, context);
     const awaitsAbortRecord = needsAbort && !manifest.isDone && manifest.stall === undefined;
+    // Before it is refused, a client gets the outstanding events if the session is stored, or if
+    // they contain the abort record that it needs.
     const sendsEventsBeforeRefusal = needsAbort || context.store.isDurable;
     // If one client's online record is about to expire, renew all of them in the same write.
     const isRenewalDue = replica.draft.seats.some(
@@ -133,6 +140,7 @@ export class SessionClients {
       else if (link.isConnected) this.#markPresent(id, now, isRenewalDue);
       if (seat === undefined) this.#links.delete(id);
     }
+    // The session has ended, so stop holding the roles back for unread messages.
     if (manifest.ending !== undefined && this.backlog.isUnread()) this.backlog.clear();
   }
 
@@ -231,6 +239,8 @@ export class SessionClients {
     const { room, session, seats } = manifest;
     const params = session === undefined ? undefined : room?.params;
     const { publicKey } = this.#options.context.key.signing;
+    // A server without roles is done from the start, so do not announce that while its room fills.
+    // A session with an ending announces that by a refusal instead.
     const isDone = manifest.isDone && !isGathering(manifest) && manifest.ending === undefined;
     return {
       roster: () =>
