@@ -35,7 +35,8 @@ export interface Applicant {
  * Builds the client's keys and hello, reusing the identity in `stored` if there is one.
  * @param sealingKeyOf derives the public encryption key. It is called only if the protocol has a
  * sealed (encrypted) step
- * @param wanted the digest of the version to ask for, if a room has refused the current one
+ * @param wanted the digest of the version that a room runs, if the server has named it in refusing
+ * the client's previous hello
  */
 export async function applicantFor(
   protocol: AnyProtocol,

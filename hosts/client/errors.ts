@@ -21,9 +21,11 @@ export function invalid(what: string, todo: string, cause?: unknown): ProtocolEr
 }
 
 /**
- * Converts a failure to the error that the run rejects with. If side effects are possible, the
- * error advises checking the outcome before retrying.
- * @param mayHaveActed true if a `once` action or the server's `save` may have begun
+ * Converts a failure to the error that the run rejects with. If side effects are possible and the
+ * session ended early, the error advises checking the outcome before retrying. If the client also
+ * missed how the session ended on the server, the reason becomes `OutcomeUnknown`.
+ * @param mayHaveActed true if a `once` action (one that must not be repeated) or the server's
+ * `save` may have begun
  */
 export function finalError(error: unknown, mayHaveActed: boolean): ProtocolError {
   if (!(error instanceof ProtocolError))
@@ -39,7 +41,10 @@ export function finalError(error: unknown, mayHaveActed: boolean): ProtocolError
   return new ProtocolError({ ...rest, code, reason: isOutcomeUnseen ? "OutcomeUnknown" : reason });
 }
 
-/** Converts the server's refusal frame to an error. */
+/**
+ * Converts the server's refusal frame to an error. A server of an earlier release sends no
+ * `reason`, so that is inferred from its message.
+ */
 export function refused({ code, reason, what, todo }: Frame<"refusal">): ProtocolError {
   return new ProtocolError({
     code,
@@ -115,6 +120,7 @@ export function lockedOutError({ code, what, todo, cause }: ProtocolError): Prot
   return new ProtocolError({ code, reason, what, todo: `${todo}. ${CHECK_FIRST}`, cause });
 }
 
+/** The error of `run.stored()` if the server has no store. */
 export function noStore(): ProtocolError {
   return new ProtocolError({
     code: "InvalidState",
@@ -135,6 +141,10 @@ export function withResumeAdvice({
   return new ProtocolError({ code, reason, what, todo: advice, cause });
 }
 
+/**
+ * The error for a client that has aborted a stream (an unbounded loop), if the server has not
+ * acknowledged the abort in time.
+ */
 export function undeliveredEndError(): ProtocolError {
   return new ProtocolError({
     code: "Aborted",

@@ -1,8 +1,11 @@
 /**
  * Runs a client's roles on its copy of the session's ledger, and reads the other parties' progress
- * from that ledger. It also gives the roles the two causes for extending a deadline: a *stall*, in
- * which a failed step on the server waits for an operator's retry, and events that were delivered
- * late after a lost connection.
+ * from that ledger.
+ *
+ * It also tells the roles, through their `backlog`, when a timeout would be unfair to the server. A
+ * deadline is extended after a *stall*, in which a failed step on the server waits for an
+ * operator's retry. It is also extended after a *late delivery*, in which a lost connection held
+ * back the events that the server needs in order to reply.
  */
 import type { ProtocolError } from "../../dsl/errors/errors.ts";
 import type { Device } from "../../runtime/event/device.ts";
@@ -80,8 +83,9 @@ export class ClientRoles {
   /** The session with its params as they were sent, before any conversion between versions. */
   readonly #sessionAsOpened: Session;
   /**
-   * The deadlines of the current waits, by session, role and step. Roles announce each wait again
-   * after every event, and whenever it is extended.
+   * The deadlines of the current waits, by session, role and step, for `isOverdue`. Every new event
+   * clears the map, since it may end a wait. The roles then announce their remaining waits again,
+   * as they do whenever one is extended.
    */
   readonly #deadlines = new Map<string, number>();
   /**
@@ -90,10 +94,12 @@ export class ClientRoles {
    */
   #lateDelivery = { at: -Infinity, offered: 0 };
   /**
-   * The server's latest report of a stall, a failed step that waits for an operator's retry. `at`
-   * is when the session was last stalled, on this client's clock. `isOngoing` is true if a step is
-   * stalled or may stall now. `isPaused` is true only in the first case, which suspends all
-   * timeouts.
+   * The server's latest report on stalls (failed steps that wait for an operator's retry).
+   * - `isPaused`: a step is stalled now, which suspends all timeouts.
+   * - `isOngoing`: a step is stalled, or the server is running an action that would stall if it
+   *   failed. A required reply is then not yet overdue.
+   * - `at`: the last time at which `isOngoing` held, on this client's clock, or `-Infinity` for
+   *   never. The timeout for a required reply counts again from then.
    */
   #stall = { at: -Infinity, isOngoing: false, isPaused: false };
   /** The stalls that the server has reported, on this client's clock. They extend deadlines. */
@@ -139,6 +145,7 @@ export class ClientRoles {
         isStalled: () => this.#stall.isPaused,
         stallPeriods: () => this.#stallPeriods,
         lateDelivery: () => this.#lateDelivery.at,
+        // An ongoing stall is taken to last until now only while the server can report its end.
         lastStall: () =>
           this.#stall.isOngoing && !isOffline() ? nowOf(options.time) : this.#stall.at,
         // With a folder, an expired deadline does not count while the client is offline. The
@@ -177,7 +184,10 @@ export class ClientRoles {
     return this.#options.options.time.epoch() >= Math.min(...this.#deadlines.values());
   }
 
-  /** The current wait, in the form that is reported to a room's server. */
+  /**
+   * The client's first current wait, as it is reported to a room's server: the step, the awaited
+   * parties and the seconds left. A wait without a deadline has `ENDLESS_SECONDS`.
+   */
   get waiting(): Frame<"events">["waiting"] {
     const { progress, time } = this.#options.options;
     const [wait] = progress.waits;
@@ -215,7 +225,11 @@ export class ClientRoles {
     this.#lateDelivery = { at: nowOf(options.time), offered };
   }
 
-  /** Records the server's report of its stalls, converting their ages to this client's clock. */
+  /**
+   * Records the server's report of its stalls, converting their ages to this client's clock. The
+   * frame's `stall` is `"now"` or the seconds since the last stall, and is absent if there has been
+   * none.
+   */
   noteStalls(frame: Frame<"events">): void {
     const { stall = Infinity, isPaused = false, stallAges = [] } = frame;
     const now = nowOf(this.#options.options.time);
@@ -271,7 +285,9 @@ export class ClientRoles {
   }
 
   /**
-   * Waits up to a second for the roles to finish sending, and then until their events are stored.
+   * Lets the roles send the events that follow from a user's answer to a prompt, since a client
+   * cannot send once it is closed. Waits up to a second for them, and then until they are stored in
+   * the folder.
    */
   async #awaitSent(): Promise<void> {
     const {

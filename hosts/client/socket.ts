@@ -1,6 +1,8 @@
 /**
  * A client's WebSocket connection to the server. It reconnects for as long as the server may still
- * have the session.
+ * have the session. The server's refusal is *temporary* if it leaves the session unharmed, so that
+ * a later connection may succeed. A temporary refusal is also a *denial* (`isDenied`) if only
+ * another login can succeed.
  */
 import { ProtocolError } from "../../dsl/errors/errors.ts";
 import { present } from "../../dsl/support/defined-fields.ts";
@@ -75,7 +77,7 @@ const MAX_SILENT_INTERVALS = 4;
 /**
  * The client stops reconnecting only after at least this many consecutive connections have failed.
  */
-const FIRST_ATTEMPTS = 3;
+const MIN_ATTEMPTS = 3;
 const MAX_RETRY_SECONDS = 2;
 const WEBSOCKET_SETTINGS = {
   maxPayload: MAX_FRAME_BYTES,
@@ -112,8 +114,9 @@ export class ClientSocket {
       // authenticates. The handshake has its own timeout.
       patience: () =>
         this.#heardAt === -Infinity && this.isOpen ? Infinity : MAX_SILENT_INTERVALS,
-      // Retry quickly at first. The server continues without a lost client after a few seconds, and
-      // the client may have a cancellation to deliver.
+      // Retry at once after a working connection, and quickly at first. The server continues
+      // without a lost client after a few seconds, and the client may have a cancellation to
+      // deliver.
       backoff: (failures) => {
         const max = time.epoch() < this.#heardAt + EAGER_SECONDS ? 1 : MAX_RETRY_SECONDS;
         return failures === 0 ? 0 : backoff(failures - 1, { first: 1, max });
@@ -236,7 +239,7 @@ export class ClientSocket {
     this.#refusedAt = undefined;
     this.#connection = undefined;
     const keepsTrying =
-      this.#socket.failures < FIRST_ATTEMPTS || time.epoch() < this.#heardAt + RESUME_SECONDS;
+      this.#socket.failures < MIN_ATTEMPTS || time.epoch() < this.#heardAt + RESUME_SECONDS;
     if (keepsTrying || isPatient(this.#heardAt > -Infinity)) onLoss();
     else this.#fail(this.failure);
   }

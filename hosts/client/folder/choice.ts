@@ -1,8 +1,9 @@
 /**
- * Chooses which stored session a call of `connect` tries to resume.
- * A session's key is `session-NAME`, where NAME is a hash of the protocol, room, roles and params.
- * Users who share a folder can have sessions with the same name, so all but the first add
- * `-NUMBER`. A session that passed params to a room also adds `.NAME`, hashed without the params.
+ * Chooses which of the sessions stored in a client's folder a call of `connect` tries to resume. A
+ * session's key is `session-NAME`, where NAME is a hash of the protocol, room (a named session of
+ * several clients), roles and params. Users who share a folder can have sessions with the same
+ * name, so all but the first add `-NUMBER`. A session that passed params to a room also adds
+ * `.NAME`, hashed without the params, so that a later call without params can find it.
  */
 import { sha256Hex } from "../../../runtime/crypto/hash.ts";
 import { canonicalText } from "../../../runtime/value/canonical.ts";
@@ -22,8 +23,11 @@ export interface FolderOptions
 }
 
 /**
- * How well a stored session suits this call, from worst to best: it is empty, it has only an
- * identity, the server has admitted it, or it was admitted with this call's credential.
+ * How well a stored session suits this call, from worst to best:
+ * - `none`: it is empty, failed to open, or was never admitted and has other params.
+ * - `applied`: the client has stored its identity, but no welcome from the server.
+ * - `admitted`: the server has welcomed the client, possibly as another user.
+ * - `sameCredential`: the server has welcomed the client with this call's credential.
  */
 const RANKS = { none: 0, applied: 1, admitted: 2, sameCredential: 3 };
 

@@ -179,7 +179,10 @@ export class StoredSession {
   #size = 0;
   /** The bytes of the values in the log that were overwritten or deleted. */
   #waste = 0;
-  /** True if the next write must replace the log instead of appending to it. */
+  /**
+   * True if the next write must replace the log instead of appending to it: the session is new (it
+   * has no identity yet), or its events were pruned.
+   */
   #mustRewrite: boolean;
   /** The sequence number in the key of the next stored event. */
   #serial = 0;
@@ -234,7 +237,10 @@ export class StoredSession {
     );
   }
 
-  /** Returns true if this is the credential that the server last accepted for the session. */
+  /**
+   * Returns true if this is the credential that the server last accepted for the session. It is
+   * false for a `credential` function, whose value is unknown until a connection calls it.
+   */
   hasCredential(credential: ClientOptions["credential"]): boolean {
     const kept = this.#values.get("credential");
     if (!kept || !this.identity || typeof credential === "function") return false;
@@ -280,7 +286,8 @@ export class StoredSession {
   /**
    * Aborts a stored session whose protocol version this client does not have, and reports its
    * `once` actions as orphans: side effects that no result accounts for. Returns the client's own
-   * events, including the abort, for delivery to the server.
+   * events, including the abort, for delivery to the server. Returns no events if the session never
+   * began.
    */
   async decline(
     { device, version }: { readonly device: Omit<Device, "id">; readonly version: AnyProtocol },
@@ -294,6 +301,7 @@ export class StoredSession {
     for (const bytes of this.events) party.restore(bytes);
     party.dropped = this.dropped;
     const { ledger } = party;
+    // Any script serves, even of another version, since it only supplies the abort event's name.
     const [script] = Object.values(version.scripts);
     const session = sessionOn(ledger, party.session?.id ?? "");
     if (session === undefined || script === undefined) return [];

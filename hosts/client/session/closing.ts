@@ -139,7 +139,9 @@ export async function leave(seat: ClientSeat): Promise<void> {
 
 /**
  * Returns true if the server must learn of this client's abort. A stream (an unbounded loop) that
- * the server runs on a schedule continues without its client, so no timeout would end it.
+ * the server runs on a schedule continues without its client, so no timeout would end it. This
+ * applies only if both sides store the session and the client's roles have written their last event
+ * (`link.isDone`).
  */
 export function mustDeliverAbort(seat: ClientSeat): boolean {
   const { participants = {} } = seat.roles?.session ?? {};

@@ -45,6 +45,9 @@ export function dial(seat: ClientSeat, applicant: Applicant): void {
         wasAdmitted
           ? seat.welcome?.isDurable === true && areRolesRunning(seat)
           : seat.welcome !== undefined && !seat.hasAllEvents(),
+      // Retry a refused `resume` only if the same login may yet succeed (it is not `isDenied`) and
+      // the client still needs events. After `RESUME_SECONDS`, stop once a role's deadline has
+      // passed.
       retriesAfterRefusal: ({ code, isDenied }, seconds) =>
         isDenied !== true &&
         // On a first connection, fail at once for `Outdated`, which needs a deployment, and for
@@ -80,7 +83,9 @@ export function dial(seat: ClientSeat, applicant: Applicant): void {
 
 /**
  * Returns the first frame for a connection: `hello` until the server has welcomed the client, and
- * `resume` afterwards.
+ * `resume` afterwards. In a `resume`, `isOutdated` says that the client lacks the session's
+ * version, and `isLeaving` that it only reports that its run is over. A server that lacks the
+ * version uses both to decide whether the client should keep the session and retry.
  */
 function greeting(
   seat: ClientSeat,

@@ -88,13 +88,15 @@ async function connectAndAwaitAnswer(
     if (seat.run === "unconfirmed") handleFailure(seat, cancelled(signal), true);
     return;
   }
+  // The handshake has timed out. For a stored session, prefer the socket's own error if it has one.
   const isUnreachable = seat.welcome !== undefined && seat.socket?.isFailing === true;
   handleFailure(seat, isUnreachable ? seat.socket?.failure : slowHandshake(attempt.seconds), true);
 }
 
 /**
  * Aborts a stored session whose version this client lacks, and notifies the server. Otherwise a
- * server with a store would keep waiting for the client.
+ * server with a store would keep waiting for the client. It throws `Outdated`, but returns without
+ * aborting if the server has not confirmed that the session is this user's.
  */
 async function abortOutdatedSession(
   seat: ClientSeat,
@@ -102,6 +104,8 @@ async function abortOutdatedSession(
   attempt: HandshakeState,
 ): Promise<void> {
   const stored = seat.stored;
+  // An abort cannot be taken back, so first ask the server if the session may be another user's or
+  // may still be in its store. The abort then goes over a second connection.
   if (seat.isUnconfirmed || (seat.welcome?.isDurable === true && stored?.refusal === undefined)) {
     await connectAndAwaitAnswer(seat, applicant, attempt);
     seat.pausing.signal.throwIfAborted();

@@ -149,6 +149,8 @@ export class ClientSession {
 async function play(seat: ClientSeat): Promise<unknown> {
   const { link } = seat;
   const { signal, room } = seat.options;
+  // A session whose ledger is still empty is started here. A resumed one is started by the frame
+  // handler once it has caught up, so wait for either case.
   const awaitsOpeningEvent = (): boolean =>
     seat.roles !== undefined && seat.roles.party.session === undefined;
   await seat.until(() => awaitsOpeningEvent() || seat.roles?.run !== undefined, signal);
@@ -163,6 +165,8 @@ async function play(seat: ClientSeat): Promise<unknown> {
   seat.changes.notify();
   const result = await run.result.finally(() => link.finish());
   const isDeliveredToRoom = (): boolean => room !== undefined && link.isDelivered;
+  // Wait for the server's roles to end. Outside a room, the frame handler then closes the
+  // connection, which ends this wait. A room's connection stays open for the other clients' events.
   await seat.until(() => isDeliveredToRoom() && link.isPeerDone, signal);
   seat.pausing.signal.throwIfAborted();
   // This side has completed and cannot write an abort any more, so disconnecting is the only way to

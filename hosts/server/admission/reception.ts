@@ -186,16 +186,19 @@ export class Reception {
     const outcome = await this.#sessions.use<Outcome | SeatClaim | "ended">(id, async (session) => {
       const { protocol, store, served, time } = session.context;
       const { ending, seats, room } = session.manifest;
+      // Without a store, an ended session counts as gone, even if it is still in memory.
       if (!store.isDurable && ending !== undefined) return "ended";
       const seat = seatOf(seats, token);
       if (seat === undefined) return "ended";
       const tag = ownerTag(token, seat.owner);
       const claim = { ...seat, protocol: protocol ?? served, room: room?.name, tag };
       if (!isAuthenticated && this.#logins.mustReauthenticate(frame, claim)) return claim;
-      // Take the seat back if another client of the same user has borrowed it. `undefined` means
-      // that the write was not stored, and makes `use` try again.
+      // Until a room's session begins, another client of the same user may displace this one from
+      // its seat, so take the seat back. `undefined` means that the write was not stored, and makes
+      // `use` try again.
       const isSeated = seats.includes(seat) || (await session.reclaim(token));
       if (isSeated !== true) return isSeated === false ? refusals.SEAT_TAKEN_OVER : undefined;
+      // Record the accepted credential, against which later greetings are compared.
       if (isAuthenticated && !(await session.keepCredential(seat, credentialHash(frame))))
         return undefined;
       // This process lacks the session's protocol version, so tell the client to try again after
@@ -220,6 +223,8 @@ export class Reception {
     while (socket.readyState === socket.OPEN) {
       if (this.#isClosing) return this.#shutdownRefusal;
       const id = room === undefined ? undefined : await this.#sessions.find("room", room);
+      // An existing room checks the limit itself, since it exempts a user who already has a seat
+      // there.
       if (isAtLimit && id === undefined) return refusals.TOO_MANY_OF_USER;
       const outcome = await (id === undefined
         ? this.#create(socket, admitted)

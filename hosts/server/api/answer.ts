@@ -1,11 +1,16 @@
 /**
- * `service.answer`: checks a person's answer to a prompt, and stores it in the session's inbox,
- * from which the role takes it in whichever process runs it.
+ * `service.answer`: checks a person's answer to a prompt, and stores it in the session's inbox. The
+ * role takes it from there, in whichever process runs it.
+ *
  * A *slot* is one step of one party's role, and a *ticket* identifies an answer so that a repeat
- * counts once. An answer with an idempotency key may be *early*, and wait for its prompt, or
- * *late*, and be stored only to be undone or reported.
- * An answer may also name the first step of a branch, and so decide the choice before it. The
- * choice's prompt stores a *route* to each such step.
+ * counts once. Normally an answer needs an open prompt. An answer with an idempotency key (a
+ * *keyed* answer, such as a webhook's) may also be *early*, and wait for its prompt, or *late*, and
+ * be stored only to be undone or reported.
+ *
+ * An answer may also name the first step of a branch, and so decide the choice before it. A keyed
+ * answer does so only with the choice's `promptId`. The choice's prompt stores a *route* to each
+ * such step: the branches that lead there, the source of the step's value, and the date on which
+ * the route expires.
  */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { ErrorPlace } from "../../../dsl/errors/errors.ts";
@@ -59,7 +64,7 @@ import { ownershipOf } from "../state/owner.ts";
 import { firstOwnerAt } from "../state/reassignments.ts";
 import { TICKET_BYTES } from "../state/tickets.ts";
 
-/** The validated arguments of `service.answer`. */
+/** The validated arguments of `service.answer`. `Reply` documents the inherited fields. */
 interface Request extends Omit<Reply, "slots" | "ticket"> {
   readonly value: unknown;
   /**
@@ -77,7 +82,11 @@ interface PendingWrite {
 }
 
 const SHOW_PROMPTS = "Show the user the current prompts from service.prompts";
-/** The error for each reason why an answer is refused. */
+/**
+ * The error for each reason why an answer is refused. The inbox gives those of `Objection`.
+ * `unrouted` is for a choice's prompt that was stored without routes, and `keyed` for a keyed
+ * answer that would decide a choice without naming its prompt.
+ */
 const OBJECTIONS = {
   reassigned: {
     code: "NotAdmitted",
@@ -140,6 +149,8 @@ export async function answerPrompt(
   const owner = "user" in fields ? (ownershipOf(fields["user"]).owner ?? "") : undefined;
   const nonce = random(TICKET_BYTES.random);
   const request = { step, value: mutableCopy(given.value), owner, nonce, key, promptId, turn };
+  // Only the first attempt may use a cached session. A later one follows a write that may have been
+  // stored, so its errors say that the answer may still count.
   for (let isFirst = true; ; isFirst = false) {
     const attempt = await sessions
       .lookUp(id, (rowId) =>
@@ -184,6 +195,7 @@ async function tryAnswer(
   const { served, time } = session.context;
   const where = { protocol: served.name, step: request.step };
   const ticket = computeTicket(session, request);
+  // Recognises a repeat by its ticket. A repeat of an answer that came too late is refused again.
   const isStored = (): boolean => {
     if (isRefused(session.manifest, ticket)) throw refusalError("late", where);
     return session.manifest.inbox?.tickets.includes(ticket) === true;
@@ -327,6 +339,11 @@ function slotsFor(
   });
 }
 
+/**
+ * Returns the error for a step for which the server's roles never open a prompt in this session.
+ * The code is `InvalidState` if some version of the protocol could ask the step, and `InvalidInput`
+ * otherwise, as for a misspelt name.
+ */
 function neverAskedError(served: AnyProtocol, step: string, asked: readonly Slot[]): ProtocolError {
   const scripts = versionsOf(served).flatMap((version) => Object.values(version.scripts));
   const steps = [...new Set(asked.map((slot) => JSON.stringify(slot.step)))];
@@ -360,6 +377,8 @@ async function validateAnswer(
   const route = routeTo(target, step);
   if (route === undefined)
     throw closedBranchError(labelOf({ party, role, step }), branchesOf(target) ?? [], where);
+  // If the branch's first step is a prompt, the value answers it. Otherwise the message is empty or
+  // computed by a function, and the answer only selects the branch.
   if (route.payload === "asked")
     return validateAgainstSchema(protocol, { party, role, step }, value);
   requireNoValue(route.payload === "empty", value, where);

@@ -91,8 +91,8 @@ async function sentMessages(
     session,
     viewers: isShown && allViewers(session).filter(isShown),
     host: {
-      // A manifest from an earlier release has no step counts, so the server's parties are not
-      // listed as having any.
+      // The step counts record which messages the server's roles continued with, which the ledger
+      // does not show. A manifest from an earlier release has none, so they then cover no device.
       devices:
         manifest.stepCounts === undefined ? [] : ownParties(manifest).map((party) => party.id),
       stepCounts: () => manifest.stepCounts ?? [],

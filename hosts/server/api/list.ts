@@ -40,6 +40,7 @@ export async function listPrompts(
   const filter = parseFilter(fields);
   const role = optionalText("role", fields["role"]);
   const { id, owner, limit } = filter;
+  // A public `promptId` may have a suffix that the stored id, which orders the list, lacks.
   const after = storedIdOf(filter.after ?? "");
   if (role !== undefined) requireRole(served, role);
   if (!/^(?:[\da-f]{14,}-[\da-f]{12})?$/.test(after))
@@ -73,7 +74,10 @@ export async function listActive(sessions: ServedSessions): Promise<readonly Ope
     .map(([, session]) => session);
 }
 
-/** Lists a page of the sessions that match a filter, with their params, users and outcomes. */
+/**
+ * Lists a page of the sessions that match a filter, with their params, users and outcomes. Ended
+ * sessions are listed in reverse order.
+ */
 export async function listSessions(
   context: ServiceContext,
   sessions: ServedSessions,
@@ -84,6 +88,7 @@ export async function listSessions(
   const { ended } = fields;
   if (ended !== undefined && typeof ended !== "boolean")
     throw invalidArgument("the option ended is invalid", "Pass true or false");
+  // List open sessions by default. A lookup by id finds an open or an ended one (`undefined`).
   const isEnded = ended ?? (id === undefined ? false : undefined);
   const entriesOf = async (row: ManifestRow | undefined): Promise<readonly ListedSession[]> => {
     if (row === undefined || isOpen(row.manifest) === isEnded) return [];
@@ -91,11 +96,13 @@ export async function listSessions(
     if (!ownersOf(row.manifest).includes(owner)) return [];
     return [withoutCauses(await describeSession(context, sessions, row))];
   };
+  // A lookup by id has at most one entry, so any later page is empty.
   if (id !== undefined)
     return after === undefined ? entriesOf(await findManifest(sessions, id)) : [];
   const last = after === undefined ? undefined : await findManifest(sessions, after);
   if (after !== undefined && last === undefined) throw unknownSession(after);
   const range = { limit, after: last && sessionPlace(last.id, last.manifest), isReversed: ended };
+  // Sessions that earlier releases stored are missing from the index until this has run once.
   await sessions.store.indexEarlier();
   return collectPage(sessions, sessionList(ended === true, owner), range, entriesOf);
 }
@@ -147,6 +154,7 @@ async function collectPage<Item>(
 ): Promise<readonly Item[]> {
   const { limit, isReversed = false } = range;
   const items: Item[] = [];
+  // `~` sorts after every place, and so marks the end of a list.
   let last = range.after ?? (isReversed ? "~" : "");
   const [above, below] = isReversed ? [list, list + last] : [list + last, `${list}~`];
   for await (const { key, row } of sessions.store.indexed({ above, below, isReversed, limit })) {
