@@ -1,5 +1,7 @@
 /**
- * Verifies a receipt from its own signed events, without a ledger and without trusting its maker.
+ * Verifies a receipt, the readable account of a session, from its own signed events, without a
+ * ledger and without trusting its maker. A valid receipt can still carry warnings about things that
+ * it cannot prove. They are the strings in its `doubts` field.
  */
 import * as v from "valibot";
 import { ProtocolError } from "../../dsl/errors/errors.ts";
@@ -43,9 +45,13 @@ export function checkReceipt(text: string): Receipt {
 export function upgradeReceipt(text: string): Receipt {
   const { receipt, proof } = verifyReceipt(text);
   if (receipt.version === currentWording.version) return receipt;
-  return withCheckedDoubts(receiptOf(proof), proof.events);
+  return withCheckWarnings(receiptOf(proof), proof.events);
 }
 
+/**
+ * Returns the receipt as rebuilt from its proof, with the check's warnings added, and the decoded
+ * proof. Throws unless the text matches the rebuilt receipt.
+ */
 function verifyReceipt(text: string): { readonly receipt: Receipt; readonly proof: Proof } {
   const given = parsed(text);
   refuseNewer("the receipt", given, currentWording.version);
@@ -59,22 +65,26 @@ function verifyReceipt(text: string): { readonly receipt: Receipt; readonly proo
   };
   const isVersion1 = reading.output.version === 1;
   const rebuilt = receiptOf(proof, isVersion1 ? version1Wording : currentWording);
-  const place = difference(rebuilt, given);
-  const receipt = withCheckedDoubts(rebuilt, proof.events);
+  const place = firstDifference(rebuilt, given);
+  const receipt = withCheckWarnings(rebuilt, proof.events);
   if (place === undefined) return { receipt, proof };
-  // Also accept a receipt that already has the warnings that a check adds. A receipt's `version`
-  // is not the ledger's format: version 1 has a second wording, from devices on ledger format 1.
-  const forms = [receipt, withAbsences(receipt, "devices")];
-  if (isVersion1) forms.push(inFormat1Wording(rebuilt, proof.events));
-  if (forms.some((form) => difference(form, given) === undefined)) return { receipt, proof };
+  // Also accept a receipt that was saved after a check had added its warnings to `doubts`: either
+  // this file's, or the stricter ones of a device host, which name every device that did not
+  // complete.
+  const acceptedForms = [receipt, withAbsences(receipt, "devices")];
+  // Version 1 receipts exist with two sets of texts, because release 0.1 (format 1) worded some
+  // differently.
+  if (isVersion1) acceptedForms.push(inFormat1Wording(rebuilt, proof.events));
+  if (acceptedForms.some((form) => firstDifference(form, given) === undefined))
+    return { receipt, proof };
   throw invalidReceipt(`the field ${place.join(" ")} does not match the signed events`);
 }
 
 /**
- * Adds the warnings that only a check reports: calls that the receipt leaves out, and roles that
- * did not take part.
+ * Adds to `doubts` the warnings that a receipt's maker does not write: completed calls that the
+ * receipt leaves out, and roles in which no device took part.
  */
-function withCheckedDoubts(receipt: Receipt, events: readonly SignedEvent[]): Receipt {
+function withCheckWarnings(receipt: Receipt, events: readonly SignedEvent[]): Receipt {
   return withAbsences(withMissingCalls(receipt, events), "roles");
 }
 
@@ -106,13 +116,14 @@ function decodeEventHex(digits: string, name: string): SignedEvent {
  * Returns the path to the first difference between two plain values, or `undefined` if they are
  * equal. List positions count from 1.
  */
-function difference(one: unknown, other: unknown): readonly string[] | undefined {
+function firstDifference(one: unknown, other: unknown): readonly string[] | undefined {
   if (!isNested(one) || !isNested(other)) return Object.is(one, other) ? undefined : [];
   if (Array.isArray(one) !== Array.isArray(other)) return [];
   const own = new Map(Object.entries(one));
   const others = new Map(Object.entries(other));
   for (const key of new Set([...own.keys(), ...others.keys()])) {
-    const place = own.has(key) && others.has(key) ? difference(own.get(key), others.get(key)) : [];
+    const place =
+      own.has(key) && others.has(key) ? firstDifference(own.get(key), others.get(key)) : [];
     if (place !== undefined) return [Array.isArray(one) ? String(Number(key) + 1) : key, ...place];
   }
   return undefined;

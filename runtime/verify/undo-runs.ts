@@ -1,25 +1,27 @@
 /**
- * Prepares the input of the model checker's `undo` search: the longest runs of the scripts, each
- * reduced to the messages and causal pasts on which the decision to keep or undo side effects can
- * depend.
+ * Prepares the input of the model checker's `undo` search, which checks the rule by which a
+ * session's side effects are kept or undone. That rule reads the *end records* (ledger events that
+ * say that a role has completed or aborted) of certain roles, the *deciders*. This file reduces
+ * each longest run of the scripts to the messages and causal pasts that the rule can depend on. A
+ * *player* is a device of the model, identified by its index.
  */
 import { historiesOf } from "./history.ts";
 import type { Clock, DeviceHistory } from "./history.ts";
 import type { StateSearch } from "./search.ts";
 
 /**
- * One run of the scripts. Its clocks have one entry for each decider, a player whose records decide
- * on `undo`.
+ * One run of the scripts. Each of its vector clocks has one entry per decider, in the order of
+ * `deciders`.
  */
 export interface UndoRun {
   /**
-   * The history of each decider: a player whose records decide whether side effects are kept or
-   * undone.
+   * The messages and the return of each decider: a player whose completion or abort decides whether
+   * side effects are kept or undone.
    */
   readonly deciders: readonly DeviceHistory[];
   /**
-   * The players whose records do not decide on `undo`, but that have something to undo, and whose
-   * scripts return. `returned` is the player's causal past at that moment.
+   * The players that are not deciders, but have something to undo and whose scripts return. They
+   * follow the deciders' outcome. `returned` is the player's causal past at its return.
    */
   readonly followers: readonly { readonly player: number; readonly returned: Clock }[];
 }
@@ -27,20 +29,22 @@ export interface UndoRun {
 /**
  * Extracts the maximal runs from a search's final states.
  * @param search a finished search that has recorded histories
- * @param deciders the players whose records decide
- * @param hasMessages true if the deciders' messages matter, and not only their ends
+ * @param deciders the players whose completions and aborts decide whether side effects are kept
+ * @param keepsMessages true if roles wait for each other before they complete, as with a server or
+ * a required role. Otherwise the search models only completions and aborts, so messages are dropped
+ * and clocks are zeroed, and runs that differ only in those merge
  */
 export function undoRunsOf(
   search: StateSearch,
   deciders: readonly number[],
-  hasMessages: boolean,
+  keepsMessages: boolean,
 ): readonly UndoRun[] {
   const toDeciderClock = (clock: Clock): Clock =>
-    deciders.map((at) => (hasMessages ? (clock[at] ?? 0) : 0));
-  const runs = search.ends.map((world): UndoRun => {
-    const states = world.map((id) => search.automaton.stateOf(id));
+    deciders.map((at) => (keepsMessages ? (clock[at] ?? 0) : 0));
+  const runs = search.ends.map((stateIds): UndoRun => {
+    const states = stateIds.map((id) => search.automaton.stateOf(id));
     const all = historiesOf(states, search.names).map(({ sent, returned, hasUndo }) => ({
-      sent: hasMessages
+      sent: keepsMessages
         ? sent.map(({ slot, clock }) => ({ slot, clock: toDeciderClock(clock) }))
         : [],
       returned: returned && toDeciderClock(returned),

@@ -10,6 +10,7 @@ import { abortWatch } from "./aborts.ts";
 import type { SessionWait } from "./aborts.ts";
 import { waitFor } from "./watch.ts";
 
+/** The hooks through which `interruptible` learns of the session's end and aborts the role. */
 export interface Interruption {
   /** Returns the context for waiting in the role's session. */
   readonly wait: () => SessionWait;
@@ -21,8 +22,9 @@ export interface Interruption {
    */
   readonly grace: () => number;
   /**
-   * Returns true if the grace period that a user's promise gets after the session's end must end at
-   * once.
+   * Returns true to skip the rest of the grace period. That is the case once this device has
+   * aborted the role itself, except while the role completes, where a `save` that succeeds in time
+   * still counts.
    */
   readonly isUrgent: () => boolean;
   /** Aborts the role, and returns its first error. */
@@ -71,9 +73,12 @@ function* awaitPromise(
       wake = listener;
       return () => undefined;
     },
+    // The promise is local work, so observers must see the device as busy, and not as waiting for a
+    // peer or a person.
     isBusy: () => true,
   };
   const error = yield* waitFor({ ...watch, check: () => isSettled || end() });
+  // The promise has settled before the session ended.
   if (error === true) return;
   // Loop, because another abort, such as this device's own, can shorten the grace period.
   for (let deadline = Infinity; ;) {

@@ -155,6 +155,8 @@ export function* waitFor<Answer, Late>(watch: Watch<Answer, Late>): Task<Answer 
       mustNotify = false;
       if (shouldReport) onWaiting(condition);
       const calls = watch.call && [watch.call];
+      // Tell the driver why the task pauses: `acting` if a user's function is computing, and
+      // otherwise `wake`, with `isAsking` if a function waits for input.
       const asking = isBusy === undefined ? {} : ({ isAsking: true } as const);
       yield isBusy?.() === true
         ? { until, calls, acting: watch.place }

@@ -1,4 +1,8 @@
-/** Copies the Automerge documents of a format 1 relay into the database. The files stay unchanged, and a rerun is harmless. */
+/**
+ * Migrates the storage of a version 0.1 relay (format 1), a folder of Automerge documents, into the
+ * database. Each document becomes a relay channel with the same id and the messages that the
+ * document held. The files stay unchanged, and a rerun is harmless.
+ */
 import { readFileSync, readdirSync } from "node:fs";
 import { join } from "node:path";
 import * as Automerge from "@automerge/automerge/slim";
@@ -15,8 +19,9 @@ import { newMessage } from "../store/messages.ts";
 import { automergeMarker } from "../../wire/log-client.ts";
 
 /**
- * Imports every document in the folder under the default credential. Returns false if that
- * credential is revoked, and so stores nothing.
+ * Imports every document in the folder under the relay's default account. Messages above
+ * `MAX_MESSAGE_BYTES`, a channel's size limit, are skipped without a report.
+ * @returns false if the default account's credential is revoked, which stops the import
  */
 export async function importDocuments(
   folder: string,
@@ -25,17 +30,19 @@ export async function importDocuments(
 ): Promise<boolean> {
   await loadAutomerge();
   // A file is at <first two characters of the id>/<rest of the id>/<kind>/<hash>.
-  for (const prefix of entries(folder, "isDirectory")) {
-    for (const rest of entries(join(folder, prefix), "isDirectory")) {
+  for (const prefix of visibleNamesIn(folder, "isDirectory")) {
+    for (const rest of visibleNamesIn(join(folder, prefix), "isDirectory")) {
       const document = join(folder, prefix, rest);
-      const messages = entries(document, "isDirectory")
+      const messages = visibleNamesIn(document, "isDirectory")
         .filter((kind) => kind === "snapshot" || kind === "incremental")
         .flatMap((kind) =>
-          entries(join(document, kind), "isFile").map((file) => join(document, kind, file)),
+          visibleNamesIn(join(document, kind), "isFile").map((file) => join(document, kind, file)),
         )
         .flatMap((file) => messagesIn(file, onError))
         .filter(({ length }) => length <= MAX_MESSAGE_BYTES)
         .map((body) => newMessage(DEFAULT_ACCOUNT, prefix + rest, body, "permanent"));
+      // An empty message in a side channel marks the document as used by Automerge clients. Newer
+      // devices watch for it, and then also use Automerge to reach the older ones.
       const marker = newMessage(
         DEFAULT_ACCOUNT,
         automergeMarker(prefix + rest),
@@ -63,12 +70,16 @@ function* groupsOf(messages: NewMessage[]): Iterable<readonly NewMessage[]> {
     );
 }
 
-function entries(folder: string, kind: "isDirectory" | "isFile"): readonly string[] {
+function visibleNamesIn(folder: string, kind: "isDirectory" | "isFile"): readonly string[] {
   return readdirSync(folder, { withFileTypes: true })
     .filter((entry) => entry[kind]() && !entry.name.startsWith("."))
     .map(({ name }) => name);
 }
 
+/**
+ * Returns the messages in one Automerge file. A damaged file is reported, and gives the messages
+ * that are still complete.
+ */
 function messagesIn(file: string, onError: (error: Error) => void): readonly Uint8Array[] {
   const bytes = new Uint8Array(readFileSync(file));
   try {

@@ -1,10 +1,9 @@
 /**
- * Finds the clients' *idle* steps in a session between a server and its clients: `local` steps
- * without `once` or `undo`. They have no side effect, so the server neither waits for them nor
- * undoes its own steps if they fail.
- *
- * A client can also pass an `undo` in its `actions`, which the server's scripts do not show. The
- * client therefore lists those steps when it connects.
+ * Finds the clients' *idle* steps in a session between a server and its clients. "Idle" means free
+ * of side effects, not inactive: these are the `local` steps without `once` or `undo`. The server
+ * neither waits for them nor undoes its own steps if they fail.
+ * A client can also pass an `undo` in its `actions`, which gives a step a side effect that the
+ * server's scripts do not show. The client therefore lists those steps when it connects.
  */
 import type { Script } from "../../../dsl/projection/script.ts";
 import { rolesPlayedBy } from "../../event/session.ts";
@@ -29,18 +28,19 @@ export function hasClientPassedUndo(env: RoleEnv): boolean {
 }
 
 /**
- * Returns the input for deciding whether a session has work left. It has an `isIdle` test, by which
- * the clients' idle steps are ignored. Returns `env` unchanged if the server plays no role, or if
- * another party must reach the same decision.
+ * Returns the input for deciding whether a session has work left, with an `isIdle` test that makes
+ * the decision skip the clients' steps without side effects. No step of a client is idle until that
+ * client has listed its `undo`s. Returns `env` unchanged, so that every step counts, if the server
+ * plays no role or another party must reach the same decision.
  */
 export function withoutIdleSteps(env: RoleEnv): ProgressReader {
   const { ledger, session, scripts, past, choices, hosting } = env;
   const { server = "" } = hosting.rule;
   if (rolesPlayedBy(session.participants, server).length === 0) return env;
-  // In a nested session where clients may have side effects, each party decides the outcome from
-  // the ledger, as in a session without a server. All must reach the same decision, and only the
+  // In a nested session (one that was called, not `opened`) where clients may have side effects,
+  // each party decides the outcome from the ledger. All must reach the same decision, and only the
   // server knows which steps are idle, so no step is ignored.
-  if (session.origin.kind !== "opened" && (env.device.id !== server || mayClientsAct(env)))
+  if (session.origin.kind !== "opened" && (env.device.id !== server || mayClientsHaveEffects(env)))
     return env;
   const isIdle: ProgressReader["isIdle"] = (device, step) =>
     device !== server &&
@@ -50,8 +50,11 @@ export function withoutIdleSteps(env: RoleEnv): ProgressReader {
   return { ledger, session, scripts, past, ...(choices && { choices }), isIdle };
 }
 
-/** Checks whether a client may have a side effect in this session. */
-function mayClientsAct(env: RoleEnv): boolean {
+/**
+ * Checks whether a client may have a side effect in this session: it has a `once` step, passes an
+ * `undo`, or has not yet said whether it does.
+ */
+function mayClientsHaveEffects(env: RoleEnv): boolean {
   return clientsOf(env).some((client) => {
     const roles = rolesPlayedBy(env.session.participants, client);
     const scripts = roles.flatMap((role) => env.scripts[role] ?? []);

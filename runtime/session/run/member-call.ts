@@ -28,7 +28,7 @@ export interface InputsInterrupter {
 }
 
 /** Adds the callee's private inputs to the description of the nested session to run. */
-export type Prepare = (plan: CallPlan, limit: InputsInterrupter) => Task<CallPlan | Failed>;
+export type Prepare = (plan: CallPlan, interrupter: InputsInterrupter) => Task<CallPlan | Failed>;
 
 /** One member's nested session, which can be stopped before it has begun or while it runs. */
 export class MemberCall {
@@ -42,8 +42,8 @@ export class MemberCall {
   #callee: OpenCallee | undefined;
   #isStopped = false;
   /**
-   * True if the session completed after this device had aborted it. It then does not count, because
-   * the member may have acted on the abort.
+   * True if this device's role in the session has an abort record. Even a completed session then
+   * does not count, because the member may have acted on the abort.
    */
   #isOverruled = false;
   /** Ends the wait for a running `inputs` function. */
@@ -63,7 +63,8 @@ export class MemberCall {
 
   /**
    * True if this member's nested session failed because a receiver continued without one of its
-   * messages.
+   * messages. If only such failures prevent the call's quorum, an enclosing race block loses
+   * instead of the session failing.
    */
   get isUncounted(): boolean {
     return this.end !== undefined && "isUncounted" in this.end;
@@ -78,8 +79,9 @@ export class MemberCall {
 
   /**
    * Runs one family member's nested session of a call with `each`.
-   * @param hadCompleted in a replay of the collecting role, whether the session had completed
-   * before the restart
+   * @param hadCompleted `undefined` in a first run. In a replay of the collecting role, whether the
+   * session had completed before the restart. If not, it is stopped at once, so that the replay
+   * collects the same members
    */
   *run(hadCompleted?: boolean): Task<InstructionResult> {
     if (hadCompleted === false) this.stop();

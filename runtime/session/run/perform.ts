@@ -61,7 +61,8 @@ export function* perform(
   if (abort.failure !== undefined) return { kind: "Failed", error: abort.failure };
   const label = "wanted" in instruction ? instruction.wanted.label : instruction.label;
   try {
-    // A device that joins an aborted session runs no action.
+    // Before the role's first step (`stages.step` is still `openedStep`), check for an abort, so
+    // that a device that joins an aborted session runs no action.
     const error = stages.step === openedStep ? finalAbort(stages, label) : undefined;
     if (error !== undefined) throw error;
     stages.step = label;
@@ -101,9 +102,10 @@ function* receive(stages: Stages, wait: EventsWait): Task<Contributions> {
   const { label, iteration } = wait.wanted;
   const events = yield* receiver.receive(wait);
   stages.waits.ended(wait, events);
-  const isCollect = wait.kind === "AwaitThreshold";
-  const isTallyRequested = (isCollect || wait.onTimeout !== undefined) && areTalliesRequested(env);
-  if (isTallyRequested || (isCollect && owesTally(env, label)))
+  const isQuorumWait = wait.kind === "AwaitThreshold";
+  const isTallyRequested =
+    (isQuorumWait || wait.onTimeout !== undefined) && areTalliesRequested(env);
+  if (isTallyRequested || (isQuorumWait && owesTally(env, label)))
     writeNote(stages, tallyStep(env.script.role, label), iteration, events);
   return events;
 }
@@ -154,6 +156,7 @@ function* dispatch(
       return { kind: "Written", payload };
     }
     case "AwaitEvent":
+      // With `failover`, the family votes on whether its leader's message arrived in time.
       if (instruction.failover) {
         return { kind: "Event", event: yield* awaitMajority(stages, instruction) };
       }

@@ -202,6 +202,8 @@ export class Race {
       isRaceNode(each) ? [each.label, wonStep(each.label)] : (each.label ?? []),
     );
     const lane: Lane = { name, block, labels, thread: this.#thread?.fork(name) };
+    // An ordinary block keeps the race open from the start. One that begins with an interrupt (a
+    // message without a deadline) does so only once that has arrived.
     if (!isInterrupt(body)) lane.openedAt = 0;
     if (env.call === undefined) block.onLoss(() => options.progress?.forget(labels));
     this.#outer?.onLoss(() => block.lose());
@@ -414,6 +416,8 @@ export class Race {
     while (!this.#isWinnerRecorded()) {
       const mayBeInterrupted =
         this.#cannotBeWon() && this.#lanes.some(({ openedAt }) => openedAt === undefined);
+      // Before deciding, read pending events and let busy blocks pause: an interrupt may have
+      // arrived, or another block may end earlier.
       if (mayBeInterrupted || this.#firstEndedLane() !== undefined) yield* turns.awaitRest();
       const error = abortWatch(this.#wait).check();
       if (error !== undefined) throw error;

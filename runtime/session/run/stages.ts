@@ -104,6 +104,7 @@ export function openStages(
     counted: () => collectors.counted(),
     onWritten: () => confirmation.noteConfirmed(),
   });
+  // Before its abort record, a server lists the commit points that have taken effect.
   const beforeRecord = (): void => settlement.commits && recordFinal(stages, settlement.commits);
   const abort = new RoleAbort(
     env,
@@ -235,6 +236,10 @@ function endEffects({ env, abort }: Stages): void {
   env.effects.end(isCompleted ? "completed" : failed, hasEnded);
 }
 
+/**
+ * Builds the environment that a role's stages share. A nested session inherits its caller's side
+ * effects and choices.
+ */
 function roleEnv(options: DriverOptions, secret: RoleSecret, caller: RoleEnv | undefined): RoleEnv {
   const { session, script, scripts = { [script.role]: script }, device, inputs, ledger } = options;
   const { onOrphan, off, effects = new Effects({ off }) } = options;

@@ -35,6 +35,7 @@ const INSTRUCTIONS_PER_YIELD = 64;
 /** The number of notices that a run keeps for late or slow readers. */
 const KEPT_NOTICES = 1000;
 
+/** Keeps track of the segment in which a role runs, and changes it between instructions. */
 export class StreamRun {
   /**
    * The runtime state of the unbounded loop's current segment (a nested session), which performs
@@ -229,6 +230,10 @@ export class StreamRun {
     }
   }
 
+  /**
+   * Frees the previous segment. Its steps whose values could not be compared with the peers' pass
+   * to the base session, which reports them at its end.
+   */
   #closePrevious(): void {
     const previous = this.#previous;
     const { callees, env } = this.#base;
@@ -255,6 +260,8 @@ export class StreamRun {
     const stages = openStages(options, secret, base);
     if (this.stages === base) base.stops.push(() => closeStages(this.stages));
     stages.step = this.stages.step;
+    // Compare segment 0's agreed values in this segment, because a restart does not replay segment
+    // 0.
     if (agreed.length > 0) stages.results.note("earlier", stream.loop, agreed);
     base.settlement.undoer?.scopes.enter(stages, { label: stream.loop, roles: {} });
     options.progress?.trim(KEPT_NOTICES);

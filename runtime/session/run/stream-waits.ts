@@ -120,6 +120,7 @@ export function* awaitLeader(stages: Stages, stream: Stream, wait: Wait): Task<W
   });
   const end = endOf({ ...scope, deadline, awaited });
   if (hasLeft) return undefined;
+  // A wait until a date, or without a deadline, has no remaining duration to adjust.
   if (wait.date !== undefined || awaitsInterrupt(wait)) return wait;
   // Subtract the delay that a caller grants, because the wait that follows adds it again.
   return { ...wait, within: Math.max(0, end - nowOf(time)) - (within - wait.within) };
@@ -143,7 +144,7 @@ export function* awaitPeers(
   const { ledger, session, time, script, device: self } = base.env;
   const index = segment?.index ?? 0;
   // The session ids of segments n, n − 1 and n − 2. Segment 0 is the base session itself.
-  const [left = "", awaited = "", before] = [index, index - 1, index - 2].map((at) =>
+  const [left = "", awaited = "", beforeAwaited] = [index, index - 1, index - 2].map((at) =>
     at > 0 ? segmentOf(session, stream, at).id : at === 0 ? session.id : undefined,
   );
   const endRecords = (id: string, role: string, device: string) => {
@@ -162,7 +163,9 @@ export function* awaitPeers(
       .filter((device) => device !== self.id || role !== script.role)
       .filter(
         (device) =>
-          isRequired || before === undefined || endRecords(before, role, device).length > 0,
+          isRequired ||
+          beforeAwaited === undefined ||
+          endRecords(beforeAwaited, role, device).length > 0,
       )
       .map((device) => ({ role, device, isRequired }));
   });

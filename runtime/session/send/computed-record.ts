@@ -61,6 +61,8 @@ export function* writeHashesBeforeStep(
   const values: NamedValue[] = computedValues.filter(
     ({ label }) => mayHaveAccept || label === "params",
   );
+  // Even without an `accept`, the params of an outermost session are compared once, at the role's
+  // first message.
   const mustSendParams = !computed.hasSentParams && call === undefined;
   if (payload === undefined && !mayHaveAccept && !mustSendParams) return;
   const { label: own } = slot;

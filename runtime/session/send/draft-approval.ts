@@ -53,6 +53,7 @@ interface DraftChecks {
   judgeDraft(event: GroupEvent): Task<Verdict | undefined>;
 }
 
+/** This device's running and recently completed roles, as the judges of drafts. */
 export class Drafts {
   readonly #roles = new Set<Role>();
   #completed: readonly Role[] = [];
@@ -137,6 +138,8 @@ export class Drafts {
     );
     const [first] = roles;
     if (first === undefined || !conforms(event, first)) return undefined;
+    // This device does not receive the event, so it has no `accept` to run. It approves, and names
+    // the device that has one.
     if (!receiversOf(event, first).some(({ device }) => device === first.self)) {
       return { ...accepted, ...present({ judge: judgeOf(event, first) }) };
     }
@@ -182,6 +185,8 @@ export function receiversOf(
 function conforms(event: GroupEvent, { ledger, time, monitor, checks }: Role): boolean {
   const { author, session } = event;
   const status = ledger.state.session(session)?.status;
+  // A completed role no longer follows its session, so ask the ledger whether that has failed
+  // since.
   if (checks === undefined && (status === "Aborted" || status === "TimedOut")) return false;
   if (ledger.closed(session) !== undefined) return false;
   const draft: SignedEvent = {

@@ -66,6 +66,10 @@ export function commitPointsOf({ scripts, session, script: own }: RoleEnv): read
 
 type Points = readonly Pick<CommitPoint, "label" | "isSingle" | "isNested">[];
 
+/**
+ * Lists the commit points in a body. `isSingle` and `isNested` describe the body's own position, as
+ * in `CommitPoint`.
+ */
 function pointsIn(body: ScriptBody, isSingle: boolean, isNested: boolean): Points {
   const inside = (node: ScriptNode, points: Points): Points => [
     ...points,
@@ -125,6 +129,8 @@ export function isBinding(env: CommitEnv, commit: SignedEvent): boolean {
   const { ledger, hosting, past } = env;
   const { server = "" } = hosting.rule;
   if (isServer(env) || commit.author === server || serverEnd(env) === "completed") return true;
+  // The stream segment has been dropped with the server's events that would prove receipt, so
+  // assume it.
   if (ledger.hasExpired?.(commit.session) === true) return true;
   const reply = ledger
     .events({ session: commit.session, authors: [server] })
@@ -177,7 +183,9 @@ function hasSenderEnded(env: CommitEnv, { role, device, isNested }: CommitPoint)
 
 /**
  * Checks that the events before an end record have arrived, because the record can overtake its
- * author's events in nested sessions. Old segments of a stream may be permanently gone.
+ * author's events in nested sessions. It follows the author's hash chain back to the session's
+ * start. In a stream it stops at the last change of segment (`CONTINUED`), because older segments
+ * may be permanently gone.
  */
 function hasEarlierEvents({ ledger, session, past }: CommitEnv, end: SignedEvent): boolean {
   const [{ epoch: start } = end] = ledger.events({ session: session.id, step: openedStep });

@@ -104,6 +104,8 @@ export class Thread {
       writeStep: (content) => {
         const { step, iteration } = content;
         const slot = { session: env.session.id, step, iteration, authors: [env.device.id] };
+        // Write the clock only before the message itself, and not if an earlier run has already
+        // sent that.
         if (messageLabel(step) === label && env.ledger.events(slot).length === 0) {
           if (commits) this.#requireOpen(abort.waitAt(label).place);
           const record = {

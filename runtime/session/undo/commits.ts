@@ -19,8 +19,11 @@ import type { CommitPoint, CommitEnv } from "./commit-rule.ts";
 import type { Decision } from "./decision.ts";
 import type { Owner } from "./owner.ts";
 
+/** The journal key of the `CommitConfig`. */
 const CONFIG = "commit terms";
+/** The journal key of the `State`. */
 const STATE = "commit state";
+/** The journal key prefix of an action's stamp. The action's key follows it. */
 const STAMP = "commit stamp ";
 
 /**
@@ -221,6 +224,10 @@ export class Commits {
     this.#effects.options.off?.removeEventListener("abort", this.close);
   };
 
+  /**
+   * Finds and applies the commit points that are already on the ledger. If some may be in nested
+   * sessions, it searches all recent sessions.
+   */
   #scan(): void {
     const { ledger } = this.#owner;
     const nested = this.#config.points.some(({ isNested }) => isNested)

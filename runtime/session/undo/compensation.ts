@@ -122,8 +122,9 @@ export class Compensation {
   }
 
   /**
-   * Undoes or keeps the latest due effect. Returns false if its `undo` has failed and will be
-   * retried at the next start, so that the earlier effects must wait too.
+   * Undoes or keeps the latest due effect. The application is told of a kept effect if the session
+   * completed only elsewhere, or its outcome is unknown. Returns false if an `undo` has failed and
+   * will be retried at the next start, so that the earlier effects must wait too.
    */
   *#settleLatest(): Task<boolean> {
     const review = this.#review;
@@ -178,6 +179,7 @@ export class Compensation {
   *#undo(effect: Effect): Task<"undone" | "failed" | "impossible"> {
     const { due, reporter, table } = this.#review;
     const undoer = this.#undoer;
+    // A crash interrupted the action. Repeat it, because `undo` needs its answer.
     if (effect.end?.status === "unknown") effect.end = yield* undoer.finish(effect.call);
     const orphan = reporter.orphanOf(effect);
     for (let attempt = 1; orphan.status === "answered" && due.has(effect); attempt += 1) {

@@ -78,9 +78,11 @@ export function holdOf(role: Finishing): Hold | undefined {
 }
 
 /**
- * Holds a role that has something to undo, in a session where no server has a role, until the other
- * roles have no steps left. A role that is not a decider also waits for the deciders to complete.
- * @param onFollowing called when only that last wait is left
+ * Holds a role that has something to undo, in a session where no server has a role. It waits for
+ * the deciders' remaining steps, then for the required messages, and among peers briefly for the
+ * roles that only receive. A role that is not a decider then waits for the deciders to complete. If
+ * no role is required, only the messages are awaited.
+ * @param onFollowing called when only the wait for the deciders' completion is left
  */
 function* holdForPeers(
   role: Finishing,
@@ -180,6 +182,8 @@ function* awaitMessages(
   const check = (): ProtocolError | "over" | undefined => {
     senders = pendingSenders(role, ledgerViewOf(env, env.script.role));
     if (senders.length === 0) return abort.failure ?? "over";
+    // The session also fails if all members have aborted in a role whose abort ends it, or in a
+    // family that needs a remaining message.
     const aborted = [...decisiveRoles(role.env), ...receivingFamilies(env, senders)]
       .map((name) =>
         membersOf(env.session.participants, name).map((device) =>
