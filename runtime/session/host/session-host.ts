@@ -1,6 +1,8 @@
 /**
- * Starts, resumes, pauses, settles and closes the roles of one device on one ledger. An account, contacts, a server, a client and
- * the simulator all run their roles here, and differ only in their storage, their delivery and their `Hosting`.
+ * Starts, resumes, pauses and closes the roles of one device on one ledger, and *settles* their
+ * side effects: keeps them, undoes them, or reports them to the application as *orphans*. An
+ * account, contacts, a server, a client and the simulator all run their roles here, and differ only
+ * in their storage, their delivery and their `Hosting`.
  */
 import type { Awaitable } from "../../../dsl/model/action.ts";
 import type { Duration } from "../../../dsl/model/duration.ts";
@@ -100,7 +102,8 @@ export class SessionHost {
   readonly #effects: Effects;
   readonly #account: AccountHooks;
   /**
-   * The stages of this device's roles in each session, through which they reach a common outcome.
+   * For each session, how close each of this device's roles is to its end, so that none completes
+   * while another can still fail.
    */
   readonly #siblings = new WeakMap<Session, Siblings>();
   /** The state that the roles of a session share, for those started through `task`. */
@@ -313,12 +316,14 @@ export class SessionHost {
   ): (result: unknown) => Promise<void> {
     const retries = (): number => this.hosting.shared?.timeline.stalls.retries ?? 0;
     let saving: Promise<void> | undefined;
-    let failedAt = Infinity;
+    // The count of operator retries when the latest call failed, or `Infinity` if it has not
+    // failed. Only a higher count starts a new call.
+    let retriesAtFailure = Infinity;
     return (result) => {
-      if (saving !== undefined && retries() <= failedAt) return saving;
-      failedAt = Infinity;
+      if (saving !== undefined && retries() <= retriesAtFailure) return saving;
+      retriesAtFailure = Infinity;
       saving = (async () => this.#effects.callbacks.follow(id, save(result)))();
-      saving.catch(() => (failedAt = retries()));
+      saving.catch(() => (retriesAtFailure = retries()));
       return saving;
     };
   }

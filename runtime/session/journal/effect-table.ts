@@ -219,6 +219,8 @@ export class EffectTable {
     if (end.status === "answered" && earlier?.status === "answered")
       this.answered(call.key, end.answer);
     if (end.status !== "threw") return this.#update(call.key, { end });
+    // An earlier attempt may have had an effect, even one without an answer. `reportsLastThrow`
+    // exempts only some journals of release 0.3.
     const mayHaveRun =
       earlier?.status === "answered" ||
       (earlier && reportsLastThrow(this.options.journal, call.key));

@@ -238,7 +238,8 @@ export class Journal {
     for (; count < this.#unsaved.length && before.length + added.length < length; count += 1)
       added += `\n${this.#unsaved[count]}`;
     page.text += added;
-    // Only a synchronous store that appends can defer the sync to disk, and never twice in a row.
+    // Only a store that appends synchronously (it has no `written` promise) can defer the sync to
+    // disk, and only for a journal that is never compacted. It never does so twice in a row.
     const isDeferred =
       mayDefer && length === LOG_PAGE_LENGTH && !this.#isUnsynced && !logs?.written;
     const commit = (): undefined => {

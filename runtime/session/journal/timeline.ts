@@ -77,7 +77,10 @@ export interface Hold {
 }
 
 export class Timeline {
-  /** The failed actions that wait for an operator's retry. */
+  /**
+   * The failed actions that wait for an operator's retry. Such a wait is a *stall*, and it extends
+   * the roles' deadlines.
+   */
   readonly stalls: Stalls = new Stalls();
   readonly #time: TimeSource;
   readonly #roles = new Set<FollowedRole>();
@@ -105,7 +108,10 @@ export class Timeline {
    * the clock's time `at` that moment. From there, both advance together.
    */
   #reached = { epoch: 0, at: 0 };
-  /** The epoch of the latest overdue deadline that the catch-up queue has let fire. */
+  /**
+   * The epoch of the latest overdue deadline that the catch-up queue has let fire. Deadlines up to
+   * it do not queue again.
+   */
   #releasedUntil = -Infinity;
   /**
    * The running attempts of actions in races that started while the roles were catching up on
@@ -125,6 +131,7 @@ export class Timeline {
     });
   }
 
+  /** True while the roles run up to the point where they stopped before a restart. */
   get isReplaying(): boolean {
     return this.#phase === "replaying";
   }
@@ -149,8 +156,9 @@ export class Timeline {
   }
 
   /**
-   * Returns an event's logical time: its epoch, or the current `position` if one of these roles
-   * wrote it while catching up.
+   * Returns an event's logical time, which orders race blocks that end together. Normally that is
+   * the event's epoch. An event that these roles wrote while catching up carries the clock's later
+   * time, so the current `position` is used instead.
    */
   epochOf({ author, epoch }: SignedEvent): number {
     const isLate = this.#phase === "behind" && epoch >= Math.floor(this.#behindSince);
@@ -177,7 +185,10 @@ export class Timeline {
     this.#setPosition(Math.max(lastActive, this.#reached.epoch));
   }
 
-  /** Calls back once, when the replay is over and the roles have opened their prompts again. */
+  /**
+   * Calls back once, when the replay is over and each role has reached a lasting wait, so that the
+   * prompts that it shows to a person are open again.
+   */
   whenResumed(callback: () => void): void {
     this.#onResumed.push(callback);
   }
@@ -299,6 +310,10 @@ export class Timeline {
     }
   }
 
+  /**
+   * Marks a role as idle in this pause, starts the time limits of its running application
+   * functions, and tries to advance the queue.
+   */
   #notePause(role: FollowedRole, pause: Pause): void {
     role.isRunning = false;
     role.parts = pause.parts ?? [pause];
@@ -325,6 +340,10 @@ export class Timeline {
     return true;
   }
 
+  /**
+   * Enters the `behind` phase. Logical time starts to advance again from the last epoch that it had
+   * reached.
+   */
   #fallBehind(): void {
     this.#phase = "behind";
     this.#lateAttempts.clear();
@@ -345,6 +364,7 @@ export class Timeline {
     this.#cancelTimer = undefined;
     while (this.#phase !== "live" && !this.#isRunning()) {
       this.#queue.sort(byTime);
+      // Once all roles have ended, nothing holds up the queue.
       const end = this.#roles.size === 0 ? -Infinity : this.#busyUntil();
       if (end > nowOf(this.#time)) {
         if (end < Infinity) this.#cancelTimer = this.#time.at(end, () => this.#advanceQueue());
@@ -355,6 +375,8 @@ export class Timeline {
       this.#releaseFirst();
       this.#changes.notify();
     }
+    // The rest runs the `whenResumed` callbacks, once no role is replaying, running or about to
+    // continue by itself.
     if (this.#onResumed.length === 0 || this.isReplaying || this.#isRunning()) return;
     if (!this.#allPauses().some(isTransient)) for (const call of this.#onResumed.splice(0)) call();
   }
@@ -372,6 +394,8 @@ export class Timeline {
       this.#time,
     );
     const ends = this.#allPauses().map(({ wake, calls, acting }) => {
+      // A wait for a message or a time (`wake`) holds up nothing. A wait for a promise of the
+      // application (`calls`) holds up only a replay.
       if (wake !== undefined || (calls !== undefined && !this.isReplaying)) return -Infinity;
       // `acting` marks a running function of the application. Without it, the role is waiting for
       // its own storage, which has no time limit.
@@ -405,6 +429,7 @@ export class Timeline {
       if (first.kind === "timer") this.#releasedUntil = Math.max(this.#releasedUntil, first.epoch);
       this.#queue = this.#queue.filter((entry) => byTime(entry, first) > 0);
     }
+    // No overdue work is left, so the session has caught up.
     if (this.#queue.length === 0) this.#phase = "live";
   }
 
@@ -423,7 +448,8 @@ function byTime(a: QueueEntry, b: QueueEntry): number {
 
 /**
  * Checks whether a pause will soon end by itself, because it waits only for the host, and not for a
- * message, a time, a person or the application's code.
+ * message, a time, a person or the application's code. A pause without `wake` conditions is local
+ * work, such as a write.
  */
 function isTransient({ wake, acting, isAsking }: Pause): boolean {
   if (acting !== undefined || isAsking === true) return false;

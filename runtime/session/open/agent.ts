@@ -66,6 +66,7 @@ export class DeviceAgent {
       renewKey,
     });
     this.host.settlement.onAwaitingUndo((session) => this.#warnUnlessJoined(session));
+    // Tell the account's other devices which format this release supports.
     advertiseFormat(options.device, options.ledger, options.off);
     this.host.group = options.group?.(this);
     if ((options.onOrphan ?? options.onError) !== undefined) this.#followAborts();
@@ -83,7 +84,8 @@ export class DeviceAgent {
   }
 
   /**
-   * Reports an error if the application does not soon join an ended session that has steps to undo.
+   * Reports an error if the application does not join an ended session that has steps to undo
+   * within 10 epochs.
    */
   #warnUnlessJoined({ id, protocol }: EndedSession): void {
     const { time, off } = this.#options;

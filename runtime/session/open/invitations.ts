@@ -213,6 +213,8 @@ export class Invitations<Params, Who extends Participants, Device, Result, Actio
       if ((isFailed && !undoes) || !this.#invitationTo(session)) continue;
       this.#yielded.add(name);
       const storedInputs = await storedInputsOf(session);
+      // The session may have been joined during the load. A closed one is offered only if stored
+      // inputs show an interrupted role.
       if (isPlaying(id) || (storedInputs === undefined && this.#isClosed(session))) continue;
       const invitation = this.#invitationTo(
         session,
@@ -256,6 +258,8 @@ export class Invitations<Params, Who extends Participants, Device, Result, Actio
     // Role and device names must be safe to print, because they appear in errors and notices.
     const names = Object.entries(session.participants).flat(2);
     if (names.some((name) => peerText(name) !== name)) return "invalid participants";
+    // A resumed session's params were accepted when this device first joined, so they are not
+    // checked again.
     return session.digest === protocol.digest && resumed !== true
       ? paramsFault(protocol, sentParams(session))
       : undefined;
@@ -277,7 +281,8 @@ export class Invitations<Params, Who extends Participants, Device, Result, Actio
   /**
    * Builds the invitation to a session. Returns `undefined` for another protocol, or if this
    * device's roles have ended and have nothing to undo.
-   * @param before given if this device has joined the session; `data` holds its stored inputs
+   * @param before given if this device has joined the session. `data` holds its stored inputs, so
+   * `{}` marks the invitation as resumed without offering any
    */
   #invitationTo(
     state: SessionState,

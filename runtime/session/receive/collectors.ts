@@ -59,6 +59,10 @@ export class Collectors {
   readonly #views: Views;
   readonly #signal: AbortSignal;
   readonly #waitAt: CollectorsHooks["waitAt"];
+  /**
+   * If these collectors serve one batch of iterations of an unbounded loop, the collectors of the
+   * steps before that loop. `earlier` falls back to them.
+   */
   readonly #beforeStream: Collectors | undefined;
   /**
    * All collectors, by `slotKey`. The key of a `check` step's own collector has the prefix `look`.
@@ -274,6 +278,10 @@ export class Collectors {
     this.#bySlot.delete(slotKey({ ...wanted, label: this.#stepOf(wanted) }));
   }
 
+  /**
+   * Updates the sets of blaming and contradictory collectors after a collector's verdicts have
+   * changed.
+   */
   #changed(collector: StepCollector): void {
     this.#changes += 1;
     if (collector.isClean) this.#faulty.delete(collector);
@@ -332,6 +340,8 @@ export class Collectors {
       const isTransformed = computed.noteParsed(wanted.label, valid.value, wire);
       this.#payloads.set(`${slotKey(wanted)} ${from}`, { wire, isTransformed });
       return andThen(this.#authorHashes(wanted, from), (hashes) => {
+        // The author recorded no hash of its parsed payload, so this device cannot tell whether
+        // both parsed it alike.
         if (isTransformed && !("payload" in hashes)) computed.uncompared.add(wanted.label);
         return { value: valid.value, uncounted: differentReading(valid.value, hashes, this.#env) };
       });

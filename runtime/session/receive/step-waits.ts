@@ -2,6 +2,9 @@
  * Implements the waits that a script asks for, with their deadlines: for events, for a branch, for
  * an abort and for time. Each wait has a *slot*, a name made of its step and iteration, under which
  * its deadline is journalled.
+ * A deadline comes with `awaited`, a description of the wait that lets a server extend it for its
+ * outages and *stalls* (pauses in which a failed action waits for an operator's retry). A *collect*
+ * is a step in which the members of a family each contribute an event.
  */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { UNTIL_CANCELLED } from "../../../dsl/model/stream.ts";
@@ -45,19 +48,22 @@ interface StepWaitsHooks {
    */
   readonly vetoes: (label: string, family: string) => Aborts;
   /**
-   * Called when the role continues with events that all devices must agree on. Peers can object
-   * until `deadline`.
+   * Called when the role continues with events that all devices must agree on. Until `deadline`,
+   * peers can object that they hold other versions of them.
    */
   readonly onAgreed: (events: Contributions, deadline: number) => void;
 }
 
 /**
- * The epochs in which peers can object to an event whose wait has no fixed length, because it lasts
- * as long as a stream or a race, or until a date.
+ * The epochs in which peers can object to an agreed event, if its wait has no fixed length to use
+ * instead: the wait lasts until a date, or as long as a race or a stream (an unbounded loop).
  */
 const OBJECT_WITHIN = 60;
 
-type Of<Kind extends Instruction["kind"]> = Extract<Instruction, { readonly kind: Kind }>;
+type InstructionOf<Kind extends Instruction["kind"]> = Extract<
+  Instruction,
+  { readonly kind: Kind }
+>;
 
 export class StepWaits {
   readonly #env: RoleEnv;
@@ -74,7 +80,10 @@ export class StepWaits {
    * events. Peers check that this much time has passed before they accept the role's later events.
    */
   #epochsWaited = 0;
-  /** The latest date that one of this role's sleeps or optional waits has waited out. */
+  /**
+   * The latest date that one of this role's sleeps or optional waits has waited out. `hurry` counts
+   * from no earlier than this.
+   */
   #passedDate = 0;
 
   constructor(env: RoleEnv, hooks: StepWaitsHooks) {
@@ -121,7 +130,7 @@ export class StepWaits {
    * Waits for another role's choice, and returns its branch. The branch's own first wait then finds
    * the event.
    */
-  *branch(instruction: Of<"AwaitBranch">): Task<string> {
+  *branch(instruction: InstructionOf<"AwaitBranch">): Task<string> {
     const { label, from, alternatives } = instruction;
     const { collectors, waitAt } = this.#hooks;
     const collector = collectors.ofBranches(alternatives);
@@ -146,9 +155,11 @@ export class StepWaits {
   }
 
   /** Waits for the abort that the choreography expects of another role. */
-  expectedAbort(instruction: Of<"AwaitAbort">, block?: RaceBlock): Task<ProtocolError> {
+  expectedAbort(instruction: InstructionOf<"AwaitAbort">, block?: RaceBlock): Task<ProtocolError> {
     const { label, from } = instruction;
     const wait = this.#hooks.waitAt(label, from);
+    // Include the race block and its iteration in the slot, so that each iteration of the race gets
+    // a new deadline.
     const place = block ? ` ${lostKey(block.options.id)}` : "";
     const missing = authorsOf({ from }, this.#env.session.participants);
     const { deadline, awaited, silent } = this.#waitLimit(
@@ -184,7 +195,7 @@ export class StepWaits {
    * Sleeps for a number of epochs, or until a date.
    * @throws ProtocolError `Aborted` if the session is aborted or vetoed meanwhile
    */
-  *sleep({ label, epochs, date, veto }: Of<"WaitEpochs">): Task<void> {
+  *sleep({ label, epochs, date, veto }: InstructionOf<"WaitEpochs">): Task<void> {
     const { time, session, secret, sleepsSince, timeline } = this.#env;
     const counted = countedName(this.#env, label);
     const count = (this.#sleeps.get(counted) ?? 0) + 1;
@@ -192,6 +203,8 @@ export class StepWaits {
     this.#epochsWaited += epochs;
     // Store the sleep's end, so that a restart does not begin it again.
     const name = `${session.id} ${counted} ${count}`;
+    // A sleep normally starts now. The application may date it back with `sleepsSince`, as for a
+    // cooldown that began earlier.
     const start = Math.min(nowOf(time), sleepsSince?.() ?? Infinity);
     const deadline = yield* secret.pause(
       name,
@@ -199,6 +212,7 @@ export class StepWaits {
     );
     const isOver = secret.journal.recovered(`slept ${name}`) !== undefined;
     const block = blockAt(this.#env, label);
+    // Stalls extend a sleep of a fixed length, but do not move a date.
     const awaited = date === undefined ? pausedByStalls(this.#env, deadline - epochs) : undefined;
     // Register a sleep until a date in a race. A stall (a pause for an operator's retry) delays its
     // timer, and a rival block must not use that delay to win.
@@ -220,6 +234,7 @@ export class StepWaits {
     }
     secret.journal.record(`slept ${name}`, "");
     yield* secret.journal.flush();
+    // Advance the race block's time to the sleep's end, which orders blocks that end together.
     block?.reach(endOf({ deadline, awaited, backlog: this.#env.backlog }));
     this.#hooks.notices.tell(label, {
       kind: "slept",
@@ -234,10 +249,14 @@ export class StepWaits {
     return epoch;
   }
 
+  /**
+   * Waits until `end`, and throws if the session is aborted first, or if `veto.atLeast` members of
+   * the family `veto.by` abort.
+   */
   *#sleepUntil(
     label: string,
     end: Pick<QuorumWait, "deadline" | "awaited">,
-    veto: Of<"WaitEpochs">["veto"],
+    veto: InstructionOf<"WaitEpochs">["veto"],
   ): Task<void> {
     const { waitAt, vetoes } = this.#hooks;
     const wait = { ...waitAt(label), ...(veto && { aborts: () => vetoes(label, veto.by) }) };
@@ -255,8 +274,9 @@ export class StepWaits {
   }
 
   /**
-   * Returns a watch that ends when an action's answer is not needed any more: when the session is
-   * aborted, or its step is over without it.
+   * Returns a watch (a condition with a deadline) that ends when the answer of this role's action
+   * is not needed any more: when the session is aborted, or its step is over without it. Its value
+   * is only a label for the cause.
    * @param open the step, if it can end without this device's event
    * @param isWritten true if an earlier run has written that event
    */
@@ -272,7 +292,8 @@ export class StepWaits {
     // The step is not a collect: its receivers wait for this device alone, so only the deadline
     // makes the answer unnecessary.
     if (wait === undefined) {
-      // One deadline covers the step's events to all members of a family.
+      // One deadline covers the step's events to all members of a family. The suffix `out` keeps
+      // this sender's slot apart from that of a wait for the step.
       const slot = `${label} ${iteration} out`;
       const receivers = receiversOf(this.#env, label);
       const roles = typeof receivers === "object" ? receivers.map(({ role }) => role) : [];
@@ -371,10 +392,15 @@ export class StepWaits {
     };
   }
 
+  /**
+   * Waits for the quorum and reports any blame to the observer. Returns the events that count, or
+   * throws the wait's error.
+   */
   *#awaitQuorum(label: string, wait: QuorumWait & ReplyLimit): Task<Contributions> {
     const { collector, need } = wait;
     // The first wait of a branch finds the event that decided the choice, and need not subscribe.
     const hasQuorumAlready = collector.isJudged === true && collector.count >= need;
+    // Otherwise wait. `awaitReply` asks for a new watch if it postpones the deadline.
     const end = hasQuorumAlready
       ? collector.accepted()
       : yield* awaitReply(this.#env, wait, (deadline) =>
@@ -388,15 +414,19 @@ export class StepWaits {
   /**
    * Computes the deadline of a wait for one of the steps in `labels`. The returned `silent` maps
    * the missing authors to the devices that a timeout reports.
+   * @param isOptional true if the role continues after a timeout. Only other waits are extended to
+   * the session's `minDeadline`
    */
   #waitLimit(
     slot: string,
-    wait: EventsWait | Of<"AwaitBranch" | "AwaitAbort">,
+    wait: EventsWait | InstructionOf<"AwaitBranch" | "AwaitAbort">,
     labels: readonly string[],
     isOptional: boolean,
   ): ReplyLimit & Pick<QuorumWait, "awaited" | "silent"> {
     const { isDelayed } = wait;
     const { from } = "wanted" in wait ? wait.wanted : wait;
+    // A timeout fails the role, unless the wait is optional or has `failover`, where it leads to a
+    // vote on the missing event.
     const isRequired = !isOptional && !(wait.kind === "AwaitEvent" && wait.failover);
     const known = this.#deadlines.get(slot);
     const { deadline, within, awaited } = deadlineFor(this.#env, wait, {

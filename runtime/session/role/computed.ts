@@ -67,9 +67,12 @@ export class ComputedValues {
     this.#session = session;
     this.#nodes = scriptFacts(script).nodes;
     for (const node of this.#nodes) {
+      // Only a step that every role evaluates lists the values that it is `given`.
       const isShared = node.instruction === "Compute" && node.given !== undefined;
       if (isShared || node.instruction === "RunSubProtocol") this.labels.add(node.label);
     }
+    // The params count as computed only if the schema has changed them from those that the opener
+    // sent.
     if (isCopyOf(session.params, sentParams(session))) return;
     this.labels.add("params");
     // Fix the description of any class instance now, before a user's function can mutate it.

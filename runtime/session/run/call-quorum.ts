@@ -47,6 +47,8 @@ export function* collectCalls(
   // The members that had completed, as JSON, if the call ended before a restart.
   const earlier = env.secret.journal.recovered(key);
   const tasks = calls.map(function* (call): Task<void> {
+    // In a replay, tell the call whether its session had completed. The first run passes
+    // `undefined`.
     yield* call.run(earlier?.includes(JSON.stringify(call.member)));
     for (const wake of listeners) wake();
   });
@@ -54,6 +56,8 @@ export function* collectCalls(
   /** Waits for the quorum or the deadline, and then stops the sessions that still run. */
   const supervise = function* (): Task<void> {
     const isRequired = node.onTimeout === undefined;
+    // A required call lasts at least until the session's expiry, if the device joined with
+    // `untilExpiry`.
     const earliest = isRequired ? (env.minDeadline ?? 0) : 0;
     const deadline = env.keepDeadline(slot, Math.max(nowOf(env.time) + amounts.within, earliest));
     const quorum = {
@@ -74,6 +78,8 @@ export function* collectCalls(
   // A replay needs no supervisor, because the journal says which sessions had failed, and the
   // others complete again.
   yield* sideBySide(earlier === undefined ? [...tasks, supervise()] : tasks);
+  // `Failed` is an error that fails the caller too. A member's session that merely aborted ends
+  // with an absent result instead.
   const failed = calls.find(({ end }) => end?.kind === "Failed")?.end;
   if (failed !== undefined) return failed;
   const completed = calls.filter((call) => call.isCompleted);
@@ -116,6 +122,8 @@ function* awaitQuorum(
     const unfinished = calls.filter(
       (call) => call.end === undefined && (!aborts.left.includes(call.member) || call.hasJoined),
     );
+    // Without `onTimeout`, stop once the quorum is impossible. With it, a shortfall is allowed, so
+    // wait for every session that can still complete.
     const isUnreachable =
       calls.some(({ end }) => end?.kind === "Failed") ||
       (node.onTimeout === undefined ? have() + unfinished.length < need : unfinished.length === 0);

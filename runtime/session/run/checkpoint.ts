@@ -145,6 +145,8 @@ export function* forgetBefore(
     if (effect.use === "pending") effects.used(key, abort.sessions);
     if (at < index - 1 && undo === undefined) effects.drop(key);
   }
+  // An entry is old if its segment precedes the previous one. An entry outside the stream's
+  // segments never is.
   const isOld = (key: string): boolean => (segmentAt(key) ?? index) < index - 1;
   // With commit points, `prune` says which entries an `undo` still needs. Without them, keep all
   // entries of steps that have an `undo`.
@@ -155,9 +157,9 @@ export function* forgetBefore(
 }
 
 /**
- * Checks whether a journal entry may still be needed to undo a step: it is an undo entry, or
- * belongs to an action that has an `undo at` entry. The prefix `ANSWER` also starts with `undo`,
- * but only for compatibility.
+ * Checks whether a journal entry may still be needed to undo a step: its key starts with `undo `,
+ * or its action has an `undo at` entry. `ANSWER`, the key prefix of every action's stored answer,
+ * also starts with `undo `, but only for compatibility.
  * @param has checks whether the journal has a key
  */
 function isForUndo(key: string, has: (key: string) => boolean): boolean {

@@ -131,7 +131,7 @@ export function* roleTask<const S extends Script>(
     shared.timeline.beginReplay(lastActive(options));
     shareAdopted(secret, shared.accepted);
     // Yield once, so that all of a server's roles have loaded their journals from memory before any
-    // judges an event.
+    // judges an event. A server's hosting is recognised by its `flush`.
     if (effects?.hosting.flush !== undefined) yield* settled(flushMicrotasks());
   }
   return yield* openRole<Outcome<S>>(options, secret, caller).play();
@@ -159,6 +159,8 @@ export function* beginRole(
     requireRunnable([script, ...Object.values(scripts)], session);
   const secret =
     caller === undefined ? yield* beginSecret(options) : nestedSecret(caller.env.secret, options);
+  // The schema may parse the params differently after a restart, so journal its output, or replay
+  // the journalled one.
   if (caller === undefined && mayVary(script.params)) {
     session = withParsedParams(session, script, new Readings(secret, session.id).at(PARAMS));
     yield* secret.journal.flush();
@@ -413,6 +415,7 @@ function* runCallee(
     const { session } = callee;
     const scripts = calledScripts(env.scripts, call.label);
     requireRunnable([script, ...Object.values(scripts)], session);
+    // Make the journalled parse of the callee's params durable before its session is announced.
     if (mayVary(script.params)) yield* journal.flush();
     announceCall({ ...env, session });
     const options = {
@@ -438,6 +441,8 @@ function* runCallee(
     stages.settlement.undoer?.scopes.enter(own, call);
     call.onOpen?.(own.abort);
     const { result } = yield* runRole(own, own.abort.failure, playing);
+    // If the race block around the call loses later, the caller must not compare the call's events
+    // with its peers.
     env.blocks.get(call.label)?.onLoss(() => forgetCallee(stages, own));
     calls.locks.record(session, result);
     return { kind: "SubProtocol", result };
@@ -448,8 +453,9 @@ function* runCallee(
     const error = member ? thrown : explainTimeout(thrown, call, env);
     // Only the callee's own failure becomes an absent value. An invalid call, a storage error on
     // this device and the caller's abort fail the caller.
-    const isOwn = error === thrown && (error.code !== "Storage" || error.reason === "ActionFailed");
-    if (!onAbort || id === undefined || !isOwn || stages.abort.aborts().decided)
+    const isCalleeFailure =
+      error === thrown && (error.code !== "Storage" || error.reason === "ActionFailed");
+    if (!onAbort || id === undefined || !isCalleeFailure || stages.abort.aborts().decided)
       return { kind: "Failed", error };
     journal.record(key, isUncounted(error) ? "uncounted" : "absent");
     reportOwnFailure(stages, error);

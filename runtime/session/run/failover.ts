@@ -66,7 +66,12 @@ class Ballot {
    * wait received the event.
    */
   readonly #leaderWait: QuorumWait;
+  /** The members of the leader's family, who are the voters. */
   readonly #family: readonly string[];
+  /**
+   * The epoch at which the vote times out: twice `within` after the leader's event was due, but not
+   * before the session's `minDeadline`.
+   */
   readonly #deadline: number;
   /** For each round, the epoch until which this device waits for the rest of a split vote. */
   readonly #pauses = new Map<number, number>();
@@ -133,8 +138,11 @@ class Ballot {
     const { round } = consensus;
     const isVoter = env.script.role === this.#wait.wanted.from;
     if (isVoter && !this.#votersIn(round).includes(env.device.id)) {
+      // The state proposes a `vote` only once a majority has voted in an earlier round.
       const isFirstRound = !("vote" in consensus);
       const until = isFirstRound ? this.#leaderWait.deadline : this.#pauseBefore(round);
+      // Vote before `until` if waiting cannot change the vote: the wait for the leader is over, or
+      // the previous round is not split.
       const isReady = isFirstRound ? leader !== undefined : !consensus.isSplit;
       if (isReady || this.#isDue(until))
         return {
@@ -147,8 +155,9 @@ class Ballot {
   }
 
   /**
-   * Returns the end of the pause before a round's vote. Pauses grow with the rounds, until all
-   * online members receive the same votes and so vote alike.
+   * Returns the end of the pause before a round's vote, which lasts as many epochs as the round's
+   * number. Pauses grow with the rounds, until all online members receive the same votes and so
+   * vote alike.
    */
   #pauseBefore(round: number): number {
     const { time, keepDeadline } = this.#stages.env;
@@ -168,6 +177,8 @@ class Ballot {
   #failure(): ProtocolError | undefined {
     const { scope, collector } = this.#leaderWait;
     const { place } = scope;
+    // Treat the wait as optional, because the vote can continue without a minority of members that
+    // have aborted.
     const aborts = scope.aborts(true);
     const staying = this.#family.filter((member) => !aborts.left.includes(member));
     if (staying.length < majorityOf(this.#family))
