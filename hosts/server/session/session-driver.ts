@@ -2,6 +2,11 @@
  * Runs one session's state machine in this process. After each change it describes the in-memory
  * state in a `Report`, passes that and the manifest to the pure function `transition`, and executes
  * the resulting commands, such as starting the roles or writing to the store.
+ *
+ * The *manifest* is the session's stored state. The `replica` holds it as last read or written
+ * (`manifest`), and with this process's unwritten changes (`draft`). The *lease* is the right to
+ * run the server's roles. An `ending` is a reason for which the server ends the session, such as a
+ * cancellation.
  */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { EFFECT_OF_CANCEL, stalledError } from "../../../runtime/session/host/stall.ts";
@@ -74,15 +79,20 @@ export class SessionDriver implements SessionCopy {
   residency: Report["residency"] | "cached" | "gone" = "resident";
   /** The number of calls in progress on this session, which keep it in memory. */
   calls = 0;
-  /** The number of store reads that found this process's copy of the session out of date. */
+  /**
+   * The number of store reads that found this process's copy of the session out of date. A caller
+   * compares it before and after an operation, to learn whether it worked from stale state.
+   */
   newsCount = 0;
   readonly #options: DriverOptions;
+  /** Wakes the callers of `until` and `stepped`. */
   readonly #stepTaken = new Notifier();
   /**
    * The session's roles while they are kept in memory without its lease. They are discarded as soon
    * as another process writes the session.
    */
   #suspendedRoles: RoleRunner | undefined;
+  /** The state of the state machine's next step, so that several changes share one step. */
   #step: "none" | "scheduled" | "running" = "none";
   #timer: { readonly at: number; readonly cancel: () => void } | undefined;
 
@@ -337,6 +347,8 @@ export class SessionDriver implements SessionCopy {
     if (this.#suspendedRoles !== undefined) return this.#cache();
     this.drop();
     const hasAnswer = !isStalled(replica.manifest) && pendingAnswers(replica.manifest).length > 0;
+    // An answer is still pending although this process held the lease, so its writer may be
+    // counting on this process to deliver it.
     if (hasAnswer && this.lease.claim === "stored") this.#options.onOvertaken();
   }
 
@@ -391,6 +403,10 @@ export class SessionDriver implements SessionCopy {
     this.#timer = { at, cancel: this.context.time.at(at, fire) };
   }
 
+  /**
+   * Handles a successful write. It sends the stored events to the clients, and reports the crash
+   * loop or failed steps that this write is the first to record.
+   */
   #onWritten(manifest: Manifest, before: Manifest | undefined): void {
     this.followLease(manifest, "stored");
     this.#options.onWritten(this.replica.version, manifest);
@@ -465,6 +481,7 @@ export class SessionDriver implements SessionCopy {
     // so it may still complete.
     const runsInOtherProcess = !isDone && lease !== undefined && !isHolder(draft, this.context);
     if (runsInOtherProcess && this.context.settings.save === undefined) return false;
+    // The lead is the party `"server"`, whose completion completes the session.
     return !this.events.hasLeadCompleted;
   }
 }

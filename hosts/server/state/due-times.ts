@@ -4,7 +4,10 @@
  * means never.
  *
  * A *seat* is one client's record, and a *room* is a session of several clients. A seat `isDurable`
- * if its client stores its session in a folder, and so can return after any absence.
+ * if its client stores its session in a folder, and so can return after any absence. Any other
+ * client has `RESUME_SECONDS` to reconnect, counted from when it went offline (`awayAt`).
+ * `activeAt` is the time of the latest client event, `overAt` the time at which the session closed,
+ * and `isDone` means that the server's or the seat's roles have ended.
  */
 import { RESUME_SECONDS } from "../../wire/web-frames.ts";
 import { hasFinished, isGathering, isOpen } from "./manifest.ts";
@@ -50,11 +53,15 @@ export function nextWorkTime(manifest: Manifest, terms: Terms): number {
  */
 export function streamDesertionTime(manifest: Manifest, { seconds, store }: Terms): number {
   const { stream, seats, activeAt } = manifest;
+  // Once `save` has begun (`saved`), the session must be left to complete.
   if (stream === undefined || !isOpen(manifest) || manifest.saved !== undefined) return Infinity;
+  // The session has no clients to lose, or they are waiting for the operator to retry a failed
+  // step.
   if (seats.length === 0 || manifest.failures !== undefined) return Infinity;
   const graceSeconds = Math.max(stream.patience, RESUME_SECONDS);
   const isStoredAndRunning = store.isDurable && !manifest.isDone;
   const goneAt = ({ id, ending, isDurable, awayAt = activeAt }: Seat): number => {
+    // This client has left or was expelled, so it gets none of the longer allowances below.
     if (ending !== undefined) return Math.min(awayAt, activeAt) + RESUME_SECONDS;
     // While the roles have a timer (`wake`), a required client that can resume needs no limit,
     // since the step that needs it times out by itself. They have no timer only when back-pressure
@@ -64,6 +71,7 @@ export function streamDesertionTime(manifest: Manifest, { seconds, store }: Term
     return awayAt + (isDurable ? Math.max(graceSeconds, seconds.retention) : graceSeconds);
   };
   const unfinished = seats.filter(({ isDone }) => isDone !== true);
+  // The ledger already records the abort, which ends the server's roles by itself.
   if (unfinished.length === 0 && manifest.isAborted === true) return Infinity;
   if (unfinished.length === 0)
     return (

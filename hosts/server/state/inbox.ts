@@ -72,6 +72,7 @@ export const EMPTY_INBOX: Inbox = {
   asked: [],
 };
 
+/** The number of stored answers at which the inbox refuses further early and late ones. */
 export const MAX_EARLY_ANSWERS = 100;
 /**
  * The limit on the total size of answers whose prompts have not opened yet. Every write of the
@@ -133,6 +134,10 @@ export function pendingAnswers({ inbox = EMPTY_INBOX }: Manifest): readonly Stor
   return inbox.answers.filter(isPending);
 }
 
+/**
+ * Returns true if the answer waits for its role to take it: it belongs to a prompt (`call`) or to a
+ * preceding choice (`follows`), and is not unused.
+ */
 export function isPending({ call, follows, notice }: StoredAnswer): boolean {
   return (call ?? follows) !== undefined && notice === undefined;
 }
@@ -196,7 +201,8 @@ export function withReportsDue(manifest: Manifest): Manifest {
 }
 
 /**
- * Returns true if version 0.3 completed the session. Later versions store `missed` when a session
+ * Returns true if version 0.3 completed the session. Such a session keeps that version's rule, and
+ * refuses a second answer without reporting an orphan. Later versions store `missed` when a session
  * ends.
  */
 export function wasCompletedBy03({ isCompleted, isDone, inbox }: Manifest): boolean {
@@ -391,6 +397,7 @@ export function withoutUnseen(inbox: Inbox, unseen: readonly StoredPrompt[]): In
   const asked = inbox.asked.flatMap((slot) => {
     const prompt = unseen.find(isAt(slot));
     if (prompt === undefined) return slot;
+    // Keep the record of the step's earlier prompts, but not the iteration of the withdrawn one.
     return prompt.isRepeated ? { ...slot, turn: undefined } : [];
   });
   return { ...withoutPrompts(inbox, (prompt) => unseen.includes(prompt)), asked };
@@ -440,7 +447,8 @@ export function withUnused(inbox: Inbox, isLost: (answer: StoredAnswer) => boole
 
 /**
  * Marks a prompt's answer that no role will take, so that it is undone or reported at once.
- * @param isSecondAnswer true if its step already has an answer, in which case it is only reported
+ * @param isSecondAnswer true if its step already has an answer, in which case it is marked
+ * `"further"` instead of `"late"`, and is only reported
  */
 function asUnused(answer: StoredAnswer, isSecondAnswer: boolean): StoredAnswer {
   return { ...answer, unused: isSecondAnswer ? "further" : "late", notice: { at: 0, failures: 0 } };
@@ -452,6 +460,7 @@ function asUnused(answer: StoredAnswer, isSecondAnswer: boolean): StoredAnswer {
  */
 function hasAnswer(inbox: Inbox, slot: Slot): boolean {
   const { turn: latest, taken = [] } = askedAt({ inbox }, slot) ?? {};
+  // A step without a recorded iteration, as outside a loop, counts as iteration 0.
   const turn = latest === undefined ? 0 : (slot.turn ?? latest);
   const hasPendingAnswer =
     turn === (latest ?? 0) && inbox.answers.filter(isPending).some(isAt(slot));

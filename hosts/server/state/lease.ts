@@ -11,6 +11,10 @@ import { phaseOf } from "./phase.ts";
 import { needsVersion, withTakeover } from "./stall.ts";
 import type { Terms } from "./terms.ts";
 
+/**
+ * Returns true if the manifest names this process's copy of the session as the lease holder, even
+ * if the lease has expired.
+ */
 export function isHolder({ lease }: Manifest, { holder }: Terms): boolean {
   return lease?.holder === holder;
 }
@@ -21,11 +25,13 @@ export function isHolder({ lease }: Manifest, { holder }: Terms): boolean {
  * it was last opened, since that holder is gone.
  */
 export function dueTime(manifest: Manifest, terms: Terms): number {
+  // A room that is still waiting for its clients has no roles to run, and needs no lease.
   if (isGathering(manifest)) return gatheringTime(manifest);
   const { lease } = manifest;
   const { isShared, opening } = terms.store;
   const workTime = nextWorkTime(manifest, terms);
   if (lease === undefined || (!isShared && lease.opening !== opening)) return workTime;
+  // Give the holder a head start, since it has the roles in memory and others must replay them.
   return Math.max(lease.until, workTime + HOLDER_SECONDS);
 }
 
@@ -91,6 +97,7 @@ export function withLeaseReleased(manifest: Manifest, last: Manifest, terms: Ter
  */
 export function withRolesWoken(manifest: Manifest, now: number): Manifest {
   const { isOpened, isDone, wake, lease, room, inbox } = manifest;
+  // The roles have not begun, have ended, or are already due (`wake` is 0).
   if (isOpened !== true || isDone || wake === 0) return manifest;
   if (lease === undefined || (room ?? inbox) === undefined) return withRolesDue(manifest, now);
   const until = Math.max(lease.until, now + HOLDER_SECONDS);

@@ -70,6 +70,8 @@ export function failureCause(manifest: Manifest): string | undefined {
  * that an action threw is removed.
  */
 function storedError(error: ProtocolError): StoredError {
+  // The runtime words these errors itself, as for an exceeded loop limit. `concealed` would hide
+  // their text only because they have no `reason`.
   const isSafeToShow = error.code === "Infeasible" && error.reason === undefined;
   const shown = isSafeToShow ? error : concealed(error);
   const { code, reason, detail, what, blamed, missing } = shown;
@@ -79,7 +81,11 @@ function storedError(error: ProtocolError): StoredError {
   return { code, reason, detail, what, todo, blamed, missing, step, role };
 }
 
-/** Rewords a workflow's timeout to name the unanswered prompt, instead of devices and epochs. */
+/**
+ * Rewords a timeout to name the unanswered prompt, instead of devices and epochs. It applies only
+ * to a workflow (a session that the application starts or answers) that timed out waiting for one
+ * of the server's own parties.
+ */
 export function withPromptNamed(error: ProtocolError, manifest: Manifest): ProtocolError {
   const { code, reason, where, missing, blamed, cause } = error;
   const open = openPrompts(manifest).filter(({ party }) => missing.includes(party));
@@ -138,6 +144,8 @@ function errorForEnding({ code = "Aborted", reason, why }: Ending): StoredError 
  * cancellation can come too late for a role that runs in another process.
  */
 export function isDecided(manifest: Manifest): boolean {
+  // The party `"server"` has completed. Family members that still run on the server cannot change
+  // that.
   if (manifest.isCompleted === true && !manifest.isDone) return true;
   return (
     !isOpen(manifest) && (manifest.isDone || manifest.isOpened !== true || isStalled(manifest))

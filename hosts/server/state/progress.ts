@@ -121,6 +121,8 @@ export function wakeOf(
   now: number,
 ): Manifest["wake"] {
   if (roles === undefined) return manifest.stall?.retryAt ?? manifest.wake;
+  // A running side effect or callback is work. So is a failed resumption, until its stall is
+  // recorded.
   if (roles.isActing || roles.stage === "failed") return 0;
   if ("activity" in roles) return nextStepTime(manifest, roles, now);
   return roles.unsettledEffects && undoRetryTime(manifest, roles.unsettledEffects.since);
@@ -137,7 +139,10 @@ export function nextStepTime(
   now: number,
 ): Manifest["wake"] {
   if (manifest.ending !== undefined || roles.activity !== "idle") return 0;
+  // `service.retry` has been called since the roles last looked, so they must run their failed
+  // steps again.
   if ((roles.stalls?.retries ?? Infinity) < (manifest.retries ?? 0)) return 0;
+  // A failed step pauses all timers until `service.retry`.
   if (manifest.failures !== undefined) return undefined;
   const first = Math.min(...roles.waits.map(({ deadline }) => deadline + 1));
   if (first >= NEVER) return undefined;
@@ -151,5 +156,7 @@ export function hasActed(
 ): boolean {
   if (manifest.hasActed === true || manifest.saved !== undefined || manifest.isSaved === true)
     return true;
+  // Without the roles in this process, assume that roles which were working at the last write have
+  // acted since.
   return roles === undefined ? manifest.isBusy === true : roles.hasActed;
 }

@@ -43,6 +43,7 @@ export function withReassignment(
   );
   const moved = own.filter(({ party }) => !hasLeft(manifest, party));
   const last = reassignments.findLast(isToMove);
+  // The same reassignment has already been applied.
   if (moved.length === 0 && last?.to === to.owner) return manifest;
   if (start === undefined || own.length === 0) return "stranger";
   if (!takesAnswers(manifest)) return "ended";
@@ -68,6 +69,7 @@ export function withReassignment(
       to: to.owner,
       at,
       tickets,
+      // A session without events has nothing to hand over, so its handover is complete at once.
       counts: isOpened === true ? undefined : {},
     };
   });
@@ -149,7 +151,10 @@ export function reassignmentsAt(
   return reassignments.filter(isSameRoleAndParty(seating));
 }
 
-/** Returns the owner to whom `service.start` originally assigned this role. */
+/**
+ * Returns the owner to whom `service.start` originally assigned this role. Answers' tickets and
+ * repeated `service.start` calls use it, so that they still match after a reassignment.
+ */
 export function firstOwnerAt(
   manifest: Manifest,
   seating: Seating & Pick<Assignee, "owner">,

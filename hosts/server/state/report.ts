@@ -69,8 +69,10 @@ export interface PlayingRoles extends SideEffectStatus {
    */
   readonly stage: "playing" | "saving" | "cancelled";
   /**
-   * The activity of the busiest role. It is `held` (waiting for the host) instead of `idle` while
-   * the manifest or the log has input that the roles have yet to take.
+   * The activity of the busiest role. From busiest to idlest, a role is about to take a step
+   * (`advancing`), awaits a promise (`working`), runs an action (`acting`), waits for this process
+   * (`held`), or waits for a message, a time or a person (`idle`). It is `held` instead of `idle`
+   * while the manifest or the log has input that the roles have yet to take.
    */
   readonly activity: Activity;
   readonly waits: readonly Wait[];
@@ -85,9 +87,9 @@ export interface PlayingRoles extends SideEffectStatus {
   /** Why the replay cannot continue, if one of the application's functions hangs. */
   readonly hang: string | undefined;
   /**
-   * The steps that have failed and wait for `service.retry`, the number of retries that the roles
-   * have seen, and whether their timers are paused. Absent while the roles are replaying or
-   * sending.
+   * The steps that have failed and wait for `service.retry` (`failures`), the number of such calls
+   * that the roles have seen (`retries`), and whether their timers are paused (`isStalled`). Absent
+   * while the roles are replaying or sending.
    */
   readonly stalls?:
     | {

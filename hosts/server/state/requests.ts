@@ -30,6 +30,8 @@ import type { Terms } from "./terms.ts";
  */
 export function withSessionEnded(manifest: Manifest, ending: Ending, now: number): Manifest {
   if (manifest.ending !== undefined) return manifest;
+  // Keep the error of a failed or retrying action, so that the operator still sees it after the
+  // end.
   const [cause] = [...(manifest.failures ?? []), ...(manifest.running ?? [])].flatMap(
     (each) => each.cause ?? [],
   );
@@ -45,11 +47,15 @@ export function applyAnswer(manifest: Manifest, reply: CheckedReply): Manifest |
   const { ticket, key, promptId, turn, value, reading, at } = reply;
   const target = routeReply(manifest, reply, at);
   if (typeof target === "string") return target === "repeat" ? manifest : target;
+  // Only an open prompt has a `call`. One for another step is the choice that leads to the reply's
+  // step.
   if ("call" in target && target.step !== reply.step)
     return applyBranchAnswer(manifest, target, reply);
   const { party, role, step } = target;
   const call = "call" in target ? target.call : undefined;
   const fitsAnyPrompt = key !== undefined && (promptId ?? turn) === undefined;
+  // An overdue timer may close this prompt before the role takes the answer. An answer that names
+  // no prompt or iteration can then wait for the step's next prompt.
   const mayWait = (call !== undefined && fitsAnyPrompt && isOverdue(manifest, at)) || undefined;
   const answer = { party, role, step, turn, ticket, key, call, value, reading, at, mayWait };
   const next = { ...manifest, inbox: withAnswer(manifest.inbox ?? EMPTY_INBOX, answer) };
@@ -95,7 +101,8 @@ export function applyLateAnswer(
     inbox: withRefused(inbox, answer, promptId),
   };
   // A stalled session runs no callbacks between its attempts, which can be a day apart. Bring the
-  // next one forward, so that this answer is undone soon.
+  // next one forward, so that this answer is undone soon. After crashes, keep the backoff, since an
+  // attempt may kill the process.
   return manifest.crashes === undefined ? withRetryBy(manifest.stall?.earliest ?? at)(next) : next;
 }
 

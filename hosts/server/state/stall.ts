@@ -1,8 +1,16 @@
 /**
  * The rules for stalled sessions. A stored session stalls, instead of failing, when the server
  * cannot run it: its roles cannot be resumed, an `undo` fails, or it keeps crashing its process. It
- * is then kept and retried with backoff. A step that fails under `onFailure: "stall"` instead waits
- * for the operator to call `service.retry`.
+ * is then kept, and a process makes another *attempt* to resume its roles after a backoff. This is
+ * recorded in `manifest.stall`, and is the only case that `isStalled` tests.
+ *
+ * The operator sees more cases as a `Stall`, since they too need attention:
+ * - A hang: a running attempt is stuck (`withHang`).
+ * - A failed step: under `onFailure: "stall"`, it waits in `manifest.failures` for `service.retry`.
+ * - A failing `undo` or `onOrphan` for an answer that no prompt took (`failedReport`).
+ * - A protocol version that this process does not serve. This is never stored (`stallOf`).
+ *
+ * Clients get a separate `StallStatus`, only so that they do not time out during a failed step.
  */
 import {
   CRASH_LOOP_THRESHOLD,
@@ -27,8 +35,9 @@ import type { FailedRoles, PlayingRoles } from "./report.ts";
  */
 const SUSPECT_CRASHES = CRASH_LOOP_THRESHOLD - 1;
 /**
- * The backoff policy that staggers resuming the sessions suspected of crashing the process. Its
- * jitter gives 5 to 10 seconds, from which `withTakeover` subtracts 5.
+ * The backoff policy that staggers resuming the sessions suspected of crashing the process. A
+ * backoff's jitter spans only the upper half of its delay, here 5 to 10 seconds. `withTakeover`
+ * subtracts the fixed lower half, which leaves a spread of 0 to 5 seconds.
  */
 const STAGGER_SECONDS = { first: 10, max: 10 };
 /** How long after a failed attempt a reconnecting client may trigger the next. */
@@ -48,8 +57,9 @@ export function isStalled({ stall }: Manifest): boolean {
 }
 
 /**
- * Returns why the server cannot run a session, as `service.list` shows it. A session whose version
- * this process lacks also counts as stalled.
+ * Returns the problem that `service.list` shows as a session's stall. If this process lacks the
+ * protocol version of an unfinished session, it is that, with 0 attempts since none can be made
+ * here. Otherwise it is the `storedStall`.
  */
 export function stallOf(manifest: Manifest, served: AnyProtocol): Stall | undefined {
   const lacksVersion =
@@ -60,8 +70,9 @@ export function stallOf(manifest: Manifest, served: AnyProtocol): Stall | undefi
 }
 
 /**
- * Returns the session's most important stall: roles that cannot run, then a step that waits for
- * `service.retry`, then an unused answer that cannot be settled.
+ * Returns the most important problem that the manifest records: roles that cannot run or that hang,
+ * then a step that waits for `service.retry`, then a failing `undo` or `onOrphan` for an answer
+ * that no prompt took.
  */
 export function storedStall(manifest: Manifest): Stall | undefined {
   return (
@@ -73,20 +84,28 @@ export function storedStall(manifest: Manifest): Stall | undefined {
 
 /** The stall information that clients need to extend their deadlines. */
 export interface StallStatus {
-  /** `"now"` while the session is stalled, or else the time at which its last stall ended. */
+  /**
+   * `"now"` while a step has failed or may be about to. Otherwise it is the time at which the last
+   * stall period ended, and absent if there has been none.
+   */
   readonly last?: "now" | number | undefined;
+  /** True while a failed step has paused the timers of the server's running roles. */
   readonly isPaused: boolean;
+  /** The recorded periods during which failed steps held up the session. */
   readonly periods: readonly StallPeriod[];
 }
 
 /**
- * Returns the stall status for clients. With `onFailure: "stall"`, an action that is running or due
- * already counts as a stall. A hanging action is detected only when a deadline passes, and the
+ * Returns the stall status for clients. With `onFailure: "stall"`, it says `"now"` as a precaution
+ * whenever the server has work: an action is running, the roles are due (`wake` is 0), or they
+ * cannot be resumed. A hanging action becomes a failed step only when a deadline passes, and the
  * client must not time out first.
+ * @param stallsOnFailure true if the option `onFailure` is `"stall"`
  */
 export function stallStatusOf(manifest: Manifest, stallsOnFailure: boolean): StallStatus {
   const { failures, stall, wake, running = [], stallPeriods = [] } = manifest;
   const mayStall = stallsOnFailure && (stall !== undefined || running.length > 0 || wake === 0);
+  // A period is `[from, stalledAt, to]`, so index 2 is its end.
   const last = failures !== undefined || mayStall ? "now" : stallPeriods.at(-1)?.[2];
   return {
     last,
@@ -106,6 +125,8 @@ export function withFailures(
   const manifest = sameValue(stallPeriods, given.stallPeriods ?? [])
     ? given
     : { ...given, stallPeriods };
+  // Roles that have seen fewer retries would report again the failures that `service.retry` has
+  // just cleared. `stalls` is absent while they replay or send.
   if (stalls?.retries !== (manifest.retries ?? 0) || manifest.ending !== undefined) return manifest;
   const { failures } = stalls;
   const isPaused = stalls.isStalled || undefined;
@@ -140,9 +161,10 @@ export function stalledByFailure(
 }
 
 /**
- * Stalls a session whose `undo` or `onOrphan` has failed. If this was the last attempt after
- * `service.cancel`, the next one is due at once, and passes the remaining side effects to
- * `onOrphan`.
+ * Stalls a session whose `undo` or `onOrphan` has failed. Normally the next attempt follows at
+ * `undoRetryTime`. If this was the last attempt after `service.cancel` (`lastTry` is `"undo"`), the
+ * next one is due at once, and only passes the remaining side effects to `onOrphan` (`"report"`).
+ * @param before the stored manifest, without this attempt's unwritten changes
  */
 export function stalledByFailedUndo(
   manifest: Manifest,
@@ -157,8 +179,10 @@ export function stalledByFailedUndo(
 }
 
 /**
- * Sets or clears the reason why a running attempt is stuck, for `service.list`. It is stored as a
- * stall with 0 attempts and no retry time, so the session's phase does not change.
+ * Records why a running attempt is stuck, for `service.list`, unless the session already has a
+ * stall. A hang is stored as a stall with 0 attempts and no retry time, so the session's phase does
+ * not change.
+ * @param cause `undefined` to clear a hang of roles that have not ended. Any other stall stays
  */
 export function withHang(manifest: Manifest, cause: string | undefined): Manifest {
   if (cause === undefined)
@@ -166,7 +190,11 @@ export function withHang(manifest: Manifest, cause: string | undefined): Manifes
   return manifest.stall === undefined ? { ...manifest, stall: { cause, attempts: 0 } } : manifest;
 }
 
-/** Returns when a failed `undo` or `onOrphan` is next retried. */
+/**
+ * Returns when a failed `undo` or `onOrphan` is next retried. The delay is the time since the
+ * session closed (`overAt`), so it doubles with each attempt. While the session is open, it is the
+ * minimum.
+ */
 export function undoRetryTime({ overAt = Infinity }: Manifest, attemptedAt: number): number {
   return (
     attemptedAt +
@@ -174,6 +202,10 @@ export function undoRetryTime({ overAt = Infinity }: Manifest, attemptedAt: numb
   );
 }
 
+/**
+ * Stalls the session. Its roles stay due, so that the next attempt resumes them. They are marked as
+ * not working, so that the next lease holder does not take this stop for a crash.
+ */
 function withStall(manifest: Manifest, stall: Stall, now: number): Manifest {
   return {
     ...withRolesDue(manifest, now),
@@ -197,8 +229,8 @@ export function withoutStall(manifest: Manifest): Manifest {
 }
 
 /**
- * Marks an attempt as begun. This is stored before the application's code runs, so that the next
- * process can detect a crash in it.
+ * Marks an attempt as begun, by setting `isWorking` and clearing the retry time. This is stored
+ * before the application's code runs, so that the next process can detect a crash in it.
  */
 export function withAttemptBegun(manifest: Manifest): Manifest {
   return {
@@ -235,7 +267,8 @@ export function withTakeover(manifest: Manifest, now: number): Manifest {
 
 /**
  * Returns true if the stall is only the few seconds of jitter that stagger the sessions after a
- * second crash.
+ * second crash, so that this session has no known fault. A stall from a failed resumption can have
+ * the same counts, but has `earliest`. One from a failed `undo` has `isDone`.
  */
 export function isOnlyStaggered({ stall, crashes, isDone }: Manifest): boolean {
   return (
@@ -248,7 +281,7 @@ export function isOnlyStaggered({ stall, crashes, isDone }: Manifest): boolean {
 
 /**
  * Returns true if this write has stalled a session that appears to crash every process that runs
- * it.
+ * it. Comparing with the manifest `before` it makes `onError` hear of each such crash only once.
  */
 export function isNewCrashLoop(manifest: Manifest, before: Manifest | undefined): boolean {
   return (
@@ -269,9 +302,10 @@ export function withRetryBy(time: number): Change {
 }
 
 /**
- * Schedules the last attempt for a stalled session that is cancelled. It only reports the side
- * effects if resuming is unsafe: an interrupted `save` could complete the session, or an `undo`
- * could crash the process again.
+ * Schedules the last attempt for a stalled session that is cancelled. Normally it resumes the roles
+ * to undo their steps (`"undo"`). It only passes the side effects to `onOrphan` (`"report"`) if
+ * resuming is unsafe: an interrupted `save` could complete the session, or an `undo` could crash
+ * the process again.
  */
 export function withLastTry(manifest: Manifest, now: number): Manifest {
   const isUnsafe =
@@ -298,6 +332,8 @@ export function isExpendable(manifest: Manifest): boolean {
  * protocol version must leave it for another.
  */
 export function needsVersion(manifest: Manifest): boolean {
+  // The roles' secrets (`isErased`) are needed to replay them, so nothing can be undone without
+  // those.
   const hasNothingToUndo =
     manifest.isDone && (manifest.isErased === true || !mayHaveActed(manifest));
   return !hasNothingToUndo && !isExpendable(manifest);
@@ -315,6 +351,7 @@ export function awaitsVersion(
   now: number,
 ): boolean {
   const { ending, isDone, isAborted, room, wake, waits = [] } = manifest;
+  // The session is over for this client. A room may continue after the server's roles have ended.
   if (ending !== undefined || (isDone && room === undefined)) return false;
   if (frame.type === "hello") return true;
   if (frame.isLeaving === true) return false;
@@ -326,6 +363,10 @@ export function awaitsVersion(
   return isAborted !== true && !isOverdue && (room !== undefined || mayHaveActed(manifest));
 }
 
+/**
+ * Returns true if a side effect may have begun on the server: one is recorded, the roles were
+ * working at the last write (`isBusy`), or `save` has begun (`saved`).
+ */
 function mayHaveActed({ hasActed, isBusy, saved }: Manifest): boolean {
   return hasActed === true || isBusy === true || saved !== undefined;
 }

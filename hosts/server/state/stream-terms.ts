@@ -35,7 +35,8 @@ export function streamTerms(protocol: AnyProtocol, opened: ScriptSession): Strea
         params: parsedParams(script, opened.params, joinedParams),
       }),
     );
-    // Ignore the streams and the blocks that contain them, whose duration is practically infinite.
+    // Ignore the streams and the blocks that contain them. A stream counts as a loop of
+    // `UNTIL_CANCELLED` (2^32) iterations, so its duration is practically infinite.
     const longest = Math.max(0, ...durations.filter((span) => span < UNTIL_CANCELLED - 1));
     const serverScripts = scripts.filter(({ role }) => opened.participants[role] === SERVER);
     return { required, patience: Math.ceil(longest), isScheduled: isScheduled(serverScripts) };
@@ -53,6 +54,7 @@ function stepDurations(script: Script, session: ScriptSession): readonly number[
   // `sessionDuration` adds an allowance for unknown dates to a script that has `dates`. Only a node
   // with `until` gets it.
   const { dates: _, ...undated } = script;
+  // The last argument, 0, leaves out the safety margin that a whole session gets.
   const durationOfNode = (node: ScriptNode): number =>
     sessionDuration(
       {

@@ -123,7 +123,7 @@ export function transition(given: Manifest, report: Report, terms: Terms, now: n
 /**
  * Returns true if the roles have reached their next prompts, waits or actions, here or in another
  * process, and that state is stored. It is also true for a session that is stalled or accepts no
- * answers.
+ * answers. A service call waits for this, so that its caller then finds the next prompts.
  */
 export function isAtRest({ stored: manifest, roles, replica }: Report, now: number): boolean {
   if (!takesAnswers(manifest) || isStalled(manifest)) return true;
@@ -131,6 +131,7 @@ export function isAtRest({ stored: manifest, roles, replica }: Report, now: numb
   const runsHere = roles !== undefined && "activity" in roles;
   const { running = [] } = runsHere ? roles : manifest;
   const wake = (runsHere ? nextStepTime(manifest, roles, now) : manifest.wake) ?? Infinity;
+  // An action without `retryAt` is running right now. It may take long, so do not wait for it.
   return wake > now || running.some(({ retryAt }) => retryAt === undefined);
 }
 
@@ -170,6 +171,7 @@ function withoutDelayedPrompts(
   const { inbox } = manifest;
   if (replica !== "dirty" || inbox === undefined) return manifest;
   const seen = new Set(stored.inbox?.prompts.map(({ id }) => id));
+  // A prompt's id encodes the time at which it opened. `JITTER` is the tolerated second.
   const delayed = inbox.prompts.filter(({ id }) => !seen.has(id) && secondOf(id) + JITTER < now);
   const [first] = delayed;
   if (first === undefined) return manifest;
@@ -289,7 +291,11 @@ function directRoles(manifest: Manifest, report: Report, terms: Terms, now: numb
   }
 }
 
-/** Returns the commands that the lease holder gives the roles at their current stage. */
+/**
+ * Returns the commands that the lease holder gives the roles at their current stage. `isDue` means
+ * that the roles need to run, and `isReportDue` that it is time to conclude the session, which also
+ * requires starting them.
+ */
 function commandsToRoles(
   { ending }: Manifest,
   roles: Report["roles"],
@@ -322,6 +328,7 @@ function commandsToRoles(
 function persist(manifest: Manifest, report: Report, terms: Terms, now: number): Decision {
   const { roles, replica, clients } = report;
   const activity = roles !== undefined && "activity" in roles ? roles.activity : undefined;
+  // A `held` role waits for this process's brief poll of the sockets, and continues right after it.
   const isAdvancing =
     activity === "advancing" || (activity === "held" && clients.backlog === "polling");
   if (isAdvancing) return decision(manifest);
@@ -359,6 +366,7 @@ function prepareWrite(given: Manifest, { roles }: Report, terms: Terms, now: num
   const manifest = isOpen(given) ? given : withOver(given, Math.floor(now));
   if (!isHolder(manifest, terms)) return manifest;
   if (roles !== undefined) return withLease(withActivity(manifest, roles, now), terms, now);
+  // Nothing is left to run, so the work that was interrupted by any earlier crashes is over.
   const hasNoWorkDue = !isStalled(manifest) && nextWorkTime(manifest, terms) > now;
   return withLease(hasNoWorkDue ? withoutCrashes(manifest) : manifest, terms, now);
 }
@@ -381,6 +389,7 @@ function mayUnload(manifest: Manifest, report: Report, terms: Terms, now: number
     );
   if (isActing(report)) return false;
   if (isInUse || clients.isConnected || hasWork(manifest, report, terms, now)) return false;
+  // A client's events may still be on their way to the roles.
   if (roles?.stage === "playing" && clients.backlog !== "read") return false;
   // A session that the application drives may unload with unwritten changes, so that one write
   // stores its steps and releases its lease.

@@ -23,6 +23,11 @@ export class DatabaseLocation {
   readonly keys: ServerKey[];
   readonly #location: string;
   readonly #service: string;
+  /**
+   * True if the key that is kept in the store itself is used, and is generated there if `secretKey`
+   * is missing. Passing `previousKeys`, even empty, turns this off, so that the stored key can be
+   * retired.
+   */
   readonly #usesStoredKey: boolean;
   #tables: Promise<SessionTables> | undefined;
   #isClosed = false;
