@@ -283,6 +283,7 @@ export class Reception {
     );
   }
 
+  /** Connects a newly seated client, which has no events yet and is not resuming. */
   #attach(session: ServerSession, socket: WebSocket, { seat, user }: Admitted): "seated" {
     // Keep the original user object only in memory. A stored session uses its serialized copy, as
     // any other process would.
