@@ -68,8 +68,9 @@ export interface Watch<Answer, Late> extends WaitScope {
    */
   readonly listen?: (wake: () => void) => () => void;
   /**
-   * Set while a user's function runs. Returns true if the function is computing, and false if it
-   * may be waiting for input.
+   * Set while a user's function runs. Returns true if the function is computing, so that the pause
+   * counts as local work (`Pause.acting`), and false if it may be waiting for input
+   * (`Pause.isAsking`).
    */
   readonly isBusy?: () => boolean;
   /** The promise of the user's function that the role waits for. */
@@ -155,8 +156,6 @@ export function* waitFor<Answer, Late>(watch: Watch<Answer, Late>): Task<Answer 
       mustNotify = false;
       if (shouldReport) onWaiting(condition);
       const calls = watch.call && [watch.call];
-      // Tell the driver why the task pauses: `acting` if a user's function is computing, and
-      // otherwise `wake`, with `isAsking` if a function waits for input.
       const asking = isBusy === undefined ? {} : ({ isAsking: true } as const);
       yield isBusy?.() === true
         ? { until, calls, acting: watch.place }

@@ -73,7 +73,8 @@ export interface Stages extends Finishing {
 
 /**
  * Builds a role's stages, the objects that call its actions and receive and write its events, and
- * subscribes them to the ledger.
+ * subscribes them to the ledger. The `beforeRecord` hook lets a server list the commit points that
+ * have taken effect, just before its abort record.
  * @param caller the stages of the calling role, for a nested session
  * @param undoable the steps with an `undo`, for an outermost role that has some
  */
@@ -104,7 +105,6 @@ export function openStages(
     counted: () => collectors.counted(),
     onWritten: () => confirmation.noteConfirmed(),
   });
-  // Before its abort record, a server lists the commit points that have taken effect.
   const beforeRecord = (): void => settlement.commits && recordFinal(stages, settlement.commits);
   const abort = new RoleAbort(
     env,
