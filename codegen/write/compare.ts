@@ -117,8 +117,9 @@ function bindingsOf(statement: ts.ImportDeclaration): readonly string[] {
  */
 function treeOf(given: ts.Node, names: ReadonlyMap<string, string>): Tree {
   const node = withoutParentheses(given);
+  if (ts.isIdentifier(node)) return names.get(node.text) ?? node.text;
   const leaf = leafOf(node);
-  if (leaf !== undefined) return (ts.isIdentifier(node) && names.get(node.text)) || leaf;
+  if (leaf !== undefined) return leaf;
   // Unlike `(a?.b).c`, `a?.b.c` is one chain.
   const chain = ts.isOptionalChain(node) ? ["?."] : [];
   return [node.kind, ...chain, ...partsOf(node).map((part) => treeOf(part, names))];

@@ -30,9 +30,9 @@ export function stepsByLabel(steps: readonly GlobalStep<SourceCode>[]): StepsByL
 export function describeNode(node: ProjectedNode<SourceCode>, steps: StepsByLabel): string {
   switch (node.instruction) {
     case "WriteToLedger":
-      return `${node.label}: ${ifSelected(node.only)}send to ${receiverText(node, steps)}${pinClause(node.pins)}${failoverClause(node)}${node.commits ? "; this is a commit point" : ""}.`;
+      return `${node.label}: ${ifSelected(node.only !== undefined)}send to ${receiverText(node, steps)}${pinClause(node.pins)}${failoverClause(node)}${node.commits ? "; this is a commit point" : ""}.`;
     case "AwaitEvent":
-      return `${node.label}: ${ifSelected(node.toOnly)}wait for ${node.only ? "the selected " : ""}${node.from}${pinClause(node.pins)}${deadlineClause(node)}${ifOptional(node.onTimeout)}${failoverClause(node)}.`;
+      return `${node.label}: ${ifSelected(node.toOnly !== undefined)}wait for ${node.only ? "the selected " : ""}${node.from}${pinClause(node.pins)}${deadlineClause(node)}${ifOptional(node.onTimeout)}${failoverClause(node)}.`;
     case "AwaitThreshold":
       return `${node.label}: wait for ${amountText(node.atLeast)} of ${node.from}${deadlineClause(node)}${ifOptional(node.onTimeout)}.`;
     case "Compute":
@@ -76,8 +76,8 @@ function deadlineClause({ until, interrupts }: Timing): string {
  * Returns the clause for a step that applies only to the family member that `only` or `toOnly`
  * selects.
  */
-function ifSelected(selection: unknown): string {
-  return selection ? "if this device is selected, " : "";
+function ifSelected(selectsMember: boolean): string {
+  return selectsMember ? "if this device is selected, " : "";
 }
 
 function pinClause(pins: string | undefined): string {
