@@ -1,7 +1,7 @@
 /**
  * Decides whether a device's *inbox*, the relay channel to which other accounts may append, has
- * space for a message from a guest (a sender without a token). If not, it leaves a notice for the
- * inbox's owner.
+ * space for a message from a guest. A guest has no relay token of its own, so its messages count
+ * against the quota of the inbox's owner. If there is no space, a notice is left for that owner.
  */
 import * as v from "valibot";
 import { utf8ToBytes } from "../../runtime/crypto/hash.ts";
@@ -35,8 +35,10 @@ const LET_EXPIRE = "UPDATE aura_messages SET lifetime = 'retention' WHERE digest
 const verdicts = v.array(v.object({ verdict: v.picklist(["fits", ...INBOX_LIMITS]) }));
 
 /**
- * Returns the limit that the message would exceed, `fits` if there is none, or `revoked` if the
- * token is not valid any more.
+ * Returns the limit that the message would exceed, or `fits` if there is none.
+ *
+ * @param tokenHash identifies the token that the inbox's owner had when the guest connected. If the
+ *   operator has revoked or replaced it since, the answer is `revoked`
  */
 export async function checkInboxSpace(
   database: Database,
@@ -56,8 +58,8 @@ export async function noteRefusal(
   { account, channel }: NewMessage,
   limit: InboxLimit,
 ): Promise<void> {
-  // Store the notice as permanent, since only permanent messages may use the reserve beyond a full
-  // quota. Then mark it to expire like any other message.
+  // Store the notice as permanent, since only permanent messages may exceed a full quota.
+  // Then mark it to expire like any other message.
   const notice = newMessage(account, refusalChannel(channel), utf8ToBytes(limit), "permanent");
   if ((await database.query(FIND_NOTICE, [notice.digest])).length > 0) return;
   await logs.append(notice);

@@ -1,7 +1,7 @@
 /**
  * The notes (signed ledger records outside any session) that refuse, withdraw or expire a proposed
- * membership change. Each has in `event` the hash of one `ProposeConstitution` event, so the same
- * change can be proposed again. They only make a device abstain from the consensus, which is always
+ * membership change. Each names one event by its hash, usually a `ProposeConstitution`, and does not
+ * apply to a later proposal of the same change. They only make a device abstain from the consensus, which is always
  * safe, so devices that ignore them cause no split.
  */
 import { peerText } from "../event/peer-text.ts";

@@ -1,4 +1,4 @@
-/** Builds a new session, whose id is the hash of its protocol, params and participants. */
+/** Builds a new session, whose id hashes all that defines it, such as its protocol, params, participants and nonce. */
 import { ProtocolError } from "../../dsl/errors/errors.ts";
 import { present } from "../../dsl/support/defined-fields.ts";
 import type { Participants } from "../../dsl/model/role.ts";

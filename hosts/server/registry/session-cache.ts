@@ -44,7 +44,7 @@ export class SessionCache {
     this.#trim();
   }
 
-  /** Removes the entry of a session that is in use again, or has been discarded. */
+  /** Removes a session from the cache, because it is in use again or its cached copy was discarded. */
   remove(id: string): void {
     this.#bytes -= this.#entries.get(id)?.bytes ?? 0;
     this.#entries.delete(id);

@@ -109,8 +109,8 @@ export interface CallSite {
    */
   readonly delayAt?: (path: string, peer?: string) => number;
   /**
-   * Returns the epoch by which a step's author can act, if that author may first have to wait until
-   * a date in a calling session. Otherwise returns 0.
+   * Returns the epoch until which a date in a calling session may hold up a step's author. The
+   * step's timeout counts from there. Returns 0 if there is no such date.
    */
   readonly afterDatesAt?: (path: string, peer?: string) => number;
 }
