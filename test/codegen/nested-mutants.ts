@@ -66,8 +66,8 @@ const edits: readonly (readonly [name: string, role: string, from: string, to: s
   [
     "not-addressed",
     "member",
-    "addressed: true,\n    },\n    // Lock: take",
-    "},\n    // Lock: take",
+    "addressed: true,\n    },\n    // Lock: acquire",
+    "},\n    // Lock: acquire",
   ],
   ["not-to-each", "member", 'toEach: "member",', ""],
 ];

@@ -23,7 +23,9 @@ const detail = (step: ShownStep | undefined, name: string) =>
 
 it("says what happens, what for, who knows it then, and when it is done at the latest", () => {
   const { about, steps, roles } = shown("protocols/dkd");
-  expect(about).toMatch(/^Deterministic key derivation: any threshold devices derive the same key/);
+  expect(about).toMatch(
+    /^Deterministic key derivation \(DKD\): any threshold devices derive the same key/,
+  );
   expect(roles).toEqual([
     { name: "coordinator", isFamily: false },
     { name: "participant", isFamily: true },
