@@ -50,10 +50,8 @@ describe("examples in documents and docstrings", () => {
   });
 
   it("include only recipes that the generator accepts", () => {
-    const files = recipes.flatMap(([, code], index) =>
-      code.includes("choreography(") ? workspace.path(index) : [],
-    );
-    const { refused } = generate({ files, cwd: workspace.folder, check: true });
+    const files = recipes.flatMap(([file, code]) => (code.includes("choreography(") ? file : []));
+    const { refused } = generate({ files, cwd: root, check: true });
     expect(refused.map(({ message }) => message)).toEqual([]);
   });
 
