@@ -33,12 +33,16 @@ it("says what happens, what for, who knows it then, and when it is done at the l
   const [initiate, describes, commit, , reveal] = steps;
   expect(initiate?.says).toBe("coordinator broadcasts");
   expect(describes?.says).toBe("coordinator sends to each participant, encrypted");
-  expect(describes?.about).toBe("Says what the key is for, to the participants alone.");
+  expect(describes?.about).toMatch(
+    /^Returns the request that is sent encrypted to each participant/,
+  );
   expect(commit?.says).toBe("each participant broadcasts; receivers wait for all");
   expect(reveal?.says).toBe("each participant broadcasts; the quorum is threshold");
   expect(detail(initiate, "Agreement")).toMatch(/^Agreed/);
   expect(detail(reveal, "Agreement")).toMatch(/^View/);
-  expect(detail(reveal, "Validated by")).toBe("The author used its share of the key.");
+  expect(detail(reveal, "Validated by")).toBe(
+    "Verifies that the author evaluated with its key share.",
+  );
   expect(detail(reveal, "Latest finish")).toBe("1m after the start");
 });
 
