@@ -89,7 +89,7 @@ it("says of dkd what it is for, and why a device waits, as one steps through", a
   await press(page, 14);
   await picture(page, "dkd");
   expect(await page.innerText(".summary")).toMatch(
-    /Reveal needs 2.*phone, laptop and tablet finished/s,
+    /Reveal needs a quorum of 2.*phone, laptop and tablet finished/s,
   );
   await page.getByRole("button", { name: /^Finalize/ }).focus();
   expect(await page.innerText("aside h3")).toBe("Finalize");
