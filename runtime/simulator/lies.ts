@@ -1,4 +1,8 @@
-/** Generates forged payloads that differ from an honest payload in one field. */
+/**
+ * Generates the forged payloads that a simulated Byzantine device sends. Each differs from an
+ * honest payload in one field: from `{ amount: 5 }` come `{ amount: 6 }`, `{ amount: 0 }`, and
+ * `{ amount: "?" }`, which the schema refuses.
+ */
 import { isBytes, isDate } from "../../dsl/support/built-ins.ts";
 import type { AnyEvent } from "../../dsl/model/event.ts";
 import { validatePayload } from "../event/record.ts";

@@ -70,6 +70,7 @@ export class CborReader {
    */
   #next(depth: number): CborValue {
     const first = this.#byte();
+    // These two constants double as the masks of the high three bits and the low five.
     const major = first & SIMPLE;
     const minor = first & INDEFINITE;
     if (major === SIMPLE) return this.#simple(minor);
@@ -96,6 +97,8 @@ export class CborReader {
   #simple(minor: number): CborValue {
     const value = SIMPLE_VALUES[minor - 20];
     if (value !== undefined) return value;
+    // 23 is `undefined`, 24 a simple value in one more byte, and 25 to 27 are floats of 2, 4 and 8
+    // bytes. Only a reader that is not strict accepts them, as `null`.
     if (this.#isStrict || minor < 23 || minor > 27)
       throw new Error("a float or simple value is not read");
     if (minor > 23) this.#skip(1 << (minor - 24));

@@ -1,6 +1,8 @@
 /**
  * Copies a schema's defaults into its input before it is sent. Standard Schema does not expose
- * defaults, so they are found by parsing variants of the input.
+ * defaults, so they are found by parsing variants of the input. If `{ item: "tea" }` parses to
+ * `{ item: "tea", id: "a7" }`, and the input with `id: "a7"` added parses to that id again, then
+ * `id` is a default. It is sent, so that no receiver draws another id.
  */
 import type { PayloadSchema } from "../../dsl/model/event.ts";
 import { getOrMake } from "../get-or-make.ts";

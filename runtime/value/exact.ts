@@ -4,6 +4,10 @@
  * all own properties, and reports hidden state. It runs only those getters of an instance that
  * return a private field, because other getters could change the value or read a clock.
  *
+ * A description is a string: `{ b: [1], a: -0 }` gives `{"a":-0,"b":[1]}`. A part that cannot be
+ * inspected, such as a function, gives `?`, and a cycle gives `^` with its distance to the object
+ * that it repeats.
+ *
  * Records on the ledger hash these texts, so they must not depend on class names or source code,
  * which bundlers change.
  */

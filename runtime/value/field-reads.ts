@@ -1,4 +1,7 @@
-/** Observes which fields of its input a validator reads. */
+/**
+ * Observes which fields of its input a validator reads. `stripped.ts` uses that to find the fields
+ * that a schema ignores, so that they are not sent.
+ */
 import type { PayloadSchema } from "../../dsl/model/event.ts";
 import type { Task } from "../task.ts";
 import { parseTask } from "./parse.ts";

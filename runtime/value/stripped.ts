@@ -1,6 +1,9 @@
 /**
  * Removes the fields that a schema strips from its input, so that they are not sent. Standard
  * Schema does not expose them, so a field counts as stripped if the output is the same without it.
+ * This matters when a message holds the schema's input instead of its output (see `outgoing.ts`):
+ * if an action returns `{ name, password }` for a schema with only `name`, the password must not
+ * reach the ledger.
  *
  * That test is inconclusive if the output has hidden state, such as private fields or closures. A
  * field is then removed only if the validator never read it, and stays if the validator checks its

@@ -1,7 +1,8 @@
 /**
  * Distinguishes schemas that only check a value's shape from those that may read a clock or a
  * database, and so may accept a value now and reject it later. It inspects the internals of Zod,
- * Valibot and ArkType. In doubt, a schema counts as varying.
+ * Valibot and ArkType. In doubt, a schema counts as varying. A role journals the output of a
+ * varying schema, so that its replay after a restart sees the same value.
  */
 import { Pinned } from "../../dsl/model/pinned.ts";
 import { fieldOf, nodeOf } from "./schema-node.ts";
@@ -67,7 +68,8 @@ export function mayVary(schema: Schema | undefined): boolean {
  */
 function mayVaryItself(schema: Schema): boolean {
   const { vendor } = schema["~standard"];
-  // ArkType's JSON refers to each function by a name in its registry.
+  // ArkType's JSON refers to each function by a name in its registry, `$ark`. `Date` or ten digits
+  // in a row suggest a bound that is a date or a timestamp.
   if (vendor === "arktype")
     return /\$ark|Date|\d{10}/.test(JSON.stringify(fieldOf(schema, "json")));
   const own = definitionOf(schema);
@@ -122,6 +124,7 @@ function hasDateBound(check: unknown): boolean {
   // Zod 3 turns the bounds of a date into numbers.
   if (fieldOf(check, "typeName") === "ZodDate") return listOf(check, "checks").length > 0;
   const bound = fieldOf(check, "requirement") ?? fieldOf(check, "value");
+  // This range holds the Unix timestamps since 2001, in seconds or in milliseconds.
   if (typeof bound === "number") return bound > 1e9 && bound < 1e13;
   return typeof bound === "string"
     ? /^\d{4}-\d\d/.test(bound)

@@ -1,6 +1,8 @@
 /**
  * The guards of the model checker's moves: conditions on which devices have written which ledger
- * slots.
+ * slots. A move is one transition of a device's automaton, and a slot is a string that names one
+ * event, such as `Vote`. A wait for the votes of two of three voters has the guard
+ * `{ slots: ["Vote"], among: ["voter 1", "voter 2", "voter 3"], least: 2 }`.
  */
 
 /**

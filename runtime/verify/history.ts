@@ -37,6 +37,8 @@ export function readsOf(when: readonly Condition[]): readonly string[] {
  * Nested sessions and votes do not, because the decision on `undo` reads neither.
  */
 export function isHistory(slot: string): boolean {
+  // The pattern matches a shared decision (a JSON array), an event of a nested session (its name
+  // has a `/`), and a vote.
   const isOther = /^\[|\/|\.vote(?:#\d+)?$/.test(slot) || slot.startsWith(heldSlot(""));
   return !isOther && slot !== abortSlot("");
 }

@@ -5,6 +5,11 @@
  *
  * A condition requires that from `least` to `most` of the devices in `among` have written one of
  * `slots`, and none of `without` before it. A family is a role played by several devices.
+ *
+ * For example, a required wait for the chair's `Result` has three moves: receive it, if the chair
+ * has written it; fail, if a device has aborted the session; and time out, if the model allows
+ * that. A *shared decision* is one that every device derives from the same values. The model runs
+ * no action, so the first device picks any outcome, and writes a slot that binds the others to it.
  */
 import type { Contribution } from "../../dsl/model/action.ts";
 import { ProtocolError } from "../../dsl/errors/errors.ts";

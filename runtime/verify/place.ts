@@ -1,4 +1,9 @@
-/** A device's position in its scripts in the model checker: a tree of interpreter states. */
+/**
+ * A device's position in its scripts in the model checker: a tree of interpreter states, each
+ * called a *place*. A script at a fork has one child for each parallel block, and a script at a
+ * call has one for each nested session. `PlaceKeys` reduces such a tree to a key, so that the
+ * search recognises a position that it has reached before.
+ */
 import { allNodes } from "../../dsl/projection/script.ts";
 import type { ScriptBody } from "../../dsl/projection/script.ts";
 import type { Facts, Instruction, InterpreterState } from "../interpreter/instruction.ts";

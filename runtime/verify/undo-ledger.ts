@@ -1,6 +1,9 @@
 /**
  * The model ledger for the check of `undo`. It holds the messages and end records of the deciders:
- * the roles whose records decide whether steps are kept or undone.
+ * the roles whose records decide whether steps are kept or undone. An end record says that a role
+ * has completed or aborted. `undo-search.ts` builds every possible ledger from these entries, which
+ * have only the fields of an event that the runtime's undo rules read, and a vector clock in place
+ * of an event's parents.
  */
 import { ProtocolError } from "../../dsl/errors/errors.ts";
 import { labelOf } from "../event/addressed.ts";

@@ -26,7 +26,10 @@ export function withOutage(outages: readonly Outage[], [from, to]: Outage): read
   return all.length > MAX_OUTAGES ? withoutShortest(all) : all;
 }
 
-/** Extends a deadline by the outages that fall between `since` and that deadline. */
+/**
+ * Extends a deadline by the outages that fall between `since` and that deadline. An outage that
+ * begins before the deadline counts to its end: `[20, 50]` moves a deadline at 30 to 60.
+ */
 export function extendedBy(outages: readonly Outage[], deadline: number, since: number): number {
   return outages.reduce((end, [from, to]) => {
     const start = Math.max(from, Math.floor(since));

@@ -2,7 +2,9 @@
  * Extends deadlines after a stall. A step on a server stalls when its action has failed or is
  * overdue, and then waits for an operator to retry it. The time from the step's first attempt to
  * the end of the stall counts against no deadline of the session, so that no other role times out
- * while waiting for the stalled one.
+ * while waiting for the stalled one. For example, a step first runs at epoch 10, stalls at 40, and
+ * is retried at 100. That is the period `[10, 40, 100]`, and a wait from epoch 0 with its deadline
+ * at 60 then ends at 150.
  */
 import { extendedBy, withOutage } from "./outages.ts";
 import type { Outage } from "./outages.ts";

@@ -1,6 +1,8 @@
 /**
- * Decides whether a family member may still join a completed session. A session counts as completed
- * once its single-device roles are done, while families may still exchange events.
+ * Decides whether a member of a family (a role that several devices play) may still join a
+ * completed session. A session counts as completed once its single-device roles are done, while
+ * families may still exchange events. For example, a chair announces a vote and completes, and the
+ * voters then send their votes to each other. A voter that comes online late must still join.
  */
 import { isEventWait, isEventWrite } from "../../../dsl/projection/script.ts";
 import type { ScriptNode } from "../../../dsl/projection/script.ts";

@@ -3,6 +3,9 @@
  * versions. That object maps each role to its *entries*, by step label. An entry is a function, an
  * object of *parts* such as `run` and `undo`, or, for a call of another choreography, the callee's
  * entries.
+ *
+ * `bindRoles` rejects an action that its script does not use. So the entry of a step that version 2
+ * added must be removed before a session of version 1 runs.
  */
 import { isPassed } from "../../../dsl/model/contract.ts";
 import type { Script } from "../../../dsl/projection/script.ts";

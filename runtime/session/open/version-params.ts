@@ -1,6 +1,7 @@
 /**
  * Adapts the params of an earlier version's session to the application's code for the current
- * version.
+ * version. If the current schema adds `currency` with the default `"EUR"`, the actions of an
+ * earlier session with `{ amount: 5 }` get `{ amount: 5, currency: "EUR" }`.
  */
 import type { PayloadSchema } from "../../../dsl/model/event.ts";
 import { detached } from "../../event/detached.ts";

@@ -1,7 +1,8 @@
 /**
  * Manages a role's collectors, which validate incoming events. There is one for each *slot*,
  * meaning one iteration of one step, that the role waits for. This file also connects them to the
- * step's schema and `accept`, and gathers their blame.
+ * step's schema and to its `accept`, the application's check of a received payload. It gathers
+ * their *blame*: accusations, with evidence, against the authors of invalid events.
  */
 import { accepted, rejected, uncounted } from "../../../dsl/model/action.ts";
 import type { AnyAccept, Awaitable, Contribution, Verdict } from "../../../dsl/model/action.ts";
@@ -266,7 +267,8 @@ export class Collectors {
   }
 
   /**
-   * Removes the collector of a step whose block has lost, so that its late events are not judged.
+   * Removes the collector of a step whose block has lost a race, so that its late events are not
+   * judged.
    */
   #drop(key: string, wanted: Wanted): void {
     const collector = this.#byKey.get(key);

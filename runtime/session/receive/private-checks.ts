@@ -2,7 +2,8 @@
  * Coordinates quorums that a role checks with a private `accept`: one passed in its `actions`,
  * which the other roles cannot see. That check can reject a contribution that the others count.
  * Their own quorum therefore does not show that the step is over, and members must keep
- * contributing.
+ * contributing. For example, a step needs two of three bids, and the buyer's private check rejects
+ * the first. After two bids the bidders see a quorum, but the buyer still needs the third.
  *
  * Such a role announces these steps in a record when it starts. After each, it writes a *tally*: a
  * record of the contributions that it counted, which tells the others that it needs no more.

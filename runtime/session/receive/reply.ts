@@ -2,6 +2,9 @@
  * Postpones a client's deadline when its peers could not have replied in time. If the client's own
  * message was delayed by a lost connection, the wait counts from its delivery. A required wait also
  * continues while the server runs an action that may stall (wait for an operator's retry).
+ *
+ * For example, a client sends at epoch 0 and allows 10 epochs for the reply. If its message is
+ * delivered only at epoch 8, the wait ends at 18 instead of 10.
  */
 import { awaitsInterrupt } from "../../interpreter/wait-times.ts";
 import type { Task } from "../../task.ts";

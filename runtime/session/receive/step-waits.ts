@@ -350,7 +350,8 @@ export class StepWaits {
    * Shortens this role's wait in an optional collect that the other roles have already left. It
    * cannot end at once, because peers' monitors reject a role that continues early. It ends at the
    * earliest time that they accept: `within`, plus all time waited so far, after the role's last
-   * message.
+   * message. For example, with a last message at epoch 100, earlier sleeps of 5 epochs and a
+   * `within` of 30, a role that arrives at epoch 130 waits until 135 instead of 160.
    */
   hurry({ wait }: OpenStep): void {
     if (wait?.onTimeout === undefined || wait.date !== undefined) return;

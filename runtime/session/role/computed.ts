@@ -3,7 +3,8 @@
  * results of steps that every role evaluates for itself (`by: "everyone"`), results of calls, and
  * payloads and params that a schema transformed. Another device may compute different values, for
  * example in another time zone. To detect that, a role records hashes of them, its *commitments*,
- * before an event that depends on them.
+ * before an event that depends on them. `../send/computed-record.ts` writes them, and
+ * `../receive/basis.ts` compares them, so that an honest author is not blamed for the difference.
  */
 import type { Script, ScriptNode } from "../../../dsl/projection/script.ts";
 import { labelled, toHex } from "../../crypto/hash.ts";

@@ -1,7 +1,8 @@
 /**
  * Extends the deadlines inside a call (a nested session). Its roles enter it at different times,
  * because each first finishes its own earlier steps, so a wait must allow for a sender that enters
- * late. The extensions of nested calls add up.
+ * late. For example, if the sender sleeps for 30 epochs before the call and the receiver does not,
+ * the receiver's wait in the call needs 30 more. The extensions of nested calls add up.
  */
 import type { CallingNode } from "../../../dsl/projection/script.ts";
 import { delaysOf } from "../../interpreter/amount.ts";

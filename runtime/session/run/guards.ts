@@ -50,8 +50,8 @@ export function* guard(
   // Detect whether the call's params derive from a sealed value.
   if (node?.instruction === "RunSubProtocol")
     return { request: { ...instruction, action: calls.sealedParams.track(label, action) } };
-  // A single role's action (no `given`) may read a View, a value that can differ between devices.
-  // Its result is then a View too.
+  // A step without `given` is evaluated by this role alone. Its action may read a View: a value
+  // that depends on message timing, and so can differ between devices. Its result is then one too.
   if (node?.instruction === "Compute" && node.given === undefined)
     return { request: { ...instruction, action: views.track(label, action) } };
   return { request: instruction };

@@ -2,7 +2,8 @@
  * Handles interrupts at a race's arbiter, the role that decides the race. An interrupt is a message
  * without a deadline, such as a cancellation, that begins a block. Normally a race lasts while any
  * block can still win. An unsent interrupt must not prolong it for ever, so such a block keeps the
- * race open only once its message has been sent.
+ * race open only once its message has been sent. For example, in a race between a payment with a
+ * deadline and a cancellation, the race fails at that deadline unless the cancellation was sent.
  */
 import { membersOf } from "../../event/session.ts";
 import type { ScriptBody } from "../../../dsl/projection/script.ts";

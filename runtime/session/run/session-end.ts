@@ -1,4 +1,10 @@
-/** Keeps a role from starting an action, or from waiting for a user's promise, once its session has ended. */
+/**
+ * Keeps a role from starting an action, or from waiting for a promise of the application's, once
+ * its session has ended by an abort or by expiry. Not every peer's abort ends the session for every
+ * purpose, so each check selects the aborts that count with an `AbortFilter`. For example, an abort
+ * by a role that every step can do without stops a `once` action (one with a side effect) from
+ * starting, but stops neither another action nor the role's completion.
+ */
 import type { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { SignedEvent } from "../../event/envelope.ts";
 import { recordStep } from "../../event/record.ts";

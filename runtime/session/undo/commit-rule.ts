@@ -1,7 +1,9 @@
 /**
  * Decides from the ledger which commit points have taken effect, and whether another may follow. A
  * commit point is a message after which earlier side effects are never undone, so a failed role
- * must know all of them before it undoes. `docs/internals/outcomes.md` states the rule.
+ * must know all of them before it undoes. For example, a bank charges a card, sends `Paid` and then
+ * fails. The shop's commit point `Invoice` may be in flight, so the bank cannot refund until it has
+ * the invoice or the shop's end record. `docs/internals/outcomes.md` states the rule.
  */
 import { allNodes, bodiesIn } from "../../../dsl/projection/script.ts";
 import type { ScriptBody, ScriptNode } from "../../../dsl/projection/script.ts";

@@ -1,7 +1,11 @@
 /**
  * Tracks the side effects that causally precede the next step of a thread: one sequence of a role's
  * steps. Each parallel block has its own thread. Every message carries this vector clock, so that a
- * commit point (a message with `commits`) shows which effects it makes final.
+ * commit point (a message with `commits`) shows which effects it makes final, that is, never to be
+ * undone. The clock travels in a separate ledger record, written just before the message.
+ *
+ * For example, a bank charges a card and sends `Paid` to a shop, which then sends `Invoice` with
+ * `commits`. The shop merges the clock of `Paid` into its own, so that of `Invoice` has the charge.
  */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { ErrorPlace } from "../../../dsl/errors/errors.ts";

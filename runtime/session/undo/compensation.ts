@@ -1,7 +1,9 @@
 /**
  * Undoes a role's side effects, the latest first, as `review.ts` finds them due. A failing `undo`
  * is retried with backoff. An effect that cannot be undone is reported to the application as an
- * orphan.
+ * orphan. An effect is *in doubt* while the peers' records that decide between keeping and undoing
+ * it are missing, and `doubts.ts` waits for those. An action's *answer* is its return value, which
+ * its `undo` needs.
  */
 import type { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { stored } from "../../task.ts";

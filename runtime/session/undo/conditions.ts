@@ -2,7 +2,10 @@
  * Tracks the conditions that can require a side effect to be undone or reported although its role
  * succeeds: an optional call around it fails, no receiver continues with its optional message, or a
  * step fails after the role's end. If none of these happens, the effect *counts*. A call or message
- * is optional if the session can continue without it.
+ * is optional if the session can continue without it. For example, a bidder reserves money and
+ * sends its bid after the seller has continued with the other bids. The session succeeds, but the
+ * reservation must be undone.
+ *
  * The conditions of a step with an `undo` are read from the scripts. Those of a step without one
  * are journalled as a `Dependency`, because they must be checked even after a restart without the
  * scripts.

@@ -2,7 +2,12 @@
  * Decides from a session's records whether its side effects are kept or undone. Every device
  * computes the same decision, and no later record changes it. The *deciders* are the roles whose
  * records decide: the required roles, which no step can do without, or all roles if none is
- * required. `docs/internals/outcomes.md` states the rule.
+ * required.
+ *
+ * A role's own failure is not enough to undo, because a session can time out on one device and
+ * complete on another. For example, a shop sends `Confirm` and completes, and the customer times
+ * out just before that message arrives. Both must keep their side effects.
+ * `docs/internals/outcomes.md` states the rule.
  */
 import type { SignedEvent } from "../../event/envelope.ts";
 import { membersOf } from "../../event/session.ts";

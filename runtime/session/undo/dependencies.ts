@@ -1,8 +1,10 @@
 /**
- * Journals the later events that decide whether a side effect without `undo` must be reported as an
- * orphan: whether a receiver continues with its optional message, and whether the other roles'
- * remaining steps succeed. An entry describes them in full, because a host that restarts may not
- * have the scripts.
+ * A side effect without `undo` must be reported to the application as an *orphan* if it turns out
+ * to be part of no result. That can depend on two later events: whether a receiver continues with
+ * its message, if the session can do without that message, and whether the other roles' remaining
+ * steps succeed. This file journals each as a `Dependency`, which `conditions.ts` checks against
+ * the ledger. An entry describes the event in full, because a host that restarts may not have the
+ * scripts.
  */
 import type { Finishing, Hold } from "../finish/complete.ts";
 import type { ActionCall, Site } from "../journal/effect.ts";

@@ -1,8 +1,13 @@
 /**
- * Decides the fate of one side effect: keep it, undo it, report it to the application as an orphan,
- * or wait. An effect *counts* unless it belongs to an optional call or message that the other roles
- * continued without. The decision is a pure function, which all hosts share.
- * `docs/internals/outcomes.md` states the rule.
+ * Decides the fate of one side effect, such as a card payment: keep it, undo it, wait, or report it
+ * to the application as an *orphan*, an effect that is neither part of a result nor undone. The
+ * decision is a pure function, which all hosts share. `docs/internals/outcomes.md` states the rule.
+ *
+ * - The effect's *answer* is the return value of its action.
+ * - An effect *counts* unless it belongs to an optional call or message (one that the session can
+ *   do without) that the other roles continued without.
+ * - A *commit point* is a message after which earlier effects are never undone.
+ * - A *race* runs blocks of steps concurrently. The effects of the blocks that lose must not stand.
  */
 import type { RolePhase } from "../journal/effect-table.ts";
 import type { Use } from "../journal/effect.ts";

@@ -1,8 +1,9 @@
 /**
  * Follows the steps that other roles perform after this one has ended. Among peers, a role without
- * `undo` has its result as soon as its own steps are done, but its `once` actions become orphans if
- * a later step fails. The journal describes those steps, because a restart may not have the
- * scripts.
+ * `undo` has its result as soon as its own steps are done. If a later step fails, its side effects
+ * (`once` actions) must still be reported to the application as orphans. For example, a bank
+ * charges a card, sends `Paid` and completes, and the shop then fails to ship. The journal
+ * describes the later steps, because a restart may not have the scripts.
  */
 import { membersOf } from "../../event/session.ts";
 import { protocolFacts } from "../../interpreter/protocol-facts.ts";

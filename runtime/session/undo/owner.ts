@@ -1,4 +1,4 @@
-/** The device that settles a role's effects. */
+/** Describes the device that ran a role's side effects, and must keep, undo or report them. */
 import type { RoleEnv } from "../role/role-env.ts";
 import type { CommitPoint } from "./commit-rule.ts";
 
@@ -7,6 +7,8 @@ import type { CommitPoint } from "./commit-rule.ts";
  * from the scripts, so a role that ended before a restart lacks them.
  */
 export interface Owner extends Pick<RoleEnv, "ledger" | "device" | "time"> {
+  /** The protocol's messages after which earlier side effects are never undone. */
   readonly commitPoints?: readonly CommitPoint[];
+  /** Returns true if the role is a client that has only `local` steps without side effects left. */
   readonly hasOnlyIdleSteps?: () => boolean;
 }

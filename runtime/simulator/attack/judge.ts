@@ -115,7 +115,8 @@ function certainHarmIn(
 
 /**
  * Finds harm that an attack may have done to honest devices, such as a changed result. It is rated
- * `bad` if an `accept` check passed the forged payload.
+ * `bad` if their outcome changed although the forged step has an `accept` check, which passed the
+ * forgery. Any other finding is `unclear`, because the protocol may allow it.
  */
 function possibleHarmIn(
   { trial, attacked, honest, forgedStep }: AttackCase,

@@ -274,7 +274,8 @@ export class DeviceRun {
   #serverBacklog(): Backlog {
     const { id, time } = this.device;
     const lateness = new Lateness(time, [id], this.#whileStopped?.outages);
-    // Record an outage from the epoch at which the roles were due to act until now.
+    // Record an outage from the epoch at which the roles were due to act until now. `begin` returns
+    // the function that ends it.
     lateness.begin(this.#whileStopped?.due)();
     return { isUnread: () => false, watch: () => () => undefined, lateness };
   }

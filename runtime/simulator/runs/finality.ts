@@ -1,7 +1,9 @@
 /**
  * Checks in a simulated run that no step was undone after a commit point, a message that makes the
  * side effects before it final. It derives the order of steps from the scripts, independently of
- * the runtime's own bookkeeping.
+ * the runtime's own bookkeeping. For example, a bank runs `Charge` and sends `Paid` to a shop,
+ * which then sends the commit point `Invoice`. If `Invoice` is on the ledger, an undo of `Charge`
+ * is a violation. The undos are known from *notices*, the progress reports of the roles.
  */
 import { allNodes, bodiesIn } from "../../../dsl/projection/script.ts";
 import type { ScriptBody } from "../../../dsl/projection/script.ts";

@@ -1,4 +1,10 @@
-/** Runs one scenario to its end, and checks the properties on the result. */
+/**
+ * Runs one simulated session under a *scenario* (a seed, devices, a network and faults), and checks
+ * the properties of `properties.ts` on the result. The session is described by a *trial*, a fixture
+ * with its scripts, params and inputs. A run has two phases. Faults are injected until the epoch
+ * `Scenario.healed`. The network is then repaired, and every role of a *healthy* device, one that
+ * is honest and has no permanent fault, must end.
+ */
 import { isBytes } from "../../../dsl/support/built-ins.ts";
 import type { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { UNTIL_CANCELLED } from "../../../dsl/model/stream.ts";

@@ -55,6 +55,7 @@ export async function beginTrial(trial: Trial, setting: Setting, ledger?: Ledger
       todo: `Give a threshold from 1 to ${devices.length}`,
     });
   }
+  // Called only as a check: it throws if a script still lacks an action.
   bindRoles(scripts, Object.keys(scripts), undefined);
   const begun = (await begin?.(setting)) ?? {};
   const { participants = participantsOf(scripts, setting), params = {} } = begun;

@@ -1,4 +1,7 @@
-/** Runs trials in a simulation. */
+/**
+ * Starts sessions in a simulation and runs them to their end. Each is described by a `Trial`, a
+ * fixture with the roles' scripts and the session's participants, params and inputs.
+ */
 import type { Simulation } from "./simulation.ts";
 import type { End, Trial } from "../trial.ts";
 

@@ -1,6 +1,7 @@
 /**
- * Hosts a simulated device's roles in one session. Each restart of the device gets a new
- * `SessionHost`.
+ * Hosts a simulated device's roles in one session, on the `SessionHost` that real devices use to
+ * run roles and to keep, undo or report their side effects. A crash loses that object's state, so
+ * each restart of the device gets a new one.
  */
 import type { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { present } from "../../../dsl/support/defined-fields.ts";
