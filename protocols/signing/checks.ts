@@ -63,14 +63,16 @@ export function pinsCommitters({ signers }: PinSigners, context: Attempting): Ve
 }
 
 /**
- * Verifies a signature share. An empty share is accepted, and makes the attempt fail without blame.
+ * Verifies a signature share. A selected signer's empty share is accepted, and makes the attempt
+ * fail without blame. No other device's share may count: the step ends at `threshold` shares, so it
+ * would displace that of a slower selected signer, which the next attempt would then exclude.
  */
 export function verifiesShare({ share }: ShareSignature, context: Pinned & Authored): Verdict {
-  if (share.length === 0) return accepted;
   const { author, Attempt } = context;
   if (!Attempt.signers.some(({ device }) => device === author)) {
     return rejected("NotPinned", "its author is not a signer in this attempt");
   }
+  if (share.length === 0) return accepted;
   const signing = signingOf(context);
   const { frostKey, message, numberOf, memo } = signing;
   const own = { identifier: numberOf(author), share: maskShare(context, author, share) };

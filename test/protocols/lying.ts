@@ -31,6 +31,11 @@ export function taking(script: Script, label: string, value: unknown): Script {
   );
 }
 
+/** The script that writes `payload` at `label` at once, without running its own action. */
+export function writing(script: Script, label: string, payload: unknown): Script {
+  return replaceWrites(script, label, (node) => [{ ...node, payload: () => payload }]);
+}
+
 /** The script that does not write its event at `label`. */
 export function silentAt(script: Script, label: string): Script {
   return replaceWrites(script, label, () => []);

@@ -6,7 +6,7 @@ import type { StatementAsked } from "../../../protocols/index.ts";
 import { signatures } from "../../../runtime/crypto/signature.ts";
 import { errorOf, found, outcomeOf, untilOver } from "../../runtime/stage.ts";
 import type { Ending } from "../../runtime/stage.ts";
-import { lying, silentAt } from "../lying.ts";
+import { lying, silentAt, writing } from "../lying.ts";
 import { everyone, groupKey, message, play, scene, shares, signatureOf } from "./scene.ts";
 import { sessionOf, statement, written } from "./scene.ts";
 import type { Changes, Scene } from "./scene.ts";
@@ -144,6 +144,27 @@ describe("a signer that does not do its part", () => {
     const endings = await run(at, { bob: { scripts: { signer: silentAt(signer, "Share") } } });
     expectSigned(endings, ["alice", "carol", "dave", "erin"]);
     expect(pinned(at, 1)).not.toContain("bob");
+  });
+
+  it("sends an empty share although it is not pinned: it displaces no pinned signer", async () => {
+    const at = scene();
+    const intruder = writing(signer, "Share", { share: new Uint8Array(0) });
+    const slow = lying(signer, "Share", async (honest) => {
+      await new Promise<void>((resolve) => at.stage.clock.at(1, resolve));
+      return honest;
+    });
+    const endings = await run(at, {
+      alice: {},
+      bob: {},
+      carol: { scripts: { signer: slow } },
+      erin: { scripts: { signer: intruder } },
+    });
+    expectSigned(endings, ["alice", "bob", "carol", "dave"]);
+    expect(pinned(at, 0)).toEqual(expect.arrayContaining(["alice", "bob", "carol"]));
+    expect(written(at, "Retry").size).toBe(0);
+    expect(outcomeOf(endings.get("alice")).blamed).toMatchObject([
+      { device: "erin", reason: "NotPinned" },
+    ]);
   });
 
   it("is silent from the beginning: nobody is blamed", async () => {
