@@ -44,6 +44,7 @@ export const addAttack: AddCommand = (program, host, exit) => {
     });
 };
 
+/** The report's first column. "judge" asks the user to decide whether the outcome is acceptable. */
 const harmLabels = { bad: "BAD", unclear: "judge", none: "" } as const;
 
 /**

@@ -1,4 +1,9 @@
-/** The `Policy` of `aura device`, which asks the user to approve each request. */
+/**
+ * The `Policy` of `aura device`, which asks the user to approve each request. A policy is the set
+ * of callbacks that decide whether this device takes part in an operation of its account: changing
+ * the members, generating, resharing or using a threshold key, linking with another account, or a
+ * recovery.
+ */
 import type { KeyChange, Policy } from "../../hosts/device/index.ts";
 import { accepted, rejected } from "../../dsl/index.ts";
 import type { Asking, RecoveryRequest } from "../../protocols/index.ts";

@@ -1,4 +1,8 @@
-/** Commands that show the state of the account. */
+/**
+ * The `aura device` commands that show the state of the account. Its members are the owner's
+ * devices, and *guardians*: friends' devices that can recover it. Each threshold key has a name
+ * (`keyset`) and is split into shares. It is *entrusted* if guardians can recover it.
+ */
 import type { HomeStatus, Sharing } from "../../hosts/device/index.ts";
 import type { CommandContext, Commands } from "./command.ts";
 import { durationInWords, removedLine } from "./recovery.ts";

@@ -127,8 +127,12 @@ export class Cast {
   }
 
   /**
-   * Describes an error about compensation, such as a failed `undo`. Returns `undefined` for other
-   * errors.
+   * Describes an error about compensation, the undoing of a failed role's side effects. Returns
+   * `undefined` for other errors. There are three cases:
+   * - The role is in doubt: a silent peer may have completed the session, so the role can neither
+   *   keep nor undo its steps yet.
+   * - `CompletedElsewhere`: the session counts as completed, so the step is kept.
+   * - `Orphaned`: the step's side effect was not undone, as when its `undo` throws.
    */
   reportOf(error: ProtocolError): Description | undefined {
     const { reason, where, cause } = error;

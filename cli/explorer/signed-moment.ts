@@ -175,7 +175,17 @@ function abortReason(
     : undefined;
 }
 
-/** Describes one of the runtime's own records. An unknown event is shown as a plain send. */
+/**
+ * Describes one of the runtime's own records, which it recognizes by their step names. An unknown
+ * event is shown as a plain send. Besides a session's opening and a role's completion or abort,
+ * these are:
+ * - a vector clock of side effects, which tells which of them a commit point makes final
+ * - a role's count of completed calls, by which a receipt's checker notices missing ones
+ * - the hashes of locally computed values, which receivers compare with their own
+ * - the continuation of a stream (an unbounded loop) in a new session
+ * - a confirmation: the role has reached its end, and waits for the others to confirm too
+ * - a vote on whether a broadcast with `failover` counts, although its sender may have failed
+ */
 function describeRuntimeRecord(
   event: ReceiptEvent,
   { prefix }: EventSession,
@@ -215,6 +225,7 @@ function possibleAuthorRoles(
   eventSession: EventSession,
 ): readonly string[] | undefined {
   const { steps, roles } = eventSession;
+  // A vector clock record has the same author as the message that it precedes.
   const message = clockedStep("past", step) ?? clockedStep("commit", step);
   if (message !== undefined) return possibleAuthorRoles(message, eventSession);
   const role = recordStep(step)?.role ?? continuingRole(step) ?? roleOfCallCount(step);

@@ -26,6 +26,8 @@ const { module, setup, count, counters, port } = data;
 const post = (message: WorkerMessage<unknown>): void => port.postMessage(message);
 let output: Output[] = [];
 
+// Capture what an item prints, such as the logging of the user's actions. The main thread prints it
+// when it reaches that item, so the output has the same order as with one thread.
 for (const stream of ["stdout", "stderr"] as const) {
   process[stream].write = (chunk: string | Uint8Array, ...rest: readonly unknown[]): boolean => {
     output.push([stream, chunk]);

@@ -42,6 +42,11 @@ export function renderReceipt(receipt: Receipt): readonly Node[] {
   ];
 }
 
+/**
+ * Renders the page's headline. `unproved` lists the signers whose keys the account's membership
+ * history does not prove, and `doubts` warns of anything else that the receipt cannot prove, such
+ * as missing events.
+ */
 function verdict({ unproved, doubts }: Receipt): Node {
   if (unproved.length > 0) return element("h2", "verdict bad", "Unverified signers");
   if (doubts.length > 0) return element("h2", "verdict warning", "Valid, with warnings");

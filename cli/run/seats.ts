@@ -37,7 +37,9 @@ interface Cast {
 
 /**
  * Returns the session's participants, params and starter, or `undefined` while more terminals are
- * needed.
+ * needed. It replays the log, ignoring any terminal that conflicts with an earlier one, up to the
+ * first entry at which every role has a player and enough terminals are present. Later entries
+ * cannot change the result. `own` is this terminal's announcement.
  * @throws ProtocolError `InvalidInput` if `own` conflicts with another terminal, or the session is
  * already full
  */

@@ -116,7 +116,11 @@ export function entryOf(id: string, manifest: Manifest, protocol: string | undef
   };
 }
 
-/** Lists each role's users: the connected clients, and those that `service.start` named. */
+/**
+ * Lists each role's users: the connected clients, and those that `service.start` named. A *seat* is
+ * the stored record of one client. `owner` is a hash of a user's id, by which a named user who
+ * already has a seat is listed only once.
+ */
 export function playersOf({ start, seats }: Manifest): readonly Player[] {
   const seated = seats.flatMap(({ id, roles, user, owner }) =>
     roles.map((role) => ({ role, party: id, user, owner })),
@@ -155,6 +159,7 @@ function waitingOf(
     );
     return awaited.length > 0 ? awaited : { role };
   });
+  // A stored deadline of `NEVER` seconds or more means that the wait has none.
   const deadline = wait.deadline.getTime() < NEVER * 1000 ? wait.deadline : undefined;
   // A wait has no step while the session waits for clients to connect.
   if (step === undefined) return { kind: "connection", step, from, deadline };

@@ -2,6 +2,11 @@
  * Checks that shared functions, the ones that every device runs, are deterministic and read only
  * values that are equal on all devices (AURA1807). This needs their source text, so only the
  * generator can do it.
+ *
+ * No message carries such a function's result, so devices would diverge if it differed. For
+ * example, a choice by `everyone` that decides by `Date.now()` could send two devices down
+ * different branches. A function's *context* is its argument, which holds fields such as `params`,
+ * and the values of earlier steps under their labels.
  */
 import type { SourceFile } from "ts-morph";
 import { isDated } from "../../dsl/model/dates.ts";

@@ -1,6 +1,7 @@
 /**
  * Warns of timeouts that look like milliseconds, although a bare number counts epochs (AURA1606). A
- * long wait is legal, so these are not errors.
+ * long wait is legal, so these are not errors. An epoch is the runtime's unit of time, one second
+ * by default, so `within: 30000` waits for over eight hours instead of 30 seconds.
  */
 import { SyntaxKind, ts } from "ts-morph";
 import type { SourceLocation } from "../../dsl/errors/errors.ts";

@@ -2,6 +2,10 @@
  * Checks that only roles which observe every iteration of a loop read `turn` (the iteration number)
  * and `last` (values of the previous iteration) (AURA1808). This needs the functions' source text,
  * so only the generator can do it.
+ *
+ * A role counts iterations by its own steps. If it receives a message only in one branch of the
+ * loop's body, it misses the iterations that take another, and its `turn` and `last` would be
+ * wrong.
  */
 import { datesOf } from "../../dsl/model/dates.ts";
 import type { SourceLocation } from "../../dsl/errors/errors.ts";

@@ -3,6 +3,9 @@
  * (AURA1630, AURA1634). A `wait` step sleeps until a date (`until`), or for a period in which a
  * role may abort the session (`vetoedBy`). It delays only the roles that run it. Any other role is
  * "unaware" that it has ended until a message reaches it, and may act too early.
+ *
+ * For example, a chair waits for vetoes, and in the next step a clerk pays. The clerk has no part
+ * in the wait, so it pays at once, while a veto is still possible.
  */
 import { allSteps, isEventStep, ownerOf, receiversOf, rolesAt } from "../../dsl/model/global.ts";
 import type { Callee, GlobalStep, Steps } from "../../dsl/model/global.ts";
@@ -206,10 +209,13 @@ class WaitAnalysis {
     });
     const inner = new WaitAnalysis(Object.keys(callee.roles), this.#option);
     const end = inner.sequence(callee.steps, new Map(entering));
+    // Report the call itself if one of its steps is early for a wait that began before the call.
     const early = [...inner.early.values()].find(
       ({ role, wait }) => before.get(roles[role] ?? "")?.wait === wait,
     );
     if (early !== undefined) this.#recordIfEarly(step, before, roles[early.role]);
+    // If the callee has a wait of its own, the roles outside the call are unaware of its end. The
+    // roles inside it continue with their state at the callee's end.
     const own = firstWaitLabel(callee, this.#option);
     const outside =
       own === undefined ? before : new Map(this.#roles.map((role) => [role, { wait: own }]));

@@ -3,6 +3,10 @@
  * used: a hash of source tokens, limited to the choreography's folder. Scripts record it beside the
  * current digest, so that sessions which began under format 1 are still recognized. Its algorithm
  * must not change.
+ *
+ * A script is the generated program of one role, and format 1 is the form in which version 0.1
+ * wrote them. This file computes the legacy digest, and decides whether regenerated scripts may
+ * still record it (`carriedLegacyDigest`).
  */
 import { posix } from "node:path";
 import { Node, ts } from "ts-morph";

@@ -2,6 +2,10 @@
  * Converts the steps of a choreography to the data that is hashed for its digest (version hash).
  * When the language gains an option, only steps that use it may get an extra entry, so that
  * existing digests do not change.
+ *
+ * Each step becomes a list of entries, such as `["check", "Replies", "host", "Reply"]`. Their order
+ * and spelling are hashed too, and so must not change. A function that only one role runs, such as
+ * a message's `payload`, has no entry, so that fixing it needs no new version.
  */
 import { createHash } from "node:crypto";
 import type {
@@ -43,6 +47,7 @@ export function structureOf(global: GlobalType<SourceCode>, code: CodeForms): ob
   return {
     name,
     roles: Object.entries(roles),
+    // Equivalent spellings of the session type hash alike: `→` and `.`, `in` and `∈`, any spacing.
     session: session
       .replaceAll("→", ".")
       .replaceAll(/(\{\s*(?:(?:all|any)\s+)?\w+)\s+in\s+(?=\w)/g, "$1∈")

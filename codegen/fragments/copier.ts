@@ -1,7 +1,12 @@
 /**
  * Copies code out of a fragment (a function that returns a choreography) into the source that is
  * generated for one call of it, its instance. Each parameter, constant and import that the code
- * uses becomes a top-level name of that source.
+ * uses becomes a top-level name of that source. That lets a generated script, which is outside the
+ * function, import it.
+ *
+ * For example, the fragment `(options) => choreography(…)` may use `options.price` in an action.
+ * For a call with `{ price: 5 }`, the action's copy uses `options_price`, and the source declares a
+ * constant of that name with the value 5.
  */
 import { ts } from "ts-morph";
 import { accessOn, unwrapped } from "../reach/syntax.ts";

@@ -1,7 +1,11 @@
 /**
  * Expands an instance (one call) of a fragment (a function that returns a choreography) into the
  * source of the equivalent hand-written choreography, which the generator then reads like any
- * other.
+ * other. The generator never runs user code, so it substitutes the arguments in the text: with the
+ * argument `"1h"` for a parameter `limit`, the option `within: limit` becomes `within: "1h"`.
+ *
+ * The *chain* is the expression `choreography(…).send(…)….returns(…)`. A `Frame` is one fragment
+ * call with its arguments, and a `Piece` is generated text that maps back to the user's source.
  */
 import { ts } from "ts-morph";
 import { keyOf, unwrapped } from "../reach/syntax.ts";
@@ -176,6 +180,7 @@ class Expander {
       ),
       ...steps.flatMap((step) => this.#copyStep(step)),
     ];
+    // Any value that a shared name's declaration uses is shared too, transitively.
     const shared = new Set(this.#sharedUses.keys());
     for (const { uses } of shared)
       for (const [used, { typeOnly }] of uses) if (!typeOnly) shared.add(used);

@@ -1,6 +1,14 @@
 /**
  * Recognises the usual forms of memoisation. Code that every device runs may not use mutable module
- * state, but a cache is allowed, since it does not change results.
+ * state, but a cache is allowed, since it does not change results. The test is a heuristic that
+ * looks only at syntax. It accepts these two, for example:
+ *
+ *     function table() { cached ??= build(); return cached; }
+ *
+ *     function rateOf(key) {
+ *       if (!rates.has(key)) rates.set(key, compute(key));
+ *       return rates.get(key);
+ *     }
  */
 import { ts } from "ts-morph";
 import { accessOn, callOf, isReference, nodesIn, topLevelOf, wrapped } from "./syntax.ts";

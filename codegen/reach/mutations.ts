@@ -1,6 +1,12 @@
 /**
  * Finds the code that mutates a top-level value. A write while modules load counts as part of the
  * value's definition, and a later write makes it mutable state.
+ *
+ * Take `const rates = new Map()`. A top-level `rates.set("EUR", 2)` runs alike on every device, and
+ * a choreography's digest (version hash) must cover it if it covers `rates`. The same call inside
+ * an action makes `rates` depend on what the device has done so far, so a function whose result
+ * must be equal on all devices may not read it. Writes are recognized by syntax alone: assignments,
+ * and calls of methods with names such as `push` or `set`.
  */
 import { ts } from "ts-morph";
 import { isCache } from "./caches.ts";

@@ -1,6 +1,8 @@
 /**
  * Decides whether an expression can be duplicated safely, because evaluating it twice gives values
- * that behave the same.
+ * that behave the same. The generator asks this before it copies a user's constant into a generated
+ * module. A copy of `z.string()` or of a function is as good as the original, but a copy of
+ * `new Map()` would be a second map that misses the writes to the first.
  */
 import { ts } from "ts-morph";
 import type { ModuleGraph } from "./graph.ts";

@@ -38,6 +38,7 @@ export function asContract(imported: ImportedChoreography): Contents {
     const { text: name } = step.event;
     const text = schemas.get(name) ?? "";
     const needsExplicitEvent = declared.has(name);
+    // `nothing` is the schema of an empty message. The text "" makes the printer omit `schema`.
     const implied = { key: name, name, text: text === "nothing" ? "" : text, names: [] };
     return {
       ...step,

@@ -1,5 +1,11 @@
 /**
  * Binds the roles and type parameters of a Scribble `do` call while protocols are being inlined.
+ * Scribble is a language for multi-party protocols, from which `aura import` converts.
+ *
+ * `do Pay<Int>(A, B);` runs the protocol `Pay<type T>(role X, role Y)`. Its *frame*
+ * (`ProtocolCall`) resolves `X` to the role of `A`, `Y` to that of `B`, and `T` to an integer while
+ * `unfold.ts` copies the body of `Pay`. A parameter stands for a payload type (`type`) or a whole
+ * message (`sig`). This file also maps Scribble's payload types to TypeScript's.
  */
 import { reservedWords } from "../write/imports.ts";
 import { camelCaseFrom, nameGiver } from "./names.ts";

@@ -1,4 +1,8 @@
-/** Prints the session type of a list of steps, with line wrapping. */
+/**
+ * Prints the session type of a list of steps, with line wrapping. A session type is the text in a
+ * choreography's header that lists its steps in order, such as `Offer . { Accept | Reject }`. `*`
+ * marks a step of every member of a role, and `?` an optional step.
+ */
 import type { Branch, GlobalStep } from "../../dsl/model/global.ts";
 
 /** A layout node: a single word, or a bracket around several parts. */

@@ -2,6 +2,11 @@
  * Converts an inlined Scribble protocol to a global type, and assigns labels that are unique on
  * each control-flow path. The same message (same name, sender and receivers) in different branches
  * of a choice gets the same label, so that projection can merge those branches.
+ *
+ * A global type is this library's list of a protocol's steps for all roles together, and projection
+ * extracts one role's part from it. Scribble has no code, so each payload and decision becomes a
+ * call of an *answer*, a function that the programmer implements later: a choice between `Accept`
+ * and `Reject` is decided by `({ device }) => device.acceptOrReject()`.
  */
 import type { SourceLocation } from "../../dsl/errors/errors.ts";
 import { isEndless } from "../../dsl/check/recursion.ts";

@@ -1,6 +1,8 @@
 /**
  * Prints the `delay` field of a waiting instruction, and finds the user's code inside it. The delay
- * is the time that a role adds to its deadline for earlier steps which it does not see.
+ * is the time that a role adds to its deadline for earlier steps which it does not see. If p has a
+ * day to send to q, and q then sends to r, r starts to wait at once and must allow for that day. A
+ * delay is an expression over such timeouts, which can be the user's functions of the params.
  */
 import type { SourceCode } from "../read/source.ts";
 import { isCode, quoted, sourceOf } from "../read/option-text.ts";

@@ -52,6 +52,8 @@ export function printOutlines(choreography: SourceChoreography, roles: readonly 
   );
   const type = `Outlines<${quoted(choreography.instance?.declaredName ?? global.name)}, ${roles.map(({ role }) => quoted(role)).join(" | ")}>`;
   const value = printValue({ fields }, "", 0);
+  // Functions that compute a timeout or a count stay in an outline. `AmountsOf` gives their
+  // parameters a type.
   const hasFunction = /=>|\bfunction\b/.test(value);
   const dates = printDates(
     global,

@@ -1,6 +1,8 @@
 /**
- * Prints a role's script: its instructions as a data literal, which the compiler checks against the
- * role's local type.
+ * Prints a role's script: its instructions as a data literal, which the runtime interprets. The
+ * compiler checks the literal against the role's local type, the role's part of the choreography as
+ * the DSL's types compute it. So a script whose choreography has changed its steps fails to compile
+ * until it is generated again.
  */
 import { posix } from "node:path";
 import { streamsOf } from "../../dsl/projection/streams.ts";

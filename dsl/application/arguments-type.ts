@@ -1,5 +1,11 @@
 /**
- * Types that give readable compiler errors for the arguments of the functions that run a protocol.
+ * Types that give readable compiler errors for the arguments of the functions that run a protocol,
+ * such as `serve` and `connect`. They cover two mistakes, for which the compiler's own message
+ * would be a comparison of large types:
+ *
+ * - passing the choreography (the source that the user wrote) instead of the protocol that
+ *   `aura generate` compiles from it (`Generated`)
+ * - omitting a required option (`Complete`)
  */
 
 /**

@@ -1,7 +1,10 @@
 /**
  * The types of `withVersions`, which serves several versions of a protocol as one, so that old
  * sessions can finish after an upgrade. They check that each earlier version is compatible with the
- * current one, and compute one `device` type and one `actions` type that fit all versions.
+ * current one, and compute one `device` type and one `actions` type that fit all versions. `device`
+ * is a device's private inputs, and `actions` holds the application's function for each step. For
+ * example, if only the earlier version has a step `Quote`, `actions` still needs a function for it,
+ * and a later action that both versions have sees the value `Quote` as optional.
  *
  * A "contract" is a version whose roles pass actions at run time; any other has its code inline. A
  * contract's `actions` has a table for each role, with an "entry" for each step's label. The type

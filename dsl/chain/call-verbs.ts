@@ -271,6 +271,9 @@ export interface CallVerb<
     Fed extends string = never,
     const Inputs = unknown,
   >(
+    // The label's type reports the first mistake among these: `inputs` lists a role outside the
+    // call; the session type has `A*` but the call has no `each`; a required option is missing.
+    // `CallLabel` then checks the locks, the private inputs and the label itself.
     label: [Exclude<Fed, M[keyof M]>] extends [never]
       ? [Each] extends [never]
         ? Rest["form"] extends "star" | "star?"

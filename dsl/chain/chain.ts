@@ -1,7 +1,9 @@
 /**
  * The static type of the builder that `choreography()` returns. `Chain` is a typestate: each verb
  * (a method such as `send`) accepts only the step that the session type expects next, and returns a
- * `Chain` with updated type parameters.
+ * `Chain` with updated type parameters. The session type is the text in the choreography's header
+ * that lists the steps' labels in order. With `session: "Order . Confirm"`, the first verb must
+ * have the label `"Order"`, the second `"Confirm"`, and only then does `returns` compile.
  *
  * - `H`: the header. `ones` are its single-device roles, `families` the roles that many devices
  *   play, and `all` both plus `everyone`. `writers[Given]` are the roles that may send with those

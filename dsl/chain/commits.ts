@@ -1,7 +1,9 @@
 /**
  * Finds commit points in a type-level list of steps. A commit point is a message with
  * `commits: true`, after which earlier side effects are never undone, so races and optional calls
- * must not contain one. `check/commits.ts` and `check/races.ts` apply the same rules to values.
+ * must not contain one: the session can continue without a race's losing block or a failed optional
+ * call, and must then be able to undo its steps. `check/commits.ts` and `check/races.ts` apply the
+ * same rules to values.
  */
 import type {
   ChoreographyType,

@@ -1,6 +1,12 @@
 /**
  * Types that compute the values which a step adds to each role's context ("facts"), and whether
- * each value is `Agreed` (equal on all devices) or only a `View`. Their type parameters are:
+ * each value is `Agreed` (equal on all devices) or only a `View`. The context is the argument of a
+ * role's actions. After `.send("Order", { by: "buyer", to: "shop", … })`, the actions of `buyer`
+ * and `shop` can read `Order`, and it is a compile error for a third role. A view is, for example,
+ * the first two of three votes, which may be a different two on each device. Code that every device
+ * runs may not read one.
+ *
+ * A *family* is a role that many devices play. The type parameters are:
  *
  * - `H`: the choreography's header. `Rest`: the remainder of its session type.
  * - `Facts`: each role's values, by label. `Views`: the labels of the views among them.

@@ -3,6 +3,11 @@
  * is a union of strings for unfinished obligations, such as `"lock money"` for a held lock.
  * `Declared` is a record that callers can also see, with keys for the locks used and their order,
  * such as `"~locks a < b"`. Most chains have no locks, so the checks test for that first.
+ *
+ * The rules are that a lock is released on every path by the role that holds it, is not acquired
+ * while it is held or by two parallel blocks, and that any two locks are acquired in one order. A
+ * check reports a violation as a string literal type, which the compiler prints as the error. The
+ * types named `…Fault` are that message, or `never`.
  */
 import type { DeclaredAround, HeadType, Snoc } from "../model/global-type.ts";
 import type { DeferredChoice } from "../projection/merge-type.ts";

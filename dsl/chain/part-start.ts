@@ -3,9 +3,12 @@
  * The result is a state (`SessionRest`), which describes the next step and gives each verb the type
  * of its label argument.
  *
- * Inside a nested part, users often call the outer callback's builder by mistake. So if a part has
- * nested parts, its expected label comes with a hint, to use the inner callback's parameter, that
- * the compiler prints in that error.
+ * Each part is written as a callback that adds steps to its parameter, the builder. Inside a nested
+ * part, users often call the outer callback's builder by mistake, as in
+ * `(loop) => loop.choice(…, { branches: { Done: (b) => loop.send("Done", …) } })`. The compiler
+ * then only reports that `"Done"` is not the label that `loop` expects. So if a part has nested
+ * parts, its expected label is a union with a hint to use the inner callback's parameter, which the
+ * compiler prints in that error.
  */
 import type { Snoc } from "../model/global-type.ts";
 import type { OuterBuilderHint } from "../model/hints.ts";

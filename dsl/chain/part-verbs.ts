@@ -278,6 +278,8 @@ export interface ChoiceVerb<
     const L extends string = Rest["label"],
     const Names extends string = never,
   >(
+    // The two tuples test for a choice by `everyone` without `decide`, and for `only` with a
+    // decider that is not a family. Both apply only once the branches are inferred without errors.
     label: "by" | "branches" extends Given
       ? [By, "decide" & Given, SkipsCheck<B>] extends [Everyone, never, false]
         ? SharedWithout<"decide">
