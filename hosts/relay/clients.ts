@@ -1,4 +1,9 @@
-/** Authenticates WebSocket upgrades, picks each client's protocol, and keeps track of the open connections. */
+/**
+ * Authenticates WebSocket upgrades, picks each client's protocol, and keeps track of the open
+ * connections. A client's first message shows whether it speaks the relay's log protocol or
+ * automerge-repo's. An *account* here is the name of the relay credential that the client's token
+ * belongs to, which scopes its channels and quota.
+ */
 import { STATUS_CODES } from "node:http";
 import type { IncomingMessage } from "node:http";
 import { WebSocketServer } from "ws";

@@ -1,6 +1,8 @@
 /**
  * One client's subscription to a channel. It holds only a cursor, so a slow client's backlog stays
- * in the database.
+ * in the database. The client fetches that backlog page by page, calling `more` for each. Once it
+ * has reached the end, the subscription is `current`, and new messages are pushed to it: `offer`
+ * passes on one that this process has committed, and `wake` and `hear` cause a read.
  */
 import type { TimeSource } from "../../runtime/time/time-source.ts";
 import type { LogPage } from "../wire/log-client.ts";

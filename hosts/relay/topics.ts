@@ -1,4 +1,12 @@
-/** Forwards messages between online devices, across processes, without storing them. */
+/**
+ * Forwards messages between online devices without storing them. A *topic* is a channel of one
+ * relay credential (`account`), used for publish and subscribe. A listener may choose an *address*,
+ * and a message goes either to all other listeners or to one address.
+ *
+ * If several relay processes share a database, the recipient may be connected to another one. So
+ * unless a message has reached its only recipient here, it is also *broadcast* to the other
+ * processes through the database, as the text `ACCOUNT CHANNEL FROM TO BASE64`.
+ */
 import { Heartbeats } from "./heartbeats.ts";
 import type { Metrics } from "./metrics.ts";
 import type { Database } from "./store/database.ts";
@@ -13,8 +21,9 @@ interface Listener {
   readonly address: string;
   readonly deliver: (message: Uint8Array) => void;
   /**
-   * True if this listener's address last published through another process, so that this connection
-   * may be half-open.
+   * True if the last message from this listener's address came through another process. The device
+   * has then reconnected there and this connection may be half-open, so messages for that address
+   * are broadcast as well as delivered here.
    */
   hasMoved: boolean;
 }

@@ -7,6 +7,11 @@
  * both from resharing sessions, and copies them into notes, which survive compaction. No author is
  * trusted: a devices' package is verified by its hash, and a guardians' package by the certificate
  * of its dealing.
+ *
+ * The *constitution* is the account's current membership configuration, *guardians* are the members
+ * that hold shares only for a recovery, and a *note* is a signed ledger record outside any session.
+ * `keyset` is a key's name, which stays the same when `replaceKey` gives it a new public key
+ * (`groupKey`).
  */
 import { packageHash, resharingProtocol } from "../../../protocols/index.ts";
 import type { PublicPackage, ResharingParams } from "../../../protocols/index.ts";

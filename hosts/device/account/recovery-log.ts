@@ -6,6 +6,9 @@
  * the guardians *deal*: they reshare a key to the new devices. A recovery changes the constitution
  * twice without a vote: it first admits the new devices as non-voters, and then gives them votes
  * and removes the lost devices.
+ *
+ * A *constitution* is one membership configuration, and its *height* is its sequence number. So a
+ * recovery that starts at height 5 (its *base*) admits the new devices at 6, and ends at 7.
  */
 import { recoveryProtocol } from "../../../protocols/index.ts";
 import type {

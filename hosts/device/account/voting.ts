@@ -1,4 +1,9 @@
-/** Chooses the voters for a lock, counter or revocation, and finds those that did not vote. */
+/**
+ * Helpers for the operations that need votes from the account's devices (its *voters*): taking a
+ * lock, taking a counter's next value, and revoking presence tickets. Before the vote, they choose
+ * the voters whose release supports it. After a failed vote, they find the voters that did not
+ * answer, for the error to name.
+ */
 import { formatOf, requireFormat } from "../../../runtime/ledger/format-support.ts";
 import type { Call } from "./calls.ts";
 import { onlineMembers } from "./context.ts";
@@ -34,9 +39,9 @@ export async function upgradedVoters(
 }
 
 /**
- * Returns the voters that wrote no event of this type in a session's last round. A voter that is
- * online and answered an earlier round may only have been late, so it is listed only if no other is
- * silent.
+ * Returns the voters that wrote no event of this type in a session's last round, the highest
+ * `iteration` of those events. A voter that is online and answered an earlier round may only have
+ * been late, so it is listed only if no other is silent.
  */
 export function silentVoters(
   context: AccountContext,

@@ -51,6 +51,8 @@ export function unpostedSince(
   ledger: MemoryLedger,
   { size, ends, unposted }: MailboxPosition,
 ): readonly string[] | undefined {
+  // Find the events added since the save, by walking each member's hash chain back to a saved end.
+  // If they do not account for the ledger's new size, it has changed in some other way too.
   const added = new Set<string>();
   for (const end of lastEventHashes(ledger)) {
     let event = ledger.find(end);

@@ -1,7 +1,11 @@
 /**
- * Detects a folder that was copied or restored. The stamp records the change time of a marker file, which no copying tool
- * can preserve. `chown`, `chmod` and `touch` alter that time too, so a folder that still has the same inodes is also
- * current. A false alarm makes the device catch up before it writes, and abandon its open sessions with contacts.
+ * Detects that a device's folder was copied or restored from a backup. Such a device lacks the
+ * events that it has signed since, and could vote twice if it wrote before reading them back.
+ *
+ * The *stamp* is a file that records the change time (ctime) of a second file, the *marker*. No
+ * copying tool can preserve that time, so in a copy the two disagree. `chown`, `chmod` and `touch`
+ * alter it too, so a folder that still has the same inodes also counts as the original. A false
+ * alarm makes the device catch up before it writes, and abandon its open sessions with contacts.
  */
 import { utf8ToBytes } from "../../../runtime/crypto/hash.ts";
 import { writeWhole } from "../../../runtime/platform/files.ts";

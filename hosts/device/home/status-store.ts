@@ -1,6 +1,12 @@
 /**
  * Caches the latest `HomeStatus` for synchronous readers such as React, and notifies subscribers of
  * changes.
+ *
+ * Computing a status is asynchronous and expensive, while React reads it synchronously and needs
+ * the same object for as long as nothing has changed. So this store replaces its cached object
+ * (*publishes* a status) only if a computation gives different JSON, or a caller has mutated the
+ * object. It recomputes in the background only while there are *live readers*: the status has been
+ * read, and a listener is subscribed.
  */
 import { present } from "../../../dsl/support/defined-fields.ts";
 import { equalBytes } from "../../../runtime/crypto/hash.ts";

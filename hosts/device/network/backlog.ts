@@ -1,5 +1,8 @@
 /**
  * Decides whether a device has read all that one relay holds for it, and bounds the wait for that.
+ * Until it has, its sessions start no action and let no wait time out, since the unread messages
+ * may hold an abort or the awaited reply. A device must also work offline, so it stops waiting for
+ * a relay that stays silent.
  *
  * An open socket proves nothing: it may be dead, or the process may have been suspended. So the
  * relay is asked again whenever the device wants to act and its last answer is more than a second

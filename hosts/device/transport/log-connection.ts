@@ -1,6 +1,8 @@
 /**
- * The client of the relay's log protocol, over a WebSocket. Subscriptions and unacknowledged
- * requests survive reconnections.
+ * The client of the relay's log protocol, over a WebSocket. In that protocol, a client appends to
+ * and reads *logs*, whose messages the relay stores, and publishes and listens on *topics*, whose
+ * messages it only forwards. Subscriptions and unacknowledged requests survive reconnections: their
+ * frames are sent again, and a read continues from the cursor of its last page.
  */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { atOnce } from "../../../runtime/platform/files.ts";

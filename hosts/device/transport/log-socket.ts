@@ -2,6 +2,11 @@
  * The WebSocket over which a device speaks the relay's log protocol. It greets the relay, pings it,
  * replaces a silent connection, and reports outages. A relay may *watch* (monitor) its clients: it
  * then tells a client's peers when the connection ends, and needs fewer pings.
+ *
+ * A connection can die without closing, but a slow link looks much the same, because a ping waits
+ * behind the data that is already queued. So progress on a long transfer counts as a sign of life,
+ * and an unanswered ping during such progress means that the link is *congested*, not dead. Silence
+ * is counted in *intervals*, ticks of a timer that fires every `INTERVAL_MS`.
  */
 import type { RandomBytes } from "../../../dsl/model/action.ts";
 import { toHex } from "../../../runtime/crypto/hash.ts";

@@ -1,4 +1,12 @@
-/** Serves automerge-repo's protocol from the relay's channels, for format 1 devices and those with a `relayAdapter`. */
+/**
+ * Makes the relay look like an automerge-repo sync server to one client. This is for devices that
+ * do not speak the relay's own log protocol: those of version 0.1 (format 1), and those with a
+ * `relayAdapter`.
+ *
+ * Each document id names a relay channel. The document's changes are that channel's stored messages
+ * (see `ChannelDocument`), and its ephemeral messages go to the channel's *topic*, which forwards
+ * them without storing them. So clients of both protocols can reach each other.
+ */
 import { cbor } from "@automerge/automerge-repo/slim";
 import { isBytes } from "../../../dsl/support/built-ins.ts";
 import { toHex } from "../../../runtime/crypto/hash.ts";

@@ -1,6 +1,9 @@
 /**
  * Relates users to a session's history: whose messages a user may read, and which user sent each
- * message.
+ * message. Events are signed by *parties*, not users. A party is a client, whose *seat* records its
+ * user, or an identity under which the server plays a role for a user named in `service.start`.
+ * The *manifest*, the session's stored state, has both lists, and records each `service.reassign`
+ * that has given a role on the server to another user.
  */
 import type { HistoryEntry } from "../../../dsl/application/history.ts";
 import type { SignedEvent } from "../../../runtime/event/envelope.ts";
@@ -47,10 +50,14 @@ export function sendersIn({
     ordinals.set(hash, count);
   }
   return ({ author: party, epoch, hash }, role) => {
-    // The event is the former user's if it precedes a reassignment: by its time, or by its ordinal,
-    // compared with the `counts` at which the new user's events begin. While `counts` is absent,
-    // none has begun. The ordinal alone is not enough, since it is too high for an event that
-    // compaction kept while dropping later ones.
+    // A reassigned role may still send answers that its former user gave, so time alone does not
+    // show whose event this is. It is the former user's in any of three cases:
+    // - it was written before the reassignment;
+    // - the reassignment has no `counts` yet, so none of the new user's events has begun;
+    // - its ordinal is within `counts`, the party's number of events when the former user's last
+    //   answer had been sent.
+    // The ordinal alone is not enough either, since it is too high for an event that compaction
+    // kept while dropping later ones.
     const former = reassignmentsAt(manifest, { party, role }).find(
       (reassignment) =>
         epoch < Math.floor(reassignment.at) ||

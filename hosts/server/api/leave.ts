@@ -58,8 +58,9 @@ function partiesOf({ start }: Manifest, user: unknown): readonly string[] {
       what: "the user is not a member of a family that the server plays in this session",
       todo: "Pass a user that service.start listed as a member. To end the whole session, call service.cancel",
     });
-  // Without a single role, the first member runs as the lead party `SERVER`, instead of as a party
-  // of its own.
+  // Each member normally has a party (an identity on the session's ledger) of its own. If the
+  // server plays only families and no single role, the first member runs as the server's own party,
+  // `SERVER`, which decides the session's outcome and so cannot leave.
   if (members.some(({ party }) => party === SERVER))
     throw new ProtocolError({
       code: "InvalidState",

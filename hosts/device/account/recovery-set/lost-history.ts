@@ -10,6 +10,9 @@
  * - A *skip* raises the floors of all counters, or all locks, by `SKIP_SIZE`, and so past every
  *   issued value. Devices write one when votes may have been forgotten.
  *
+ * For example, with a `SKIP_SIZE` of 100 and a floor of 0, issuing 51 causes a high mark at 51. If
+ * the votes up to 80 are then lost, a skip raises the floor to 151, so no value repeats.
+ *
  * A counter or lock is identified by the ledger `step` that holds its votes. A vote's `iteration`
  * is the value voted for.
  */

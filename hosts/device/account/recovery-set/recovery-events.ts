@@ -1,6 +1,8 @@
 /**
- * Selects the events that decide recoveries. The relay stores them without expiry, because a member
- * may come back to read a veto or a commit after the relay's retention period.
+ * Selects the ledger events that decide recoveries. In a *recovery*, the account's guardians hand
+ * their key shares to new devices, unless one of the owner's devices vetoes that. The relay stores
+ * these events without expiry, because a member may come back to read a veto or a commit after the
+ * relay's retention period.
  */
 import { membersOf } from "../../../../runtime/event/session.ts";
 import type { Ledger, SignedEvent } from "../../../../runtime/index.ts";
@@ -9,7 +11,8 @@ import { endorsements } from "../../../../runtime/membership/endorsement.ts";
 
 /**
  * Maps a protocol's name to two of its roles: one that a guardian plays in a recovery, and the one
- * that the new devices play.
+ * that the new devices play. The `sponsor` starts the recovery, and each `dealer` reshares its
+ * share to the new devices.
  */
 const ROLES: ReadonlyMap<string, readonly [string, string]> = new Map([
   ["recovery", ["sponsor", "seeker"]],
@@ -28,6 +31,8 @@ export function decidesRecovery({ state }: Ledger, session: string): boolean {
   );
   if (guardians === undefined || added === undefined) return session === endorsements.session;
   const isGuardian = (id: string): boolean => state.member(id)?.kind === "guardian";
+  // Ordinary resharings have the same two roles. The first test excludes one whose dealers are
+  // devices, and the second one whose receivers are guardians.
   return (
     guardians.some(isGuardian) &&
     !added.some(isGuardian) &&

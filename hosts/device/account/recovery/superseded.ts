@@ -1,6 +1,8 @@
 /**
- * Detects that the surviving devices have changed the constitution that a recovery started from.
- * Committing that recovery would split the account.
+ * Detects that the surviving devices have changed the constitution (membership configuration) that
+ * a recovery started from. A recovery replaces that constitution without a vote, so committing it
+ * then would split the account: the guardians and the new devices would follow one successor, and
+ * the surviving devices another.
  */
 import { amendConstitution } from "../../../../runtime/account/amendment.ts";
 import { successorIn } from "../../../../runtime/account/successor.ts";
@@ -29,6 +31,7 @@ export function isSuperseded(ledger: Ledger, { params }: Attempt, base: Constitu
   );
 }
 
+/** Returns true if a quorum of `base` has voted for one and the same next constitution. */
 function hasSuccessor(ledger: Ledger, base: Constitution): boolean {
   const type = "AdoptConstitution";
   const voters = new Map<string, Set<string>>();

@@ -3,6 +3,11 @@
  * of document changes under one data key. A removed device keeps that key and can still post to the
  * log, so the remaining devices post a *fence*, a marker that names the removed device. Its
  * messages count only before that fence.
+ *
+ * For example, in the log `[edit by phone, fence for phone, edit by phone]`, the first edit counts
+ * and the second is ignored. If the relay is then restored from a backup that lacks the fence, a
+ * reader that has seen it cannot tell the phone's honest edits from later ones. They are then
+ * *unverified*, and the user decides whether to apply them.
  */
 import { equalBytes } from "../../../../runtime/crypto/hash.ts";
 import type { Constitution } from "../../../../runtime/index.ts";

@@ -3,6 +3,11 @@
  * means that the relay has them. A part is an opaque chunk of Automerge changes, with the hashes of
  * its latest changes (`heads`) and of those that it builds on (`base`). A snapshot is a *whole*
  * part, which replaces the parts that it covers.
+ *
+ * Documents sync even without Automerge loaded, so this file never decodes a part, and works from
+ * those hashes alone. For example, of the consecutive changes a, b and c, a part with the last two
+ * has `base: [a]` and `heads: [c]`. Nothing names b, so a concurrent part that builds on b stays
+ * *detached* until another part or the application's automerge-repo `Repo` shows that b is present.
  */
 import { joinBytes } from "../../../../runtime/crypto/hash.ts";
 import { advance, headsOf, includesAll, isTombstone, partsUpTo, sizeOf } from "./part.ts";

@@ -1,6 +1,13 @@
 /**
  * The main loop of document sync. It keeps a device's local documents (the *library*) and the
  * relay's encrypted logs consistent, with or without an automerge-repo `Repo`.
+ *
+ * The documents are Automerge documents, which the library holds as *parts*, opaque chunks of
+ * changes. Parts come from the application's `Repo`s (`editors`), from the relay's logs (`logs`,
+ * one for each of the account's data keys), and from relays that the account has left (`former`).
+ * Each iteration of the loop (a *step*) adds the parts that have arrived, saves the library in a
+ * file (the *journal*), and has the `uploader` post the parts that the relay lacks. Changes by a
+ * removed or unknown device can be *unverified*: they are held back until the user decides.
  */
 import { ProtocolError } from "../../../../dsl/errors/errors.ts";
 import { equalBytes } from "../../../../runtime/crypto/hash.ts";

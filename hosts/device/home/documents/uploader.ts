@@ -9,6 +9,11 @@
  * - *Retiring* deletes an old log once the current log has its documents.
  * - *Trimming* deletes the start of an old log while its documents are still being moved.
  * - An *eviction* rewrites the logs in place, page by page, when the quota is full.
+ *
+ * The changes come from the *library*, this device's copy of the documents, which holds them as
+ * *parts*, opaque chunks of Automerge changes. A part is *detached* if the library does not know
+ * the changes that it builds on. After a new key, a new relay or lost messages, the device makes a
+ * *survey*: it marks all parts as unsent, and reads the log to learn which of them the relay has.
  */
 import { ProtocolError } from "../../../../dsl/errors/errors.ts";
 import { batches } from "../../../../runtime/ledger/sync/batches.ts";

@@ -1,6 +1,8 @@
 /**
- * Queues the events that the relay's mailbox lacks, and sends them in batches until the relay
- * acknowledges them.
+ * The sending half of `LogMailbox`. The *mailbox* is the relay log that carries an account's ledger
+ * events to offline devices. This queues the events that the mailbox lacks, and sends them in
+ * batches until the relay acknowledges them. An event's hash moves from `due` to `unread` with that
+ * acknowledgement, and `LogMailbox` removes it on reading the event back from the log.
  */
 import { ProtocolError } from "../../../../dsl/errors/errors.ts";
 import { encode } from "../../../../runtime/value/cbor.ts";

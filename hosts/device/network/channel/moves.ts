@@ -1,6 +1,12 @@
 /**
- * Announcements that an account has moved to another relay. They are encrypted with the current channel key, so a
- * removed device does not learn the new URL, and signed by a voter, so a guardian cannot redirect the account.
+ * Announcements that an account has moved to another relay, from which its other members learn the
+ * new URL. They are encrypted with the current key of the account's relay channel, so a removed
+ * device does not learn that URL. They are signed by a voter (a device with a vote on the account's
+ * membership), so a guardian cannot redirect the account.
+ *
+ * A move from URL A to URL B posts a `departure` at A and an `arrival` at B. A member that reads
+ * only the departure goes to B. If A and B lead to the same relay, members read both announcements.
+ * Those that use A then change to B, and those that reach the relay by a third URL stay.
  */
 import { labelled, toHex } from "../../../../runtime/crypto/hash.ts";
 import { signatures } from "../../../../runtime/crypto/signature.ts";

@@ -1,7 +1,12 @@
 /**
- * A set of events that the relay keeps without expiry, in one log. Every member reads it into its ledger and appends
- * what it lacks, which also repairs a lost database. When most of the log is superseded, a device appends the whole set
- * and truncates what came before.
+ * Keeps a chosen set of an account's ledger events in one relay log that never expires. The relay
+ * deletes ordinary messages after its retention period, but a member that returns later still needs
+ * some events, such as the membership votes. `stored-sets.ts` opens an account's two such sets.
+ *
+ * Every member reads the log into its ledger, and appends the set's events that the log lacks. That
+ * also refills the log after the relay has lost its database. Events can leave the set, as when a
+ * later vote supersedes one. When most of the log is superseded, a device *compacts* it: it appends
+ * the whole set, and truncates the earlier messages.
  */
 import { ProtocolError } from "../../../../dsl/errors/errors.ts";
 import { encode } from "../../../../runtime/value/cbor.ts";
