@@ -86,7 +86,8 @@ export interface NegotiatedClient extends RelayClient {
 
 /**
  * Returns the id of the channel in which the relay puts a marker when an Automerge client opens the
- * document `id`.
+ * document `id`. A device that finds the marker opens its Automerge mailbox too, to reach that
+ * client.
  */
 export function automergeMarker(id: string): string {
   return `${id}-automerge`;

@@ -1,4 +1,11 @@
-/** Chooses which request a voter supports when several devices compete for one lock or counter. */
+/**
+ * Chooses which request a voter supports when several devices (*rivals*) compete for one lock or
+ * counter. If each voter supported the first request that it saw, the vote could split so that none
+ * got a quorum. So all voters rank the requests in the same order, by a hash of the requester's id.
+ *
+ * A *claim* is one device's request. A `VoteSequence` identifies the lock or counter, and an
+ * `AccountKeeper` is the object through which one device votes.
+ */
 import { labelled, toHex } from "../../runtime/crypto/hash.ts";
 import { getOrMake } from "../../runtime/get-or-make.ts";
 import type { AccountKeeper } from "../../runtime/membership/keeper.ts";

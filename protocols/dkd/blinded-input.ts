@@ -1,6 +1,8 @@
 /**
- * Blinds and verifies the PRF input of a key derivation. Each device that is to learn the key
- * blinds the input separately.
+ * Blinds and verifies the PRF input of a key derivation. The derived key is the value of a
+ * pseudorandom function (PRF), whose input is the request hashed to a group element. *Blinding*
+ * multiplies it by a secret scalar, which hides both the request and the result from ledger
+ * readers. Each device that is to learn the key therefore blinds the input separately.
  */
 import { labelled, toHex } from "../../runtime/crypto/hash.ts";
 import { scalars } from "../../runtime/crypto/ristretto.ts";

@@ -1,4 +1,9 @@
-/** The `accept` checks of key derivation (DKD), which each device runs on received events. */
+/**
+ * The `accept` checks of deterministic key derivation (DKD), which each device runs on received
+ * events. Each device that is to learn the key publishes a *blinded input*: the hashed request
+ * times a secret scalar, labelled with a `name`. Each participant *evaluates* these inputs by
+ * multiplying them by its key share, and proves that it did.
+ */
 import type { Authored } from "../../dsl/model/action.ts";
 import { accepted, rejected, uncounted } from "../../dsl/index.ts";
 import type { Verdict } from "../../dsl/index.ts";

@@ -1,6 +1,9 @@
 /**
  * The events of key derivation (DKD). None contains the key, a share or a blinding scalar. The
  * request is encrypted, so a ledger reader cannot even test a guess of it.
+ *
+ * The derived key is the value of a pseudorandom function (PRF) on the request, under a secret that
+ * is shared among the account's devices. The events are declared in the order in which they occur.
  */
 import { event } from "../../dsl/index.ts";
 import { abortPayload, bytes, list, record, text } from "../../runtime/schema.ts";

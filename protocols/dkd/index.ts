@@ -1,4 +1,7 @@
-/** Deterministic key derivation. */
+/**
+ * Deterministic key derivation (DKD). A threshold of an account's devices derives a key for an
+ * application and a context, and any such group of devices gets the same key.
+ */
 import { coordinator } from "./generated/dkd.coordinator.ts";
 import { participant } from "./generated/dkd.participant.ts";
 import { dkd as generatedDkd } from "./generated/dkd.protocol.ts";

@@ -1,4 +1,9 @@
-/** The `accept` checks of the link protocol, which each device runs on received events. */
+/**
+ * The `accept` checks of the link protocol, which each device runs on received events. Two accounts
+ * *link* by agreeing on a secret with threshold Diffie–Hellman. The other account's *offer* has its
+ * signed public keys. The coordinator publishes the offer's link key *blinded* (times a secret
+ * scalar), and each participant *evaluates* that element by multiplying it by its key share.
+ */
 import type { Authored } from "../../dsl/model/action.ts";
 import { accepted, rejected } from "../../dsl/index.ts";
 import type { Verdict } from "../../dsl/index.ts";

@@ -1,4 +1,8 @@
-/** The inputs and action contexts of the link protocol. */
+/**
+ * The inputs and action contexts of the link protocol. A *link* is a secret that two accounts agree
+ * on by threshold Diffie–Hellman, after exchanging *offers* with their signed public keys. Each
+ * account runs its own session, among its own devices.
+ */
 import { ProtocolError } from "../../dsl/index.ts";
 import type { ActionContext, Collected, Verdict } from "../../dsl/index.ts";
 import type { Awaitable } from "../../dsl/model/action.ts";

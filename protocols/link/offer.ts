@@ -1,5 +1,6 @@
 /**
- * Link offers. An offer holds an account's long-term link key and an ephemeral key for one link.
+ * Link offers. A *link* is a secret that two accounts agree on by Diffie–Hellman. An offer holds
+ * one account's public keys for that: its long-term link key and an ephemeral key for one link.
  * The account signs it with its group key, and the application delivers it to the peer.
  */
 import { ProtocolError } from "../../dsl/index.ts";

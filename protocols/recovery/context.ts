@@ -1,4 +1,9 @@
-/** The parameters, inputs and action contexts of account recovery. */
+/**
+ * The parameters, inputs and action contexts of account recovery. *Guardians* hold their own shares
+ * of the account's key, and deal it to new devices (the role `seeker`) when the old ones are lost.
+ * The `sponsor` is the guardian that starts the session. The role `owner` is the account's existing
+ * devices, which can veto during a *cooldown* before any share moves.
+ */
 import type { Awaitable } from "../../dsl/model/action.ts";
 import type { ActionContext, Collected } from "../../dsl/index.ts";
 import type { Participants } from "../../dsl/model/role.ts";

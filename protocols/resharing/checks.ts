@@ -1,4 +1,10 @@
-/** The `accept` checks of resharing, which each device runs on received events. */
+/**
+ * The `accept` checks of resharing, which each device runs on received events. Resharing gives a
+ * threshold key new holders or a new threshold. Each `dealer` (a current holder) publishes a
+ * *dealing*: commitments to a polynomial whose secret is its own share, and an encrypted sub-share
+ * for each `member` (a new holder). A *package* is the public description of one sharing of the
+ * key, and a *complaint* is a member's proof that its sub-share was invalid.
+ */
 import type { Authored } from "../../dsl/model/action.ts";
 import { accepted, rejected } from "../../dsl/index.ts";
 import type { Verdict } from "../../dsl/index.ts";

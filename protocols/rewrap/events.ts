@@ -1,4 +1,7 @@
-/** The events of rewrap. The data keys are encrypted separately to each device. */
+/**
+ * The events of rewrap, which rotates an account's symmetric *data key* for each new constitution
+ * (membership configuration). The data keys are encrypted separately to each device.
+ */
 import { event } from "../../dsl/index.ts";
 import { abortPayload, bytes, list, nothing, record } from "../../runtime/schema.ts";
 import { MAX_EARLIER } from "./member-keys.ts";

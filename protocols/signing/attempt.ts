@@ -1,6 +1,8 @@
 /**
  * Derives the FROST inputs of a signing attempt from an action's context: the key, the message and
- * the selected signers.
+ * the selected signers. FROST (RFC 9591) is the threshold signature scheme. An *attempt* is one run
+ * of its two rounds among the signers that the coordinator has selected. If one of them fails, the
+ * session makes another attempt without it.
  */
 import type { FrostPublic } from "../../runtime/crypto/frost-keys.ts";
 import { frostMemo } from "../../runtime/crypto/frost.ts";

@@ -2,6 +2,9 @@
  * Tallies the votes on locks, counters, snapshots and `BumpSessionEpoch` (which revokes presence
  * tickets). A proposal is decided once a quorum has voted for identical content under one
  * constitution (membership configuration), which must be the current one or an ancestor of it.
+ *
+ * A *ballot* is the tally of one proposal. It can lose its decision again: the ledger may *retract*
+ * a vote that it had admitted, or the ballot's constitution may cease to be such an ancestor.
  */
 import { labelled, toHex } from "../crypto/hash.ts";
 import { encode } from "../value/cbor.ts";

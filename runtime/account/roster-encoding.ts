@@ -1,6 +1,8 @@
 /**
  * Encodes and decodes an account's roster, the membership from which a new replica starts, for
- * transfer to another device.
+ * transfer to another device. A roster holds *constitutions* (membership configurations): the one
+ * to start from, and the earlier ones that were adopted without a vote. The account's id is the
+ * hash of the first, whose `height` is 0, so the id itself is not encoded.
  */
 import * as v from "valibot";
 import { ProtocolError } from "../../dsl/errors/errors.ts";

@@ -2,6 +2,10 @@
  * Adapts generated scripts to a session of an older format. Format 0 scripts are converted. A
  * regenerated script can run under its legacy digest, the version hash that format 1 computed for
  * the same choreography.
+ *
+ * A *script* is the generated program of one role, and a *format* is a version of this library's
+ * data formats. A session's id covers its protocol's digest. So to share a session with a device of
+ * an earlier release, a current device must use the digest that the earlier release computes.
  */
 import { changedBody } from "../../dsl/projection/script.ts";
 import type { Script } from "../../dsl/projection/script.ts";

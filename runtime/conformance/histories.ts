@@ -1,6 +1,8 @@
 /**
  * Generates random inputs for the conformance suite: valid, invalid and conflicting events, and
- * garbage bytes.
+ * garbage bytes. The suite tests custom `Ledger` implementations. It appends one such *history* to
+ * several ledgers in different orders, and expects the same answers from all. A *slot* is one
+ * author's step in one iteration of a session.
  */
 import { type SignedEvent } from "../event/envelope.ts";
 import { abortedStep, completedStep } from "../event/record.ts";

@@ -1,6 +1,8 @@
 /**
- * Step names for events that are addressed to one member of a family: the label, a dot and the
- * receiver's id.
+ * Step names for events that are addressed to one member of a family (a role that several devices
+ * play): the label, a dot and the receiver's id, as in `Deal.alice`. Each receiver needs its own
+ * step name, because two different events by one author in the same step and iteration would count
+ * as an equivocation.
  */
 
 /**

@@ -5,6 +5,10 @@
  * To identify those effects, each gets an entry in a vector clock, and a sender writes its clock in
  * a record just before its message. These records have the type `SessionComputed`, so the monitor,
  * which checks events against their author's script, allows them at any point.
+ *
+ * For example, a role charges a card and then sends `Paid`, which has `commits`. Just before it,
+ * the role writes the record `computed.#commit.Paid`, whose clock includes the charge. Once that
+ * commit point has taken effect, an abort does not undo the charge.
  */
 
 /**

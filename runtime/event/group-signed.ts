@@ -1,7 +1,8 @@
 /**
  * The payload format of `"threshold"` events, which the account's group key signs. The group
  * signature covers the author's payload and the event's slot, so it cannot be replayed in another
- * slot or as another kind of message.
+ * slot or as another kind of message. A *slot* is an event's author, session, step and iteration.
+ * The *group key* is shared among the account's devices, and signing takes a threshold of them.
  */
 import * as v from "valibot";
 import { isBytes } from "../../dsl/support/built-ins.ts";

@@ -1,6 +1,7 @@
 /**
- * Encrypts a payload to one receiver with HPKE, bound to its session and slot. Ledger readers still
- * see the sender, the receiver and the length.
+ * Encrypts (*seals*) a payload to one receiver with HPKE, bound to its session and its *slot*: the
+ * event's author, step and iteration. Ledger readers still see the sender, the receiver and the
+ * length.
  */
 import * as v from "valibot";
 import { isBytes } from "../../dsl/support/built-ins.ts";

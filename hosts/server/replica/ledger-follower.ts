@@ -2,6 +2,11 @@
  * Keeps an in-memory ledger, which validates and indexes events, in step with a session's log,
  * which is the list of events in the store. It also appends the ledger's own new events to that
  * log.
+ *
+ * Other processes can append to the log too, and the ledger may lag on purpose while the server's
+ * roles must not see an event yet. The `SessionReplica` is this process's copy of the stored
+ * session: the log, the `manifest` (the rest of its stored state), and a `draft` of the manifest
+ * with the unwritten changes. `save` is the application's function that stores the result.
  */
 import { assumeSigned } from "../../../runtime/event/envelope.ts";
 import type { SignedEvent } from "../../../runtime/event/envelope.ts";

@@ -1,4 +1,8 @@
-/** Estimates the heap that a session takes while its roles are in memory. The constants are measured on Node 20, and rounded up. */
+/**
+ * Estimates the heap that a session takes while its roles are in memory, so that the cache of idle
+ * sessions can stay within `limits.cachedBytes`. The estimate adds up the session's roles, events,
+ * secrets and manifest (its stored state). The constants are measured on Node 20, and rounded up.
+ */
 import { isBytes } from "../../../dsl/support/built-ins.ts";
 import type { SignedEvent } from "../../../runtime/event/envelope.ts";
 import { getOrMake } from "../../../runtime/get-or-make.ts";

@@ -1,4 +1,11 @@
-/** Decides when `service.forget` may delete a session. */
+/**
+ * Decides when `service.forget` may delete a session. Deleting it too early would lose an `undo` or
+ * a callback that is still owed, or keep a client from learning how the session ended.
+ *
+ * A `Report` is this process's description of its copy of the session, and includes the stored
+ * state (the `Manifest`). There, `seats` has one entry per client, `ending` is a reason for which
+ * the server ended the session, and `reportedAt` is when its last callback returned.
+ */
 import { silenceTimeoutTime, conclusionTime } from "./due-times.ts";
 import { hasFinished, isOpen } from "./manifest.ts";
 import type { Manifest } from "./manifest.ts";

@@ -1,7 +1,13 @@
 /**
  * The rules by which a room, a named session of several clients, fills until it can begin. Each
  * client takes a *seat*, whose `owner` is the hash of its user's id. A seat `isDurable` if its
- * client stores its session in a folder, and so can return after a reload.
+ * client stores its session in a folder, and so can return after a reload. The room is *gathering*
+ * until it begins or ends. The rules are pure functions on the session's stored state (`Manifest`).
+ *
+ * A user may come back with another client. Suppose that Ann takes a seat in a browser with a
+ * folder, goes offline, and enters again from a page without one. The page *borrows* her seat, and
+ * the earlier one is kept in `displaced`. If the browser returns before the session begins, it gets
+ * the seat back.
  */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { present } from "../../../dsl/support/defined-fields.ts";
@@ -84,6 +90,8 @@ export function withClientSeated(
   if (duplicateRole !== undefined) return refusals.alreadyMember(duplicateRole);
   if (rest.seats.some(({ key }) => key === seat.key)) return refusals.INVALID_GREETING;
   if (digest !== manifest.digest) return { ...refusals.ROOM_VERSION, digest: manifest.digest };
+  // All clients must agree on the params. A client with other params is therefore accepted only if
+  // the room's came from just the seat that it replaces, in which case `rest` has none.
   const keepsParams = params === undefined || params === (manifest.room.params ?? params);
   const agreed = (keepsParams ? manifest : rest).room?.params ?? params;
   if (params !== undefined && params !== agreed) return refusals.OTHER_PARAMS;

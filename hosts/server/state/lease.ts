@@ -2,6 +2,11 @@
  * The rules for a session's lease, which is the right to run its roles.
  * Safety does not depend on clocks: a write succeeds only if it has seen all earlier writes, and a
  * process stops writing once it sees another holder. The lease's expiry only decides who may try.
+ *
+ * Several processes can serve one session. The lease is a field of its *manifest* (its stored
+ * state), and `Terms` are one process's settings for it, such as its own `holder` token. A session
+ * is *due* when a process without the lease must look at it, for example because a deadline has
+ * passed and no other process is running the roles.
  */
 import { nextWorkTime } from "./due-times.ts";
 import { gatheringTime } from "./gathering.ts";

@@ -2,6 +2,10 @@
  * Computes the index keys by which `service.list` and `service.prompts` find sessions and prompts.
  * An index key is a list's name followed by a *place*, a sort key that orders the list by age. An
  * *owner* is the hash of a user's id.
+ *
+ * A session's stored state is encrypted, so the database cannot filter or sort by it. Instead, each
+ * list is one range of these keys. For example, a user's open sessions are those with the keys
+ * `open OWNER:TIME-ID`, and all open sessions those with `open :TIME-ID`.
  */
 import { nowOf } from "../../../runtime/time/time-source.ts";
 import type { TimeSource } from "../../../runtime/time/time-source.ts";

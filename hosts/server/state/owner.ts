@@ -1,5 +1,11 @@
 /**
  * Identifies users. The server compares them by their *owner*, which is a hash of the user's id.
+ *
+ * A user is any value that the application passes or that its `authenticate` returns, such as a
+ * string, a database row or a token's claims. The same person must get the same owner each time,
+ * and two people never may, since the owner decides who can resume a session or answer a prompt.
+ * So `{ id: 7, name: "Ann" }` and `{ id: 7 }` have the same owner, but `{ id: 7, tenant: "a" }` and
+ * `{ id: 7, tenant: "b" }` do not. A value that identifies nobody, such as `true`, has no owner.
  */
 import { isBytes, isDate, isObject } from "../../../dsl/support/built-ins.ts";
 import { ProtocolError } from "../../../dsl/errors/errors.ts";

@@ -2,6 +2,11 @@
  * The changes to a session's manifest (its stored state) that record the progress of its events and
  * roles: it opens, `save` begins and returns, the roles stop, and the last callback returns.
  * `phase.ts` says which of them begin a phase.
+ *
+ * `save` is the application's function that stores the session's result, and the field `saved` is
+ * set from its start, not its end. An `ending` is a reason for which the server ends the session,
+ * such as a cancellation. `wake` is when the roles next need to run, with 0 for now. A *stalled*
+ * session is kept after a failure, to be tried again.
  */
 import { isOpen, NEVER, withEnding } from "./manifest.ts";
 import type { Change, Manifest } from "./manifest.ts";

@@ -1,4 +1,11 @@
-/** A set of loop iterations, stored as ranges so that its size stays bounded even in a stream. */
+/**
+ * A set of loop iterations (*turns*), stored as ranges so that its size stays bounded even in a
+ * stream (an unbounded loop). The iterations 0, 1, 2 and 5 are `[[0, 2], [5, 5]]`.
+ *
+ * A session uses it to record in which iterations a step has taken a person's answer. The set may
+ * include too many (see `withTurn`). A late answer for such an iteration then counts as a second
+ * answer, and is reported instead of undone.
+ */
 
 /** A set of iterations, as sorted inclusive ranges. */
 export type TurnSet = readonly (readonly [first: number, last: number])[];

@@ -1,5 +1,11 @@
 /**
  * The PostgreSQL tables, function and trigger of the session store, and the checks for lost data.
+ *
+ * `aura_sessions` has one row per session, whose `head` is its encrypted state. Two *detail* tables
+ * belong to it: `aura_session_log` has the events and secrets, and `aura_session_seats` indexes
+ * sessions by their clients' tokens and users (`owner`). `due` is when a session next needs a
+ * process, and `expires` is set once it has ended. The checks run when the store is opened, and
+ * tell the operator if one of the tables was dropped or emptied without the others.
  */
 import { functionPart } from "../../database/postgres-parts.ts";
 import type { StoreLayout } from "../../database/postgres-setup.ts";

@@ -1,4 +1,10 @@
-/** Deletes ended sessions after the current retention period. */
+/**
+ * Deletes ended sessions after the current retention period.
+ *
+ * Each ended session's row holds its end time, so a changed `retention` option also applies to
+ * sessions that have already ended. Version 0.3 and earlier stored the time of deletion instead.
+ * A cleanup first converts such rows, taking the end time from the session's decrypted state.
+ */
 import type { TimeSource } from "../../../runtime/time/time-source.ts";
 import type { RetentionPeriod } from "./retention-period.ts";
 import type { SessionTables, StoredManifest } from "./session-tables.ts";

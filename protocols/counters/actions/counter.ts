@@ -1,4 +1,8 @@
-/** Actions of the `counter` role, the device that requests counter values. */
+/**
+ * Actions of the `counter` role, the device that requests counter values. It proposes values
+ * (`propose`), checks whether a quorum of the account's devices has voted for them (`isTaken`), and
+ * if so publishes those votes as proof (`take`). `params.relationship` is the counter's id.
+ */
 import { nextOpenNumber } from "../../ballot/vote-sequence.ts";
 import { showVotes } from "../../ballot/shown-vote.ts";
 import type { ShownVotes } from "../../ballot/shown-vote.ts";

@@ -1,4 +1,11 @@
-/** Actions of the `voter` role in the counter protocol. */
+/**
+ * Actions of the `voter` role in the counter protocol, in which a quorum of an account's devices
+ * gives each value of a counter to at most one requester (the role `counter`).
+ *
+ * Each request runs in its own session. A voter records the requests of all sessions (`hear`), and
+ * ranks them as every other voter does, so that concurrent requests do not split the vote. The vote
+ * that it sends in one session may therefore be for another session's request.
+ */
 import type { SignedEvent } from "../../../runtime/event/envelope.ts";
 import { show } from "../../../runtime/event/show.ts";
 import { mayVoteFor, votesOf } from "../../ballot/vote-sequence.ts";

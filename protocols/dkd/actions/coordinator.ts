@@ -1,4 +1,9 @@
-/** Actions of the `coordinator` role in key derivation (DKD). */
+/**
+ * Actions of the `coordinator` role in deterministic key derivation (DKD): the device that asks for
+ * a key. The key is the value of a pseudorandom function (PRF) on the request, under a secret that
+ * is shared among the account's devices. The coordinator publishes the PRF's input only *blinded*,
+ * that is, multiplied by a secret scalar, so that ledger readers cannot tell which key it wants.
+ */
 import { ProtocolError } from "../../../dsl/index.ts";
 import { blindInput } from "../blinded-input.ts";
 import type { DerivedKey, DkdContext } from "../context.ts";

@@ -1,4 +1,11 @@
-/** Actions of the `participant` role in key derivation (DKD). */
+/**
+ * Actions of the `participant` role in deterministic key derivation (DKD): a device that holds a
+ * share of the secret key of a pseudorandom function (PRF), and helps to compute its value.
+ *
+ * Each device that is to learn the derived key publishes the PRF's input *blinded*, that is,
+ * multiplied by its own secret scalar. A participant *evaluates* each blinded input by multiplying
+ * it by its share. Only the device that blinded an input can turn those results into the key.
+ */
 import { equalBytes } from "../../../runtime/crypto/hash.ts";
 import { baseElement, scalars, times } from "../../../runtime/crypto/ristretto.ts";
 import { askingIn, requireApproval } from "../../approval.ts";

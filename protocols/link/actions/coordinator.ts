@@ -1,6 +1,11 @@
 /**
  * Actions of the `coordinator` role in linking two accounts. Only the coordinator learns the secret
  * in this session.
+ *
+ * A *link* is a secret that two accounts agree on by Diffie–Hellman. Each account's private `link`
+ * key is shared among its devices, so the coordinator needs a threshold of them to multiply the
+ * other account's (the *peer's*) public key by their shares. It *blinds* that public key with a
+ * secret scalar first, so that ledger readers learn neither the peer nor the product.
  */
 import { ProtocolError } from "../../../dsl/index.ts";
 import { scalars, times } from "../../../runtime/crypto/ristretto.ts";

@@ -1,4 +1,8 @@
-/** Actions of the `participant` role in linking two accounts. */
+/**
+ * Actions of the `participant` role in linking two accounts, which agree on a secret by threshold
+ * Diffie–Hellman. A participant holds a share of its account's private `link` key. The *offer* is
+ * the other account's signed public keys, which the coordinator forwards in `Describe`.
+ */
 import { rejected } from "../../../dsl/index.ts";
 import type { Verdict } from "../../../dsl/index.ts";
 import { askingIn, requireApproval } from "../../approval.ts";

@@ -1,4 +1,9 @@
-/** Actions of the `holder` role, the device that requests or releases a lock. */
+/**
+ * Actions of the `holder` role, the device that requests or releases a lock. The account's devices
+ * vote on each request, and a *grant* is what they vote for: a holder, a fencing token and a lease.
+ * A grant is *void* once its holder has released the token or was removed from the account.
+ * `params.operation` is the lock's name, and `turn` counts the tries from 0.
+ */
 import { isHeld } from "../../../runtime/account/locks.ts";
 import { nextOpenNumber, votesAt } from "../../ballot/vote-sequence.ts";
 import { showVotes } from "../../ballot/shown-vote.ts";

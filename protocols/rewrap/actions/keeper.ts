@@ -1,4 +1,9 @@
-/** Actions of the `keeper` role in rewrap: the device that distributes the data keys. */
+/**
+ * Actions of the `keeper` role in rewrap: the device that distributes the data keys. A *data key*
+ * is the symmetric key with which an account's devices encrypt secrets for each other. Each
+ * constitution (membership configuration) gets a new one, so that a removed device cannot read
+ * later secrets. A key's `name` is its public id, and `device.ring` is the device's store of keys.
+ */
 import { ProtocolError } from "../../../dsl/index.ts";
 import type { Addressee } from "../../../dsl/model/action.ts";
 import { requireCurrentDevice } from "../context.ts";

@@ -1,4 +1,8 @@
-/** The action of the `member` role in rewrap: a device that receives the data keys. */
+/**
+ * The action of the `member` role in rewrap: a device that receives the data keys, with which an
+ * account's devices encrypt secrets for each other. The role `keeper` sends them in `Hand`. A
+ * *guardian* is a member of the account that helps to recover it, and is not one of its devices.
+ */
 import type { NoPayload } from "../../../dsl/model/event.ts";
 import { requireCurrentDevice } from "../context.ts";
 import type { Handed } from "../context.ts";

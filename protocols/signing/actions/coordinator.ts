@@ -1,6 +1,11 @@
 /**
  * Actions of the `coordinator` role in threshold signing. The coordinator knows no secret that a
  * signer lacks.
+ *
+ * In each *attempt* of FROST (RFC 9591), the coordinator *pins* (selects) a threshold of the
+ * signers that have committed to nonces, and adds up their signature shares. If a share is missing,
+ * it starts another attempt without that signer. If the statement to sign is encrypted, the shares
+ * and the signature are published masked (see `sealed-statement.ts`).
  */
 import { ProtocolError } from "../../../dsl/index.ts";
 import { frostAggregate } from "../../../runtime/crypto/frost.ts";

@@ -1,6 +1,10 @@
 /**
  * Corrects the inspection (the summary of sessions, heads and losses) of a replayed format 0
  * ledger, so that it covers all logged events, including those that the current rules do not admit.
+ *
+ * Format 0 is the library's oldest storage format. Such a folder is inspected by replaying its
+ * events into a current ledger, which quarantines (refuses) some that were valid when they were
+ * written. Without this correction, the inspection would show those as refused.
  */
 import type { LedgerInspection, SessionInspection } from "../../ledger/store/inspection.ts";
 import type { Format0Ledger } from "./ledger.ts";

@@ -1,6 +1,9 @@
 /**
  * Detects a flaw of format 1: an author sends its schema's output, so receivers apply the schema's
- * transform a second time.
+ * transform a second time. Format 1 is the wire format of an earlier release of this library.
+ *
+ * For example, if a schema converts euros to cents, a format 1 author turns 5 into 500 and sends
+ * that. A receiver parses it again, and would continue with 50,000.
  */
 import type { Contribution } from "../../../dsl/model/action.ts";
 import { ProtocolError } from "../../../dsl/errors/errors.ts";

@@ -1,4 +1,9 @@
-/** The rules of a session that format 1 devices can join. */
+/**
+ * The rules of a session that format 1 devices can join. Format 1 is the wire format of an earlier
+ * release of this library. Such devices cannot decode floats, bigints, Dates or `undefined`, and do
+ * not parse a session's params with their schema. A current device follows these rules so that both
+ * compute the same session ids and values. `FormatRules` describes each of them.
+ */
 import { EVENT_LIMITS } from "../../event/envelope.ts";
 import { requireFormat } from "../../ledger/format-support.ts";
 import { outgoing, outgoingTask } from "../../value/outgoing.ts";
