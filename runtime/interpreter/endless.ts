@@ -1,4 +1,9 @@
-/** Finds the streams (loops without a bound) of a script that only a cancellation can end. */
+/**
+ * Finds the streams (loops without a bound) of a role's script that only a cancellation can end,
+ * because every path through their body repeats the loop or aborts. The model checker, for example,
+ * must not expect a successful run of such a protocol. In a race, whose blocks of steps run
+ * concurrently until one ends, a block that leads into such a stream cannot win.
+ */
 import type { RaceNode, Script, ScriptBody } from "../../dsl/projection/script.ts";
 import { UNTIL_CANCELLED } from "../../dsl/model/stream.ts";
 import { blocksOf } from "../event/race.ts";

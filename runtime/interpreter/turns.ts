@@ -4,6 +4,9 @@
  * that the role performs. Each entry of a script's `recursions` describes a loop of the
  * choreography: its `steps`, those that can begin an iteration (`begins`), and those that can end
  * one (`ends`).
+ * For example, if a role sends `Bid` and then receives `Reply` in a loop, `Bid` is in `begins` and
+ * `Reply` in `ends`. Reaching `Bid` directly after `Reply` starts the next iteration.
+ * A role's `facts` are the values of its earlier steps, by label.
  */
 import type { AnyAmount } from "../../dsl/model/amount.ts";
 import type { Recursion, Script, ScriptNode } from "../../dsl/projection/script.ts";

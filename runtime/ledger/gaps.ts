@@ -1,4 +1,8 @@
-/** Detects that an author's events have arrived out of order. */
+/**
+ * Detects that this replica lacks some of an author's recent events. Each event names its author's
+ * previous one by hash, so an event that arrives out of order reveals the gap. A caller whose
+ * lookup on the ledger finds nothing can then wait for replication and try again.
+ */
 import type { Ledger } from "./ledger.ts";
 
 /**

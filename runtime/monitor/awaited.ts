@@ -1,6 +1,8 @@
 /**
  * Infers which devices a peer is waiting for, by following its role's script over the events that
- * it has seen.
+ * it has seen. This traces a missing message to its cause: if A waits for B, and B itself waits for
+ * C, then C is the silent device. A peer's private decisions are unknown, so the monitor tracks a
+ * set of interpreter states that its role may be in (`local-state.ts`).
  */
 import type { Participants } from "../../dsl/model/role.ts";
 import { authorsOf } from "../interpreter/wait-rule.ts";

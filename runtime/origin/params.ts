@@ -1,6 +1,9 @@
 /**
- * Encodes a session's params to their wire form, and parses the value that every device reads from
- * it.
+ * Validates, encodes and parses a session's params, the public arguments of its choreography. Their
+ * wire form, a CBOR value, is part of the session's origin: the description whose hash is the
+ * session's id. Every device parses the params from that form, even the one that supplied them, so
+ * all start from the same value. The details depend on the format (version) of the generated
+ * script, for which `rulesFor` returns the rules.
  */
 import { ProtocolError } from "../../dsl/errors/errors.ts";
 import type { Script } from "../../dsl/projection/script.ts";

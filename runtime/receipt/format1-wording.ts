@@ -1,7 +1,9 @@
 /**
- * Rewords a receipt as a device on ledger format 1 would have made it, so that such a device's
- * receipts still verify. It shows payloads and params in their undecoded wire form, and has no
- * warning that devices ended with different results.
+ * Rewords a receipt (a session's transcript with its signed events) as a device on ledger format 1,
+ * that is release 0.1, would have made it. A receipt is verified by rebuilding its text from its
+ * events and comparing the two, so such a device's receipts verify only in this wording. It shows
+ * payloads and params in their undecoded wire form, and its warnings (`doubts`) do not say that
+ * devices ended with different results.
  */
 import type { SignedEvent } from "../event/envelope.ts";
 import { readRecord } from "../event/record.ts";

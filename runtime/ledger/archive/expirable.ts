@@ -63,6 +63,8 @@ export function canExpire(
     ({ epoch, events }) => epoch < before && events.some(isListed),
   );
   const ids = units.flatMap(({ session }) => session ?? []);
+  // In order: the list is not empty; each leaf names a distinct event that may expire; only a
+  // session's unit is listed in part; and the list names exactly the sessions of those events.
   return (
     listed.size > 0 &&
     units.flatMap(({ events }) => events.filter(isListed)).length === leaves.length &&

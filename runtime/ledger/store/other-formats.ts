@@ -1,6 +1,8 @@
 /**
- * Refuses a ledger of another format before anything is written. Opening it as "damaged" would set its files aside, and
- * the device would sign again with nonces that it has used.
+ * Refuses to open a ledger folder that an older or newer release wrote in another storage format,
+ * before anything is written. Treating its records as damaged would set their files aside. The
+ * device would then forget its own events, and sign new ones with nonces (its sequence numbers in a
+ * session) that it has already used, which peers take as proof of a fork.
  */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { EVENT_LIMITS, readEvent } from "../../event/envelope.ts";

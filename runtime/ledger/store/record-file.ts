@@ -47,6 +47,9 @@ export function readRecords(bytes: Uint8Array, defersSync = false): RecordReadin
   const { at, index } = fault;
   const recordsAfterFault = records.length - index;
   const isTruncated = recordsAfterFault === 0 && isTruncatedRecord(bytes.subarray(at));
+  // An interrupted append explains the fault in three cases: the file ends inside its last record;
+  // it does so once trailing zeros are ignored; or the writer defers syncs, a sector is all zeros,
+  // and at most one record follows the fault. That record is then discarded too.
   const isTorn =
     isTruncated ||
     (recordsAfterFault === 0 &&

@@ -48,7 +48,12 @@ export function beginsRecord(bytes: Uint8Array): boolean {
   return hasMagic(bytes, 0);
 }
 
-/** Whether the file has a record of a later version or an unknown kind, as opposed to one with a damaged header. */
+/**
+ * Whether the file has a record of a later version or an unknown kind, which a newer release must
+ * have written. A flipped bit in a header can look the same, so the record must also end at another
+ * header or at the end of the file. In addition, either the next record has the same later version,
+ * or the checksum fits none of the known kinds.
+ */
 export function hasNewerRecord(bytes: Uint8Array): boolean {
   const versionAt = (at: number): number => {
     const isHeader =

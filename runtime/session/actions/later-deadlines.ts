@@ -1,10 +1,12 @@
 /**
- * Finds the deadlines of later steps that also limit a prompt. If A's prompt leads to a message to
- * B, and C waits for B's next message, C can time out before B does, and so end the session.
+ * Finds the deadlines of later steps that also limit a prompt (a step that a person answers), so
+ * that the deadline shown to the person is not too late. If A's prompt leads to a message to B, and
+ * C waits for B's next message, C can time out before B does, and so end the session.
  *
  * A *stop* is the first required step that a role cannot pass while the prompt is unanswered. On
  * its path there, the role may wait in vain for optional messages, its `omitted` waits. A *date*
- * (`until`) is an absolute deadline. A *call* runs another choreography as a nested session.
+ * (`until`) is an absolute deadline. A *call* runs another choreography as a nested session. A
+ * step's *path* is the labels of the calls around it and its own label, joined by spaces.
  */
 import { isRaceNode } from "../../../dsl/projection/race-node.ts";
 import { allNodes } from "../../../dsl/projection/script.ts";

@@ -1,7 +1,9 @@
 /**
- * Finds the date at which a prompt loses a race, because a rival block ends with a `wait` until
- * that date. A server stores the date with the prompt, so that an answer gets no extra time if the
- * arbiter, the role that decides the race, is late in reaching that `wait`.
+ * Finds the date at which a prompt, a step that a person answers, loses a race. In a race, blocks
+ * of steps run concurrently, and one role, the arbiter, records which ended first. For example, one
+ * block asks for an approval, and a rival block ends with a `wait` until Friday noon. The prompt
+ * then loses at Friday noon. A server stores the date with the prompt, so that an answer gets no
+ * extra time if the arbiter is late in reaching that `wait`.
  */
 import { isRaceNode } from "../../../dsl/projection/race-node.ts";
 import { latestDate } from "../../interpreter/dates.ts";

@@ -2,6 +2,13 @@
  * Detects from the ledger that a step is already over, so that its action or prompt does not start.
  * A step is over if its receivers have continued without this device's message, as they may for an
  * optional message or a quorum (`step.open`), or if no later step can use its `local` value.
+ * For example, a reviewer who comes online after the draft was published gets no prompt for an
+ * optional review.
+ *
+ * An action is the application's function for a step, and a prompt is a step that a person answers.
+ * A `local` step runs an action and sends nothing. A family is a role played by several devices,
+ * and a `collect` waits for messages from its members. A call is a nested session, and is optional
+ * if its caller continues when it fails.
  */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { ErrorPlace } from "../../../dsl/errors/errors.ts";

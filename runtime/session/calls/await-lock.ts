@@ -1,4 +1,9 @@
-/** Waits for a lock that other roles acquire. `lock-gate.ts` finds the steps that need this. */
+/**
+ * Keeps a role out of a critical section until other roles have acquired its lock. They do so by
+ * calling the `takeLock` protocol in a nested session, the *acquire*. This role takes no part in
+ * that call and gets no message from it, so it looks for its success on the ledger.
+ * `lock-gate.ts` finds the steps that need this wait.
+ */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { labelOf } from "../../event/addressed.ts";
 import { membersOf } from "../../event/session.ts";
@@ -72,6 +77,8 @@ function isAcquired(
     if (opened === undefined) return false;
     const { params, digest } = opened;
     const call = { ...acquire, script: { protocol, digest }, iteration, params };
+    // The candidate is this acquire's session only if its params, used at this step and iteration,
+    // give its id.
     if (childSession(session, call).id !== id) return false;
     const records = recordsIn(ledger, id);
     return Object.keys(acquire.roles).some((role) =>

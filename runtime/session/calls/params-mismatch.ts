@@ -1,6 +1,7 @@
 /**
- * Diagnoses a call for which devices computed different params, and so waited for each other in two
- * different sessions.
+ * Diagnoses a call of a nested choreography for which devices computed different params. Each
+ * device derives the nested session's id from the params that it computed, so such devices wait for
+ * each other in two different sessions. Without this diagnosis they would report only a timeout.
  */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { openedStep, readRecord } from "../../event/record.ts";

@@ -1,4 +1,10 @@
-/** Checks that a `giveLock` call releases a lock that the session took with `takeLock`. */
+/**
+ * Checks that a `giveLock` call releases a lock that the session took with `takeLock`. These two
+ * built-in protocols run as nested sessions, and identify a lock by the `operation` that it guards,
+ * the device that is its `holder`, and the fencing `token` that the acquire returned. A release
+ * that differs in any of them would release nothing, so it fails with an error instead, unless it
+ * names a lock that the device holds from an earlier session.
+ */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { openedStep } from "../../event/record.ts";
 import type { Session } from "../../event/session.ts";

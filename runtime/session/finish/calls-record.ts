@@ -1,6 +1,8 @@
 /**
- * Records the number of a role's completed calls just before its completion, so that a receipt that
- * omits one can be detected.
+ * Records on the ledger how many calls of nested choreographies a role has completed, just before
+ * the role's own completion. A receipt is a session's transcript for a third party to verify. Each
+ * call is a session of its own, so a receipt could omit one without leaving a gap in the causal
+ * graph. `receipt/missing-calls.ts` detects that by comparing the receipt with these counts.
  */
 import { callsStep } from "../../event/computed.ts";
 import { callSiteOf } from "../../event/session.ts";

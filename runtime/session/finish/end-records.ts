@@ -1,7 +1,11 @@
 /**
- * Decides whether a session's abort records end one running role, or only one of its waits. An
- * abort normally counts once its causal past has arrived, unless its author has also completed the
- * role. On a server, a client's cancellation after the last step does not end the session.
+ * Decides whether a session's abort records end one running role, or only one of its waits. An end
+ * record is the ledger event in which a device says that its role has completed or aborted. The
+ * abort of a role that one device plays normally ends the session for everyone. The abort of one
+ * member of a family, a role played by several devices, only means that its messages will not come.
+ *
+ * An abort normally counts once its causal past has arrived, unless its author has also completed
+ * the role. On a server, a client's cancellation after the last step does not end the session.
  */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { ErrorPlace } from "../../../dsl/errors/errors.ts";

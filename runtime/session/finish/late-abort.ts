@@ -1,5 +1,7 @@
 /**
- * Records the abort of a role that has already stopped, if its disk refused the record at the time.
+ * Records the abort of a role that has already stopped. A failing role writes an abort record to
+ * the ledger, from which its peers learn of the failure. If that write fails too, as on a full
+ * disk, the role stops without a record, and its host can write one later with `writeLateAbort`.
  */
 import type { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { Script } from "../../../dsl/projection/script.ts";

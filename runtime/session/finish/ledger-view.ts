@@ -1,6 +1,10 @@
 /**
- * A snapshot of a session's messages, choices and calls on the ledger, from which the roles'
- * progress is computed.
+ * A snapshot of a session's messages, choices and calls (nested sessions) on the ledger. To decide
+ * whether a session can still complete, a device must know which steps the other roles have left,
+ * although it cannot see their interpreters. `trace.ts` therefore follows their scripts through
+ * this snapshot. An event is indexed only once its causal past has arrived.
+ *
+ * In a *choice by everyone*, each role computes the branch for itself, so no message announces it.
  */
 import type { Script, ScriptBody } from "../../../dsl/projection/script.ts";
 import { allNodes } from "../../../dsl/projection/script.ts";

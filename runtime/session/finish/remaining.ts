@@ -2,6 +2,14 @@
  * Computes from a role's script alone which work it has left after its last known message. Peers
  * use this to decide whether a role's abort means that the session has failed, and so whether to
  * undo their side effects (docs/internals/outcomes.md).
+ *
+ * *Work* is a message to send, or an *action*: a local step that can have a side effect or be
+ * vetoed. Receiving is not work. For example, a customer sends `Order`, receives `Confirm`, and
+ * then runs the action `Record`. Before `Order` it must send. After `Order` it must still act, but
+ * has nothing to send.
+ *
+ * In a race, blocks of steps run concurrently, and one role, the *arbiter*, records which ended
+ * first. A block is *trailing* for another role if it can win before that role has finished it.
  */
 import { allNodes, bodiesIn, isEventWrite } from "../../../dsl/projection/script.ts";
 import type {

@@ -1,6 +1,14 @@
 /**
  * Computes from the ledger how far each role of a session has progressed. A device uses this to
- * decide whether the session can still complete, and so whether to keep or undo its side effects.
+ * decide whether the session can still complete, and so whether to keep or undo its side effects
+ * (docs/internals/outcomes.md).
+ *
+ * An abort alone does not show that the session has failed. If a shop aborts before it sends the
+ * `Confirm` that ends the protocol, nobody can receive it. But if the customer times out while
+ * waiting for `Confirm`, the shop may have sent it and completed. So this file also reports the
+ * *work* that a role has left: messages to send, and local steps that can have a side effect.
+ *
+ * A *family* is a role played by several devices, and a *stream* is a loop without a bound.
  */
 import type { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { Script, ScriptNode } from "../../../dsl/projection/script.ts";

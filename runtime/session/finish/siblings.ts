@@ -1,6 +1,8 @@
 /**
  * Gives the roles that one host plays in a session a common outcome: none saves or completes while
- * another can still fail.
+ * another can still fail. A host, such as a device or a server, can play several roles, which are
+ * then *siblings*. They run concurrently, so without this barrier one could pass the result to the
+ * application's `save`, and another then abort the session.
  */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { causalRecords } from "../../ledger/role-records.ts";

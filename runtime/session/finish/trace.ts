@@ -3,6 +3,13 @@
  * and actions that the role has left. Other devices use this to decide whether the session can
  * still complete. Where no event shows which branch was taken, all branches are followed, each as a
  * separate *path*.
+ *
+ * A role's *work* is the messages that it must send and its local steps that can have a side
+ * effect (see `remaining.ts`). Local steps leave no event, so a path collects them as possibly not
+ * done until it passes a message that the role has written, which proves all earlier steps done.
+ *
+ * A *family* is a role played by several devices. A *choice by everyone* is a branch that each role
+ * computes for itself. In a *race*, blocks of steps run concurrently until one wins.
  */
 import type {
   CallingNode,

@@ -2,6 +2,10 @@
  * Keeps a role that may veto another role's cooldown in the session until that cooldown is over. A
  * cooldown is a `wait` step with `vetoedBy`, and the device that performs it is the sleeper. A veto
  * is a cancellation, and a role that has completed cannot cancel.
+ *
+ * For example, a device sleeps for a day before its last step, and the members of a family (a role
+ * played by several devices) may object meanwhile. Their own scripts may end long before that day
+ * does, so they must delay their completion.
  */
 import type { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { present } from "../../../dsl/support/defined-fields.ts";

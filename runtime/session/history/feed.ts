@@ -1,6 +1,8 @@
 /**
- * Follows a ledger for one consumer of `run.history()`. It yields each message once, and keeps its
- * `status` current.
+ * Follows a ledger for one consumer of `run.history()`, the live list of a session's messages. It
+ * yields each message once, even if a restart replaces the ledger (a new `HistorySource`). A
+ * message's `status`, which says whether its receivers continued with it, can change after it was
+ * yielded, so each entry computes it in a getter.
  */
 import type { HistoryEntry, MessageStatus } from "../../../dsl/application/history.ts";
 import { CONTINUED } from "../../event/continued.ts";

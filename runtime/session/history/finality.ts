@@ -1,6 +1,14 @@
 /**
- * Determines whether a message is final, or was or may yet be discarded with a race block or an
- * optional call around it.
+ * Determines, for a session's message history, whether a message can still be discarded although
+ * its receiver accepted it. Two constructs discard messages:
+ *
+ * - A race runs blocks of steps concurrently, and one role, the arbiter, records which ended first.
+ *   The messages of the other blocks are discarded.
+ * - An optional call is a nested session whose caller continues if it fails. Its messages are then
+ *   discarded.
+ *
+ * A message is `discarded` if any race or optional call around it has discarded it, also in a
+ * calling session. Otherwise it is `provisional` while one is undecided, and then `settled`.
  */
 import { isRaceNode } from "../../../dsl/projection/race-node.ts";
 import { allNodes } from "../../../dsl/projection/script.ts";

@@ -1,4 +1,12 @@
-/** Reads an event as a message of its choreography: its step, its sender, its receivers and its value. */
+/**
+ * Reads a ledger event as a message of its choreography, for the session's message history. An
+ * event names only its author's device, its step and how often that step has run. The sender's
+ * role, the receivers, the loop iteration and the payload's schema come from the roles' scripts.
+ *
+ * A *record* is an event that the runtime writes for itself, such as a role's abort. A *race* runs
+ * blocks of steps concurrently until one wins. A *stream* is a loop without a bound, which runs as
+ * a series of nested sessions (`segment`).
+ */
 import type { EventWrite } from "../../../dsl/projection/script.ts";
 import { addresseeOf, labelOf } from "../../event/addressed.ts";
 import type { SignedEvent } from "../../event/envelope.ts";

@@ -2,6 +2,15 @@
  * Finds an author's position in its script when it wrote an event, so that the history can show the
  * event's loop iteration and races. It reads the states of the monitor, which replays each author's
  * script to check its events.
+ *
+ * The event's own `iteration` does not give that position: it counts the runs of its step, and a
+ * step in one branch of a loop may first run in the loop's third iteration. The monitor does not
+ * give it directly either. It must never blame an honest device, so it keeps every state that the
+ * author could be in. This file narrows those states to one, using the order of the events.
+ *
+ * A *decider* is the device that chooses a branch. With `only`, a function selects it from a
+ * family, a role played by several devices. A *choice by everyone* has no decider: each role
+ * computes the branch for itself.
  */
 import type { Script } from "../../../dsl/projection/script.ts";
 import { addressedStep } from "../../event/addressed.ts";

@@ -1,6 +1,12 @@
 /**
  * Reads the messages of a session and of its calls from the ledger. It implements `history` on
  * every host.
+ *
+ * The ledger holds events that a role must not be shown, such as other members' contributions to a
+ * step at which it can still choose its own. A history is therefore read for *viewers*, each a role
+ * on one device, and withholds a message until some viewer knows it (`isKnownTo`). The calls, and
+ * the segments in which an unbounded loop (a stream) runs, are nested sessions. The reader finds
+ * them by the caller that their opening records name, and keeps a `HistoryScope` for each.
  */
 import type { HistoryEntry, MessageStatus } from "../../../dsl/application/history.ts";
 import { present } from "../../../dsl/support/defined-fields.ts";

@@ -1,4 +1,10 @@
-/** One of the sessions that make up a history: the outermost, a call, or a segment of a stream. */
+/**
+ * A session's message history spans several ledger sessions: the outermost one, one for each call
+ * of another choreography, and one for each *segment*, a batch of iterations of an unbounded loop
+ * (a *stream*). A `HistoryScope` is one of them, linked to its caller. It translates the session's
+ * step and role names into those of the outermost session, and records two things for each event:
+ * its *place* in its author's script, and its *position* in the order of the whole history.
+ */
 import { present } from "../../../dsl/support/defined-fields.ts";
 import { labelOf } from "../../event/addressed.ts";
 import type { SignedEvent } from "../../event/envelope.ts";

@@ -1,6 +1,13 @@
 /**
  * Decides a message's `status` in the history, and which roles may see it. A message has *counted*
  * if a receiver continued with it, and not if it was rejected or came too late.
+ *
+ * The ledger holds the message in either case. A host records what its own roles have counted
+ * (`step-counts.ts`). For any other receiver, this file infers it from later events.
+ * A message that has counted can still be discarded, if its block loses a race or the optional call
+ * around it fails; `finality.ts` decides that.
+ *
+ * A *family* is a role played by several devices, and a *collect* waits for its members' messages.
  */
 import type { MessageStatus } from "../../../dsl/application/history.ts";
 import type { SignedEvent } from "../../event/envelope.ts";

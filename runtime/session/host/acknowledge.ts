@@ -1,4 +1,9 @@
-/** Records the end of a role that is not running, for a peer that needs it to decide about its `undo`. */
+/**
+ * Answers a peer's abort with this device's own abort records, in a session that this device is not
+ * running. A peer that has failed after a side effect may not run that step's `undo` while another
+ * device could have completed the session, so it waits for the ledger to show how the other roles
+ * ended. A device does not resume an aborted session, so its roles would never record their end.
+ */
 import { event } from "../../../dsl/model/event.ts";
 import { abortedStep } from "../../event/record.ts";
 import { rolesPlayedBy } from "../../event/session.ts";

@@ -1,4 +1,9 @@
-/** Lets the side effects that are running finish before a device closes. */
+/**
+ * Graceful shutdown: lets the running side effects finish before a device closes. A `once` action
+ * is an application's function with a side effect, such as a payment. If the process exits during
+ * one, its result is not journalled, and nobody knows whether the effect happened. A device can
+ * have several hosts, each of which runs its roles on one ledger.
+ */
 import { flushMicrotasks } from "../../task.ts";
 import type { TimeSource } from "../../time/time-source.ts";
 import { waitUntil } from "../../time/wait-until.ts";

@@ -1,4 +1,8 @@
-/** Writes the abort records of a device that does not have a session's version. */
+/**
+ * Declines a session that was opened with a version of its protocol that this device lacks. A role
+ * normally writes its own abort record, but without the matching script it cannot run. This file
+ * writes the records directly, so that the peers need not wait for a timeout.
+ */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { event } from "../../../dsl/model/event.ts";
 import type { Script } from "../../../dsl/projection/script.ts";

@@ -1,6 +1,8 @@
 /**
- * Reads from the ledger whether a block of a race has lost. This needs only the block's id, so it
- * works even for a role that is not replayed.
+ * Reads from the ledger whether a block of a race has lost. A race runs several blocks of steps
+ * concurrently, and one role, the arbiter, records which ended first. The side effects of the other
+ * blocks must be undone or reported. The check needs only the block's id, which is journalled with
+ * each side effect, so it works after a restart even if the role's script is not run again.
  */
 import { blockIn, lostStep, wonStep } from "../../event/race.ts";
 import type { Ledger } from "../../ledger/ledger.ts";

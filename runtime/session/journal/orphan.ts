@@ -1,5 +1,9 @@
 /**
- * Defines orphans, the actions whose answer is in no result, and reports them to the application.
+ * Defines orphans, and reports them to the application's `onOrphan`. An action is the application's
+ * function for a step, and its *answer* is its return value. An *orphan* is a call of an action
+ * that has run, or may have, although no session's result accounts for it. For example, an action
+ * charges a card, the session then aborts, and the step has no `undo`. Only the application can
+ * refund that charge.
  */
 import type { Awaitable } from "../../../dsl/model/action.ts";
 import { ProtocolError } from "../../../dsl/errors/errors.ts";

@@ -1,6 +1,8 @@
 /**
  * The two rules by which a `Timeline` delays the roles of a host that is catching up after a
- * restart. They are separate functions so that tests can disable each and check that this is
+ * restart. First, each role replays its script from its journal, up to where it stopped. Second,
+ * the timeouts and steps that became due meanwhile run in the order of their times, and not all at
+ * once. The rules are separate functions so that tests can disable each and check that this is
  * detected.
  */
 import type { RoleSecret } from "./secret.ts";

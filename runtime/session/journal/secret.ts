@@ -1,6 +1,9 @@
 /**
- * A running role's private state: the seed of its randomness, its inputs, its journal, and the ends of its sleeps. It
- * survives a restart, and is erased when the role ends. It cannot be derived from the device's long-term keys.
+ * A running role's private state, called its *secret*: the seed of its randomness, its inputs, its
+ * journal (the log of its actions' results), and the ends of its sleeps. After a restart, the role
+ * runs its script again from the beginning, and needs this state to reproduce the events that it
+ * has already signed. The secret therefore survives a restart, and is erased when the role ends. It
+ * cannot be derived from the device's long-term keys.
  */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { present } from "../../../dsl/support/defined-fields.ts";

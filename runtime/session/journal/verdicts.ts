@@ -1,4 +1,9 @@
-/** Journals the events that `accept` accepted, so that a check that reads a clock or a database cannot blame their authors on replay. */
+/**
+ * Journals the verdicts of `accept`, the application's check of a received message. After a
+ * restart, a role replays its script and reaches the same messages again. A check that reads a
+ * clock or a database could then reject a message that it first accepted, such as an offer that has
+ * expired since, and blame an honest author. The journalled verdict prevents that.
+ */
 import type { Awaitable, Verdict } from "../../../dsl/model/action.ts";
 import { andThen } from "../../task.ts";
 import type { Journal } from "./journal.ts";

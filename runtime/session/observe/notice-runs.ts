@@ -1,6 +1,7 @@
 /**
- * Lets an observer detect that the run behind a notice has stopped. A paused role gives no last
- * notice, and may end in another process.
+ * Lets an observer of notices (a role's progress reports) detect that the run which gave them has
+ * stopped, for example to end its open tracing spans. A role that completes or aborts says so in a
+ * last notice. A role whose host shuts down gives none, and may resume and end in another process.
  */
 import { acrossCopies } from "../../../dsl/support/across-copies.ts";
 import type { Notice } from "./notices.ts";
