@@ -1,8 +1,14 @@
 /**
- * Types that join the chains of branches, blocks and loop bodies ("parts") back into their parent:
- * the steps and declarations that they add, their errors, and their "facts", the values that each
- * role knows. `Parts` is the list of parts that the session type expects, and `B` maps each part's
- * label to the chain that its callback returned. See `chain.ts` for `Declared` and `Open`.
+ * A choreography is written as a chain of builder calls, whose type accumulates what is known about
+ * its steps. Each branch, parallel block and loop body (a "part") is a nested chain, as in
+ * `(b) => b.send(…)`. These types join the parts back into their parent: the steps and declarations
+ * that they add, their errors, and their "facts", the values that each role knows.
+ *
+ * `Parts` is the list of parts that the session type expects, and `B` maps each part's label to the
+ * chain that its callback returned. `Declared` maps each label to its event or the type of its
+ * value. `Open` is the union of the obligations that remain: held locks, and choices that can be
+ * checked only once later steps are known. A `…Fault` type is an error message for the compiler to
+ * print, or `never`. `chain.ts` describes all of a chain's type parameters.
  */
 import type { Collected, TurnContext } from "../model/action.ts";
 import type { AnyEvent, PayloadOf } from "../model/event.ts";

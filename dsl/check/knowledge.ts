@@ -1,6 +1,14 @@
 /**
  * The rules of data flow: a step that a `check`, `pins`, `combines` or `returns` names must be
  * available there, to the roles that need it.
+ *
+ * Most rules concern a `collect`, in which each member of a family (a role with many devices) sends
+ * a message. If receivers wait for only M of the N members, they may hold different subsets. Such a
+ * value is a *View*: it can differ between devices, so it cannot be the session's result. There are
+ * two ways to get from it to a value on which all agree. A broadcast with `pins` fixes the subset
+ * for everyone. A local step with `combines` asserts that every subset gives the same value.
+ *
+ * A `check` step tests, without waiting, whether the event of another step has arrived.
  */
 import { sameCode } from "../model/code.ts";
 import { allSteps, canBeMissing, isEventStep, receiversOf } from "../model/global.ts";

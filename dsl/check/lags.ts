@@ -1,7 +1,12 @@
 /**
  * Upper bounds on how far each role can lag behind each other role at one point of a choreography,
  * when no device is faulty. It is a difference-bound matrix (Dill, "Timing assumptions and
- * verification of finite-state concurrent systems", 1989).
+ * verification of finite-state concurrent systems", 1989). `lateness.ts` uses it to find deadlines
+ * that expire before the sender can act.
+ *
+ * Times are in epochs, which are seconds by default. After only p has slept for 10 epochs,
+ * `behind("p", "q")` is 10 and `behind("q", "p")` is -10. Once q has received a message from p,
+ * both are 0 again. An "author" is the sender of an event, and a "family" a role with many devices.
  */
 export class Lags {
   readonly #behind: ReadonlyMap<string, ReadonlyMap<string, number>>;

@@ -1,6 +1,7 @@
 /**
- * Checks that a step has the roles, event and quorum that its long form in the session type names,
- * as in `Ask{app → server}`.
+ * In a session type (a choreography's outline in text), a step can be a bare label, `Ask`, or have
+ * a "long form" that also names its roles, event or quorum: `Ask{app → server}(Question)`. This
+ * file checks that the step's implementation has the same ones.
  */
 import { eventName } from "../model/code.ts";
 import { isEventStep, ownerOf } from "../model/global.ts";

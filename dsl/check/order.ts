@@ -1,4 +1,9 @@
-/** Checks that the steps of a chain match its session type, in order and in form. */
+/**
+ * A choreography states its protocol twice: as a session type, an outline in text such as
+ * `"Ask . { Accept | Reject }"`, and as a chain of builder calls (verbs such as `send` and
+ * `choice`) with the details of each step. This file checks that the steps of the chain match the
+ * session type, in order and in form.
+ */
 import { canBeMissing, isEventStep } from "../model/global.ts";
 import type { Branch, Choice, GlobalStep, Parallel, Steps } from "../model/global.ts";
 import { wrongVerb } from "../session/faults.ts";

@@ -1,6 +1,7 @@
 /**
  * `Problem`, the record of a rule violation in a choreography, and helpers to build and sort
- * problems.
+ * problems. `Code` is the type of the author's functions and events in a step: live values at run
+ * time, and source text in the generator. It is unrelated to a problem's `code`, the rule's number.
  */
 import { partsOf } from "../model/global.ts";
 import type { Branch, GlobalStep, Steps } from "../model/global.ts";

@@ -1,8 +1,11 @@
 /**
- * Computes how much longer than the header's `within` each receiver must wait for a step. That
- * `within` counts from when the author can act, but a receiver can only count from when it begins
- * to wait. So it adds a "delay": a symbolic upper bound on how much later than itself the author
- * can reach the step.
+ * Computes how much longer than the default timeout each receiver must wait for a step. That
+ * timeout is the option `within` in the choreography's header. It counts from when the step's
+ * author (its sender) can act, but a receiver can only count from when it begins to wait. So it
+ * adds a "delay": a symbolic upper bound on how much later than itself the author can reach the
+ * step. Such bounds are `Span`s, formulas that a role's script evaluates in the session. A "date"
+ * is an absolute deadline, which a step's option `until` computes.
+ *
  * For example, if p sends A to q and q then sends B to r, r begins to wait for B at once, while q
  * may wait a whole `within` for A. So r's delay at B is one `within`. The analysis walks the steps
  * with a `Drift`, which holds such a bound for every pair of roles.

@@ -2,6 +2,10 @@
  * Computes how a message or an abort changes the drift: the bound, for each pair of roles, on how
  * much later one can be than the other. A message brings its author and receivers together in time,
  * while a role that does not wait for it can get ahead of them.
+ *
+ * A step's timeout is its `within`, or else the default from the choreography's header. The author
+ * is the sending role, and may be a family, a role with many devices. With `toOnly`, only one
+ * member of the receiving family waits. A step is optional if receivers continue after a timeout.
  */
 import type { Abort, EventStep } from "../model/global.ts";
 import type { Arrival, Drift } from "./drift.ts";

@@ -26,8 +26,8 @@ interface Loop<Leaf> {
  * Returns a bound on the drift at the start of any iteration, given the drift at the loop's entry.
  */
 export function driftInLoop<Leaf>(atEntry: Drift<Leaf>, loop: Loop<Leaf>): Drift<Leaf> {
-  // A delay needs at most one iteration per role to reach all roles. Any drift that still grows
-  // after that keeps growing. The square root is the number of roles.
+  // One role's lateness needs at most one iteration per role to reach all roles. Any drift that
+  // still grows after that keeps growing. `pairs` has n² entries for n roles, hence the root.
   const iterationsToSettle = Math.sqrt(atEntry.pairs().length) + 2;
   let start = atEntry;
   let atSecondIteration = atEntry;

@@ -2,6 +2,11 @@
  * Converts the amounts (timeouts and counts) of a choreography to symbolic durations, or `Span`s.
  * The result depends on the position: an amount in a loop can change with the iteration, and the
  * caller's script cannot evaluate an amount in a callee.
+ *
+ * An amount is a literal (`5`, `"30s"`), the name of a parameter, or a function of the parameters
+ * and of `turn`, the loop's iteration. Spans are compared during generation, when only the literals
+ * have a value. So every other amount becomes a variable, a `Factor`, which the script (one role's
+ * generated program) evaluates in the session.
  */
 import { codeKey, numberOf } from "../model/code.ts";
 import { dateName } from "../model/dates.ts";

@@ -25,6 +25,8 @@ export function withDelays<Code>(
     const canCountIterations = innermost === undefined || innermost.atMost !== undefined;
     return (canCountIterations ? span : span.atAnyPosition()).toDelay() ?? 0;
   };
+  // A delay's `path` is `[label]` for a message. It is longer for a step inside the call `label`,
+  // or for a block of the race `label`. `isCall` selects those, keyed by the rest of their path.
   const delaysAt = (label: string, isCall: boolean) =>
     delays
       .filter(({ path }) => path[0] === label && path.length > 1 === isCall)

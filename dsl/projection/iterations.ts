@@ -4,6 +4,11 @@
  * that the loop has ended, its first iteration is placed before the `Loop`. So it counts by its own
  * steps. A new iteration begins when a step that can be its first in an iteration follows a step
  * that can be its last.
+ *
+ * In `rec X { Ask . { More . X | Stop } }`, a role that takes part in every step starts a new
+ * iteration whenever `Ask` follows `More`. The script (the role's generated program) records that
+ * in a `Recursion`, as `begins: ["Ask"]` and `ends: ["More"]`. A role that can sit out a whole
+ * iteration cannot count, and its `Recursion` has no `atMost`.
  */
 import { sameCode } from "../model/code.ts";
 import { allSteps } from "../model/global.ts";

@@ -1,6 +1,10 @@
 /**
- * Computes the type of the script that implements a local type, instruction by instruction. It
- * resolves each label to its event, context and value types.
+ * Computes the type against which the compiler checks a script, the generated list of instructions
+ * that one role runs. Its input is the role's local type, which lists the same instructions but
+ * refers to steps only by label. This file resolves each label to its event, context (the argument
+ * of the step's function) and value types. Most optional fields of an instruction are required if
+ * the step has the option and forbidden otherwise, so that a stale script fails to compile.
+ *
  * `C` holds those types: `C["own"]` is the context of the role's own functions, `C["all"]` that of
  * an `accept` which several roles run, and `C["same"]` that of a function whose result must be
  * equal on all devices. `Given` is the union of a step's option names, such as

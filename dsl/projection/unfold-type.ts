@@ -3,6 +3,15 @@
  * the loop's `again` is replaced by one copy of its body. The role then waits for either the next
  * iteration's first event or the event that signals the exit. `unfold.ts` and `choice.ts` do the
  * same for values.
+ *
+ * Projection computes one role's instructions. For a choice that another role decides, it must
+ * merge the branches into one behaviour. Take `rec X { Item . { More . X | Stop . Done } }`, and a
+ * role that receives only `Item` and `Done`, both from one sender. Its branches are "jump to X" and
+ * "wait for Done", which do not merge. After unfolding, they are "wait for Item" and "wait for
+ * Done", which do.
+ *
+ * `Next` is the continuation: the projected instructions that follow. `Env` holds the enclosing
+ * loops, and `Staying`, the labels of the choices for which a loop is being unfolded.
  */
 import type { Snoc } from "../model/global-type.ts";
 import type {

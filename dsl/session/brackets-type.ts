@@ -1,6 +1,9 @@
 /**
  * The bracket handling of the type-level session parser in `parse-type.ts`: its stack frames, and
- * the transitions at `|`, `||`, `}` and `)`. A part is a branch, a parallel block or a loop body.
+ * the transitions at `|`, `||`, `}` and `)`. A session type is a choreography's outline in text, in
+ * which `{ A | B }` is a choice, `( A || B )` has parallel blocks and `rec X { … }` is a loop. A
+ * part is a branch, a parallel block or a loop body. `Wrong<…>` is a syntax error.
+ *
  * `R` is the remaining input, `Items` the current sequence, `Seen` the labels in use, `Bound` the
  * enclosing loops, and `F` the top frame of the stack. `Last` is the part that has just ended, and
  * `Done` the list of finished parts. When a transition takes a frame apart, `Up` is the items

@@ -1,7 +1,9 @@
 /**
- * Turns a session type's text into the states that `Chain` steps through. A state describes the
- * next expected step, and its `next` is the following state. `parseSession` reads the same notation
- * at run time.
+ * Lets the compiler check that a choreography's builder calls follow its session type, the outline
+ * in text that its header declares. The text is turned into the states that `Chain`, the builder's
+ * type, steps through. A state describes the next expected step, and its `next` is the following
+ * state. In the first state of `"Ask . Reply"`, `send` accepts only the label `"Ask"`.
+ * `parseSession` reads the same notation at run time:
  *
  * - `A . B`: sequence
  * - `A*`: a step of every member of a family

@@ -1,6 +1,7 @@
 /**
  * Runs a client's roles on its copy of the session's ledger, and reads the other parties' progress
- * from that ledger.
+ * from that ledger, the log of the session's signed events. A *room* is a session that several
+ * clients share, and `stored` is the session's copy in the client's `folder`, if it has one.
  *
  * It also tells the roles, through their `backlog`, when a timeout would be unfair to the server. A
  * deadline is extended after a *stall*, in which a failed step on the server waits for an

@@ -1,6 +1,9 @@
 /**
- * Decides which PostgreSQL schema holds a store. This package's version 0.2 ignored the URL's
- * `schema` parameter, so the tables that it created stay in use where they are.
+ * Decides which PostgreSQL schema holds a store, the set of tables in which a relay or a server
+ * keeps its data. A wrong choice would silently start an empty store, or use that of another
+ * deployment. The URL's `schema` parameter normally decides, and without it the search path does.
+ * This package's version 0.2 ignored that parameter, so the tables that it created stay in use
+ * where they are.
  */
 import { escapeIdentifier } from "pg";
 import { ProtocolError } from "../../dsl/errors/errors.ts";

@@ -1,7 +1,9 @@
 /**
- * Connects the document sync of one open `Home` to the application's automerge-repo `Repo`s.
- * Changes pass through the library, the device's own copy of the documents, which the sync loop
- * exchanges with the relay. All adapters of that `Home` share one instance.
+ * Connects the document sync of one open `Home` (this device's handle on its account) to the
+ * application's automerge-repo `Repo`s. Changes pass through the library, the device's own copy of
+ * the documents. The sync loop (`DocumentSync`) exchanges that copy with the relay, the server that
+ * stores encrypted changes for the account's other devices. The loop runs in steps, and
+ * `sync.alarm.set` schedules one. All adapters of that `Home` share one instance.
  */
 import type { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { Notifier } from "../../../runtime/time/notifier.ts";

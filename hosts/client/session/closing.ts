@@ -1,7 +1,10 @@
 /**
  * The ways in which a client's connection ends, and their effect on the run (one call of
  * `connect`). `pause` keeps the session in the client's folder for a later run, `close` is final,
- * and `leave` closes gracefully after the run has ended. `seat` is the session's mutable state.
+ * and `leave` closes gracefully after the run has ended. `seat` is the session's mutable state, and
+ * its `link` is the acknowledged exchange of events with the server. The folder is the client's
+ * optional local storage, `welcome.isDurable` says that the server stores the session too, and a
+ * room is a session that several clients share.
  */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { isScheduled } from "../../../runtime/session/role/scheduled.ts";

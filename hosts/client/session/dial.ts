@@ -1,6 +1,10 @@
 /**
  * Opens a client's socket, and decides how it greets the server and how long it keeps trying.
  * `seat` is the session's mutable state, and `applicant` has the client's keys and `hello` frame.
+ *
+ * A run is one call of `connect`. A session can outlast it if the client stores the session in its
+ * folder (`seat.stored`), and can outlast a server process if the server has a store
+ * (`welcome.isDurable`). A room is a session that several clients share.
  */
 import { isError } from "../../../dsl/support/built-ins.ts";
 import { present } from "../../../dsl/support/defined-fields.ts";

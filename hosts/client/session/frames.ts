@@ -1,7 +1,10 @@
 /**
  * Handles the frames that a client receives from the server: its `welcome` or `refusal`, the
  * `roster` of a room's parties, and `events`. `seat` is the session's mutable state, and
- * `applicant` has the client's keys and `hello` frame.
+ * `applicant` has the client's keys and `hello` frame. A room is a session that several clients
+ * share, and a run is one call of `connect`. `seat.stored` is the session's copy in the client's
+ * local storage. Several users can share that storage, so the session is "unconfirmed" while it may
+ * be another user's.
  */
 import { present } from "../../../dsl/support/defined-fields.ts";
 import type { AnyProtocol } from "../../../runtime/session/parties/requirements.ts";

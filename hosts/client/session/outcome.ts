@@ -2,6 +2,11 @@
  * Determines the error with which a call of `connect` fails, and whether the server may have saved
  * a result all the same. A failed client must not undo steps that a saved result includes. `seat`
  * is the session's mutable state.
+ *
+ * For example, the connection is lost for good just after the client's roles have returned. The
+ * server may have completed the session and saved an order, so the client must not undo its payment
+ * for it. `seat.hasEffects` is the server's report of whether its part has side effects. A server
+ * of version 0.2 does not report that, so only `false` rules them out.
  */
 import type { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { hasOnceStep } from "../../../runtime/monitor/local-types.ts";

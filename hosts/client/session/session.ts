@@ -1,6 +1,8 @@
 /**
  * Drives one client session for `connect`: the handshake, the run, and the exchange of the last
- * events.
+ * events. The state is in a `ClientSeat`, whose `link` is the acknowledged exchange of events with
+ * the server. A run is one call of `connect`. With the option `folder`, the session is stored
+ * locally, so that a later run can resume it. A room is a session that several clients share.
  */
 import type { Participants } from "../../../dsl/model/role.ts";
 import { makeFixedReceipt } from "../../../runtime/receipt/make.ts";

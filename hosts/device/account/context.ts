@@ -1,4 +1,9 @@
-/** The parts of a device that every account operation uses. */
+/**
+ * The parts of a device that every account operation uses. An account is one user's group of
+ * devices, which share a replicated ledger and threshold keys. Its current members and keys are
+ * listed in its *constitution*. An *invitation* is a protocol session in which this device has a
+ * role, and which it can join or decline through its `agent`.
+ */
 import type { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { Protocol } from "../../../dsl/application/protocol.ts";
 import type { Participants } from "../../../dsl/model/role.ts";

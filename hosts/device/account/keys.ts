@@ -1,5 +1,6 @@
 /**
- * Looks up the account's threshold keys in the constitution, and this device's shares of them. A
+ * Looks up the account's threshold keys in the constitution (its current list of members and keys),
+ * and this device's shares of them. A *keyset* is a key's name, and `groupKey` its public key. A
  * key's *package* is the public side of one sharing of it: the holders and their commitments.
  * Resharing keeps the key and makes a new package, which the constitution then lists by its hash.
  */

@@ -1,6 +1,8 @@
 /**
  * Remembers a key's original threshold after a removal or recovery has forced it down, until the
- * user restores it or accepts the lower one.
+ * user restores it or accepts the lower one. For example, removing a holder of a 2-of-2 key leaves
+ * a 1-of-1 key if the account has no other device. The intended threshold, 2, is kept in a note on
+ * the ledger, so that `status()` can report the weaker key.
  */
 import { keptNotes } from "../../../runtime/ledger/kept-notes.ts";
 import { noteType } from "../../../runtime/ledger/notes.ts";

@@ -1,7 +1,9 @@
 /**
- * Reconstructs a nested resharing session from its parent session. The nested session's opening
- * record may be missing, because a ledger rejects events from authors that it does not know as
- * members, such as the new device of a recovery or a device removed since.
+ * Devices learn who holds shares of a threshold key from a log of the resharing sessions, which
+ * issue those shares. A recovery, or a resharing under a lock, runs one as a nested session. This
+ * file reconstructs that session from its parent session. The nested session's opening record may
+ * be missing, because a ledger rejects events from authors that it does not know as members, such
+ * as the new device of a recovery or a device removed since.
  */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { Script } from "../../../dsl/projection/script.ts";

@@ -2,6 +2,10 @@
  * Decides which old ledger events must stay available, because account operations still read them
  * through `recentSessions` and `recentEvents`. These are finished sessions, and *offers*: events
  * that publish a device's one-time public key, to which a session seals (encrypts) its messages.
+ *
+ * Old events go out of sight in two ways. A device archives them, after which those two queries may
+ * omit them; `keptByDevice` lists the exceptions. And the account can vote to delete them for good
+ * (`retention.ts`); `keptByAccount` lists the exceptions to that.
  */
 import {
   genesisProtocol,

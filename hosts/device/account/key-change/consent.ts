@@ -3,6 +3,11 @@
  * ledger. Carrying out a plan takes several sessions and votes, and each reuses that answer instead
  * of asking again. The answer has two parts: whether this device *deals* (contributes its share to
  * the new shares), and whether it votes for the result.
+ *
+ * The keys are threshold keys, of which each holder has a share. A *keyset* is a key's name, and a
+ * *sharing* is its holders and threshold. The vote is on the next *constitution*, the account's
+ * list of members and keys, whose versions are numbered by `height`. To "ask the user" is to call a
+ * function of the application's `policy`.
  */
 import { accepted, rejected } from "../../../../dsl/index.ts";
 import type { Verdict } from "../../../../dsl/index.ts";

@@ -1,6 +1,9 @@
 /**
  * The context, timeouts and helpers that key changes share. A *plan* is a key change that a device
- * has published on the ledger for the others' consent.
+ * has published on the ledger for the others' consent. It generates or replaces a threshold key,
+ * reshares it (gives new shares of the same key to a set of holders), or removes a member. A
+ * *guardian* is a member that holds shares only so that the account can be recovered. An epoch is
+ * the unit of time, one second by default.
  */
 import { protectedResharingProtocol } from "../../../../protocols/index.ts";
 import type { ProtectedParams } from "../../../../protocols/index.ts";

@@ -1,6 +1,8 @@
 /**
  * Turns the arguments of calls such as `reshare` and `removeDevice` into the keys, holders and
- * thresholds of a planned key change.
+ * thresholds of a planned key change. The keys are the account's threshold keys: each holder has a
+ * share, and `threshold` holders together can use the key. A *keyset* is a key's name, and a
+ * *sharing* is its holders (`members`) and threshold.
  */
 import { ProtocolError } from "../../../../dsl/index.ts";
 import type { PlannedKey } from "../../../../protocols/key-change/context.ts";

@@ -2,6 +2,11 @@
  * Decides this device's answer to a key change that a device has proposed (a *plan*): whether it
  * contributes its shares (`deals`), and whether it votes for the result (`votes`). It checks the
  * plan, and asks the user unless consent is implied.
+ *
+ * The user is asked through the application's `policy`: once, through `policy.keyChange`, if it has
+ * that function, and otherwise through `policy.reshare` and `policy.change`. The operation
+ * `entrust` gives shares to *guardians*, members that hold them only to recover the account. A
+ * key's *package* is the public record of one set of its shares, with their holders and threshold.
  */
 import type { Verdict } from "../../../../dsl/index.ts";
 import { present } from "../../../../dsl/support/defined-fields.ts";

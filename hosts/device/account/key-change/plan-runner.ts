@@ -3,6 +3,11 @@
  * waits until enough devices consent, and executes it with retries. No lock is held while users
  * decide, which can take days. A *leaver*, a device that the plan removes, is asked only if the
  * others cannot form the quorums without it.
+ *
+ * A key change generates, replaces or reshares the account's threshold keys, or removes members. It
+ * can need three quorums (`quorums.ts`): enough current holders to contribute their shares, all new
+ * holders, and enough voters to adopt the next *constitution*, the list of members and keys.
+ * `reconciler.until` waits for a condition, and returns false at its deadline.
  */
 import { ProtocolError } from "../../../../dsl/index.ts";
 import { present } from "../../../../dsl/support/defined-fields.ts";

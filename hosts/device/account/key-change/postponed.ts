@@ -1,6 +1,9 @@
 /**
- * Records the guardians that were offline when a new key was dealt to the other guardians, so that
- * they get their shares later.
+ * A *guardian* holds a share of a threshold key, so that the account can be recovered. Dealing
+ * (handing out) shares needs every receiver to respond, so a new key may go first to the guardians
+ * that do, and leave out those that are offline. This file records the latter in notes on the
+ * ledger, so that they get their shares later, and are not mistaken for guardians that the user
+ * left out on purpose.
  */
 import { equalBytes } from "../../../../runtime/crypto/hash.ts";
 import { currentAndFormerDevices } from "../../../../runtime/ledger/kept-notes.ts";

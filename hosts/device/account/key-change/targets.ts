@@ -2,6 +2,12 @@
  * Computes each threshold key's *sharing* (its holders and threshold), and the sharing that it
  * should have after a removal or recovery. Every device derives the same result from the ledger, so
  * no user has to be asked.
+ *
+ * A removed device still has its share, so the remaining holders must reshare the key: issue new
+ * shares that do not combine with the old ones. If a 2-of-3 key of A, B and C loses C, it is due to
+ * become a 2-of-2 key of A and B. If it loses B too, it is *stranded*, because too few holders are
+ * left to reshare it. Only a *recovery* can then restore it, in which the guardians (members that
+ * hold backup shares) hand the key to new devices. A *keyset* is a key's name.
  */
 import type { Sharing } from "../options.ts";
 import { fillToThreshold, idsOf, withoutFormer } from "../sharing.ts";

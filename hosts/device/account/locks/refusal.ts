@@ -1,4 +1,10 @@
-/** Works out from the ledger why a lock was not granted, and builds the error that says so. */
+/**
+ * Works out from the ledger why a lock was not granted, and builds the error that says so. A device
+ * gets a lock for a limited time (its lease) if enough of the account's devices vote for it. The
+ * session in which they vote reports only that it failed, so the cause is inferred from their
+ * answers (`ShowGrant` events) and votes. `operation` is the lock's name, and the *constitution* is
+ * the account's list of members.
+ */
 import { ProtocolError } from "../../../../dsl/index.ts";
 import { ShowGrant, lockParams, takeLockProtocol } from "../../../../protocols/index.ts";
 import type { LockParams } from "../../../../protocols/index.ts";

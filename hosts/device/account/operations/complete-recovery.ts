@@ -1,7 +1,10 @@
 /**
- * The follow-up work after a recovery's constitution is adopted. The recovery session hands only
- * one key to the new devices, so this fetches the other keys from the guardians. It also revokes
- * the lost devices' presence tickets (bearer tokens).
+ * In a recovery, *guardians* (members that hold backup shares of the account's threshold keys) hand
+ * the account to new devices. This is the follow-up work after the new *constitution*, the list of
+ * members and keys, is adopted. The recovery session hands only one key to the new devices, so this
+ * fetches the other keys from the guardians. It also revokes the lost devices' presence tickets
+ * (bearer tokens). The `reconciler` calls the `#due…` methods repeatedly, and runs the work that
+ * they return.
  */
 import { ProtocolError } from "../../../../dsl/index.ts";
 import { aboutKey, resharingProtocol } from "../../../../protocols/index.ts";
@@ -102,6 +105,8 @@ export class RecoveryCompletion {
         continue;
       const { newDevices } = recovery;
       const isFirstNewDevice = newDevices.members[0] === device.id;
+      // The first new device skips a key whose share it already has. Other members cannot see that
+      // device's shares, so they skip only the key that the recovery session handed over.
       if (
         isFirstNewDevice
           ? recoveries.recoveredShare(await shares.all(), keyset) !== undefined

@@ -4,6 +4,12 @@
  * *dealing* is the resharing session from the devices to the guardians. A dealing needs every
  * receiving guardian online twice, which can take weeks, so one that makes no progress is restarted
  * with the guardians that have responded.
+ *
+ * A *guardian* is a member that holds shares of the account's threshold keys only so that the
+ * account can be recovered. A *keyset* is a key's name, and a *sharing* is a set of holders with a
+ * threshold. A *package* is the public record of one set of shares, and a plan's `leader` is the
+ * device that proposed it. The `reconciler` calls `#dueDealings` and `#dueRestarts` repeatedly, and
+ * runs the work that they return.
  */
 import { ProtocolError } from "../../../../dsl/index.ts";
 import type { PlannedKey } from "../../../../protocols/key-change/context.ts";

@@ -1,6 +1,9 @@
 /**
  * Executes a *plan*, a key change that the devices have consented to, that gives guardians key
  * shares. For each key it runs a *dealing*, a resharing session from the devices to the guardians.
+ * A *guardian* is a member that holds shares of the account's threshold keys only so that the
+ * account can be recovered. A plan is `automatic` if background work proposed it, and otherwise
+ * comes from the user's call of `entrust`.
  */
 import { ProtocolError } from "../../../../dsl/index.ts";
 import { aboutKey, resharingProtocol } from "../../../../protocols/index.ts";

@@ -1,4 +1,10 @@
-/** Runs distributed key generation for `makeKey` and `replaceKey`. */
+/**
+ * Runs distributed key generation (`genesisProtocol`) for `makeKey` and `replaceKey`. A call first
+ * drafts a *plan*, a description of the change to which the other devices must consent. `execute`
+ * then generates the key, and has the account vote it into the *constitution*, its list of members
+ * and keys. A *keyset* is a key's name. The plan also names the *guardians* that are to get shares
+ * afterwards, with which they can recover the account.
+ */
 import { ProtocolError } from "../../../../dsl/index.ts";
 import { present } from "../../../../dsl/support/defined-fields.ts";
 import { genesisProtocol, groupKeyOf, packageHash } from "../../../../protocols/index.ts";

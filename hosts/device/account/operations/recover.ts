@@ -1,8 +1,16 @@
 /**
- * Plays this device's role in account recovery sessions (*attempts*). The roles are `sponsor` (the
- * guardian that starts the attempt), `guardian`, `seeker` (a new device) and `owner` (an existing
- * device, which can veto during the cooldown). An attempt is *committed* once the guardians have
- * handed over the key, and cannot be stopped after that.
+ * Plays this device's role in account recovery sessions (*attempts*). A user who has lost devices
+ * gets the account back from its *guardians*, members that hold backup shares of its threshold
+ * keys. Once enough guardians have approved and a waiting period (the *cooldown*) has passed, they
+ * reshare a key to the new devices.
+ *
+ * The roles are `sponsor` (the guardian that starts the attempt), `guardian`, `seeker` (a new
+ * device) and `owner` (an existing device, which can veto during the cooldown). An attempt is
+ * *committed* once the guardians have handed over the key, and cannot be stopped after that.
+ *
+ * A *constitution* is one version of the account's list of members and keys. A recovery changes it
+ * without a vote, by giving the application a new *roster* (`onRoster`): the membership with which
+ * the ledger is opened.
  */
 import { accepted, rejected } from "../../../../dsl/index.ts";
 import type { Verdict } from "../../../../dsl/index.ts";

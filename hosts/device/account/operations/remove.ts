@@ -1,4 +1,10 @@
-/** Automatically reshares the keys whose holders have changed through a removal or a recovery. */
+/**
+ * Automatically reshares the threshold keys whose holders have changed through a removal or a
+ * recovery. A former holder still has its share, so the others issue new shares that do not combine
+ * with it. Every device derives the same work from the ledger (`dueSharing`), so the holders that
+ * could start it wait for staggered times (`standBy`). The `reconciler` calls `#due` repeatedly,
+ * and runs the work that it returns.
+ */
 import { ProtocolError } from "../../../../dsl/index.ts";
 import { onlineMembers } from "../context.ts";
 import { WEEK, isUpgraded, standBy } from "../key-change/context.ts";

@@ -3,6 +3,12 @@
  * share and adopting the key's new public package. `protectedResharingProtocol` reshares among
  * devices under a lock. The plain `resharingProtocol` deals shares to guardians, or from them in a
  * recovery.
+ *
+ * A resharing issues new shares of an existing threshold key. Each contributing holder *deals*: it
+ * splits its share among the new holders (the step `DistributeSubShare`), who then store their
+ * shares and write `Acknowledge`. The *package* is the public record of the new shares, and is
+ * adopted by a vote on the *constitution*, the account's list of members and keys. A *guardian* is
+ * a member that holds shares only so that the account can be recovered.
  */
 import { accepted, rejected } from "../../../../dsl/index.ts";
 import type { Verdict } from "../../../../dsl/index.ts";

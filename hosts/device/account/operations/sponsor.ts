@@ -1,5 +1,12 @@
 /**
- * Implements `recover` and `cancelRecovery`. The guardian that starts a recovery is its *sponsor*.
+ * Implements `recover` and `cancelRecovery`. In a recovery, *guardians* (members that hold backup
+ * shares of the account's threshold keys) hand the account to new devices. The guardian that starts
+ * a recovery is its *sponsor*, and the session is an *attempt*. It is *committed* once the key has
+ * been handed over, and cannot be withdrawn after that.
+ *
+ * Before the session, a guardian *admits* the new devices: it adds them as non-voters to its
+ * *roster*, the membership with which its ledger is opened, so that the ledger accepts their
+ * events. A cancelled recovery must undo that. The key `dkd` is the one behind `derive`.
  */
 import { ProtocolError } from "../../../../dsl/index.ts";
 import { present } from "../../../../dsl/support/defined-fields.ts";
