@@ -1,7 +1,4 @@
-/**
- * Finds the files that the generator has written in a project. The first line of each names its
- * source.
- */
+/** Finds the files that the generator has written in a project. A comment in each names its source. */
 import { existsSync, readdirSync, realpathSync } from "node:fs";
 import type { Dirent } from "node:fs";
 import { basename, join } from "node:path";
@@ -9,7 +6,7 @@ import { isError } from "../../dsl/support/built-ins.ts";
 import { instanceNames } from "./instance-search.ts";
 import { generatedFolder } from "../read/source.ts";
 import { readSource } from "../files/text-file.ts";
-import { generatedMark } from "../write/script.ts";
+import { generatedMark } from "../files/generated-mark.ts";
 
 /** The line that names a generated file's source. An import sorter may have moved it from the top. */
 const sourceLine = new RegExp(String.raw`^${generatedMark} from \.\./(.+): do not edit`, "m");

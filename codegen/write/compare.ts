@@ -7,7 +7,7 @@ import { leafOf } from "../digest/canonical.ts";
 import type { Tree } from "../digest/canonical.ts";
 import { rememberedMark } from "../digest/legacy.ts";
 import { earlierTypeNames } from "./imports.ts";
-import { generatedMark } from "./script.ts";
+import { generatedMark } from "../files/generated-mark.ts";
 
 const { SyntaxKind } = ts;
 

@@ -74,6 +74,34 @@ describe("a project with a formatter", () => {
   });
 });
 
+describe("a script whose first comment has moved", () => {
+  const bench = workbench();
+  const path = "generated/poll.protocol.ts";
+  beforeAll(() => {
+    bench.write("choreography.ts", source);
+    generate({ cwd: bench.folder });
+    bench.write(
+      "other/choreography.ts",
+      `import { choreography, everyone, one } from "aura-choreography/dsl";
+import { pollProtocol } from "../generated/poll.protocol.ts";
+export const other = choreography("other", { roles: { chair: one }, session: "Name", within: "1m" })
+  .local("Name", { at: everyone, action: () => pollProtocol.name })
+  .returns("Name");
+`,
+    );
+    expect(generate({ cwd: bench.folder }).outcomes).toContainEqual(
+      expect.objectContaining({ path: expect.stringContaining("other.protocol.ts") }),
+    );
+    bench.write(path, `// A licence.\n${bench.read(path)}`);
+  });
+  afterAll(() => bench.close());
+
+  it("keeps the digest of a choreography that imports it", () => {
+    const { outcomes } = generate({ cwd: bench.folder, check: true });
+    expect(outcomes.filter(({ status }) => status !== "current")).toEqual([]);
+  });
+});
+
 it.each([
   ["f(a, b,);", "f(a,b)"],
   ["x = (a) => (a + 1);", "x = a => a + 1"],
