@@ -273,7 +273,9 @@ class LockWalk<Code> {
       const end = this.sequence(block.steps, held);
       if (end === undefined) continue;
       for (const lock of held.keys()) if (!end.has(lock)) after.delete(lock);
-      for (const [lock, acquireStep] of end) after.set(lock, acquireStep);
+      // A block that left a lock alone must not restore it after another block has released it.
+      for (const [lock, acquireStep] of end)
+        if (held.get(lock) !== acquireStep) after.set(lock, acquireStep);
     }
     return after;
   }

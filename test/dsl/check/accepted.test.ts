@@ -76,6 +76,14 @@ const accepted: Readonly<Record<string, GlobalType<string>>> = {
       }),
     ],
   ),
+  "a release in the first of two blocks": s.poll("Take . ( Give || Other )", [
+    s.acquire("Take", "keys"),
+    s.parallel({ Give: [s.release("Give", "keys")], Other: [s.broadcast("Other")] }),
+  ]),
+  "a release in the last of two blocks": s.poll("Take . ( Other || Give )", [
+    s.acquire("Take", "keys"),
+    s.parallel({ Other: [s.broadcast("Other")], Give: [s.release("Give", "keys")] }),
+  ]),
   "locks in one order": s.poll("A . B . C . D . E . F . G . H", [
     s.acquire("A", "keys"),
     s.acquire("B", "doors"),
