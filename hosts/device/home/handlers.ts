@@ -200,7 +200,7 @@ export class Handlers {
       );
       if (asked === undefined) return;
       const { answer } = asked;
-      if (typeof answer !== "object")
+      if (typeof answer !== "object" || answer === null)
         throw this.#open.error(
           "InvalidInput",
           `the handler of ${session.protocol} returned no object`,

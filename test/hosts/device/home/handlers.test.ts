@@ -29,6 +29,12 @@ it("a handler joins, declines, and resumes the sessions that a crash interrupted
   );
   expect(String(world.device("phone").errors.splice(0))).toMatch(/database password/);
   stop();
+  stop = phone.handle(bookseller, () => null as never);
+  await expect(world.run(laptop.start(bookseller, order).result)).rejects.toThrow(
+    /its handler failed/,
+  );
+  expect(String(world.device("phone").errors.splice(0))).toMatch(/returned no object/);
+  stop();
 
   const { session } = laptop.start(bookseller, order);
   await world.settle();
