@@ -1,9 +1,11 @@
 /**
  * Describes membership changes for a receipt, the transcript of a session that a third party can
- * verify. `history.ts` checks their votes.
+ * verify. `history.ts` checks their votes. `checkReceipt` compares this text, so it is part of the
+ * receipt format: reword it only through a new version in `wording.ts`.
  */
 import type { AccountRoster } from "../account/authority.ts";
 import type { Constitution } from "../account/constitution.ts";
+import type { Wording } from "./wording.ts";
 
 /** One change of an account's members or keys, as a receipt lists it. @tier advanced */
 export interface AccountChange {
@@ -23,7 +25,11 @@ export interface AccountChange {
 
 /** Returns the history entry for an account's creation. */
 export function creationEntry(first: Constitution): AccountChange {
-  return { height: first.height, says: describeChange(first, undefined), votedBy: [] };
+  return { height: first.height, says: describeCreation(first), votedBy: [] };
+}
+
+function describeCreation({ members }: Constitution): string {
+  return `the account begins with ${members.map(({ id }) => id).join(", ")}`;
 }
 
 /**
@@ -51,17 +57,19 @@ export function memberOf({ members, former }: Constitution, id: string) {
  * Describes in words how the constitution `next` differs from `previous`, which is `undefined` for
  * the account's first.
  */
-export function describeChange(next: Constitution, previous: Constitution | undefined): string {
-  const joinIds = (list: Constitution["members"]) => list.map(({ id }) => id).join(", ");
-  if (previous === undefined) return `the account begins with ${joinIds(next.members)}`;
-  const idsOf = (list: Constitution["members"]) => new Set(list.map(({ id }) => id));
-  const now = idsOf(next.members);
-  const then = idsOf(previous.members);
-  const came = next.members.filter(({ id }) => !then.has(id));
-  const left = previous.members.filter(({ id }) => !now.has(id));
+export function describeChange(
+  next: Constitution,
+  previous: Constitution | undefined,
+  wording: Wording,
+): string {
+  if (previous === undefined) return describeCreation(next);
+  const after = next.members.map(({ id }) => id);
+  const before = previous.members.map(({ id }) => id);
+  const joined = after.filter((id) => !before.includes(id));
+  const left = before.filter((id) => !after.includes(id));
   const changes = [
-    ...(came.length > 0 ? [`${joinIds(came)} joins`] : []),
-    ...(left.length > 0 ? [`${joinIds(left)} leaves`] : []),
+    ...(joined.length > 0 ? [wording.joined(joined)] : []),
+    ...(left.length > 0 ? [wording.left(left)] : []),
   ];
-  return changes.length > 0 ? changes.join(", ") : "its keys change";
+  return changes.length > 0 ? changes.join(", ") : wording.keysChanged;
 }

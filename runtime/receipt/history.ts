@@ -17,6 +17,8 @@ import { lossProof, lossReports } from "../membership/loss.ts";
 import { successorIn } from "../account/successor.ts";
 import { memberOf, describeChange } from "./changes.ts";
 import type { AccountChange } from "./changes.ts";
+import { currentWording } from "./wording.ts";
+import type { Wording } from "./wording.ts";
 
 /**
  * An account's constitutions up to some height, with the votes and other signed events that
@@ -77,7 +79,10 @@ export function historyOf(ledger: Ledger, devices: readonly string[]): History {
  * accepted, and has an empty `votedBy`.
  * @returns the changes, or a description of the fault if a vote or the order is invalid
  */
-export function verifyHistory({ roster, votes }: History): readonly AccountChange[] | string {
+export function verifyHistory(
+  { roster, votes }: History,
+  wording: Wording = currentWording,
+): readonly AccountChange[] | string {
   const chain = [...roster.earlier, roster.constitution];
   const unusedVotes = new Set(votes);
   const changes: AccountChange[] = [];
@@ -96,7 +101,7 @@ export function verifyHistory({ roster, votes }: History): readonly AccountChang
       const survivors = new Set([...votedBy, ...loss.map(({ author }) => author)]);
       changes.push({
         height,
-        says: `${describeChange(one, previous)} after a device was lost`,
+        says: `${describeChange(one, previous, wording)} after a device was lost`,
         votedBy: [...survivors].toSorted(),
       });
       continue;
@@ -108,7 +113,7 @@ export function verifyHistory({ roster, votes }: History): readonly AccountChang
     const endorsed = [at, at + 1].flatMap((index) => recoveryProofAt(chain, index, votes));
     for (const endorsement of endorsed) unusedVotes.delete(endorsement);
     const guardians = endorsed.map(({ author }) => author).toSorted();
-    const says = describeChange(one, previous);
+    const says = describeChange(one, previous, wording);
     changes.push(
       guardians.length > 0
         ? { height, says: `${says} in a recovery`, votedBy: guardians }

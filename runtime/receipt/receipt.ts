@@ -143,7 +143,7 @@ interface Part extends SessionInTree {
  * @throws ProtocolError `NotAdmitted` for the first check that fails
  */
 export function receiptOf(proof: Proof, wording: Wording = currentWording): Receipt {
-  const history = verifyHistory(proof);
+  const history = verifyHistory(proof, wording);
   if (typeof history === "string") throw invalidReceipt(history);
   return receiptWith(proof, history, wording);
 }

@@ -21,6 +21,11 @@ export interface Wording {
    * @param position of the two events in their author's chain, from 1
    */
   readonly fork: (position: number) => string;
+  /** The phrases for a membership change, from the ids of the members. */
+  readonly joined: (ids: readonly string[]) => string;
+  readonly left: (ids: readonly string[]) => string;
+  /** The phrase for a change in which no member joins or leaves. */
+  readonly keysChanged: string;
   /** The warning for a membership change that the receipt cannot prove. */
   readonly noVotes: (change: string) => string;
   /** The warning for an author that has no role in the session. */
@@ -40,6 +45,9 @@ export const currentWording: Wording = {
   equivocation: (step, iteration) =>
     `signed two different messages for ${step}${iteration === 0 ? "" : `, iteration ${iteration}`}`,
   fork: (position) => `signed two different events with the sequence number ${position}`,
+  joined: (ids) => `${ids.join(" and ")} ${ids.length === 1 ? "joins" : "join"}`,
+  left: (ids) => `${ids.join(" and ")} ${ids.length === 1 ? "leaves" : "leave"}`,
+  keysChanged: "the account's keys change",
   noVotes: (change) => `the receipt has no votes for the change "${change}"`,
   noRole: (author) => `${author} has no role in the session, so its events do not count`,
   missingEvents: (count) => `the receipt lacks ${counted(count, "event")} that others refer to`,
@@ -58,6 +66,9 @@ export const version1Wording: Wording = {
   equivocation: (step, iteration) =>
     `said two things at ${step}${iteration === 0 ? "" : `, turn ${iteration}`}`,
   fork: (position) => `signed two events as its number ${position}`,
+  joined: (ids) => `${ids.join(", ")} joins`,
+  left: (ids) => `${ids.join(", ")} leaves`,
+  keysChanged: "its keys change",
   noVotes: (change) => `that ${change}, only whoever made this receipt says: no votes are here`,
   noRole: (author) => `${author} has no role in the session: what it says there counts for nothing`,
   missingEvents: (count) =>

@@ -4,6 +4,8 @@ import type { AccountRoster } from "../../../runtime/index.ts";
 import { MemoryLedger, encodeRoster, readRoster } from "../../../runtime/index.ts";
 import type { SignedEvent } from "../../../runtime/event/envelope.ts";
 import { verifyHistory, historyOf } from "../../../runtime/receipt/history.ts";
+import { describeChange } from "../../../runtime/receipt/changes.ts";
+import { currentWording, version1Wording } from "../../../runtime/receipt/wording.ts";
 import { ROSTER, adopted, deviceMember, withFrank } from "../account/fixtures.ts";
 
 const invitation: AccountRoster = {
@@ -35,4 +37,13 @@ it("shows a change as unproved if the replica has fewer votes for it than a quor
     { height: 0 },
     { says: "frank joins", votedBy: [] },
   ]);
+});
+
+it.each([
+  [currentWording, "frank and gina join", "frank and gina leave"],
+  [version1Wording, "frank, gina joins", "frank, gina leaves"],
+])("describes a change of two members in version $0.version", (wording, joined, left) => {
+  const { next } = adopted({ add: [deviceMember("gina")] }, withFrank.next);
+  expect(describeChange(next, ROSTER.constitution, wording)).toBe(joined);
+  expect(describeChange(ROSTER.constitution, next, wording)).toBe(left);
 });

@@ -27,7 +27,7 @@ it("displays it in the current wording, which verifies too", () => {
     "signed two different events with the sequence number 3",
   ]);
   expect(shown.doubts).toEqual([
-    'the receipt has no votes for the change "its keys change", so anybody could have signed as carol',
+    `the receipt has no votes for the change "the account's keys change", so anybody could have signed as carol`,
     "bob has no role in the session, so its events do not count",
     "the receipt lacks 1 event that others refer to",
   ]);
