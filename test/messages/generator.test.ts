@@ -39,3 +39,17 @@ test("check, generate and the watchers all end the message with the code", async
   ];
   expect(messages).toEqual(Array(4).fill(expect.stringMatching(/header\. \(AURA1016\)$/)));
 });
+
+test("the advice for last outside a loop works", async () => {
+  const checkWith = (action: string) => {
+    write(`import { choreography, everyone, one } from "aura-choreography/dsl";
+export const sum = choreography("sum", { roles: { desk: one }, session: "Base . Sum", within: "1m" })
+  .local("Base", { at: everyone, action: () => 1 })
+  .local("Sum", { at: everyone, action: ${action} })
+  .returns("Sum");`);
+    return bench.aura("check", "support.ts");
+  };
+  const [message] = (await checkWith("({ last }) => last.Base + 1")).out;
+  expect(message).toContain("Read the earlier step's value under its label");
+  expect(await checkWith("({ Base }) => Base + 1")).toMatchObject({ code: 0, errors: [] });
+});
