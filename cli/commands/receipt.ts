@@ -104,6 +104,7 @@ function save(file: string, text: string, { force }: ReceiptFlags, host: Command
 function check(file: string, host: CommandHost): boolean {
   const text = requireText(file, host.cwd);
   try {
+    // `upgradeReceipt` also verifies, and throws if the receipt is invalid.
     const receipt = upgradeReceipt(text);
     for (const line of summaryLines(receipt)) host.out(line);
     const unproved = receipt.members.filter(({ id }) => receipt.unproved.includes(id));
