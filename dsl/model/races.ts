@@ -33,7 +33,7 @@ export function isInterrupting(block: Branch<unknown>): boolean {
 
 /**
  * Returns whether `role` acts or waits in any of `steps`.
- * @param inside the loops that lie within the steps being examined; an `again` to any other loop
+ * @param innerLoops the loops that lie within the steps being examined; an `again` to any other loop
  * involves every role
  */
 export function takesPart<Code>(

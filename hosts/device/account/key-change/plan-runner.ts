@@ -151,7 +151,7 @@ export class PlanRunner {
 
   /**
    * Returns the actions of the proposer's role in the key change protocol.
-   * @param call the caller's options; absent for a plan that resumed after a restart
+   * @param callOptions the caller's options; absent for a plan that resumed after a restart
    */
   steps(callOptions?: ProposalOptions): KeyChangeDevice {
     const planOf = (session: string): Plan => {

@@ -169,7 +169,7 @@ export class KeyChanges {
   /**
    * Drafts the removal of a member, with the resharing of the keys that it holds. Returns
    * `undefined` if it is already removed.
-   * @param lowest the lowest threshold that the caller accepts
+   * @param lowestThreshold the lowest threshold that the caller accepts
    */
   async #draftRemoval(id: string, lowestThreshold?: number): Promise<Draft | undefined> {
     const { former, voters } = this.#context.ledger.state.constitution;
