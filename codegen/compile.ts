@@ -153,7 +153,7 @@ function duplicateNameErrors(
   taken: Set<string>,
 ): readonly ProtocolError[] {
   return choreographies.flatMap((choreography) => {
-    const { global, headPlace } = choreography;
+    const { global, headerPlace } = choreography;
     const name = global.name;
     const scripts = scriptsKey(choreography);
     if (!taken.has(scripts)) {
@@ -163,7 +163,7 @@ function duplicateNameErrors(
     const what = `two choreographies of this folder are named '${name}'`;
     const todo =
       "Rename one: the scripts' file names come from it, and some file systems ignore case";
-    const where = { protocol: name, source: headPlace };
+    const where = { protocol: name, source: headerPlace };
     return [new ProtocolError({ code: "NotProjectable", what, todo, where })];
   });
 }

@@ -85,16 +85,16 @@ function withSourcePositions(
 }
 
 function placeOfPart(part: Part<SourceCode>, choreography: PlacedChoreography): SourceLocation {
-  const { places, headPlace, sessionPlace = headPlace, endPlace } = choreography;
+  const { places, headerPlace, sessionPlace = headerPlace, endPlace } = choreography;
   switch (part) {
     case "head":
-      return headPlace;
+      return headerPlace;
     case "session":
       return sessionPlace;
     case "end":
       return endPlace;
     default:
-      return places.get(part) ?? headPlace;
+      return places.get(part) ?? headerPlace;
   }
 }
 

@@ -28,7 +28,7 @@ export function riskWarnings(
 ): readonly string[] {
   const places: ReadonlyMap<unknown, SourceLocation> = choreography.places;
   return risks.flatMap(({ code, step, what, todo }) => {
-    const place = places.get(step) ?? choreography.headPlace;
+    const place = places.get(step) ?? choreography.headerPlace;
     const options = nodeAt(place)
       ?.getFirstAncestorByKind(SyntaxKind.CallExpression)
       ?.getArguments()[1];

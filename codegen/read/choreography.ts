@@ -99,7 +99,7 @@ function readChoreography(
     languageModule: language.module,
     global: { ...header.global, steps, ...end.result },
     places,
-    headPlace: placeOfNode(opening),
+    headerPlace: placeOfNode(opening),
     sessionPlace: header.sessionPlace,
     ...(header.params === undefined ? {} : { params: header.params }),
     ...(header.rerun === undefined ? {} : { rerun: header.rerun }),

@@ -78,7 +78,7 @@ export interface PlacedChoreography {
   /** The source position of the label of each step, branch and block. */
   readonly places: ReadonlyMap<object, SourceLocation>;
   /** The position of the choreography's header. */
-  readonly headPlace: SourceLocation;
+  readonly headerPlace: SourceLocation;
   /** The position of the session type. A Scribble source has none. */
   readonly sessionPlace?: SourceLocation;
   /** The position of the choreography's end: its `returns`, or Scribble's closing brace. */

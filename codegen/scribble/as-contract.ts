@@ -16,7 +16,7 @@ export interface Contents {
   /** The top-level declarations that precede the chain. */
   readonly declarations: readonly string[];
   /** The options of the choreography's header after `session`, as source text. */
-  readonly head: readonly string[];
+  readonly header: readonly string[];
   readonly steps: readonly Step[];
 }
 
@@ -52,7 +52,7 @@ export function asContract(imported: ImportedChoreography): Contents {
       ...declarations,
       ...[...declared].map((name) => writeEvent(name, schemas.get(name) ?? "")),
     ],
-    head: ['within: "10m"'],
+    header: ['within: "10m"'],
     steps: withoutInlineCode(imported.global.steps, convertSend),
   };
 }

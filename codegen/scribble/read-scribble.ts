@@ -82,7 +82,7 @@ function importProtocol(module: ScribbleModule, root: GlobalProtocol): ImportedC
     places,
     events,
     choices,
-    headPlace: place,
+    headerPlace: place,
     endPlace: root.end,
   };
 }

@@ -49,7 +49,7 @@ export function writeChoreography(
   const language = languageNames.filter(
     (name) => !contract || name === "one" || isUsed(name, code),
   );
-  const { file } = imported.headPlace;
+  const { file } = imported.headerPlace;
   const paragraphs = [
     [
       comment(`${imported.protocol}, read from ${file.slice(file.lastIndexOf("/") + 1)}.`),
@@ -80,14 +80,14 @@ function withAnswers(imported: ImportedChoreography): Contents {
   const device = hasAnswers ? ["device: type<Answers>()"] : [];
   return {
     declarations: writeDeclarations(imported),
-    head: ["params: type<object>()", ...device, `abort: ${global.abort.text}`],
+    header: ["params: type<object>()", ...device, `abort: ${global.abort.text}`],
     steps: global.steps,
   };
 }
 
 function writeChain(
   { exportName, global }: ImportedChoreography,
-  { head: opening, steps }: Contents,
+  { header: opening, steps }: Contents,
 ): string {
   return [
     `export const ${exportName} = choreography(${JSON.stringify(global.name)}, {`,

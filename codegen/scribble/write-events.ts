@@ -190,11 +190,11 @@ function writeValue(type: ValueType, opaque: ReadonlyMap<string, OpaqueType>): W
 
 /** The declaration of an event, on one line or with its schema's fields on a line each. */
 export function writeEvent(name: string, schema: string): string {
-  const head = `export const ${name} = event(`;
-  const line = `${head}"${name}", ${schema}, "device");`;
+  const start = `export const ${name} = event(`;
+  const line = `${start}"${name}", ${schema}, "device");`;
   if (fitsLine(line)) return line;
   const schemaText = fitsLine(`  ${schema},`) ? schema : multilineRecord(schema, "  ");
-  return [head, `  "${name}",`, `  ${schemaText},`, `  "device",`, ");"].join("\n");
+  return [start, `  "${name}",`, `  ${schemaText},`, `  "device",`, ");"].join("\n");
 }
 
 /** Reformats `record<Payload>({ a: …, b: … })` with one field per line. */

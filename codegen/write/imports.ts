@@ -208,8 +208,8 @@ export function scriptParams({ file, params }: SourceChoreography): SourceChoreo
  */
 export function refuseClashes(script: ProjectedRole<SourceChoreography>): void {
   const { choreography, role } = script;
-  const { global, exportName, headPlace, languageModule } = choreography;
-  const where = { protocol: global.name, role, source: headPlace };
+  const { global, exportName, headerPlace, languageModule } = choreography;
+  const where = { protocol: global.name, role, source: headerPlace };
   const clash = (what: string, todo = "Rename one of the two") =>
     new ProtocolError({ code: "NotProjectable", what, todo, where });
   if (reservedWords.has(role)) {

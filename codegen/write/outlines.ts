@@ -123,7 +123,7 @@ function outlineOf(
   body: ProjectedBody<SourceCode>,
   choreography: SourceChoreography,
 ): ProjectedBody<SourceCode> {
-  const placeholder = passedActionCode(choreography.headPlace, {
+  const placeholder = passedActionCode(choreography.headerPlace, {
     module: choreography.languageModule,
   });
   const inner = (steps: ProjectedBody<SourceCode>) => outlineOf(steps, choreography);

@@ -155,23 +155,23 @@ interface Alternatives<Code> {
  * required message from one fixed sender.
  */
 function asExternalChoice<Code>(body: ProjectedBody<Code>): Alternatives<Code> | undefined {
-  const [head, ...rest] = body;
-  switch (head?.instruction) {
+  const [first, ...rest] = body;
+  switch (first?.instruction) {
     case "AwaitEvent": {
       // An optional message cannot reveal a branch, nor can one whose sender or receiver must first
       // be computed.
-      if ((head.onTimeout ?? head.only ?? head.toOnly) !== undefined) return undefined;
-      return { from: head.from, bodies: new Map([[head.label, body]]) };
+      if ((first.onTimeout ?? first.only ?? first.toOnly) !== undefined) return undefined;
+      return { from: first.from, bodies: new Map([[first.label, body]]) };
     }
     case "Branch": {
-      if (!("from" in head) || head.only !== undefined) return undefined;
-      const bodies = Object.entries(head.branches).map(
+      if (!("from" in first) || first.only !== undefined) return undefined;
+      const bodies = Object.entries(first.branches).map(
         ([label, branch]) => [label, followedBy(branch, rest)] as const,
       );
-      return { from: head.from, bodies: new Map(bodies) };
+      return { from: first.from, bodies: new Map(bodies) };
     }
     case "Loop": {
-      const inside = asExternalChoice(head.steps);
+      const inside = asExternalChoice(first.steps);
       if (inside === undefined) return undefined;
       const bodies = [...inside.bodies.keys()].map((label) => [label, body] as const);
       return { from: inside.from, bodies: new Map(bodies) };

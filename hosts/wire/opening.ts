@@ -9,7 +9,7 @@ import type { Session } from "../../runtime/event/session.ts";
 import type { Ledger } from "../../runtime/ledger/ledger.ts";
 import { openSessionFromWire } from "../../runtime/origin/new-session.ts";
 import { joinedParams, paramsToWire } from "../../runtime/origin/params.ts";
-import type { ScriptHead } from "../../runtime/origin/params.ts";
+import type { ScriptHeader } from "../../runtime/origin/params.ts";
 import type { AnyProtocol } from "../../runtime/session/parties/requirements.ts";
 import { openingParams } from "../../runtime/session/open/arguments.ts";
 import { sealingKeysFor } from "../../runtime/session/sealing/offers.ts";
@@ -85,6 +85,6 @@ export function sessionOf(
 /**
  * Returns a protocol's name, digest and choreography options, which all its roles' scripts share.
  */
-export function scriptHeaderOf({ name, digest, scripts }: AnyProtocol): ScriptHead {
+export function scriptHeaderOf({ name, digest, scripts }: AnyProtocol): ScriptHeader {
   return { ...Object.values(scripts)[0], protocol: name, digest };
 }

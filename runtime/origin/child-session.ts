@@ -10,7 +10,7 @@ import type { Session } from "../event/session.ts";
 import { encode } from "../value/cbor.ts";
 import { fromWire } from "../value/wire.ts";
 import { paramsToWire, parsedParams } from "./params.ts";
-import type { ScriptHead } from "./params.ts";
+import type { ScriptHeader } from "./params.ts";
 import type { Parser } from "../value/parse.ts";
 
 /** A call of a nested choreography. @tier advanced */
@@ -18,7 +18,7 @@ export interface Calling {
   /** The calling step and its iteration. */
   readonly label: string;
   readonly iteration: number;
-  readonly script: ScriptHead;
+  readonly script: ScriptHeader;
   /** Role of the callee → role of the parent that plays it. */
   readonly roles: Readonly<Record<string, string>>;
   /**

@@ -10,7 +10,7 @@ import { encode } from "../value/cbor.ts";
 import type { CborValue } from "../value/cbor.ts";
 import { fromWire } from "../value/wire.ts";
 import { paramsToWire, parsedParams } from "./params.ts";
-import type { ScriptHead } from "./params.ts";
+import type { ScriptHeader } from "./params.ts";
 import type { Parser } from "../value/parse.ts";
 
 /** @tier advanced */
@@ -18,7 +18,7 @@ export interface SessionSpec {
   /** The account and its current members. */
   readonly roster: Pick<AccountRoster, "account" | "constitution">;
   /** The script of any role of the protocol. */
-  readonly script: ScriptHead;
+  readonly script: ScriptHeader;
   readonly params: unknown;
   readonly participants: Participants;
   /** Distinguishes sessions with the same protocol, params and participants. 16 random bytes are enough. */

@@ -20,7 +20,10 @@ import { mutableCopy } from "../value/plain.ts";
 import { secretsIn } from "../value/secret.ts";
 
 /** The fields of a script that decide how a session's params are read. */
-export type ScriptHead = Pick<Script, "protocol" | "digest" | "legacyDigest" | "format" | "params">;
+export type ScriptHeader = Pick<
+  Script,
+  "protocol" | "digest" | "legacyDigest" | "format" | "params"
+>;
 
 /**
  * Validates a session's params, and encodes them for the ledger.
@@ -28,7 +31,7 @@ export type ScriptHead = Pick<Script, "protocol" | "digest" | "legacyDigest" | "
  * then produce the same bytes, even if they run different releases
  * @throws ProtocolError `InvalidInput` for params that the schema refuses or that cannot be sent
  */
-export function paramsToWire(script: ScriptHead, params: unknown, isShared = false): CborValue {
+export function paramsToWire(script: ScriptHeader, params: unknown, isShared = false): CborValue {
   const sending = {
     schema: script.params,
     maxBytes: EVENT_LIMITS.maxBytes,
@@ -46,7 +49,7 @@ export function paramsToWire(script: ScriptHead, params: unknown, isShared = fal
  * schema if the script's format calls for that.
  * @throws ProtocolError `InvalidInput` for params that the schema refuses
  */
-export function parsedParams(script: ScriptHead, decoded: unknown, parser?: Parser): unknown {
+export function parsedParams(script: ScriptHeader, decoded: unknown, parser?: Parser): unknown {
   const schema = rulesFor(script).parsesParams ? script.params : undefined;
   const parsed = parseParams(schema, decoded, parser);
   if ("issue" in parsed) throw invalidParams(script, parsed);
@@ -78,7 +81,7 @@ export const joinedParams: Parser = (schema, value) => {
  */
 export function withParsedParams<S extends Pick<Session, "digest" | "params" | "origin">>(
   session: S,
-  script: ScriptHead | undefined,
+  script: ScriptHeader | undefined,
   parser?: Parser,
 ): S {
   if (script?.params === undefined) return session;
@@ -92,7 +95,7 @@ export function withParsedParams<S extends Pick<Session, "digest" | "params" | "
 }
 
 export function invalidParams(
-  { protocol }: Pick<ScriptHead, "protocol">,
+  { protocol }: Pick<ScriptHeader, "protocol">,
   { issue, todo, cause }: Unparsed,
 ): ProtocolError {
   return new ProtocolError({

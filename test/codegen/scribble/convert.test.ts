@@ -74,7 +74,7 @@ describe("a protocol", () => {
   });
 
   it("knows where each step and branch stands", () => {
-    const { global, places, headPlace, endPlace } = read(
+    const { global, places, headerPlace, endPlace } = read(
       "protocol P(role A, role B) {\n m() from A to B;\n choice at A { n() from A to B; }\n or { o() from A to B; }\n}",
     );
     const [message, choice] = global.steps;
@@ -83,7 +83,7 @@ describe("a protocol", () => {
     const branches = choice?.verb === "choice" ? choice.branches : [];
     expect(branches.map(lineOf)).toEqual([3, 4]);
     expect(branches.map(({ steps }) => lineOf(steps[0]))).toEqual([3, 4]);
-    expect([headPlace.line, endPlace.line]).toEqual([1, 5]);
+    expect([headerPlace.line, endPlace.line]).toEqual([1, 5]);
   });
 });
 
