@@ -45,8 +45,8 @@ export interface Protocol<
   /** @internal */
   readonly versions?: Versions;
   /**
-   * A phantom property that carries the types of the params, participants, private inputs, result
-   * and actions.
+   * A phantom property that carries the types of the params, participants, private inputs, result,
+   * unparsed params and actions.
    */
   readonly "~types"?: {
     readonly params: Params;

@@ -1,8 +1,8 @@
 /**
  * Finds deadlines that can expire although no device is faulty, because the sender may still be
  * sleeping or waiting (C11, AURA1602). For example, p sleeps for an hour and then sends to q, who
- * waits for only a minute. The check walks the steps with `Lags`, which bounds how many epochs each
- * role can be behind each other role.
+ * waits for only a minute. The check walks the steps with `Lags`, which bounds how many epochs
+ * (seconds, by default) each role can be behind each other role.
  */
 import { numberOf } from "../model/code.ts";
 import { delaysIn } from "../delay/delays.ts";

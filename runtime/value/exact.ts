@@ -36,8 +36,8 @@ export interface Description {
    */
   readonly detail: string;
   /**
-   * True if `canonicalText` covers the whole value, which then has no Map, Set, class instance,
-   * function, symbol or negative zero.
+   * True if `canonicalText` covers the whole value, which then has no Map, Set, instance of an
+   * application's class, function, symbol or negative zero.
    */
   readonly isPlain: boolean;
   /**

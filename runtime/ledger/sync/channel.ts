@@ -33,7 +33,7 @@ export interface InProcessOptions {
 }
 
 /**
- * Returns the two ends of an in-process connection. Messages arrive in order, and never
+ * Returns the two ends of an in-process connection. Messages arrive in order, and by default never
  * synchronously within `send`.
  * @tier advanced
  */

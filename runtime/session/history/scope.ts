@@ -22,7 +22,7 @@ import { parseAccepted } from "../../value/parse.ts";
 import { hasChangingDecider, inDecidersOrder, placeIn, withDeciders } from "./place.ts";
 import type { Place } from "./place.ts";
 
-/** The call or stream through which a session was opened. */
+/** Links a nested session to the step of its parent that opened it: a `call`, or a loop without a bound. */
 interface Caller {
   readonly scope: HistoryScope;
   /** The label of the call, or of the unbounded loop, that opened the nested session. */

@@ -7,8 +7,8 @@ import type { ErrorPlace } from "../../../dsl/errors/errors.ts";
 import { checkBeforeRepeat } from "../../wait/aborts.ts";
 
 /**
- * This role's knowledge of why a block has lost. It has neither `failure` nor `uncounted` if only
- * the arbiter knows the cause.
+ * This role's knowledge of why a block has lost its race: an error (`failure`), or a step with too
+ * few accepted messages (`uncounted`). It has neither if only the race's arbiter knows the cause.
  */
 export interface Loss {
   /** The error that stopped this role's part of the block. */
