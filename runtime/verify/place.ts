@@ -1,8 +1,12 @@
 /**
- * A device's position in its scripts in the model checker: a tree of interpreter states, each
- * called a *place*. A script at a fork has one child for each parallel block, and a script at a
- * call has one for each nested session. `PlaceKeys` reduces such a tree to a key, so that the
- * search recognises a position that it has reached before.
+ * Represents how far a device has run its scripts in the model checker, as a tree of interpreter
+ * states. Each node is a *place*. A script at a fork has one child for each parallel block, and a
+ * script at a call has one for each nested session. `PlaceKeys` reduces such a tree to a key, so
+ * that the search recognises a state that it has reached before.
+ *
+ * A *race* is a fork that only one block wins: one role, the *arbiter*, announces which block has
+ * ended first. A *collect* is a step that gathers contributions from several devices. A later write
+ * may *pin* it, that is, broadcast which of those contributions count for everyone.
  */
 import { allNodes } from "../../dsl/projection/script.ts";
 import type { ScriptBody } from "../../dsl/projection/script.ts";
@@ -22,10 +26,7 @@ export interface Place {
 /** A path in the tree of places: the index into `inner` at each level. */
 export type PlacePath = readonly number[];
 
-/**
- * A device's position in one script (a `Place`), with its path from the root of the device's tree
- * of positions.
- */
+/** A place together with its path from the root, which says where in the tree a move applies. */
 export interface Standing {
   readonly path: PlacePath;
   readonly place: Place;
@@ -37,10 +38,7 @@ export function allPlaces(place: Place, path: PlacePath = []): readonly Standing
   return [{ path, place }, ...inner];
 }
 
-/**
- * Returns the innermost of a device's nested script positions that still have an instruction to
- * perform.
- */
+/** Returns the leaves of the tree that still have an instruction to perform. */
 export function activePlaces(place: Place): readonly Standing[] {
   return allPlaces(place).filter(
     ({ place: { inner, state } }) => inner.length === 0 && state.pending?.kind !== "EndOfBlock",
@@ -48,8 +46,8 @@ export function activePlaces(place: Place): readonly Standing[] {
 }
 
 /**
- * Returns the blocks of the race at this place, if the device is waiting for another role to
- * announce the winner.
+ * Returns the blocks of the race at this place if the device only *follows* that race: another role
+ * is the arbiter, and the device does not know the winner yet. Otherwise the list is empty.
  */
 export function followedBlocks({
   state: { pending, script },
@@ -66,17 +64,19 @@ export type Pending<Kind extends Instruction["kind"]> = Extract<
 >;
 
 /**
- * Computes a key for a device's position in its scripts, from everything that the device's future
- * behaviour depends on.
+ * Computes a key for a tree of places, from everything that the device's future behaviour depends
+ * on.
  */
 export class PlaceKeys {
   readonly #bodies = new Map<ScriptBody, number>();
   readonly #isTracked: ((label: string) => boolean) | undefined;
 
   /**
-   * Creates the function that computes state keys for one device's automaton in the model checker.
-   * @param isTracked whether the result or a shared decision depends on a step's value. If given,
-   * other values are part of the key only while a later write can read them
+   * By default, a key includes the values of all earlier steps. With `isTracked`, it includes only
+   * the tracked values and those of collects that the device may still pin. Places that differ only
+   * in other values then share a key, so the search has fewer states to visit.
+   * @param isTracked whether the script's result, or a decision that all devices must make alike,
+   * depends on the value of the step with this label
    */
   constructor(isTracked?: (label: string) => boolean) {
     this.#isTracked = isTracked;
@@ -124,8 +124,9 @@ export class PlaceKeys {
 }
 
 /**
- * Returns the labels of the collects whose current value a later write can still need, because it
- * pins them: it broadcasts which contributions count.
+ * Returns the labels of the collects that this device may still pin. A pin is computed from the
+ * collected contributions, so they must stay in the key until then. The pin may be in the rest of
+ * an enclosing block, or in the next iteration of an enclosing loop.
  */
 function collectsPinnedLater({
   outer,
@@ -134,6 +135,8 @@ function collectsPinnedLater({
 }: InterpreterState): readonly (string | undefined)[] {
   const pinsIn = (body: ScriptBody) =>
     allNodes(body).flatMap((node) => (node.instruction === "WriteToLedger" ? [node.pins] : []));
+  // A device that waits for the current step's event has no payload left to compute for that step,
+  // so only the later steps matter.
   const isPastPayload = pending?.kind === "AwaitEvent";
   return [...outer, ...frames].flatMap((frame) => {
     const { body, index, loop } = frame;

@@ -7,6 +7,10 @@
  * (*publishes* a status) only if a computation gives different JSON, or a caller has mutated the
  * object. It recomputes in the background only while there are *live readers*: the status has been
  * read, and a listener is subscribed.
+ *
+ * Listeners receive two sorts of `HomeChange`. Most kinds, such as `members` or `keys`, carry one
+ * part of the state, which `#enqueue` reads directly from the device without computing a status.
+ * The kind `status` carries the whole status, and is queued only when a different one is published.
  */
 import { present } from "../../../dsl/support/defined-fields.ts";
 import { equalBytes } from "../../../runtime/crypto/hash.ts";
@@ -30,11 +34,13 @@ interface Subscriber {
 
 export class StatusStore {
   readonly #open: OpenDevice;
+  /** The source of the reports of lost devices, which are part of the status. */
   readonly #losses: Losses;
   readonly #subscribers = new Set<Subscriber>();
   /**
-   * The promise that `promise` hands out. Its `value` is the cached status, and awaiting it waits
-   * for the computation in its `latest`.
+   * The cache, in the form of the promise that `Home.status()` returns. Synchronous readers take
+   * the cached status from its `value`. Code that awaits it instead gets the result of the
+   * computation that is stored in its `latest`.
    */
   #current: StatusPromise;
   /**
@@ -42,7 +48,11 @@ export class StatusStore {
    * object.
    */
   #publishedJson = "";
-  /** True if the status may have changed since the current promise was handed out. */
+  /**
+   * True if the status may have changed since `#current` was last returned. The next call of
+   * `promise()` then returns a new promise object, since React takes the same object to mean the
+   * same status.
+   */
   #isStale = false;
   /**
    * True once the application has called `snapshot`, from when on every listener receives `status`
@@ -121,8 +131,9 @@ export class StatusStore {
   refresh(): Promise<HomeStatus> {
     if (this.#next !== undefined) return this.#next;
     const next = this.#running.then(() => this.#compute());
-    // Ignore the error in the chain, since a caller of `status` gets it and the reconciler reports
-    // the same one.
+    // A failed computation must not block later ones, so the chain ignores its error. Code that
+    // awaits `Home.status()` still gets the error, and the account's loop for background work
+    // (`Reconciler`) reports the same one.
     this.#running = next.catch(() => undefined);
     return (this.#next = next);
   }
@@ -192,6 +203,11 @@ export class StatusStore {
     return this.#hasBeenRead && this.#subscribers.size > 0 && !this.#open.isClosed;
   }
 
+  /**
+   * Returns true if the computation that is finishing has missed no change. With live readers,
+   * every change queues another computation, so it is enough that none is queued. Without them, a
+   * change queues nothing and may have been missed.
+   */
   #isUpToDate(): boolean {
     return this.#hasLiveReaders() && this.#next === undefined;
   }

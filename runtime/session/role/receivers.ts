@@ -1,7 +1,13 @@
 /**
- * Finds the receivers that decide whether an optional message, or a contribution to a quorum,
- * counts. A message *counts* if at least one of those receivers continues with it. The side effect
- * of the action that computed the message is kept only then.
+ * A session can succeed without some of its messages: the wait for an optional message may time
+ * out, and a quorum may be reached without one device's contribution. The action that computed such
+ * a message may have had a side effect, such as a reservation, which is kept only if the message
+ * *counts*: at least one deciding receiver includes it in the result of its wait. This file finds
+ * those receivers, from the scripts of all roles.
+ *
+ * A *family* is a role that several devices, its *members*, play. For example, if a coordinator
+ * waits for two of a family's three members and goes on with the answers of A and B, the
+ * coordinator is the deciding receiver, and C's late answer does not count.
  */
 import type { ScriptNode } from "../../../dsl/projection/script.ts";
 import { membersOf } from "../../event/session.ts";
@@ -15,8 +21,11 @@ export interface Receiver {
 }
 
 /**
- * The deciding roles with their devices, or `"vote"` for a step with `failover`, on which the
- * author's family votes. `undefined` if the message always counts.
+ * Who decides whether a message counts:
+ * - A list of the deciding roles with their devices.
+ * - `"vote"` for a step with `failover`. The author's family votes on whether the message arrived
+ *   in time, and the outcome holds for all receivers.
+ * - `undefined` if nobody does, and the message always counts.
  */
 export type Receivers = readonly Receiver[] | "vote" | undefined;
 
@@ -37,7 +46,7 @@ function findReceivers(
   { session: { participants }, scripts, script: own }: RoleEnv,
   label: string,
 ): Receivers {
-  // Without every role's script the receivers are unknown, so the message always counts as used.
+  // Without every role's script the receivers are unknown, so the message always counts.
   if (!Object.keys(participants).every((role) => role in scripts)) return undefined;
   const nodes = Object.values(scripts).flatMap(({ role, steps }) =>
     scriptFacts({ steps }).nodes.map((node) => ({ role, node })),
@@ -51,9 +60,10 @@ function findReceivers(
   if (waits.some(({ node }) => "failover" in node)) return "vote";
   const isPinned = nodes.some(({ role, node }) => role === own.role && isPin(node, label));
   const others = waits.filter(({ role }) => role !== own.role);
-  // A family member nearly always counts its own contribution, so only the other roles decide. The
-  // author's family decides too if no other role waits, or if it writes the pin: the broadcast that
-  // fixes which contributions count.
+  // The author's own family may wait for the contributions too. The author nearly always has its
+  // own among them, which says nothing about whether anyone else used it, so normally only the
+  // other roles decide. The author's family is included if no other role waits, or if it writes the
+  // pin: the broadcast that fixes which contributions count.
   const roles = new Set((isPinned || others.length === 0 ? waits : others).map(({ role }) => role));
   return [...roles].flatMap((role) =>
     membersOf(participants, role).map((device) => ({ role, device })),
@@ -61,8 +71,9 @@ function findReceivers(
 }
 
 /**
- * Checks whether a node waits for a message. If the option `only` selects one member of a family to
- * send, the other members wait at the write node.
+ * Checks whether a script node waits for a message. A `WriteToLedger` node can be a wait too, since
+ * all members of a family run the same script: the member that `only` selects sends the message,
+ * and if the node has a timeout (`within`), the others wait for it.
  */
 function isWait(node: ScriptNode): boolean {
   if (node.instruction === "WriteToLedger") return "only" in node && "within" in node;

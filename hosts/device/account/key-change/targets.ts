@@ -7,7 +7,11 @@
  * shares that do not combine with the old ones. If a 2-of-3 key of A, B and C loses C, it is due to
  * become a 2-of-2 key of A and B. If it loses B too, it is *stranded*, because too few holders are
  * left to reshare it. Only a *recovery* can then restore it, in which the guardians (members that
- * hold backup shares) hand the key to new devices. A *keyset* is a key's name.
+ * hold backup shares) hand the key to new devices. The recovery session itself hands over only one
+ * key, and the account's other keys are fetched afterwards.
+ *
+ * A *keyset* is a key's name. The *voters* are the devices that vote on membership changes, whether
+ * or not they hold a share.
  */
 import type { Sharing } from "../options.ts";
 import { fillToThreshold, idsOf, withoutFormer } from "../sharing.ts";
@@ -15,9 +19,12 @@ import type { KeyContext } from "./context.ts";
 import { lacksShare } from "./missing-shares.ts";
 
 /**
- * Returns the devices that hold shares of a key, including removed ones, and its threshold. If the
- * key's public package, which lists them, is unknown, all devices count as holders: after a
- * recovery, those from before it.
+ * Returns the devices that hold shares of a key, including removed ones, and its threshold.
+ *
+ * Both come from the key's *public package*, the public data of its sharing. The package of a key
+ * from version 0.1 may be unknown, and all of the account's devices are then assumed to be holders.
+ * If the key has not been reshared since a recovery, that means the devices from before the
+ * recovery.
  */
 export function holdersOf(
   { keys, packages, recoveries, ledger }: KeyContext,
@@ -79,10 +86,13 @@ export function dealersFor(context: KeyContext, keyset: string): Sharing | undef
  * Returns the sharing that a key must move to, or `undefined` if no resharing is needed or
  * possible.
  *
- * After a removal, that is the remaining holders with the same threshold. After a recovery, it is
- * the remaining holders and the new devices, and other voters if the threshold needs them. The
- * threshold is then the larger of the old one and the recovery's, and at least 2, as far as there
- * are enough holders.
+ * After a removal, the remaining holders keep the key, with the same threshold.
+ *
+ * After a recovery, the key goes to the remaining holders and the new devices. Its threshold is the
+ * old one or the one that the recovery set for the new devices, whichever is larger. If there are
+ * fewer holders than that, other voters are added. Finally, the threshold is raised to at least 2
+ * and then capped at the number of holders. For example, if a recovery replaces B and C with D at
+ * threshold 1, a 2-of-3 key of A, B and C is due to become a 2-of-2 key of A and D.
  */
 export function dueSharing(context: KeyContext, keyset: string): Sharing | undefined {
   const { ledger, recoveries, packages, keys } = context;
@@ -93,8 +103,9 @@ export function dueSharing(context: KeyContext, keyset: string): Sharing | undef
   const recovery = recoveries.awaitingKey(keyset);
   if (recovery === undefined)
     return hasLostHolder && !isStranded(context, keyset) ? remaining : undefined;
-  // The key that the recovery session handed over is reshared in any case. Another key is reshared
-  // only if it lacks holders, and either its remaining holders or the guardians can supply it.
+  // `recovery.keyset` is the one key that the recovery session itself handed to the new devices,
+  // and it is always reshared. Any other key is left alone in two cases: no holder was removed and
+  // enough of them have their shares, or it is stranded and the guardians cannot restore it.
   if (recovery.keyset !== keyset) {
     if (!hasLostHolder && !isStranded(context, keyset)) return undefined;
     if (isStranded(context, keyset) && packages.recoverable(keyset) === undefined) return undefined;

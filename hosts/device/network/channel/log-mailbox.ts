@@ -33,13 +33,14 @@ export interface LogMailboxOptions {
    */
   readonly positions?: PositionStore;
   /**
-   * Returns true while a restored device is catching up. It then only reads, since a mailbox
-   * refilled from its backup would look complete.
+   * Returns true while a device that was restored from a backup is catching up. It then only reads.
+   * If it requested a refill and posted the backup's events, readers would take the mailbox for
+   * complete, although it might lack everything since the backup.
    */
   readonly isRestoring?: () => boolean;
   /** Called whenever the mailbox has been read as far as it can be. */
   readonly onLoaded: () => void;
-  /** Called for each piece of the relay's backlog that has more to come. */
+  /** Called after each non-empty page of the log, unless it reaches the log's end. */
   readonly onPiece?: () => void;
   readonly onError: (error: unknown) => void;
 }
@@ -57,9 +58,12 @@ const SAVE_EVERY = 10;
 const REQUEST_EVERY = 30;
 
 /**
- * Reads a mailbox into the ledger, for a device that has missed a removal and cannot verify who
- * chose the channel's key. It therefore posts no events, only a refill request. Returns a function
- * that stops reading.
+ * Reads a mailbox into the ledger without posting events to it. Returns a function that stops
+ * reading.
+ *
+ * Removing a member rotates the relay channel's key, and each key has its own mailbox. A device
+ * that has missed a removal catches up by reading the new mailbox. Its membership list is out of
+ * date, so it cannot verify who chose the new key, and therefore posts only a refill request.
  */
 export function readMailbox(
   logs: LogClient,
@@ -100,8 +104,23 @@ function refillRequest(relayChannel: RelayChannel): Uint8Array {
   return utf8ToBytes(relayChannel.document("refill"));
 }
 
+/**
+ * Synchronizes a ledger with the mailbox in both directions.
+ *
+ * Posting: an event that the ledger gains from elsewhere than the log is queued in the outbox's
+ * `due`, and is also noted in `fresh` if this device wrote it. It moves from `due` to `unread` when
+ * the relay acknowledges it. Reading it from the log, whoever posted it, removes it from all three.
+ * If it is still in `unread` at the log's end, the relay may have lost it, so it is due again.
+ *
+ * Reading: the log arrives in pages, and `#cursor` marks the end of the last one. The ledger may
+ * hold an event back in memory (`#notYetAdmitted`), where a crash would lose it. So a restart
+ * resumes from `#safeCursor`, which advances only while no such event is waiting.
+ */
 export class LogMailbox {
-  /** Hashes of this device's new events, which cannot be in the mailbox yet. */
+  /**
+   * Hashes of this device's new events, until they are read back. No other device is likely to have
+   * posted them, so `flush` sends them even before the log has been read to its end.
+   */
   readonly fresh: Set<string> = new Set();
   readonly #logs: LogClient;
   readonly #options: LogMailboxOptions;
@@ -128,6 +147,7 @@ export class LogMailbox {
    */
   #needsRefill = false;
   #hasReadToEnd = false;
+  /** True from a call of `check` until the relay's next page arrives. */
   #awaitsCheckAnswer = false;
   #hasUnsavedPosition = false;
   #savedAt = -Infinity;
@@ -177,7 +197,10 @@ export class LogMailbox {
     return this.#awaitsCheckAnswer || !this.#hasReadToEnd;
   }
 
-  /** Reads again from the cursor. The relay answers a new read even if it has nothing new. */
+  /**
+   * Asks the relay whether this device is still up to date, by restarting the read at the cursor.
+   * The relay answers a new read even if it has nothing new, and `isBehind` is true until it does.
+   */
   check(): void {
     if (this.#isClosed) return;
     this.#stopReading?.();
@@ -341,11 +364,16 @@ export class LogMailbox {
       .catch((error: unknown) => this.#outbox.refused(error));
   }
 
+  /** Notes that the ledger has a new event, so that a later tick saves the position again. */
   #changed(): void {
     this.#hasUnsavedPosition = true;
     this.#wake();
   }
 
+  /**
+   * Schedules `#tick` for the next epoch, unless it is scheduled already. A tick posts, saves and
+   * retries, and schedules another only while work remains, so an idle mailbox has no timer.
+   */
   #wake(): void {
     const { time } = this.#options;
     if (!this.#isClosed) this.#cancelTimer ??= time.at(time.epoch() + 1, () => this.#tick());
