@@ -54,7 +54,7 @@ function verdictOn(text: string): readonly Node[] {
     if (!(error instanceof ProtocolError)) throw error;
     return [
       element("h2", "verdict bad", "Invalid receipt"),
-      element("p", "", `${error.what}.`),
+      element("p", "", `${error.what.replace(/^invalid receipt: /, "Reason: ")}.`),
       element("p", "quiet", `${error.todo}.`),
     ];
   }

@@ -9,6 +9,7 @@ import { readRoster } from "../account/roster-encoding.ts";
 import { fromHex } from "../crypto/hash.ts";
 import { EVENT_LIMITS, readEvent } from "../event/envelope.ts";
 import type { SignedEvent } from "../event/envelope.ts";
+import { isPlainObject } from "../value/plain.ts";
 import { withAbsences } from "./absences.ts";
 import { withMissingCalls } from "./missing-calls.ts";
 import { invalidReceipt, receiptOf } from "./receipt.ts";
@@ -54,6 +55,7 @@ export function upgradeReceipt(text: string): Receipt {
  */
 function verifyReceipt(text: string): { readonly receipt: Receipt; readonly proof: Proof } {
   const given = parsed(text);
+  if (given === undefined && isPlainObject(text)) throw notTextError();
   refuseNewer("the receipt", given, currentWording.version);
   const reading = v.safeParse(shape, given);
   if (!reading.success) throw invalidReceipt("the file is not a receipt of a supported version");
@@ -86,6 +88,14 @@ function verifyReceipt(text: string): { readonly receipt: Receipt; readonly proo
  */
 function withCheckWarnings(receipt: Receipt, events: readonly SignedEvent[]): Receipt {
   return withAbsences(withMissingCalls(receipt, events), "roles");
+}
+
+function notTextError(): ProtocolError {
+  return new ProtocolError({
+    code: "NotAdmitted",
+    what: "the receipt was passed as an object",
+    todo: "Pass its JSON text: JSON.stringify(receipt)",
+  });
 }
 
 function parsed(text: string): unknown {

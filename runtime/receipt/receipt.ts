@@ -429,6 +429,6 @@ export function invalidReceipt(what: string): ProtocolError {
   return new ProtocolError({
     code: "NotAdmitted",
     what: `invalid receipt: ${printable(what)}`,
-    todo: "Do not trust it. Request a new one from another device of the account",
+    todo: "Do not trust it. Request a new one from a participant of the session",
   });
 }

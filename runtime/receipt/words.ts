@@ -2,8 +2,13 @@
 import { isBytes, isDate } from "../../dsl/support/built-ins.ts";
 import { counted, printable } from "../event/show.ts";
 import { toHex } from "../crypto/hash.ts";
+import { isComputedPayload, isComputedStep } from "../event/computed.ts";
+import type { ComputedPayload } from "../event/computed.ts";
+import { CONTINUED } from "../event/continued.ts";
 import type { SignedEvent } from "../event/envelope.ts";
+import { RaceLost, RaceWon, blockIn, isRuling } from "../event/race.ts";
 import { openedStep, readRecord, recordStep } from "../event/record.ts";
+import { VOTE, votedLabel } from "../event/vote.ts";
 import { fromWire } from "../value/wire.ts";
 import { currentWording } from "./wording.ts";
 import type { Wording } from "./wording.ts";
@@ -24,7 +29,40 @@ export function eventInWords(
   if (record.kind === "completed") return wording.completed(role);
   if (record.kind === "aborted") return wording.aborted(role, printable(record.reason));
   if (record.kind === "cooldown") return wording.cooldown(record.until);
-  return valueInWords(payload, wording);
+  const phrase = wording.version === 1 ? undefined : coordinationInWords(event);
+  return phrase ?? valueInWords(payload, wording);
+}
+
+/**
+ * Describes a record with which the runtime coordinates devices, such as a race's winner. Version 1
+ * shows these as payloads. Returns `undefined` for any other event, and for a malformed record.
+ */
+function coordinationInWords({ step, type, payload }: SignedEvent): string | undefined {
+  const block = isRuling(step) ? blockIn(payload) : undefined;
+  if (block !== undefined && type === RaceWon.name)
+    return `records that ${nameInWords(block)} won the race`;
+  if (block !== undefined && type === RaceLost.name)
+    return `records that ${nameInWords(block)} lost the race`;
+  const voted = type === VOTE ? votedLabel(step) : undefined;
+  if (voted !== undefined && typeof payload === "boolean")
+    return `votes to continue ${payload ? "with" : "without"} ${nameInWords(voted)}`;
+  if (type === CONTINUED && step.startsWith("continued."))
+    return "continues in the loop's next segment";
+  if (isComputedStep(step) && isComputedPayload(payload)) return computedInWords(step, payload);
+  return undefined;
+}
+
+/** Describes a `SessionComputed` record. Its step tells which of that type's uses it has. */
+function computedInWords(step: string, { hashes }: ComputedPayload): string {
+  const [, subject = "", detail] = step.split(".");
+  // Labels begin with a capital letter, and roles do not.
+  if (/^[A-Z]/.test(subject))
+    return `publishes hashes of the values that it computed before ${nameInWords(subject)}`;
+  if (detail !== "calls") return "records its progress for the other roles";
+  const calls = Object.entries(hashes).map(
+    ([label, count]) => `${counted(Number(count), "call")} of ${nameInWords(label)}`,
+  );
+  return `has completed ${calls.join(", ")}`;
 }
 
 /** Formats a plain value for a receipt. An object's fields are listed one by one. */

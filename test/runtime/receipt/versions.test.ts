@@ -1,7 +1,10 @@
-/** The fixture was made by release 0.3, and has every phrase that version 2 has reworded. */
+/** The fixture was made by release 0.3, and has most of the phrases that version 2 has reworded. */
 import { readFileSync } from "node:fs";
 import { expect, it } from "vitest";
 import { checkReceipt, upgradeReceipt } from "../../../runtime/index.ts";
+import { version1Wording } from "../../../runtime/receipt/wording.ts";
+import { eventInWords, valueInWords } from "../../../runtime/receipt/words.ts";
+import { eventOf } from "../ledger/fixtures.ts";
 
 const path = new URL("../../compat/fixtures/receipt-version-1-wording.json", import.meta.url);
 const text = readFileSync(path, "utf8");
@@ -41,4 +44,41 @@ it.each([
 ])("refuses %s", (_, receipt) => {
   for (const check of [checkReceipt, upgradeReceipt])
     expect(() => check(JSON.stringify(receipt))).toThrow(/does not match the signed events/);
+});
+
+it("says to pass the text of a receipt that was parsed", () => {
+  for (const check of [checkReceipt, upgradeReceipt])
+    expect(() => check(JSON.parse(text))).toThrow(/as an object\. Pass its JSON text/);
+});
+
+it.each([
+  ["first.Cancel", "RaceWon", { block: "Done" }, "records that Done won the race"],
+  ["lost.Cancel.0", "RaceLost", { block: "Done" }, "records that Done lost the race"],
+  ["voted.Lead.0", "SessionVoted", true, "votes to continue with Lead"],
+  ["voted.Lead.1", "SessionVoted", false, "votes to continue without Lead"],
+  ["continued.shop.Chat", "StreamContinued", {}, "continues in the loop's next segment"],
+  [
+    "computed.Bill",
+    "SessionComputed",
+    { hashes: { Total: "ab" } },
+    "publishes hashes of the values that it computed before Bill",
+  ],
+  [
+    "computed.shop.calls",
+    "SessionComputed",
+    { hashes: { Pay: "1", Ship: "2" } },
+    "has completed 1 call of Pay, 2 calls of Ship",
+  ],
+  [
+    "computed.shop.Bill",
+    "SessionComputed",
+    { hashes: { alice: "ab" } },
+    "records its progress for the other roles",
+  ],
+  ["Win", "RaceWon", { block: "Done" }, "block: “Done”"],
+  ["first.Cancel", "RaceWon", { block: 1 }, "block: 1"],
+])("describes %s, which version 1 shows as its payload", (step, type, payload, says) => {
+  const event = eventOf({ step, type, payload });
+  expect(eventInWords(event)).toBe(says);
+  expect(eventInWords(event, version1Wording)).toBe(valueInWords(payload, version1Wording));
 });
