@@ -11,7 +11,10 @@ import { generatedMark } from "../files/generated-mark.ts";
 
 const { SyntaxKind } = ts;
 
-/** Returns whether two texts differ at most in formatting and in the order of their imports. */
+/**
+ * Returns whether two texts differ at most in formatting, in the order of their imports, and in
+ * comments above the generator's mark, such as a licence header.
+ */
 export function isSameText(found: string, wanted: string): boolean {
   return found === wanted || normalForm(found, "exact") === normalForm(wanted, "exact");
 }
@@ -58,13 +61,15 @@ function normalForm(text: string, strictness: Strictness): string {
   const file = ts.createSourceFile("script.ts", text, ts.ScriptTarget.Latest, true);
   if (hasSyntaxError(file)) return text;
   const names = strictness === "program" ? earlierTypeNames : new Map<string, string>();
-  const isKept = (comment: string): boolean =>
-    strictness === "exact" || directives.some((each) => comment.includes(each));
+  const comments = commentsIn(file);
+  const mark = comments.findIndex((comment) => comment.startsWith(generatedMark));
+  const isKept = (comment: string, index: number): boolean =>
+    (strictness === "exact" && index >= mark) || directives.some((each) => comment.includes(each));
   const code = file.statements.filter(
     (statement) => !ts.isImportDeclaration(statement) && !ts.isEmptyStatement(statement),
   );
   return JSON.stringify([
-    commentsIn(file).filter(isKept).map(withoutLayout).toSorted(),
+    comments.filter(isKept).map(withoutLayout).toSorted(),
     file.statements.filter(ts.isImportDeclaration).flatMap(bindingsOf).toSorted(),
     code.map((statement) => treeOf(statement, names)),
   ]);

@@ -89,16 +89,20 @@ export const other = choreography("other", { roles: { chair: one }, session: "Na
   .returns("Name");
 `,
     );
-    expect(generate({ cwd: bench.folder }).outcomes).toContainEqual(
-      expect.objectContaining({ path: expect.stringContaining("other.protocol.ts") }),
-    );
+    generate({ cwd: bench.folder });
     bench.write(path, `// A licence.\n${bench.read(path)}`);
   });
   afterAll(() => bench.close());
 
   it("keeps the digest of a choreography that imports it", () => {
     const { outcomes } = generate({ cwd: bench.folder, check: true });
+    expect(outcomes).toContainEqual({ path: "other/generated/other.chair.ts", status: "current" });
     expect(outcomes.filter(({ status }) => status !== "current")).toEqual([]);
+  });
+
+  it("keeps its licence header in a build", () => {
+    generate({ cwd: bench.folder });
+    expect(bench.read(path)).toMatch(/^\/\/ A licence/);
   });
 });
 
