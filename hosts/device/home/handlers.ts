@@ -3,6 +3,7 @@
  * as they answer. A session is among this account's members, or with *contacts*, which are devices
  * of other accounts.
  */
+import { isObject } from "../../../dsl/support/built-ins.ts";
 import type { Awaitable } from "../../../dsl/model/action.ts";
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { present } from "../../../dsl/support/defined-fields.ts";
@@ -200,7 +201,7 @@ export class Handlers {
       );
       if (asked === undefined) return;
       const { answer } = asked;
-      if (typeof answer !== "object" || answer === null)
+      if (!isObject(answer))
         throw this.#open.error(
           "InvalidInput",
           `the handler of ${session.protocol} returned no object`,
