@@ -18,7 +18,7 @@ export function readSource(path: string): string {
 }
 
 /**
- * Returns the reason why `path` is not a file, or `undefined` if it is one.
+ * Returns the fault if `path` names a folder or nothing, and otherwise `undefined`.
  * @param todo the advice if the path names nothing, or a folder
  */
 function whyNoFile(path: string, todo: string): Fault | undefined {

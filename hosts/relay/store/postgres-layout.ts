@@ -49,7 +49,8 @@ const RECOUNT = `LOCK aura_messages IN SHARE MODE;
 export const RELAY_LAYOUT: StoreLayout = {
   settings: SETTINGS,
   tables: tables("BYTEA"),
-  // Accept existing tables only in the first schema of the search path.
+  // Accept existing tables only in the first schema of the search path. If that is "$user", also
+  // accept the user's own tables in a later one.
   searchesPath: false,
   // The key of the advisory lock under which version 0.2 creates its tables: "aura" in ASCII.
   lock: 0x61757261,

@@ -21,7 +21,10 @@ export class DeviceUse {
     this.#label = label;
   }
 
-  /** True if the call has read `device`, or an earlier run shows that it will. */
+  /**
+   * True if the call may change `device`, the role's private inputs: it has read them, or an earlier
+   * run shows that it will. A restart loses such a change, so a replay must repeat the call.
+   */
   get mayLeaveState(): boolean {
     return this.#hasRead || this.#env.secret.journal.recovered(this.#key) !== undefined;
   }

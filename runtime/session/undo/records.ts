@@ -198,9 +198,10 @@ export class EffectRecords {
   }
 
   /**
-   * Returns the session's decision, or the devices whose records it still needs. The server decides
-   * if it plays a role, and otherwise the peers' records do. The decision is journalled, and
-   * durable after the next flush.
+   * Returns the session's decision to keep or undo its side effects, or the devices whose records it
+   * still needs. The server decides if it plays a role, and otherwise the peers' records do. The
+   * result is `"unknowable"` if the server may have saved a result of which no record will arrive.
+   * The decision is journalled, and durable after the next flush.
    */
   #sessionDecision(role: Finishing): DecisionOrMissing | "unknowable" {
     if (this.#serverStateAtFailure === "unknown") return "unknowable";

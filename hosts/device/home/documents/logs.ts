@@ -85,15 +85,12 @@ export class DocumentLogs {
   }
 
   /**
-   * True if every log has been read to its end, and the account is not about to move to another
-   * relay.
+   * True if the device has a current log, every log has been read to its end, and the account is not
+   * about to move to another relay or channel key.
    */
   get isCurrent(): boolean {
     if (this.#openDevice.relay?.mayHaveMoved() === true) return false;
-    return (
-      this.current !== undefined &&
-      this.all.every(({ isCurrent: countsAsPosted }) => countsAsPosted)
-    );
+    return this.current !== undefined && this.all.every((log) => log.isCurrent);
   }
 
   /** The error to report if some log has a message that only a later release can read. */
