@@ -48,7 +48,7 @@ it.each([
 
 it("says to pass the text of a receipt that was parsed", () => {
   for (const check of [checkReceipt, upgradeReceipt])
-    expect(() => check(JSON.parse(text))).toThrow(/as an object\. Pass its JSON text/);
+    expect(() => check(JSON.parse(text) as never)).toThrow(/as an object\. Pass its JSON text/);
 });
 
 it.each([
