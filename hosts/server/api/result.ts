@@ -80,7 +80,8 @@ async function awaitFinalManifest(
       const row = await sessions.store.manifest(id).catch((error: unknown) => {
         const isOutage = error instanceof ProtocolError && error.code === "Storage";
         if (seen.version === 0 || !isOutage) throw error;
-        sessions.reportSeldom(error);
+        // A shutdown closes the store without waiting for this read, which is no failure to report.
+        if (!sessions.isClosing) sessions.reportSeldom(error);
         return "failed" as const;
       });
       if (row === undefined) break;

@@ -107,6 +107,10 @@ export class ServedSessions {
           });
   }
 
+  get isClosing(): boolean {
+    return this.#isClosing;
+  }
+
   isOwnKey(hex: string): boolean {
     return this.store.keys.some(({ publicKey }) => publicKey === hex);
   }

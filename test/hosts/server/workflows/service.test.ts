@@ -1,10 +1,11 @@
 /** `start`, `prompts`, `answer`, `result` and `list` mean the same on every store. */
-import { describe, expect, it, onTestFinished } from "vitest";
+import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { ProtocolError } from "../../../../dsl/errors/errors.ts";
 import { serve } from "../../../../hosts/server/index.ts";
+import { DatabaseStore } from "../../../../hosts/server/store/database-store.ts";
 import { checkReceipt } from "../../../../runtime/index.ts";
 import { expense } from "../../../contracts/office/generated/expense.protocol.ts";
-import { usePostgres } from "../cluster.ts";
+import { STORES, usePostgres } from "../cluster.ts";
 import { watched } from "../shop.ts";
 import {
   ALL_STORES,
@@ -225,6 +226,31 @@ describe.each(ALL_STORES)("on %s", (store, test) => {
     await cluster.first.close();
     expect(result.error?.reason).toBe(store === "memory" ? "ServerClosing" : "Closed");
     await refused(service.start({ ...taxi, id: "late" }), "InvalidState", { reason: "Closed" });
+  });
+});
+
+describe.each(STORES)("a shutdown on %s", (store, test) => {
+  test("reports no store failure if it cuts off the read of a result", async () => {
+    const errors: unknown[] = [];
+    const { service, cluster } = await expenses(store, { onError: (error) => errors.push(error) });
+    await service.start(taxi);
+    let resume = (): void => undefined;
+    const resumed = new Promise<void>((resolve) => (resume = resolve));
+    const slowRead = vi
+      .spyOn(DatabaseStore.prototype, "manifest")
+      .mockImplementationOnce(async function (this: DatabaseStore, id) {
+        const tables = await this.open();
+        await resumed;
+        await tables.read(id, 0);
+        throw new Error("the store is still open");
+      });
+    onTestFinished(() => slowRead.mockRestore());
+    const result = refused(service.result("taxi"), "InvalidState", { reason: "Closed" });
+    await service.answer("taxi", "Approve", FINE, { user: mia });
+    await cluster.first.close();
+    resume();
+    await result;
+    expect(errors).toEqual([]);
   });
 });
 
