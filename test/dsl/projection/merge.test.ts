@@ -1,14 +1,13 @@
 /** Merging: what a role does that is told of a choice in the branches, later, or not at all. */
 import { describe, expect, it } from "vitest";
 import { project, projection } from "../../../dsl/projection/project.ts";
-import type { GlobalStep } from "../../../dsl/model/global.ts";
+import type { GlobalStep, GlobalType } from "../../../dsl/model/global.ts";
 import type { ProjectedNode } from "../../../dsl/projection/local.ts";
 import { merge } from "../../../dsl/projection/merge.ts";
 import { sameCode } from "../../../dsl/model/code.ts";
 import { shown } from "../shown.ts";
 import { abort, again, between, broadcast, choice, parallel, rec, send } from "../steps.ts";
 import { globalTraces, localTraces } from "../traces.ts";
-import { cpuTime } from "../../cpu-time.ts";
 
 /** What `role` does at `steps`; of a choice that it cannot follow, why. */
 function at(role: string, ...steps: readonly GlobalStep<string>[]): string {
@@ -299,13 +298,26 @@ describe("merge", () => {
 });
 
 describe("large choices", () => {
-  const spent = (work: () => unknown): number => {
-    const start = cpuTime();
-    work();
-    return cpuTime() - start;
+  const MOST_WORK = 10_000;
+  /** Projects onto `r`, and counts the looks at a step and the comparisons of code. Exponential work stops at the limit. */
+  const expectLittleWork = (global: GlobalType<string>): void => {
+    let work = 0;
+    const counted = <T>(value: T): T => {
+      work += 1;
+      if (work > MOST_WORK) throw new Error(`the projection takes over ${MOST_WORK} operations`);
+      return value;
+    };
+    const watch = (_: string, node: unknown): unknown => {
+      if (typeof node !== "object" || node === null || !("verb" in node)) return node;
+      const { verb } = node;
+      return Object.defineProperty(node, "verb", { get: () => counted(verb) });
+    };
+    const watched: GlobalType<string> = JSON.parse(JSON.stringify(global), watch);
+    project(watched, "r", (a, b) => counted(sameCode(a, b)));
+    expect(work).toBeGreaterThan(0);
   };
 
-  it("project in well under a second: thirty in a row, told or not", () => {
+  it("project without exponential work: thirty in a row, told or not", () => {
     const row = (tell: boolean) =>
       Array.from({ length: 30 }, (_, i) =>
         choice(
@@ -316,12 +328,12 @@ describe("large choices", () => {
       );
     for (const tell of [true, false]) {
       const steps = [...row(tell), send("End", "p", "r")];
-      expect(spent(() => project(between(...steps), "r"))).toBeLessThan(500);
-      expect(spent(() => project(between(rec("X", ...steps)), "r"))).toBeLessThan(500);
+      expectLittleWork(between(...steps));
+      expectLittleWork(between(rec("X", ...steps)));
     }
   });
 
-  it("project in well under a second: six in one another, which only the end tells apart", () => {
+  it("project without exponential work: six in one another, which only the end tells apart", () => {
     const nested = (depth: number, name: string): GlobalStep<string> =>
       choice(
         "p",
@@ -335,7 +347,7 @@ describe("large choices", () => {
     const loop = rec("X", send("D", "p", "r"), nested(6, "N"));
     const global = between(loop, send("End", "p", "r"));
     expect(projection(global, "r").conflict).toBe(undefined);
-    expect(spent(() => projection(global, "r"))).toBeLessThan(1000);
+    expectLittleWork(global);
   });
 });
 

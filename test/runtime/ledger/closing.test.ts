@@ -1,7 +1,7 @@
 /** Which events a closed session had is found out here, as long as that is not too dear. */
 import { expect, test, vi } from "vitest";
-import { cpuTime } from "../../cpu-time.ts";
 
+import * as hashing from "../../../runtime/crypto/hash.ts";
 import { Closing } from "../../../runtime/ledger/closing.ts";
 import { SessionIndex } from "../../../runtime/ledger/session-index.ts";
 import { leafOf, rootOf } from "../../../runtime/ledger/snapshot.ts";
@@ -23,27 +23,28 @@ function found(events: readonly (typeof signed)[], had: readonly (typeof signed)
   const closing = new Closing({ closedRoot: () => root });
   const session = new SessionIndex();
   for (const event of events) session.add(event);
-  const start = cpuTime();
+  const sha256 = vi.spyOn(hashing, "sha256");
   const isWhole = closing.due(SESSION, session)?.isWhole;
-  return { isWhole, ms: cpuTime() - start };
+  const hashes = sha256.mock.calls.length;
+  sha256.mockRestore();
+  return { isWhole, hashes };
 }
 
 test("a late event is found among many that nobody has followed, and soon", () => {
   const many = looseOf("bob", 1500);
-  const { isWhole, ms } = found([...many, ...looseOf("carol", 1)], many);
+  const { isWhole, hashes } = found([...many, ...looseOf("carol", 1)], many);
   expect(isWhole).toBe(true);
-  expect(ms).toBeLessThan(2000);
+  // A tree has about 3,000 nodes. Three are tried: with all events, and without each author's last.
+  expect(hashes).toBeGreaterThan(3000);
+  expect(hashes).toBeLessThan(10_000);
 });
 
 test("the search ends after so much work, however many events there are", () => {
   const many = looseOf("bob", 1500);
-  // Each node of a tree is made of its parts once.
-  const nodes = vi.spyOn(Uint8Array, "of");
-  const { isWhole } = found(many, looseOf("carol", 1));
-  const count = nodes.mock.calls.length;
-  nodes.mockRestore();
+  const { isWhole, hashes } = found(many, looseOf("carol", 1));
   expect(isWhole).toBe(false);
-  expect(count).toBeLessThan(25_000);
+  expect(hashes).toBeGreaterThan(10_000);
+  expect(hashes).toBeLessThan(25_000);
 });
 
 test("in a small session, all that one author may have added is tried", () => {
