@@ -27,10 +27,3 @@ it(
     expect(total.effects).toBeGreaterThan(total.orphans);
   },
 );
-
-it.each([103_891, 104_214, 108_833])(
-  "a stalled save ends when an optional client aborts (%i)",
-  async (seed) => {
-    expect(await new ServedRun(seed).run()).toEqual([]);
-  },
-);

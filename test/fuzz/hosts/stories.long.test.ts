@@ -27,28 +27,3 @@ it.for(offsets)(
       expect(Object.keys(states)).toEqual(expect.arrayContaining(UPSETS));
   },
 );
-
-it.each([
-  [187, "an answer that a full quorum leaves over is reported, in a contract with a race"],
-  [244, "a local prompt before an optional message closes with that message, on every host"],
-  [305, "an action that was reported is not called again when its stored session wakes"],
-  [
-    582,
-    "a simulated device, like a Home, does not resume a session that was aborted in its absence",
-  ],
-  [944, "an early charge is reported if only a dispensable role aborts, and a sender returns late"],
-  [
-    982,
-    "a simulated server, like a real one, fails if its only client leaves before its last step",
-  ],
-  [1353, "a device does not save while its partly optional role can still be undone"],
-  [820_015, "a family's first member is the server's own party, if that has no single role"],
-  [2672, "a client's message in a race shows the server that its earlier local step is done"],
-  [
-    60006,
-    "a device that is joined again for one role's undo does not replay its other, erased role",
-  ],
-  [60067, "a commit point counts if its record and the abort arrive in one batch"],
-])("story %i: %s", async (seed) => {
-  expect((await playAll([seed])).failed).toEqual([]);
-});

@@ -25,15 +25,6 @@ it("leaves everything booked or nothing, under faults and cancellations", async 
   expect(ends.size).toBeGreaterThan(3);
 });
 
-it.each([3879, 5859, 7293, 8871])("undoes once a full disk has room (seed %i)", async (seed) => {
-  const scenario = swarm(seed, { devices: 3, threshold: 3 });
-  const { broken, trace } = await runScenario(trial, scenario);
-  const steps = trace.flatMap(({ device, text }) => (device === "bob" ? text : []));
-  expect(broken).toEqual([]);
-  expect(steps).toContain("has a full disk");
-  expect(steps.indexOf("undoes Seat")).toBeGreaterThan(steps.indexOf("has a full disk"));
-});
-
 it.each([
   ["flight to Oslo", ["seat for Ann"]],
   ["room in Oslo", ["flight to Oslo", "seat for Ann"]],

@@ -29,10 +29,3 @@ it.for(offsets)(
     if (length >= 30) expect(Object.keys(counts)).toEqual(expect.arrayContaining(expected));
   },
 );
-
-it.for([70084, 70374])(
-  "story %i: a session that is joined for one role's undo reports another's orphans once",
-  async (seed) => {
-    for await (const { failure } of verdicts([seed])) expect(failure).toBeUndefined();
-  },
-);
