@@ -1,39 +1,17 @@
 /** A newcomer builds and runs the README's programs from that page alone, with the packed package. Reads dist/. */
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
-import { afterAll, beforeAll, expect, it, onTestFinished } from "vitest";
+import { expect, it, onTestFinished } from "vitest";
 import { dkd, giveLock, recovery, resharing, takeLock } from "../../protocols/index.ts";
 import { freePort } from "../hosts/server/http.ts";
-import { readmeBlock } from "../bench/readme.ts";
-import { aura } from "../codegen/workbench.ts";
-import { versions } from "../messages/compilers.ts";
 import { root } from "../tidy/source.ts";
-import { install, run, tsc, tsx, unwrapped } from "./project.ts";
+import { run, tsx, unwrapped } from "./project.ts";
+import { block, programs, readmeProject } from "./readme-project.ts";
 
 const readme = readFileSync(join(root, "README.md"), "utf8");
-const block = (info: string): string => readmeBlock(root, info);
-const programs = ["backend.ts", "test.ts", "server.ts", "client.ts"];
-const project = mkdtempSync(join(tmpdir(), "aura-readme-"));
-const write = (file: string, text: string): void => writeFileSync(join(project, file), text);
-
-beforeAll(async () => {
-  install(project, "zod", "tsx", "tsd");
-  init(versions["7.0"]);
-  write("sale.ts", block("ts"));
-  for (const file of programs) write(file, block(`mts ${file}`));
-  const { code, errors } = await aura(project, ["generate", "sale.ts"]);
-  if (code !== 0 || errors.length > 0) throw new Error(errors.join("\n"));
-});
-afterAll(() => rmSync(project, { recursive: true, force: true }));
-
-/** Writes tsconfig.json with the README's command. */
-function init(compiler: string): void {
-  rmSync(join(project, "tsconfig.json"), { force: true });
-  tsc(compiler, project, /npx tsc (--init.*)/.exec(block("sh"))?.[1]?.split(" "));
-}
+const { project, write, expectQuotedMistakes } = readmeProject();
 
 function expectPrints(program: string, line: string): void {
   expect(readme).toContain(`prints \`${line}\``);
@@ -55,16 +33,9 @@ it("has no program that these tests leave out", () => {
   expect(fences).toEqual(["ts", "mts order.test-d.ts", ...programs.map((file) => `mts ${file}`)]);
 });
 
-it.each(Object.entries(versions))(
-  "compiles on TypeScript %s, which refuses the two quoted mistakes and nothing else",
-  (_, compiler) => {
-    init(compiler);
-    write("wrong-sale.ts", block("ts").replace(/(.*\("Paid",.*\n)(.*\("Confirm",.*\n)/, "$2$1"));
-    write("wrong-backend.ts", block("mts backend.ts").replace("params, Paid", "params, Paid, Pay"));
-    const refusals = tsc(compiler, project).replaceAll(/^wrong-/gm, "");
-    expect(refusals).toBe(block("text unseen") + block("text swapped"));
-  },
-);
+it("compiles on TypeScript 7.0, which refuses the two quoted mistakes and nothing else", () => {
+  expectQuotedMistakes("7.0");
+});
 
 it("quotes the shop's generated script", () => {
   const script = readFileSync(join(project, "generated/sale.shop.ts"), "utf8");
