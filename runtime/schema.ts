@@ -240,7 +240,11 @@ export function secret(schema: PayloadSchema<unknown>): PayloadSchema<unknown> {
  */
 export const nothing: Schema<NoPayload> = record<NoPayload>({});
 
-/** A device id, as in the account's roster. @tier everyday */
+/**
+ * A device id, as in the account's roster: 1 to 32 lower-case letters, digits or hyphens, not
+ * starting with a hyphen.
+ * @tier everyday
+ */
 export const deviceId: Schema<string> = text({ matches: /^[a-z0-9][a-z0-9-]{0,31}$/ });
 
 const reason = text({ max: 200 });

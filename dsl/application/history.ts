@@ -39,17 +39,22 @@ export interface HistoryEntry<
   /** The step's label. Inside a call it follows the call's label, as in `"Pay.Bill"`. */
   readonly step: Step;
   /**
-   * The iteration of the innermost loop around the step, as its action reads it. Outside a loop it
-   * is 0.
+   * The iteration of the innermost loop around the step, as its action reads it. In a call
+   * without a loop of its own, it is the call's iteration. Outside any loop it is 0.
    */
   readonly turn: number;
-  /** The time at which the message was sent, by the sender's clock, in whole seconds. */
+  /**
+   * The time at which the message was sent, by the sender's clock, in whole seconds. For an `early`
+   * entry it is when `answer` stored it, and changes once its step takes it. If you need a fixed
+   * time, put it in the payload.
+   */
   readonly at: Date;
   /**
-   * The payload, as its schema outputs it. It is `undefined` for a sealed message that this host
-   * cannot decrypt.
+   * The payload, as its schema outputs it, so a `secret` field is still a `Secret`. It is
+   * `undefined` for a sealed message that this host cannot decrypt.
    */
   readonly value: Value;
+  /** Whether the message has counted: see docs/reference/sessions.md#history. */
   readonly status: MessageStatus;
   /** The sender's id among the session's participants. */
   readonly author: string;

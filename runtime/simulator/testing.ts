@@ -44,6 +44,7 @@ export type { Trial } from "./index.ts";
  * and each device's private inputs (`Brought`).
  */
 type Setup<Params, Who, Brought, Actions> = Passing<Actions> & {
+  /** The device that plays each role, or a list of devices for a family. */
   readonly participants: Who;
   /** Set this if the participants share no account. The session then gets a private ledger. */
   readonly parties?: boolean;
@@ -61,10 +62,21 @@ type Setup<Params, Who, Brought, Actions> = Passing<Actions> & {
    * - In `play`, a slower action fails. If it has read its `signal`, virtual time moves on instead.
    */
   readonly actionTimeout?: number | Duration;
-} & (object extends Params ? { readonly params?: Params } : { readonly params: Params }) &
+} & (object extends Params
+    ? {
+        /** The session's public parameters. */
+        readonly params?: Params;
+      }
+    : {
+        /** The session's public parameters. */
+        readonly params: Params;
+      }) &
   (unknown extends Brought
     ? { readonly inputs?: undefined }
-    : { readonly inputs: (device: string, keeper: AccountKeeper) => Brought });
+    : {
+        /** Returns a device's private inputs, which its actions read as `device`. */
+        readonly inputs: (device: string, keeper: AccountKeeper) => Brought;
+      });
 
 /** The options of `play`. @tier everyday */
 export type Play<Params, Who, Brought, Actions = unknown> = Setup<Params, Who, Brought, Actions> & {

@@ -15,7 +15,7 @@ export interface DocumentsStatus {
   readonly isCurrent: boolean;
   /** The number of documents with changes that the relay does not have. */
   readonly unsent: number;
-  /** Why changes are not being saved, sent or read, such as a full quota. `onError` receives it too. */
+  /** Why changes are not being saved, sent or read, such as a full quota. `onError` receives it once. */
   readonly error: ProtocolError | undefined;
 }
 

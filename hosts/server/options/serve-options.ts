@@ -147,28 +147,33 @@ export type FamilySizes<Who> = {
 export interface ServeLimits {
   /** The most connections that may be waiting for authentication. Defaults to 256. */
   readonly handshakes?: number;
-  /** The most open sessions. Defaults to 1,000, or to 100,000 with a store. */
+  /**
+   * The most open sessions, including rooms that wait for clients. Defaults to 1,000, or to 100,000
+   * with a store.
+   */
   readonly sessions?: number;
   /**
-   * The most open sessions per user, unless the user is `true`. Defaults to no limit, or to 100
-   * with a store. Sessions from `service.start` do not count, nor do rooms that the user has
-   * finished or left.
+   * The most open sessions per user, online or offline, unless the user is `true`. Defaults to no
+   * limit, or to 100 with a store. Sessions from `service.start` do not count, nor do rooms that
+   * the user has finished or left.
    */
   readonly sessionsPerUser?: number;
   /** The most bytes that a client may send in one session. Defaults to 4 MiB. */
   readonly sessionBytes?: number;
   /**
    * The most stored sessions that one process wakes per second when they are due. Defaults to 50.
+   * It loads up to 32 at once, and fewer if they store more than 2 MiB together.
    */
   readonly wakesPerSecond?: number;
   /**
-   * The most stored sessions that stay cached in memory for a minute after a call, so that the next
-   * call needs no replay. Defaults to 500. Use 0 to disable the cache.
+   * The most stored sessions that this service caches in memory for a minute after a call, so that
+   * the next call needs no replay. Defaults to 500. Use 0 to disable the cache.
    */
   readonly cachedSessions?: number;
   /**
-   * The most heap that cached sessions may take together, as estimated from their roles and data.
-   * Defaults to 32 MiB.
+   * The most heap that cached sessions may take together. Defaults to 32 MiB. The estimate is about
+   * 80 kB for a role, 8 kB for a small message and 12 kB for a call. Memory that your own functions
+   * hold is extra.
    */
   readonly cachedBytes?: number;
 }
@@ -308,7 +313,10 @@ interface ServerSettings<Params, Who, Result, User> {
   readonly onError?:
     | ((error: unknown, client?: ServedSession<Params, NoInfer<User>>) => void)
     | ErrorReporter;
-  /** How long a client has to greet and be authenticated: a duration, or seconds. Defaults to `"10s"`. */
+  /**
+   * How long a client has to send its first message, of at most 160 KiB, and to be authenticated: a
+   * duration, or seconds. Defaults to `"10s"`.
+   */
   readonly handshakeTimeout?: number | Duration;
   /**
    * How long `close` waits for sessions in which a `once` action or `save` has begun, and how long a `save` may outlast
