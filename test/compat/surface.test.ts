@@ -1,6 +1,7 @@
-/** No released export, command or flag goes missing. `npm run check` compares the report with the build. */
+/** No released export, member, option, command or flag goes missing. `npm run check` compares the report with the build. */
 import { readFileSync, readdirSync } from "node:fs";
 import { expect, it } from "vitest";
+import { reportedExports } from "./tools/read-report.ts";
 
 function read(path: string): string {
   return readFileSync(new URL(path, import.meta.url), "utf8").replaceAll("\r\n", "\n");
@@ -36,6 +37,44 @@ it.each([
   const remaining = new Set([...current].filter((each) => each !== name));
   expect(goneSince(release, remaining)).toEqual([name]);
   expect(goneSince(previous, remaining)).toEqual([]);
+});
+
+/** Each member and option as `./server: serve (2).store`. Reports have tiers, and so these, from 0.4.0 on. */
+function membersIn(report: string): readonly string[] {
+  return reportedExports(report)
+    .filter(({ tier }) => tier !== "internal")
+    .flatMap(({ entry, name, members }) => members.map((member) => `${entry}: ${name} ${member}`));
+}
+
+function membersGoneSince(file: string, report: string): readonly string[] {
+  const kept = new Set(membersIn(report));
+  return membersIn(read(`released/${file}`)).filter((member) => !kept.has(member));
+}
+
+it("keeps every released member and option", () => {
+  const report = read("api-report.txt");
+  expect(releases.flatMap((file) => membersGoneSince(file, report))).toEqual([]);
+});
+
+it.each([
+  ["authenticate", "./server: serve (2).authenticate"],
+  ["onFailure", "./server: serve (2).onFailure"],
+  ["previousKeys", "./server: serve (2).previousKeys"],
+  ["onPrompt", "./server: serve (2).onPrompt"],
+  ["cachedBytes", "./server: ServeLimits cachedBytes"],
+  ["credential", "./client: connect (2).credential"],
+  ["inputs", "./client: connect (2).inputs"],
+  ["actions", "./testing: Fleet start(2).actions"],
+  ["confirmWithin", "./testing: Fleet start(2).confirmWithin"],
+  ["streamIterations", "./testing: Fleet play(2).streamIterations"],
+  ["ifOpen", ".: Home open(1).ifOpen"],
+  ["passphrase", ".: Home open(1).passphrase"],
+])("notices the removal of the option %s, as %s", (option, member) => {
+  const without = read("api-report.txt").replaceAll(
+    new RegExp(`^ .*\\b${option}\\??:.*\\n`, "gm"),
+    "",
+  );
+  expect(membersGoneSince("0.4.0-be7c8907.txt", without)).toContain(member);
 });
 
 it("lists exactly the missing format 0 names in docs/operate/upgrading.md, each with a replacement", () => {

@@ -121,6 +121,8 @@ it("the guides import only everyday names, outside the sections about a lower la
         ({ entry, name }) => entry === ROOT + path && captures(names, /(\w+)/g).includes(name),
       ),
     );
-  expect(imported).toContainEqual({ entry: "./server", name: "serve", tier: "everyday" });
+  expect(imported).toContainEqual(
+    expect.objectContaining({ entry: "./server", name: "serve", tier: "everyday" }),
+  );
   expect(imported.filter(({ tier }) => tier !== "everyday")).toEqual([]);
 });
