@@ -1,4 +1,5 @@
 import { availableParallelism } from "node:os";
+import { posix } from "node:path";
 import { fileURLToPath } from "node:url";
 import { defineConfig } from "vitest/config";
 import { BaseSequencer } from "vitest/node";
@@ -6,25 +7,40 @@ import type { TestSpecification } from "vitest/node";
 import manifest from "./package.json" with { type: "json" };
 import { cachedKeys, fastXWing, xWing } from "./test/fast-crypto/plugin.ts";
 import { FAST_GC } from "./test/node-flags.ts";
+import { fixedPartOf, isLong, readPlan, testFiles, timesOf } from "./test/shards/plan.ts";
 import { SummaryReporter } from "./test/summary-reporter.ts";
 
-/** The slow test files. `npm test` leaves them to `npm run test:long`, and CI runs both. */
-const long = ["test/**/*.long.test.ts"];
 const isSoak = process.env["SOAK"] !== undefined;
 const timeout = isSoak ? 0 : 180_000;
-const install = ["test/install/*.test.ts"];
+const plan = readPlan();
+const times = timesOf(plan);
+const files = testFiles();
+
+/** `npm run check`, `npm test` and `npm run test:install` each run one project. The others hold the rest. */
+function projectOf(file: string): "check" | "quick" | "install" | "long" | "other" {
+  const part = fixedPartOf(file);
+  if (part === "check" || part === "install") return part;
+  if (file in plan.quick) return "quick";
+  return isLong(file) ? "long" : "other";
+}
+
+const project = (name: ReturnType<typeof projectOf>) => ({
+  name,
+  include: files.filter((file) => projectOf(file) === name),
+});
 
 const sourceOf = (built: string): string =>
   fileURLToPath(new URL(built.replace(/^\.\/dist\/(.*)\.js$/, "./$1.ts"), import.meta.url));
 
-/** Vitest starts large files first. These are small and slow, and would leave a core idle at the end. */
-const slow =
-  /fuzz\/(?:hosts|sleep)\/|older-compilers|types\/(?:types|budgets)\.|lives\/lives\.test/;
-
+/** A slow file that starts late leaves a core idle at the end. Files without a recorded time start first. */
 class SlowFirst extends BaseSequencer {
-  override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
-    const sorted = await super.sort(files);
-    return [...new Set([...sorted.filter(({ moduleId }) => slow.test(moduleId)), ...sorted])];
+  override async sort(specifications: TestSpecification[]): Promise<TestSpecification[]> {
+    const secondsOf = ({ moduleId }: TestSpecification): number =>
+      times[posix.relative(this.ctx.config.root, moduleId)] ?? Number.MAX_VALUE;
+    // A worker serves one project, so each project's files stay together.
+    return specifications.toSorted(
+      (a, b) => a.project.name.localeCompare(b.project.name) || secondsOf(b) - secondsOf(a),
+    );
   }
 }
 
@@ -43,27 +59,27 @@ export default defineConfig({
   },
   test: {
     projects: [
-      {
-        extends: true,
-        test: { name: "quick", include: ["test/**/*.test.ts"], exclude: [...long, ...install] },
-      },
+      { extends: true, test: project("check") },
+      { extends: true, test: project("quick") },
+      { extends: true, test: project("other") },
       {
         extends: true,
         plugins: isSoak ? [] : [fastXWing],
         test: {
-          name: "long",
-          include: long,
+          ...project("long"),
           // Many of these tests wait for other processes, so one more worker keeps the cores busy.
           maxWorkers: availableParallelism() + 1,
           sequence: { groupOrder: 1 },
           server: { deps: { inline: [xWing] } },
         },
       },
-      { extends: true, test: { name: "install", include: install, sequence: { groupOrder: 2 } } },
+      { extends: true, test: { ...project("install"), sequence: { groupOrder: 2 } } },
     ],
     globalSetup: "test/run-folder.ts",
     setupFiles: ["test/seed-properties.ts", "test/reset-warnings.ts"],
     reporters: ["default", new SummaryReporter()],
+    // The summary needs only the longest import of a test file, which is that of the file itself.
+    experimental: { importDurations: { limit: 1 } },
     sequence: { sequencer: SlowFirst },
     testTimeout: timeout,
     hookTimeout: timeout,

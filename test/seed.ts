@@ -1,4 +1,4 @@
-/** Seeds of property tests: fixed in `npm test`, new in each soak run, and always printed. */
+/** Seeds of property tests: fixed in CI, new in each soak run, and always printed. */
 import { relative } from "node:path";
 import { expect } from "vitest";
 
@@ -16,7 +16,7 @@ export function seedOfRun(): number {
   return seed;
 }
 
-/** `sample` in `npm test`, and `full` in `npm run soak`. */
+/** `sample` in CI, and `full` in `npm run soak`. */
 export function sized<T>(sample: T, full: T): T {
   return process.env["SOAK"] === undefined ? sample : full;
 }
