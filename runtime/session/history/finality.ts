@@ -12,7 +12,8 @@
  */
 import { isRaceNode } from "../../../dsl/projection/race-node.ts";
 import { allNodes } from "../../../dsl/projection/script.ts";
-import { lostStep, wonStep } from "../../event/race.ts";
+import type { SignedEvent } from "../../event/envelope.ts";
+import { blockIn, lostStep, wonStep } from "../../event/race.ts";
 import { membersOf } from "../../event/session.ts";
 import { scriptFacts } from "../../interpreter/script-facts.ts";
 import { recordsIn } from "../../ledger/role-records.ts";
@@ -44,7 +45,9 @@ function finalityInCallers(scope: HistoryScope): readonly Finality[] {
   const races = racesAround(caller.scope.scripts, caller.label);
   return [
     caller.isOptional ? finalityInOptionalCall(scope) : "settled",
-    ...races.map((site) => finalityInRace(caller.scope, site, position)),
+    ...races.map((site) =>
+      isInLostRun(scope, site) ? "discarded" : finalityInRace(caller.scope, site, position),
+    ),
     ...finalityInCallers(caller.scope),
   ];
 }
@@ -115,14 +118,44 @@ function hasAbortStepRun(
   });
 }
 
-/** Returns the iteration of a race that was open at this position in the history. */
-function raceIterationAt(scope: HistoryScope, { race, block }: RaceSite, position: number): number {
-  const { ledger, session, scripts, positions } = scope;
-  if (!isRepeated(scripts, race.label)) return 0;
+/**
+ * Checks whether a call belongs to an iteration of a repeated race that its block has lost. The
+ * call's position cannot tell, because a device that has not yet seen the ruling still opens it.
+ * Its own iteration can: each loss skips `stride` iterations of the block's steps.
+ */
+function isInLostRun({ caller, session, position }: HistoryScope, site: RaceSite): boolean {
+  if (caller === undefined || session.segment !== undefined) return false;
+  const { scope, label, iteration } = caller;
+  const { race, block } = site;
+  // A lower bound on the call's iterations that the race has used so far.
+  let used = 0;
+  let run = -1;
+  for (const ruling of rulingsOn(scope, site)) {
+    const ruledAt = scope.positions.get(ruling.hash) ?? Infinity;
+    if (ruledAt > position) break;
+    if (ruling.iteration === run) continue;
+    run = ruling.iteration;
+    const isWon = ruling.step === wonStep(race.label) && blockIn(ruling.payload) === block;
+    const most = used + race.stride;
+    used = isWon ? Math.min(most, Math.max(used, scope.callsBefore(label, ruledAt))) : most;
+    if (iteration < used) return !isWon;
+  }
+  return false;
+}
+
+/** Returns the arbiter's records that decide this block's fate, in the order of the iterations. */
+function rulingsOn({ ledger, session }: HistoryScope, { race, block }: RaceSite): SignedEvent[] {
   const authors = membersOf(session.participants, race.first);
-  const rulings = [wonStep(race.label), lostStep(race.label, block)]
+  return [wonStep(race.label), lostStep(race.label, block)]
     .flatMap((step) => ledger.events({ session: session.id, step, authors }))
     .toSorted((a, b) => a.nonce - b.nonce);
+}
+
+/** Returns the iteration of a race that was open at this position in the history. */
+function raceIterationAt(scope: HistoryScope, site: RaceSite, position: number): number {
+  const { scripts, positions } = scope;
+  if (!isRepeated(scripts, site.race.label)) return 0;
+  const rulings = rulingsOn(scope, site);
   const next = rulings.find(({ hash }) => (positions.get(hash) ?? Infinity) > position);
   return next?.iteration ?? (rulings.at(-1)?.iteration ?? -1) + 1;
 }

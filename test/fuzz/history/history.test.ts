@@ -3,12 +3,10 @@
  * `PROGRAMS=N` runs N contracts, from `SEED`.
  */
 import { beforeAll, describe, expect, it } from "vitest";
-import type { HistoryEntry } from "../../../dsl/application/history.ts";
-import { membersOf } from "../../../runtime/event/session.ts";
-import { fleet } from "../../../runtime/simulator/testing.ts";
 import { ANY_STORE, usePostgres } from "../../hosts/server/cluster.ts";
 import { officeOf } from "../../hosts/server/workflows/office.ts";
 import { seedOfRun, sized } from "../../seed.ts";
+import { Findings, castOf, fails, findingsOnRuns, playersOf } from "./findings.ts";
 import { Observer } from "./observer.ts";
 import { programsFrom } from "./programs.ts";
 import type { Program } from "./programs.ts";
@@ -21,88 +19,8 @@ let programs: readonly Program[] = [];
 
 beforeAll(async () => void (programs = await programsFrom(seedOfRun(), count)), timeout);
 
-/** Each single role is played under its own name. */
-function castOf({ global }: Program): Record<string, string | string[]> {
-  return Object.fromEntries(
-    Object.keys(global.roles).map((role) => [role, role === "f" ? ["dave", "erin"] : role]),
-  );
-}
-
-function playersOf(program: Program): readonly (readonly [role: string, name: string])[] {
-  const cast = castOf(program);
-  return Object.keys(cast).flatMap((role) => membersOf(cast, role).map((name) => [role, name]));
-}
-
-interface Played {
-  readonly program: Program;
-  readonly observer: Observer;
-  readonly hasFailed: boolean;
-}
-
-function fails(result: Promise<unknown>): Promise<boolean> {
-  return result.then(
-    () => false,
-    () => true,
-  );
-}
-
-class Findings {
-  readonly faults: string[] = [];
-  shown = 0;
-  withheld = 0;
-  inCalls = 0;
-
-  add({ program, observer, hasFailed }: Played, viewer: string, history: readonly HistoryEntry[]) {
-    const where = `seed ${program.style.seed}, ${program.global.session}: ${viewer}`;
-    this.faults.push(
-      ...observer.faultsIn(history, viewer, hasFailed).map((fault) => `${where} ${fault}`),
-    );
-    this.shown += history.length;
-    this.inCalls += history.filter(({ step }) => step.includes(".")).length;
-    this.withheld += observer.withheldFrom(viewer);
-  }
-
-  /** A sample with too few messages of some kind proves nothing. */
-  get failures(): readonly string[] {
-    const counts = Object.entries({
-      shown: this.shown,
-      withheld: this.withheld,
-      "in calls": this.inCalls,
-    });
-    const few = counts.flatMap(([kind, found]) =>
-      found > count ? [] : `only ${found} messages are ${kind}`,
-    );
-    return [...new Set(this.faults), ...few];
-  }
-}
-
-async function all(entries: AsyncIterable<HistoryEntry> | []): Promise<readonly HistoryEntry[]> {
-  const found = [];
-  for await (const entry of entries) found.push(entry);
-  return found;
-}
-
 it("on runs, while they go on and after their end", { timeout }, async () => {
-  const findings = new Findings();
-  for (const program of programs) {
-    const [observer, players] = [new Observer(program), playersOf(program)];
-    const devices = fleet(...players.map(([, name]) => name));
-    const { runs } = await devices.start(program.protocol, {
-      participants: castOf(program),
-      inputs: (() => ({})) as never,
-      actions: observer.actions,
-    });
-    const read = () => Promise.all(players.map(([, name]) => all(runs[name]?.history() ?? [])));
-    const live = await read();
-    const failures = await Promise.all(Object.values(runs).map(({ result }) => fails(result)));
-    // A run can end before the others' records of an optional call have reached its device.
-    await devices.skip(10);
-    const played = { program, observer, hasFailed: failures.includes(true) };
-    for (const histories of [live, await read()])
-      for (const [at, player] of players.entries())
-        findings.add(played, player.join(" "), histories[at] ?? []);
-  }
-  expect(findings.failures).toEqual([]);
+  expect((await findingsOnRuns(programs)).failures(count)).toEqual([]);
 });
 
 describe.each(ANY_STORE)("on a service with %s", (store, test) => {
@@ -130,6 +48,6 @@ describe.each(ANY_STORE)("on a service with %s", (store, test) => {
       expect(await office.service.history("s", { user: "stranger" })).toEqual([]);
       await office.cluster.close();
     }
-    expect(findings.failures).toEqual([]);
+    expect(findings.failures(count)).toEqual([]);
   });
 });
