@@ -76,7 +76,15 @@ beforeAll(async () => {
     writeFileSync(join(folder, name, "choreography.ts"), contractSource(global, style));
   }
   const files = programs.map(({ name }) => `${name}/choreography.ts`);
-  faults.push(...generate({ files, cwd: folder }).refused.map(({ message }) => message));
+  const refusals = () => generate({ files, cwd: folder }).refused.map(({ message }) => message);
+  const first = refusals();
+  // AURA1607 asks for a step's own deadline, which the reference has anyway.
+  const advised = programs.filter(({ name }) =>
+    first.some((message) => message.startsWith(`${name}/`) && message.includes("AURA1607")),
+  );
+  for (const { name, global, style } of advised)
+    writeFileSync(join(folder, name, "choreography.ts"), contractSource(global, style, "step"));
+  faults.push(...(advised.length === 0 ? first : refusals()));
   for (const program of programs) {
     const fault = await faultOf(program).catch(String);
     if (fault !== undefined) faults.push(`${program.name}: ${program.global.session}: ${fault}`);

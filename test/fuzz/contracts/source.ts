@@ -25,9 +25,12 @@ export class Style {
   }
 }
 
+/** Where the deadline of a message is written, unless its style keeps its own. */
+type Within = "header" | "step";
+
 /** For a file two folders below the repository's root. Its main choreography is `fuzz`. */
-export function contractSource(global: Global, style: Style): string {
-  const writer = new Writer(style);
+export function contractSource(global: Global, style: Style, within: Within = "header"): string {
+  const writer = new Writer(style, within);
   writer.declare(global);
   return [
     'import { z } from "zod";',
@@ -55,9 +58,11 @@ class Writer {
   readonly declarations: string[] = [];
   readonly #names = new Map<Global, string>();
   readonly #style: Style;
+  readonly #within: Within;
 
-  constructor(style: Style) {
+  constructor(style: Style, within: Within) {
     this.#style = style;
+    this.#within = within;
   }
 
   /** @returns the name of its constant */
@@ -153,7 +158,7 @@ class Writer {
     const plain = Object.entries(step)
       .filter(([name]) => ["by", "to", "atLeast", "onTimeout", "pins", "failover"].includes(name))
       .map(([name, value]) => `${name}: ${quoted(value)}`);
-    if (style.keeps("within", label)) plain.push("within: 1000");
+    if (this.#within === "step" || style.keeps("within", label)) plain.push("within: 1000");
     if ("pins" in step) return plain;
     const payload = `payload: (known) => ({ text: digest("${label}", "${by}")(known) })`;
     return [
