@@ -5,8 +5,8 @@ import { withFee } from "./fees.ts";
 import type { Services } from "./services.ts";
 
 export const Proposed = event("Proposed", record({ to: text(), cents: integer() }), "device");
-export const Approved = event("Approved", record({}), "device");
-export const Refused = event("Refused", record({}), "device");
+export const Approved = event("Approved", record<object>({}), "device");
+export const Refused = event("Refused", record<object>({}), "device");
 export const Paid = event("Paid", record({ reference: text() }), "device");
 export const Cancelled = event("Cancelled", abortPayload, "device");
 

@@ -13,6 +13,8 @@ export interface Verdicts {
   readonly alike: ReadonlySet<string>;
   /** Programs of the same structure as the right one, of events of one schema. */
   readonly same: ReadonlySet<string>;
+  /** Programs in which the model checker finds no violation. */
+  readonly sound: ReadonlySet<string>;
 }
 
 export interface Outcome {
@@ -20,7 +22,7 @@ export interface Outcome {
   readonly refused: ReadonlySet<string>;
 }
 
-type Fate = "tsc" | "generator" | "proved" | "survived";
+type Fate = "tsc" | "generator" | "proved" | "valid" | "survived";
 
 /** A program is refused by the types only if every compiler that saw it refuses it. */
 function isRefusedByTypes(program: string, { compiled }: Verdicts): boolean {
@@ -32,8 +34,9 @@ function fateOf(mutant: Mutant, verdicts: Verdicts): Fate {
   if (isRefusedByTypes(mutant.program, verdicts)) return "tsc";
   if (verdicts.codes.has(mutant.program)) return "generator";
   const { unless, source } = mutant;
-  const isAlike = unless !== undefined && verdicts.alike.has(pairName(source, unless));
-  return isAlike && verdicts.same.has(mutant.program) ? "proved" : "survived";
+  if (unless !== undefined && !verdicts.alike.has(pairName(source, unless))) return "survived";
+  if (verdicts.same.has(mutant.program)) return "proved";
+  return mutant.isFree === true && verdicts.sound.has(mutant.program) ? "valid" : "survived";
 }
 
 export function pairName(source: string, { one, other }: { one: string; other: string }): string {
@@ -63,7 +66,7 @@ function refusedControls({ source, controls }: Specimen, verdicts: Verdicts): re
 
 /** A line for each choreography: its mutants, and what became of them. */
 export function summary(all: readonly Specimen[], verdicts: Verdicts): string {
-  const head = ["", "mutants", "tsc", "generator", "proved", "survived"];
+  const head = ["", "mutants", ...fates];
   const rows = all.map(({ source, mutants }) => [source, ...counts(mutants, verdicts)]);
   const everything = all.flatMap(({ mutants }) => mutants);
   const byKind = kinds.map((kind) => [
@@ -77,7 +80,7 @@ export function summary(all: readonly Specimen[], verdicts: Verdicts): string {
   return [head, ...rows, total, head, ...byKind].map(line).join("\n");
 }
 
-const fates: readonly Fate[] = ["tsc", "generator", "proved", "survived"];
+const fates: readonly Fate[] = ["tsc", "generator", "proved", "valid", "survived"];
 
 function counts(mutants: readonly Mutant[], verdicts: Verdicts): readonly string[] {
   const found = mutants.map((mutant) => fateOf(mutant, verdicts));

@@ -1,6 +1,8 @@
-/** What the compilers and the generator's checks say of programs. */
+/** What the compilers, the generator's checks and the model checker say of programs. */
 import { mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { checkFiles } from "../../cli/commands/check.ts";
+import { addVerify } from "../../cli/commands/verify.ts";
+import { runCommand } from "../../codegen/command.ts";
 import { complaints, sampledVersions } from "../messages/compilers.ts";
 import type { Complaint, Version } from "../messages/compilers.ts";
 
@@ -59,6 +61,17 @@ export function check(programs: readonly string[]): ReadonlyMap<string, readonly
     }
   }
   return found;
+}
+
+/** Those of `programs` in which `aura verify` finds no violation, with three members in each family. */
+export async function verified(programs: readonly string[]): Promise<ReadonlySet<string>> {
+  const host = { cwd: process.cwd(), out: () => undefined, error: console.error };
+  const sound = new Set<string>();
+  for (const program of programs) {
+    const words = ["verify", fileOf(program), "--devices", "3", "--faults", "0"];
+    if ((await runCommand(words, [addVerify], host)) === 0) sound.add(program);
+  }
+  return sound;
 }
 
 function fileOf(program: string): string {

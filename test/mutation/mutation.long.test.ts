@@ -1,6 +1,7 @@
 /**
  * Every inline choreography of the repository, made wrong in every way that the operators know:
  * the generator refuses it, or the compiler does, or a proof shows that it is the same protocol.
+ * A mutant that contradicts nothing that its source states is another protocol, which must pass the model checker.
  *
  * The generator judges all mutants, and TypeScript 7.0 those that it accepts. A sample of all, the
  * same each time, goes to 5.9, 6.0 and 7.0 too: there all three must refuse the same.
@@ -14,7 +15,8 @@ import type { Version } from "../messages/compilers.ts";
 import { seedOfRun, sized } from "../seed.ts";
 import { audit, pairName, summary } from "./audit.ts";
 import type { Outcome, Verdicts } from "./audit.ts";
-import { cases, check, compile, fastest, removeCases, sampling, writeCases } from "./judge.ts";
+import { cases, check, compile, fastest, removeCases, sampling } from "./judge.ts";
+import { verified, writeCases } from "./judge.ts";
 import { specimens } from "./mutants.ts";
 import { sameStructure } from "./proof.ts";
 
@@ -28,8 +30,6 @@ const everyNth = <T>(n: number, items: readonly T[]) =>
 /** A contract whose step has another author is a valid contract: only the roles' actions, in other files, refuse it. */
 const inline = ["protocols", "examples", "test/fixtures/protocols"]
   .flatMap(findChoreographies)
-  // Its results are `unknown` and its deadlines have defaults, so many of its mutants are valid programs.
-  .filter((path) => !path.endsWith("saga/optional.ts"))
   .filter(
     (path) => !path.startsWith("examples/") || readFileSync(path, "utf8").includes("payload:"),
   );
@@ -39,8 +39,10 @@ const IN_CI = [
   "protocols/signing/choreography.ts",
   "test/fixtures/protocols/battleships/choreography.ts",
   "test/fixtures/protocols/escalation/choreography.ts",
+  "test/fixtures/protocols/lock/choreography.ts",
   "test/fixtures/protocols/map-reduce/choreography.ts",
   "test/fixtures/protocols/ping-pong/choreography.ts",
+  "test/fixtures/protocols/saga/choreography.ts",
   "test/fixtures/protocols/sealed-ballot/choreography.ts",
   "test/fixtures/protocols/two-phase-commit/choreography.ts",
 ];
@@ -61,7 +63,10 @@ let verdicts: Verdicts = {
   codes: new Map(),
   alike: new Set(),
   same: new Set(),
+  sound: new Set(),
 };
+
+const timeout = sized(600_000, 1e9);
 
 beforeAll(async () => {
   const typings = all.map(({ typing }) => typing);
@@ -85,9 +90,13 @@ beforeAll(async () => {
       different.has(line) ? [] : pairName(source, pair),
     );
   });
-  const same = all.flatMap((specimen) => [...sameStructure(specimen)]);
-  verdicts = { compiled, codes, alike: new Set(alike), same: new Set(same) };
-}, 600_000);
+  const same = new Set(all.flatMap((specimen) => [...sameStructure(specimen)]));
+  const undecided = mutants
+    .filter(({ isFree }) => isFree)
+    .map(({ program }) => program)
+    .filter((program) => !codes.has(program) && !said.has(program) && !same.has(program));
+  verdicts = { compiled, codes, alike: new Set(alike), same, sound: await verified(undecided) };
+}, timeout);
 
 afterAll(() => {
   if (process.env["KEEP_CASES"] === undefined) removeCases();
@@ -120,8 +129,24 @@ test("every choreography has mutants of its own", () => {
   expect(all.filter(({ source }) => !source.startsWith(programs)).length).toBeGreaterThanOrEqual(3);
   for (const { source, mutants: own } of everySpecimen) {
     expect(existsSync(source)).toBe(true);
-    expect(own.length, source).toBeGreaterThan(20);
+    // Key change has one role and two local steps, which leaves little to get wrong.
+    expect(own.length, source).toBeGreaterThan(source.includes("key-change") ? 10 : 20);
   }
+});
+
+test.each([
+  ["test/fixtures/protocols/lock", "role", 0],
+  ["test/fixtures/protocols/lock", "event", 0],
+  ["protocols/dkd", "timeout", 0],
+  ["protocols/dkd", "payload", 0],
+  ["test/fixtures/protocols/lock", "payload", 1],
+  ["test/fixtures/protocols/saga", "payload", 1],
+])("of the mutants of %s, those of the kind %s include %i free ones", (folder, kind, count) => {
+  const own = everySpecimen
+    .flatMap((specimen) => specimen.mutants)
+    .filter((mutant) => mutant.source === `${folder}/choreography.ts` && mutant.kind === kind);
+  expect(own).not.toEqual([]);
+  expect(own.filter(({ isFree }) => isFree).map(({ name }) => name)).toHaveLength(count);
 });
 
 test("an oracle that accepts everything is found out", () => {
@@ -136,6 +161,7 @@ test("an oracle that accepts everything is found out", () => {
     codes: new Map(),
     alike: new Set(),
     same: new Set(),
+    sound: new Set(),
   };
   expect(audit(all, blind).length).toBe(mutants.length);
 });
