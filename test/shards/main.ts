@@ -6,7 +6,7 @@ import { PLACES, deal } from "./deal.ts";
 import type { Place } from "./deal.ts";
 import { PLAN, faultsOf, fixedFiles, fixedPartOf, readPlan, shardOfRound } from "./plan.ts";
 import { testFiles, timesOf, unplaced } from "./plan.ts";
-import { advanceRound, changedFiles, readRound } from "./round.ts";
+import { advanceRound, changedFiles, filesNewerThan, readRound } from "./round.ts";
 import { measure, run } from "./run.ts";
 
 const plan = readPlan();
@@ -38,13 +38,17 @@ function record(paths: readonly string[], { into }: { readonly into?: Place }): 
   if (into !== undefined && named.length === 0) throw new Error("Name the files to move");
   const outdated = (): readonly string[] => [
     ...unplaced(plan, files),
-    ...changedFiles(".").filter((file) => file in timesOf(plan)),
+    ...filesNewerThan(".", PLAN).filter((file) => file in timesOf(plan)),
   ];
   const measured = measure(named.length > 0 ? named : outdated(), plan.yardstick);
   if (measured === undefined) throw new Error("Nothing was recorded, because a test failed");
   const dealt = deal(plan, measured, files, into);
   writeFileSync(PLAN, `${JSON.stringify(dealt, undefined, 2)}\n`);
-  console.log(`Recorded ${Object.keys(measured).length} files in ${PLAN}`);
+  for (const [file, seconds] of Object.entries(measured)) {
+    const shard = dealt.shards.findIndex((times) => file in times);
+    console.log(`${file} takes ${seconds} s in ${shard === -1 ? "npm test" : `shard ${shard}`}`);
+  }
+  console.log(`Commit ${PLAN}`);
   const faults = faultsOf(dealt, files);
   if (faults.length > 0) throw new Error(faults.join("\n"));
 }

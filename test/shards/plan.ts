@@ -44,7 +44,12 @@ export function testFiles(): readonly string[] {
 }
 
 export function readPlan(): Plan {
-  return JSON.parse(readFileSync(PLAN, "utf8")) as Plan;
+  const text = readFileSync(PLAN, "utf8");
+  if (text.includes("<<<<<<<"))
+    throw new Error(
+      `${PLAN} has a merge conflict. Take either side, and run "npm run test:record"`,
+    );
+  return JSON.parse(text) as Plan;
 }
 
 export function total(times: Times): number {

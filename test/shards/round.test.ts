@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { expect, it, onTestFinished } from "vitest";
-import { advanceRound, changedFiles, readRound } from "./round.ts";
+import { advanceRound, changedFiles, filesNewerThan, readRound } from "./round.ts";
 
 function repository() {
   const folder = mkdtempSync(join(tmpdir(), "aura-round-"));
@@ -22,7 +22,7 @@ function repository() {
     git("commit", "-m", "Change");
   };
   const changed = () => changedFiles(folder).filter((file) => !file.startsWith(".ci/"));
-  git("init");
+  git("init", "--initial-branch=main");
   mkdirSync(join(folder, ".ci"));
   write(".ci/round", "0\n");
   write("old");
@@ -58,6 +58,43 @@ it("counts edited and renamed files and a fix after the round, and no deleted fi
   write("fix");
   commit();
   expect(changed()).toEqual(["edited", "fix", "renamed"]);
+});
+
+it("counts the files of both branches after a merge of two that set the same round", () => {
+  const { folder, git, write, commit, changed } = repository();
+  for (const branch of ["theirs", "ours"]) {
+    git("switch", "-c", branch, "main");
+    write(branch);
+    advanceRound(folder);
+    commit();
+  }
+  git("merge", "theirs", "-m", "Merge");
+  advanceRound(folder);
+  commit();
+  expect(changed()).toEqual(["ours", "theirs"]);
+});
+
+it("advances the round once for each change that lands", () => {
+  const { folder, git, commit } = repository();
+  const land = () => git("update-ref", "refs/remotes/origin/main", "HEAD");
+  advanceRound(folder);
+  expect(() => advanceRound(folder)).toThrow("already been advanced to 1");
+  land();
+  commit();
+  expect(() => advanceRound(folder)).toThrow("already been advanced to 1");
+  land();
+  advanceRound(folder);
+  expect(readRound(folder)).toBe(2);
+});
+
+it("finds the files that are newer than the recorded times", () => {
+  const { folder, write, commit } = repository();
+  for (const file of ["recorded", "times"]) write(file);
+  commit();
+  write("old", "edited");
+  commit();
+  write("new");
+  expect(filesNewerThan(folder, "times")).toEqual(["new", "old"]);
 });
 
 it("refuses a shallow clone, and a round that is no number", () => {

@@ -23,8 +23,8 @@ function vitest(node: string, files: readonly string[], env: Environment): boole
 
 /** Returns whether all files pass. The long ones run on `NODE_24` if that is set, because it needs less CPU. */
 export function run(files: readonly string[], env: Environment = {}): boolean {
-  const node24 = process.env["NODE_24"];
-  if (node24 === undefined) return vitest(process.execPath, files, env);
+  const node24 = process.env["NODE_24"] ?? "";
+  if (node24 === "") return vitest(process.execPath, files, env);
   const short = files.filter((file) => !isLong(file));
   const verdicts = [
     vitest(process.execPath, short, env),

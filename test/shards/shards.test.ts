@@ -1,4 +1,5 @@
 /** CI runs every test file within its budgets, and the commands that keep it so work. */
+import { execFileSync } from "node:child_process";
 import { existsSync, readdirSync } from "node:fs";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
@@ -25,6 +26,17 @@ describe("the repository's plan", () => {
 
   it("has each test file once, and keeps its budgets", () => {
     expect(faultsOf(plan, testFiles()).join("\n")).toBe("");
+  });
+
+  it("has no test with a name or a place in which nothing would run it", () => {
+    const words = ["ls-files", "--cached", "--others", "--exclude-standard"];
+    const runByOtherTests =
+      /^test\/types\/[^/]+\.test-d\.ts$|^test\/install\/programs\/|^examples\/17-expenses\/expense\./;
+    const strays = execFileSync("git", words, { encoding: "utf8" })
+      .split("\n")
+      .filter((file) => /\.(?:test|spec)(?:-d)?\.[cm]?[jt]sx?$/.test(file) && existsSync(file))
+      .filter((file) => !/^test\/.*\.test\.ts$/.test(file) && !runByOtherTests.test(file));
+    expect(strays, "Name a test test/**/*.test.ts, or test/types/*.test-d.ts").toEqual([]);
   });
 
   it("has the type tests, the golden messages and the README's programs in npm test", () => {
