@@ -1,7 +1,7 @@
 /** No released export, member, option, command or flag goes missing. `npm run check` compares the report with the build. */
 import { readFileSync, readdirSync } from "node:fs";
 import { expect, it } from "vitest";
-import { reportedExports } from "./tools/read-report.ts";
+import { hasMember, reportedExports } from "./tools/read-report.ts";
 
 function read(path: string): string {
   return readFileSync(new URL(path, import.meta.url), "utf8").replaceAll("\r\n", "\n");
@@ -39,16 +39,17 @@ it.each([
   expect(goneSince(previous, remaining)).toEqual([]);
 });
 
-/** Each member and option as `./server: serve (2).store`. Reports have tiers, and so these, from 0.4.0 on. */
-function membersIn(report: string): readonly string[] {
-  return reportedExports(report)
-    .filter(({ tier }) => tier !== "internal")
-    .flatMap(({ entry, name, members }) => members.map((member) => `${entry}: ${name} ${member}`));
-}
-
+/** The missing members and options, as `./server: serve (2).store`. Reports have tiers, and so these, from 0.4.0 on. */
 function membersGoneSince(file: string, report: string): readonly string[] {
-  const kept = new Set(membersIn(report));
-  return membersIn(read(`released/${file}`)).filter((member) => !kept.has(member));
+  const all = reportedExports(report);
+  return reportedExports(read(`released/${file}`)).flatMap(({ entry, name, tier, members }) => {
+    const now = all.find((each) => each.entry === entry && each.name === name);
+    // Of an internal export, users rely only on the options of its calls, such as those of a chain's verbs.
+    return members
+      .filter((member) => tier !== "internal" || member.includes("("))
+      .filter((member) => now === undefined || !hasMember(now, member, all))
+      .map((member) => `${entry}: ${name} ${member}`);
+  });
 }
 
 it("keeps every released member and option", () => {
@@ -69,12 +70,24 @@ it.each([
   ["streamIterations", "./testing: Fleet play(2).streamIterations"],
   ["ifOpen", ".: Home open(1).ifOpen"],
   ["passphrase", ".: Home open(1).passphrase"],
+  ["host", ".: OpenHomeOptions listen.host"],
+  ["runs", "./testing: Fleet start().runs"],
+  ["interrupts", "./dsl/types: Chain send(2).interrupts"],
+  ["vetoedBy", "./dsl/types: Chain wait(2).vetoedBy"],
 ])("notices the removal of the option %s, as %s", (option, member) => {
   const without = read("api-report.txt").replaceAll(
     new RegExp(`^ .*\\b${option}\\??:.*\\n`, "gm"),
     "",
   );
   expect(membersGoneSince("0.4.0-be7c8907.txt", without)).toContain(member);
+});
+
+it("finds an option in a type that a later release exports", () => {
+  const report = read("api-report.txt")
+    .replaceAll("  listen.host: string;", "  listen is Address")
+    .replace("# ./server\n", "# ./server\ntype Address\n  tier everyday\n  host: string;\n");
+  expect(report).toContain("listen is Address");
+  expect(membersGoneSince("0.4.0-be7c8907.txt", report)).toEqual([]);
 });
 
 it("lists exactly the missing format 0 names in docs/operate/upgrading.md, each with a replacement", () => {

@@ -35,6 +35,7 @@ export function textOf(node: ts.Node): string {
     .replaceAll(/\s+/g, " ");
 }
 
+/** False for a declaration of a dependency or of the standard library. */
 export function isOwn(node: ts.Node): boolean {
   return !node.getSourceFile().fileName.includes("node_modules");
 }

@@ -3,7 +3,7 @@
  * usually declared in a type that is not exported, behind aliases, intersections and conditional types.
  */
 import { ts } from "ts-morph";
-import { isOwn } from "./declarations.ts";
+import { hasTag, isOwn } from "./declarations.ts";
 import type { Api } from "./declarations.ts";
 import { tierOf } from "./tiers.ts";
 
@@ -12,6 +12,8 @@ export interface Member {
   /** A member of a union, an intersection or a conditional type can have several declarations. */
   readonly symbols: readonly ts.Symbol[];
   readonly declarations: readonly ts.Declaration[];
+  /** Has the tag `@internal`. */
+  readonly isInternal: boolean;
   /** Computed on demand, because some types reach most of the runtime. */
   readonly inner: () => Shape;
 }
@@ -107,7 +109,8 @@ function membersOf(objects: readonly ts.Type[], walk: Walk): readonly Member[] {
       const types = symbols.map((symbol) => walk.checker.getTypeOfSymbol(symbol));
       return shapeOf(types, { ...walk, path: [...walk.path, ...declarations] });
     };
-    return { name, symbols, declarations, inner };
+    const isInternal = symbols.some((symbol) => hasTag(symbol, "internal"));
+    return { name, symbols, declarations, isInternal, inner };
   });
 }
 

@@ -6,19 +6,22 @@ export interface ReportedExport {
   readonly entry: string;
   readonly name: string;
   readonly tier: string;
-  /** Its members and the options of its calls, such as `open` and `open(1).onError`, except those marked `@internal`. */
+  /** The paths of its members, such as `open` and `open(1).listen.host`, except at or below one marked `@internal`. */
   readonly members: readonly string[];
+  /** The paths that continue in the entry of an exported type. */
+  readonly links: readonly { readonly path: string; readonly type: string }[];
 }
 
+/** A member's line: the path to its parent, its modifiers, its name, and the start of its type or its parameters. */
 const MEMBER =
-  /^ {2}(\w*\(\d+\)\.)?(?:(?:static|abstract|get|set) )*(\w+)\??(?::|<|\((?!\d*\)[.(]))/gm;
+  /^ {2}((?:\w*(?:\(\d*\))*\.)*)(?:(?:static|abstract|get|set) )*(\w+)\??(?::|<|\((?!\d*\)(?:[.(]| is )))/gm;
 
 function membersIn(details: string): readonly string[] {
-  const internal = new Set([...details.matchAll(/^ {2}internal (.*)$/gm)].map(([, path]) => path));
-  const paths = [...details.matchAll(MEMBER)].map(([, call = "", name = ""]) => call + name);
-  return [...new Set(paths)].filter(
-    (path) => !internal.has(path) && !internal.has(path.split("(")[0]),
-  );
+  const internal = [...details.matchAll(/^ {2}internal (.*)$/gm)].map(([, path]) => path);
+  const paths = [...details.matchAll(MEMBER)].map(([, parent = "", name = ""]) => parent + name);
+  const isInternal = (path: string): boolean =>
+    internal.some((each) => [".", "("].some((end) => `${path}.`.startsWith(each + end)));
+  return [...new Set(paths)].filter((path) => !isInternal(path));
 }
 
 export function reportedExports(
@@ -35,7 +38,28 @@ export function reportedExports(
           name,
           tier,
           members: membersIn(details),
+          links: [...details.matchAll(/^ {2}([\w.()]+) is (\w+)$/gm)].map(
+            ([, path = "", type = ""]) => ({ path, type }),
+          ),
         }),
       );
     });
+}
+
+/** Whether an export has this path, itself or in a type that it links to. So a later release may export an inner type. */
+export function hasMember(
+  { members, links }: ReportedExport,
+  member: string,
+  all: readonly ReportedExport[],
+): boolean {
+  return (
+    members.includes(member) ||
+    links.some(({ path, type }) => {
+      const rest = member.slice(path.length);
+      if (!member.startsWith(path) || !/^[.(]/.test(rest)) return false;
+      return all.some(
+        (each) => each.name === type && hasMember(each, rest.replace(/^\./, ""), all),
+      );
+    })
+  );
 }

@@ -2,7 +2,6 @@
 import { ts } from "ts-morph";
 import { commentOf } from "./comments.ts";
 import type { Comment } from "./comments.ts";
-import { hasTag } from "./declarations.ts";
 import type { Api } from "./declarations.ts";
 import { shapeOfExport } from "./members.ts";
 import type { Member, Shape } from "./members.ts";
@@ -43,8 +42,13 @@ function itemsOf(api: Api): readonly Item[] {
       const specifiers = entries
         .filter(({ exports }) => exports.some((each) => each.symbol === symbol))
         .map(({ specifier }) => specifier);
-      const [{ name }, kind, shape] = [symbol, kindOf(symbol), shapeOfExport(symbol, api)];
-      const heading = `${kind} ${name}${name === "default" ? ` of ${specifiers[0]?.split("/")[1]}` : ""}`;
+      const { name } = symbol;
+      const kind = kindOf(symbol);
+      const shape = shapeOfExport(symbol, api);
+      const heading =
+        name === "default"
+          ? `default export of ${specifiers[0]?.split("/")[1]}`
+          : `${kind} ${name}`;
       // A constant, such as a schema or a choreography, is passed on whole.
       const members = kind === "const" ? [] : shape.members;
       return { name, heading, symbol, specifiers, shape: { ...shape, members } };
@@ -181,9 +185,7 @@ class Reference {
       .flatMap(({ shape }) => shape.members.map(({ name }) => name));
     // A `witness` only carries the type of `type<T>()`.
     const shown = members.filter(
-      ({ name, symbols }) =>
-        ![...linked, "witness"].includes(name) &&
-        !symbols.some((symbol) => hasTag(symbol, "internal")),
+      ({ name, isInternal }) => !isInternal && ![...linked, "witness"].includes(name),
     );
     const ownerOf = ({ declarations }: Member): Item => {
       const [owner, ...others] = new Set(declarations.map((each) => this.#owners.get(each)));

@@ -3,7 +3,7 @@ import type { Command } from "commander";
 import { ts } from "ts-morph";
 import { commands } from "../../../cli/commands.ts";
 import { runCommand } from "../../../codegen/command.ts";
-import { hasTag, isOwn, textOf } from "./declarations.ts";
+import { isOwn, textOf } from "./declarations.ts";
 import type { Api, Export } from "./declarations.ts";
 import { shapeOfExport } from "./members.ts";
 import type { Member, Shape } from "./members.ts";
@@ -33,31 +33,41 @@ function detailsOf(symbol: ts.Symbol, checker: ts.TypeChecker): readonly string[
   return [...new Set(lines)].filter((line) => !/^(?:#|private )/.test(line)).toSorted();
 }
 
-function memberLines(prefix: string, { name, symbols, declarations }: Member): readonly string[] {
-  const isInternal = symbols.some((symbol) => hasTag(symbol, "internal"));
+function memberLines(
+  prefix: string,
+  { name, declarations, isInternal }: Member,
+): readonly string[] {
   return [
     ...declarations.map((node) => prefix + textOf(node)),
     ...(isInternal ? [`internal ${prefix}${name}`] : []),
   ];
 }
 
+/** A method such as `loop` exists only to tell the user which verb they mean. */
+function isHint({ declarations }: Member): boolean {
+  return declarations.every((node) => textOf(node).includes("hint: NotAVerb<"));
+}
+
 /**
  * Each member below `path`, down to `levels` members deep. `open(1).onError` is in the first argument of `open`, and
  * `open().id` in its result. A path has no name of a parameter or an unexported type, since those may change.
+ * `open(1) is HomeOptions` says that the path continues in the entry of that type.
  */
 function linesBelow(path: string, shape: Shape, levels: number, api: Api): readonly string[] {
   const prefix = path === "" ? "" : `${path}.`;
-  const isDirect = !/[.(]/.test(path);
+  const isExportOrMethod = !/[.(]/.test(path);
   return [
+    ...shape.named.map(({ name }) => `${path} is ${name}`),
     ...shape.members.flatMap((member) => [
       ...memberLines(prefix, member),
-      ...(levels > 1 ? linesBelow(prefix + member.name, member.inner(), levels - 1, api) : []),
+      ...(levels > 1 && !isHint(member)
+        ? linesBelow(prefix + member.name, member.inner(), levels - 1, api)
+        : []),
     ]),
     ...shape.arguments.flatMap(({ position, shape: argument }) => [
       ...linesBelow(`${path}(${position})`, argument, levels, api),
       // An option of a function or a method has the same line whether or not its type is exported.
-      ...(isDirect ? argument.named : [])
-        .filter((symbol) => tierOf(symbol) !== "internal")
+      ...(isExportOrMethod ? argument.named : [])
         .flatMap((symbol) => shapeOfExport(symbol, api).members)
         .flatMap((member) => memberLines(`${path}(${position}).`, member)),
     ]),
@@ -68,7 +78,8 @@ function linesBelow(path: string, shape: Shape, levels: number, api: Api): reado
 function exportLines({ name, symbol, isValue, isDeprecated }: Export, api: Api): readonly string[] {
   const isType = !isValue || (symbol.flags & ts.SymbolFlags.Type) !== 0;
   const tier = tierOf(symbol);
-  const levels = LEVELS[tier ?? ""];
+  // Users never name `Chain`, but they write the options of its verbs.
+  const levels = name === "Chain" ? 2 : LEVELS[tier ?? ""];
   const details = new Set([
     ...detailsOf(symbol, api.checker),
     ...(levels === undefined
