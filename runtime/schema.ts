@@ -30,7 +30,7 @@ export interface Schema<out Value> extends PayloadSchema<Value> {
  */
 export type Fields<Value> = { readonly [Name in keyof Value]-?: Schema<Value[Name]> };
 
-/** @tier advanced */
+/** Inclusive bounds on a number, or on the length of bytes. @tier everyday */
 export interface Range {
   readonly min?: number;
   readonly max?: number;
@@ -38,7 +38,7 @@ export interface Range {
 
 /**
  * Constraints on a string: its maximum length, and a pattern that it must match.
- * @tier advanced
+ * @tier everyday
  */
 export interface TextLimits {
   readonly max?: number;

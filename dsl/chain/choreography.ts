@@ -67,6 +67,7 @@ type EmptyChain<
 
 /**
  * Starts the definition of a choreography. Add its steps with the chain's verbs, and end it with `returns`.
+ * docs/reference/language.md#verbs lists them with their options.
  *
  * @param name the protocol's name, unique in the program
  * @param options its roles, session type, parameters, default deadline, private inputs and abort event

@@ -88,13 +88,13 @@ export type ConnectOptions<Params, Who, Inputs, Actions = unknown> = ClientSetti
         readonly params?: Params;
       }
     : {
-        /** The session's public parameters. */
+        /** The session's public parameters. Required unless their type admits `undefined`. */
         readonly params: Params;
       }) &
   (unknown extends Inputs
     ? { readonly inputs?: undefined }
     : {
-        /** The client's private inputs, which its actions read as `device`. */
+        /** The client's private inputs, which its actions read as `device`. Required if the choreography declares that. */
         readonly inputs: Inputs;
       });
 

@@ -166,6 +166,7 @@ export interface Fleet {
         readonly participants: Cast;
       },
   ) => Promise<{
+    /** The {@link FleetRun} of each participant, by its device id. */
     readonly runs: Readonly<
       Record<
         IdsIn<Cast[keyof Cast]>,

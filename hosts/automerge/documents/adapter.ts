@@ -40,7 +40,7 @@ export interface DocumentsAdapter extends NetworkAdapterInterface {
    * Resolves once the relay has every change made so far. While the relay is unreachable, it waits.
    * A `Repo` with more than 32 open documents is not polled, and holds back the changes of a
    * document that is edited without pause. In that case, await `save` first.
-   * @throws ProtocolError an `error` of `status()` that prevents this, such as `Storage` over the quota
+   * @throws ProtocolError if there is an `error` of `status()` that prevents this, such as `Storage` over the quota
    */
   readonly flush: (options?: { readonly signal?: AbortSignal | undefined }) => Promise<void>;
   /**

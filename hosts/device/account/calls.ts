@@ -23,7 +23,7 @@ export interface CallOptions {
   readonly signal?: AbortSignal;
 }
 
-/** Options of a call that asks the users of other devices for approval. @tier advanced */
+/** Options of a call that asks the users of other devices for approval. @tier everyday */
 export interface ApprovalOptions extends CallOptions {
   /** Multiplies the 30 epochs that users have to answer. Above 1, offline devices are asked too. */
   readonly pace?: number;

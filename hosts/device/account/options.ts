@@ -62,7 +62,7 @@ export interface Policy {
   readonly recovery?: RecoveryPolicy;
 }
 
-/** How a device takes part in recovering an account. @tier advanced */
+/** How a device takes part in recovering an account. @tier everyday */
 export interface RecoveryPolicy {
   /**
    * How long the owner's devices can veto a recovery: a duration such as `"2d"`, or a number of epochs. A guardian
@@ -127,10 +127,10 @@ export interface KeyChangeOptions extends DeviceChoice {
   readonly pace?: number;
 }
 
-/** The holders, threshold and options of `Home.reshare` and `Home.replaceKey`. @tier advanced */
+/** The holders, threshold and options of `Home.reshare` and `Home.replaceKey`. @tier everyday */
 export interface SlowSharing extends NewSharing, KeyChangeOptions {}
 
-/** The holders, threshold and options of `Home.makeKey`. @tier advanced */
+/** The holders, threshold and options of `Home.makeKey`. @tier everyday */
 export interface NewKey extends Sharing, KeyChangeOptions {
   /** Whether the guardians who hold the account's other keys get this one too. Defaults to true. */
   readonly entrust?: boolean;
@@ -166,7 +166,7 @@ export interface KeyChange {
   readonly remove: readonly string[];
 }
 
-/** Options of `Home.lock`. @tier advanced */
+/** Options of `Home.lock`. @tier everyday */
 export interface OwnLockOptions extends DeviceChoice {
   /** Cancels the request. It has no effect on a lock that was granted. */
   readonly signal?: AbortSignal;

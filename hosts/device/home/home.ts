@@ -83,7 +83,7 @@ import { watchSwitches } from "./switch-relay.ts";
  * const folder = "data/laptop";
  * if (!(await hasAccount({ folder }))) await createAccount({ folder }, "laptop", "wss://relay.example.org");
  * const home = await Home.open({ folder, policy: {}, onError: console.error });
- * console.log(home.status());
+ * console.log(await home.status());
  * await home.close();
  * ```
  */

@@ -43,7 +43,7 @@ export interface LossStatus {
   readonly followsAt?: number;
 }
 
-/** Options of `Home.lost`. @tier advanced */
+/** Options of `Home.lost`. @tier everyday */
 export interface LostOptions extends CallOptions {
   /** Removes the device even if a key has too few shares without it. */
   readonly abandonKeys?: boolean;

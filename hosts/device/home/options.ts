@@ -11,7 +11,10 @@ import type { HomeFolder } from "./folder.ts";
 
 /** Options of `Home.open`. @tier everyday */
 export interface OpenHomeOptions extends HomeFolder {
-  /** Defaults to the wall clock with one-second epochs. All devices of an account must use the same epoch length. */
+  /**
+   * The clock for timeouts. Defaults to the wall clock with one-second epochs. All devices of an
+   * account must use the same epoch length.
+   */
   readonly time?: TimeSource;
   /** Asks this device's user for consent. Without it, the device refuses every request that needs consent. */
   readonly policy?: Policy | undefined;

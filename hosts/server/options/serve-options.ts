@@ -190,11 +190,11 @@ interface ErrorReporter {
 
 /** The options of `serve` that are needed only if clients connect. */
 interface ClientSettings<Who, User> {
-  /** An `http` or `https` server, or a framework's underlying server. */
+  /** An `http` or `https` server, or a framework's underlying server. Clients need it to connect. */
   readonly server: HttpServer;
   /**
    * Authenticates a client. Return the user, as a string or an object with an `id`, or a falsy
-   * value to refuse the client. `() => true` admits everyone.
+   * value to refuse the client. `() => true` admits everyone. Required with `server`.
    */
   readonly authenticate: (client: {
     readonly credential: string | undefined;
@@ -371,11 +371,14 @@ export type RoleSettings<Params, Who, Inputs, Result, User, Actions, Listed> = S
   Result,
   User
 > & {
-  /** The server's private inputs, or a function that returns them for each session. */
+  /**
+   * The server's private inputs, or a function that returns them for each session. Required if the
+   * choreography declares `device`.
+   */
   readonly inputs?: Inputs | ((client: ServedSession<Params, NoInfer<User>>) => Awaitable<Inputs>);
   /**
    * The functions for the steps whose code the choreography leaves out, by role and label, or a
-   * function that returns them for each session.
+   * function that returns them for each session. Required if the server's roles have such steps.
    */
   readonly actions?:
     | Listed

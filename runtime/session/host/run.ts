@@ -70,7 +70,7 @@ export type RunOptions<Result> = Pick<
   readonly progress?: Progress | undefined;
 };
 
-/** The options of a new session: its params, its participants, and this device's own options. @tier advanced */
+/** The options of a new session: its params, its participants, and this device's own options. @tier everyday */
 export type Starting<Params, Who, Inputs, Result, Actions = unknown> = Joining<
   Inputs,
   Result,

@@ -13,7 +13,7 @@ const INTRODUCTION = `<!-- "npm run api" writes this page from the doc comments.
 # Everyday API
 
 This page has every export of the [tier](api.md#tiers) \`everyday\`, with its options and members.
-Your editor shows the long types that are left out here, and the exports of the other tiers.`;
+The [language reference](language.md#verbs) has the verbs of a choreography. Your editor shows the long types that are left out here, and the exports of the other tiers.`;
 
 /** An entry refers to another for the members that they share, unless they are so few that repeating them is easier to read. */
 const MOST_REPEATED = 2;

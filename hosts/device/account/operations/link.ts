@@ -37,7 +37,7 @@ import { formatOf, requireFormat } from "../../../../runtime/ledger/format-suppo
 import type { Encryption } from "./encrypt.ts";
 import type { Signing } from "./sign.ts";
 
-/** Options of `Home.offerLink`. @tier advanced */
+/** Options of `Home.offerLink`. @tier everyday */
 export interface LinkOfferOptions extends ApprovalOptions {
   /** When the offer expires: a duration from now such as `"1h"`, or a Unix time in seconds. Defaults to `"1d"`. */
   readonly until?: number | Duration;
@@ -54,7 +54,7 @@ export interface OfferedLink {
 /**
  * The offers from which two accounts compute a link, their shared secret: the other account's offer
  * and key, with this account's offer.
- * @tier advanced
+ * @tier everyday
  */
 export interface LinkOffers extends OfferedLink {
   /** The `offer` that `offerLink` returned on this device. */

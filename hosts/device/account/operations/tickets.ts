@@ -17,7 +17,7 @@ import type { AccountContext } from "../context.ts";
 import { noQuorumError } from "../helpers.ts";
 import { upgradedVoters } from "../voting.ts";
 
-/** Options of `Home.issueTicket`. @tier advanced */
+/** Options of `Home.issueTicket`. @tier everyday */
 export interface TicketOptions extends CallOptions {
   /** Time until the ticket expires: a duration such as `"1h"`, or a number of epochs. 3,600 epochs by default. */
   readonly lifetime?: number | Duration;
