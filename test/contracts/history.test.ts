@@ -8,6 +8,7 @@ import { World } from "../hosts/device/world/world.ts";
 import { chair, member } from "./council/actions.ts";
 import { council } from "./council/generated/council.protocol.ts";
 import { debate } from "./election/generated/debate.protocol.ts";
+import { outbid } from "./outbid/generated/outbid.protocol.ts";
 import { rental } from "./rental/generated/rental.protocol.ts";
 import { tender } from "./rental/generated/tender.protocol.ts";
 import { DAY_OF_STAY, guest, host, lines } from "./rental/roles.ts";
@@ -174,4 +175,32 @@ it("has the messages of a session with a contact", async () => {
     actions: { guest },
   });
   expect(lines(await world.run(all(run)))).toEqual(AT_GUEST);
+});
+
+it.each([
+  [["discarded", "counted", "counted", "discarded"]],
+  [["counted", "discarded", "discarded", "counted"]],
+])("gives a call the fate of its own round of a race, also if it opens late: %j", async (fates) => {
+  const devices = fleet("boss", "buyer", "seller");
+  const { runs } = await devices.start(outbid, {
+    participants: { boss: "boss", buyer: "buyer", seller: "seller" },
+    actions: { boss: { Stop: ask }, buyer: { Ready: ask, Deal: { Bid: () => 5 } }, seller: {} },
+  });
+  const answer = async (device: "boss" | "buyer"): Promise<void> => {
+    for await (const prompt of runs[device].prompts()) return prompt.answer(1);
+  };
+  for (const fate of fates) {
+    await devices.skip(5);
+    if (fate === "discarded") {
+      await devices.offline("buyer");
+      await answer("boss");
+      await devices.skip(5);
+    }
+    await answer("buyer");
+    await devices.skip(5);
+    await devices.online("buyer");
+  }
+  await runs.buyer.result;
+  const bids = (await all(runs.buyer)).filter(({ step }) => step === "Deal.Bid");
+  expect(bids.map(({ status }) => status)).toEqual(fates);
 });
