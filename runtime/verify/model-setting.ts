@@ -129,6 +129,17 @@ export class ModelSetting {
       .some(({ steps }) => allNodes(steps).some((node) => node.label === label));
   }
 
+  /**
+   * Checks whether every role that takes part in a step has the loop around it. A role that acts
+   * only after the last iteration does not, and so no role may read the iteration there (AURA1808).
+   */
+  sharesLoop(protocol: string, label: string, loop: string): boolean {
+    return withCalled(this.players.map(({ script }) => script))
+      .filter((script) => script.protocol === protocol)
+      .map(({ steps }) => allNodes(steps).map((node) => node.label))
+      .every((labels) => labels.includes(loop) || !labels.includes(label));
+  }
+
   hasUndo(protocol: string, label: string): boolean {
     return this.#undoable.has(`${protocol}: ${label}`);
   }

@@ -294,6 +294,9 @@ export class Planner {
     const boundDevices = this.#setting.players
       .map(({ name }) => name)
       .filter((name) => name !== this.#self || pending.names !== undefined);
+    const turns = pending.turns.filter(({ loop }) =>
+      this.#setting.sharesLoop(protocol, label, loop),
+    );
     const plans = (values: readonly string[], branchOf: (value: string) => string) =>
       values.map((value): PlannedMove => {
         const branch = branchOf(value);
@@ -304,7 +307,8 @@ export class Planner {
         } as const;
         const way = { act, branch: `${protocol}: ${label}: ${branch}` };
         if (from === undefined) return { ...way, when: [], go: decided(branch) };
-        const slotFor = (each: string) => decisionSlot(selector, pending, from, session, each);
+        const slotFor = (each: string) =>
+          decisionSlot(selector, { ...pending, turns }, from, session, each);
         const slots = values.filter((each) => each !== value).map(slotFor);
         const go = (runner: MoveRunner, all: Place) => {
           runner.written.add(slotFor(value));

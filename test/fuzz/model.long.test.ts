@@ -1,14 +1,12 @@
 /** The model checker on random choreographies that select members of a family. */
 import { expect, it } from "vitest";
 import { checkGlobal } from "../../dsl/check/check.ts";
-import { allSteps, ownerOf } from "../../dsl/model/global.ts";
-import { agreedBy, knowledgeIn } from "../../dsl/model/knowledge.ts";
-import { everyone } from "../../dsl/model/role.ts";
+import { allSteps } from "../../dsl/model/global.ts";
 import { verify } from "../../runtime/verify/verify.ts";
-import type { VerifyOptions } from "../../runtime/verify/verify.ts";
 import { seedOfRun, sized } from "../seed.ts";
 import { isBlurred } from "./blurred.ts";
 import { randomChoreography } from "./choreography.ts";
+import { meaningOf } from "./meaning.ts";
 import { scriptsOf } from "./play.ts";
 import type { Global } from "./steps.ts";
 
@@ -17,16 +15,6 @@ function isSuitable(global: Global): boolean {
   if (steps.length > 12 || steps.some(({ verb }) => verb === "call")) return false;
   const selects = steps.some((step) => "only" in step || "toOnly" in step);
   return selects && checkGlobal(global).length === 0 && !isBlurred(global);
-}
-
-function meaningOf(global: Global): NonNullable<VerifyOptions["meaning"]> {
-  const { before } = knowledgeIn(global);
-  const roles = Object.keys(global.roles);
-  const shared = [...before].filter(([step]) => ownerOf(step) === everyone);
-  const meanings = new Map(
-    shared.map(([{ label }, known]) => [label, { from: agreedBy(roles, known) }]),
-  );
-  return (_, label) => meanings.get(label);
 }
 
 const worlds = [
