@@ -178,29 +178,37 @@ it("has the messages of a session with a contact", async () => {
 });
 
 it.each([
-  [["discarded", "counted", "counted", "discarded"]],
-  [["counted", "discarded", "discarded", "counted"]],
-])("gives a call the fate of its own round of a race, also if it opens late: %j", async (fates) => {
-  const devices = fleet("boss", "buyer", "seller");
-  const { runs } = await devices.start(outbid, {
-    participants: { boss: "boss", buyer: "buyer", seller: "seller" },
-    actions: { boss: { Stop: ask }, buyer: { Ready: ask, Deal: { Bid: () => 5 } }, seller: {} },
-  });
-  const answer = async (device: "boss" | "buyer"): Promise<void> => {
-    for await (const prompt of runs[device].prompts()) return prompt.answer(1);
-  };
-  for (const fate of fates) {
-    await devices.skip(5);
-    if (fate === "discarded") {
-      await devices.offline("buyer");
-      await answer("boss");
+  ["lost won won lost", "buyer"],
+  ["won lost lost won", "buyer"],
+  ["won lost won lost", "boss"],
+  ["lost won lost won", "boss"],
+] as const)(
+  "gives a late call the fate of its own round of a race, in the rounds %s with %s offline",
+  async (rounds, offline) => {
+    const devices = fleet("boss", "buyer", "seller");
+    const { runs } = await devices.start(outbid, {
+      participants: { boss: "boss", buyer: "buyer", seller: "seller" },
+      actions: { boss: { Stop: ask }, buyer: { Ready: ask, Deal: { Bid: () => 5 } }, seller: {} },
+    });
+    const answer = async (device: "boss" | "buyer"): Promise<void> => {
+      for await (const prompt of runs[device].prompts()) return prompt.answer(1);
+    };
+    for (const round of rounds.split(" ")) {
       await devices.skip(5);
+      if (round === "lost") {
+        // Without the buyer the call is stopped. Without the boss it completes.
+        await devices.offline(offline);
+        await answer("boss");
+        await devices.skip(5);
+      }
+      await answer("buyer");
+      await devices.skip(5);
+      await devices.online(offline);
     }
-    await answer("buyer");
-    await devices.skip(5);
-    await devices.online("buyer");
-  }
-  await runs.buyer.result;
-  const bids = (await all(runs.buyer)).filter(({ step }) => step === "Deal.Bid");
-  expect(bids.map(({ status }) => status)).toEqual(fates);
-});
+    await runs.buyer.result;
+    const bids = (await all(runs.buyer)).filter(({ step }) => step === "Deal.Bid");
+    expect(bids.map(({ status }) => status).join(" ")).toBe(
+      rounds.replaceAll("won", "counted").replaceAll("lost", "discarded"),
+    );
+  },
+);

@@ -17,10 +17,10 @@ import { blockIn, lostStep, wonStep } from "../../event/race.ts";
 import { membersOf } from "../../event/session.ts";
 import { scriptFacts } from "../../interpreter/script-facts.ts";
 import { recordsIn } from "../../ledger/role-records.ts";
-import { abortCauseOf } from "../role/abort-record.ts";
+import { CALL_OVER, abortCauseOf } from "../role/abort-record.ts";
 import { hasLost } from "../journal/lost-blocks.ts";
 import type { Message } from "./message.ts";
-import type { HistoryScope } from "./scope.ts";
+import type { Caller, HistoryScope } from "./scope.ts";
 import { isRepeated, racesAround } from "./steps.ts";
 import type { RaceSite } from "./steps.ts";
 
@@ -45,9 +45,13 @@ function finalityInCallers(scope: HistoryScope): readonly Finality[] {
   const races = racesAround(caller.scope.scripts, caller.label);
   return [
     caller.isOptional ? finalityInOptionalCall(scope) : "settled",
-    ...races.map((site) =>
-      isInLostRun(scope, site) ? "discarded" : finalityInRace(caller.scope, site, position),
-    ),
+    ...races.map((site) => {
+      if (scope.session.segment) return finalityInRace(caller.scope, site, position);
+      if (isLeftAsLost(scope)) return "discarded";
+      const atPosition = raceIterationAt(caller.scope, site, position);
+      const iteration = Math.min(atPosition, lastIterationFor(caller, site));
+      return finalityInRace(caller.scope, { ...site, iteration }, position);
+    }),
     ...finalityInCallers(caller.scope),
   ];
 }
@@ -118,29 +122,34 @@ function hasAbortStepRun(
   });
 }
 
+/** Checks whether a device has left this call because the call's block had lost its race. */
+function isLeftAsLost({ ledger, session }: HistoryScope): boolean {
+  const records = recordsIn(ledger, session.id);
+  return Object.keys(session.participants).some((role) =>
+    membersOf(session.participants, role).some((device) => {
+      const { abort } = records.endOf(role, device);
+      return abort !== undefined && abortCauseOf(abort)?.sentence.includes(CALL_OVER) === true;
+    }),
+  );
+}
+
 /**
- * Checks whether a call belongs to an iteration of a repeated race that its block has lost. The
- * call's position cannot tell, because a device that has not yet seen the ruling still opens it.
- * Its own iteration can: each loss skips `stride` iterations of the block's steps.
+ * Returns the last iteration of a race that a call can belong to. The call's position can be later,
+ * because a device that has not yet seen the ruling still opens it. The bound follows from the
+ * call's own iteration: a block that loses skips `stride` of those, and one that wins uses at least
+ * one, unless the call is in a branch.
  */
-function isInLostRun({ caller, session, position }: HistoryScope, site: RaceSite): boolean {
-  if (caller === undefined || session.segment !== undefined) return false;
-  const { scope, label, iteration } = caller;
+function lastIterationFor({ scope, label, iteration }: Caller, site: RaceSite): number {
   const { race, block } = site;
-  // A lower bound on the call's iterations that the race has used so far.
+  const leastPerWin = race.blocks[block]?.some((node) => node.label === label) === true ? 1 : 0;
   let used = 0;
-  let run = -1;
-  for (const ruling of rulingsOn(scope, site)) {
-    const ruledAt = scope.positions.get(ruling.hash) ?? Infinity;
-    if (ruledAt > position) break;
-    if (ruling.iteration === run) continue;
-    run = ruling.iteration;
-    const isWon = ruling.step === wonStep(race.label) && blockIn(ruling.payload) === block;
-    const most = used + race.stride;
-    used = isWon ? Math.min(most, Math.max(used, scope.callsBefore(label, ruledAt))) : most;
-    if (iteration < used) return !isWon;
+  // A block that has timed out can have a second ruling, which names the winner.
+  const rulings = new Map(rulingsOn(scope, site).map((each) => [each.iteration, each]));
+  for (const [raceIteration, { step, payload }] of rulings) {
+    used += step === wonStep(race.label) && blockIn(payload) === block ? leastPerWin : race.stride;
+    if (iteration < used) return raceIteration;
   }
-  return false;
+  return Infinity;
 }
 
 /** Returns the arbiter's records that decide this block's fate, in the order of the iterations. */

@@ -23,7 +23,7 @@ import { hasChangingDecider, inDecidersOrder, placeIn, withDeciders } from "./pl
 import type { Place } from "./place.ts";
 
 /** Links a nested session to the step of its parent that opened it: a `call`, or a loop without a bound. */
-interface Caller {
+export interface Caller {
   readonly scope: HistoryScope;
   /** The label of the call, or of the unbounded loop, that opened the nested session. */
   readonly label: string;
@@ -62,8 +62,6 @@ export class HistoryScope {
    * because a member that writes out of order would make honest messages look faulty.
    */
   readonly #placer: SessionMonitor | undefined;
-  /** The scopes of this session's calls. Segments are left out, because the ledger drops them. */
-  readonly #calls: HistoryScope[] = [];
 
   constructor(ledger: Ledger, session: Session, scripts: ScriptsByRole, caller?: Caller) {
     this.ledger = ledger;
@@ -114,15 +112,6 @@ export class HistoryScope {
     return this.ledger.heads(this.session.id).flatMap((hash) => this.ledger.get(hash) ?? []);
   }
 
-  /** Returns the number of iterations that a call had used before this position in the history. */
-  callsBefore(label: string, position: number): number {
-    return this.#calls.reduce(
-      (count, { caller, position: begun }) =>
-        caller?.label === label && begun < position ? Math.max(count, caller.iteration + 1) : count,
-      0,
-    );
-  }
-
   /** Returns a step's name in the history, such as `"Stay.Dispute"`. */
   pathOf(label: string): string {
     const { caller, session } = this;
@@ -159,8 +148,6 @@ export class HistoryScope {
     const { pace, epochMs, sealingKeys } = this.session;
     const called = { ...session, ...present({ pace, epochMs, sealingKeys }) };
     const caller = { scope: this, label, iteration, roles, isOptional };
-    const scope = new HistoryScope(this.ledger, called, scripts, caller);
-    if (session.segment === undefined) this.#calls.push(scope);
-    return scope;
+    return new HistoryScope(this.ledger, called, scripts, caller);
   }
 }
