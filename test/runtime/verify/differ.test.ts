@@ -45,8 +45,11 @@ function scenarioOf(run: number): Scenario {
 
 /** How a run ended, in the words of the explorer. */
 function outcomeOf({ ends }: Report, scripts: Scripts): string {
+  // In the model, a role without steps returns before the others begin. In a run, it waits for their confirmations.
+  const idle = Object.values(scripts).flatMap(({ role, steps }) => (steps.length > 1 ? [] : role));
   const all = ends.map(
-    ({ role, error }) => `${role} ${error === undefined ? "returned" : "gave up"}`,
+    ({ role, error }) =>
+      `${role} ${error === undefined || idle.includes(role) ? "returned" : "gave up"}`,
   );
   const isNamed = scripts.p.steps.at(-1)?.label !== undefined;
   const results = ends.filter(({ error }) => isNamed && error === undefined);
