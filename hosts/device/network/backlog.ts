@@ -77,10 +77,11 @@ interface Waiting {
    */
   isChecked: boolean;
   /**
-   * Whether the relay connection may still be replaced, and the wait for its backlog restarted
-   * after a suspension. Each is allowed once, so that the wait ends.
+   * When a silent connection is replaced. A new one, or one that has just delivered a piece, is
+   * more likely slow than dead, so it is replaced only shortly before the device stops waiting.
    */
-  mayRevive: boolean;
+  revival: "soon" | "late" | "done";
+  /** Whether the wait may restart after a suspension. That is allowed once, so that the wait ends. */
   mayRestart: boolean;
 }
 
@@ -124,7 +125,7 @@ export class RelayBacklog {
     this.#source = source;
     this.#clock = clock;
     this.#onRead = onRead;
-    this.#wait({ isChecked: true, mayRevive: false });
+    this.#wait({ isChecked: true, revival: "late" });
   }
 
   /**
@@ -138,7 +139,7 @@ export class RelayBacklog {
     if (isStale) this.#source.check();
     if (!this.#source.isBehind()) return false;
     const isConnected = this.#source.isConnected();
-    this.#wait({ isChecked: isStale, mayRevive: isConnected }, !isConnected);
+    this.#wait({ isChecked: isStale, revival: isConnected ? "soon" : "late" }, !isConnected);
     return true;
   }
 
@@ -170,13 +171,13 @@ export class RelayBacklog {
    */
   notePiece(): void {
     if (this.#state.kind === "gave-up" && this.#state.isEndless) return;
-    if (this.#state.kind === "gave-up") this.#wait({ isChecked: false, mayRevive: false });
+    if (this.#state.kind === "gave-up") this.#wait({ isChecked: false, revival: "late" });
     if (this.#state.kind === "waiting")
       Object.assign(this.#state, {
         silence: 0,
         hasPieces: true,
         isStalled: false,
-        mayRevive: false,
+        revival: "late",
       });
   }
 
@@ -205,7 +206,7 @@ export class RelayBacklog {
     if (state.kind !== "waiting") this.#onRead();
   }
 
-  #wait(how: Pick<Waiting, "isChecked" | "mayRevive">, isStalled = false): void {
+  #wait(how: Pick<Waiting, "isChecked" | "revival">, isStalled = false): void {
     const counts = { total: 0, silence: 0, hasPieces: false, isStalled, mayRestart: true };
     const state: Waiting = { kind: "waiting", since: this.#now(), ...counts, ...how };
     this.#enter(state);
@@ -220,17 +221,23 @@ export class RelayBacklog {
     this.update();
     if (this.#state !== state) return;
     const elapsed = this.#now() - this.#timer.setAt;
+    // A longer silence began with a connection, which may be being replaced.
+    const wasReachable = state.silence >= MAX_SILENCE_MS.unreachable;
     state.total += elapsed;
     state.silence = this.#source.isCongested?.() === true ? 0 : state.silence + elapsed;
     state.isStalled ||= state.silence >= STALLED_AFTER_MS;
-    if (state.mayRevive && state.silence >= REVIVE_AFTER_MS) {
-      state.mayRevive = false;
+    if (state.revival === "soon" && state.silence >= REVIVE_AFTER_MS) {
+      state.revival = "done";
       state.silence = 0;
       this.#source.revive();
     }
     const wasConnected = this.#source.isConnected();
-    const maxSilence =
-      MAX_SILENCE_MS[state.hasPieces ? "piece" : wasConnected ? "silent" : "unreachable"];
+    const link = wasConnected || wasReachable ? "silent" : "unreachable";
+    const maxSilence = MAX_SILENCE_MS[state.hasPieces ? "piece" : link];
+    if (state.revival === "late" && wasConnected && state.silence >= maxSilence - REVIVE_AFTER_MS) {
+      state.revival = "done";
+      this.#source.revive();
+    }
     const isEndless = state.total >= MAX_WAIT_MS;
     if (isEndless || state.silence >= maxSilence)
       return this.#enter({ kind: "gave-up", wasConnected, isEndless });
@@ -244,7 +251,7 @@ export class RelayBacklog {
    */
   #restartIfSuspended(state: Waiting): void {
     if (!state.mayRestart || !this.#wasSuspended()) return;
-    Object.assign(state, { mayRestart: false, mayRevive: true, isChecked: true, silence: 0 });
+    Object.assign(state, { mayRestart: false, revival: "soon", isChecked: true, silence: 0 });
     this.#source.check();
     this.#setTimer(TICK_MS, () => this.#tick(state));
   }

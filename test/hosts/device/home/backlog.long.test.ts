@@ -19,7 +19,10 @@ const cases = ["cancelled", "timed out"].flatMap((end) =>
 );
 
 /** Eight orders end while the shop is closed, and it gets the backlog one message at a time. Returns its charges. */
-async function returnToEndedOrders(kind: Kind, how: (typeof cases)[number]): Promise<number> {
+async function returnToEndedOrders(
+  kind: Kind,
+  how: (typeof cases)[number] & { readonly socketDiesAfter?: number },
+): Promise<number> {
   const shop = await Shop.create(kind);
   const { world } = shop;
   const release = shop.holdOrders();
@@ -36,6 +39,10 @@ async function returnToEndedOrders(kind: Kind, how: (typeof cases)[number]): Pro
   if (!how.isCustomerOnline) await world.close("customer");
   world.relay.paging = { messages: 1, epochs: 2 };
   await shop.reopen();
+  if (how.socketDiesAfter !== undefined) {
+    await world.pass(how.socketDiesAfter);
+    world.relay.killSockets(world.device("shop"));
+  }
   await world.pass(200);
   for (const { session } of runs)
     expect(world.home("shop").receipt(session.id).outcome.status).toBe("aborted");
@@ -49,6 +56,11 @@ describe.each(KINDS)("a shop (%s)", (kind) => {
       expect(await returnToEndedOrders(kind, how)).toBe(0);
     },
   );
+
+  it("charges for none if its socket dies in the middle of the backlog", async () => {
+    const how = { end: "cancelled", hasJoined: true, isCustomerOnline: false, socketDiesAfter: 9 };
+    expect(await returnToEndedOrders(kind, how)).toBe(0);
+  });
 
   it("would charge for them without its backlog", async () => {
     const spy = vi.spyOn(RelayBacklog.prototype, "isUnread").mockReturnValue(false);
