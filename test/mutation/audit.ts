@@ -13,8 +13,8 @@ export interface Verdicts {
   readonly alike: ReadonlySet<string>;
   /** Programs of the same structure as the right one, of events of one schema. */
   readonly same: ReadonlySet<string>;
-  /** Programs in which the model checker finds no violation. */
-  readonly sound: ReadonlySet<string>;
+  /** Programs that `valid.txt` lists, and in which the model checker finds no violation. */
+  readonly valid: ReadonlySet<string>;
 }
 
 export interface Outcome {
@@ -33,10 +33,10 @@ function isRefusedByTypes(program: string, { compiled }: Verdicts): boolean {
 function fateOf(mutant: Mutant, verdicts: Verdicts): Fate {
   if (isRefusedByTypes(mutant.program, verdicts)) return "tsc";
   if (verdicts.codes.has(mutant.program)) return "generator";
+  if (verdicts.valid.has(mutant.program)) return "valid";
   const { unless, source } = mutant;
-  if (unless !== undefined && !verdicts.alike.has(pairName(source, unless))) return "survived";
-  if (verdicts.same.has(mutant.program)) return "proved";
-  return mutant.isFree === true && verdicts.sound.has(mutant.program) ? "valid" : "survived";
+  const isAlike = unless !== undefined && verdicts.alike.has(pairName(source, unless));
+  return isAlike && verdicts.same.has(mutant.program) ? "proved" : "survived";
 }
 
 export function pairName(source: string, { one, other }: { one: string; other: string }): string {

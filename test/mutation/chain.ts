@@ -40,10 +40,8 @@ export interface Step {
 }
 
 export interface Chain {
-  readonly path: string;
   /** Text of its file. */
   readonly text: string;
-  readonly header: ReadonlyMap<string, Option>;
   readonly roles: readonly string[];
   /** The session, without its quotes. */
   readonly session: Span;
@@ -58,14 +56,12 @@ export function chainsOf(file: SourceFile): readonly Chain[] {
     .getDescendantsOfKind(SyntaxKind.CallExpression)
     .filter((call) => language.nameOf(call.getExpression()) === opener)
     .map((opening) => {
-      const header = optionsOf(opening.getArguments()[1]);
-      const session = header.get("session")?.value;
-      const roles = header.get("roles")?.value;
+      const head = optionsOf(opening.getArguments()[1]);
+      const session = head.get("session")?.value;
+      const roles = head.get("roles")?.value;
       if (session === undefined) throw new Error("a choreography without a session");
       return {
-        path: file.getFilePath(),
         text: file.getFullText(),
-        header,
         roles: [...optionsOf(roles).keys()],
         session: { from: session.getStart() + 1, to: session.getEnd() - 1 },
         steps: callsAfter(opening).slice(0, -1).map(stepOf),

@@ -38,8 +38,6 @@ export interface Change {
   readonly edits: readonly Edit[];
   /** It is no payload of another type where these are of one. */
   readonly unless?: Fit;
-  /** The choreography states nothing that this contradicts, so the result can be another valid protocol. */
-  readonly isFree?: boolean;
 }
 
 export function textAt({ text }: Chain, { from, to }: Span): string {

@@ -63,15 +63,11 @@ export function check(programs: readonly string[]): ReadonlyMap<string, readonly
   return found;
 }
 
-/** Those of `programs` in which `aura verify` finds no violation, with three members in each family. */
-export async function verified(programs: readonly string[]): Promise<ReadonlySet<string>> {
+/** Whether `aura verify` finds no violation in a program, with three members in each family and no crash. */
+export async function passesModelChecker(program: string): Promise<boolean> {
   const host = { cwd: process.cwd(), out: () => undefined, error: console.error };
-  const sound = new Set<string>();
-  for (const program of programs) {
-    const words = ["verify", fileOf(program), "--devices", "3", "--faults", "0"];
-    if ((await runCommand(words, [addVerify], host)) === 0) sound.add(program);
-  }
-  return sound;
+  const words = ["verify", fileOf(program), "--devices", "3", "--faults", "0"];
+  return (await runCommand(words, [addVerify], host)) === 0;
 }
 
 function fileOf(program: string): string {

@@ -1,7 +1,7 @@
 /**
  * Every inline choreography of the repository, made wrong in every way that the operators know:
  * the generator refuses it, or the compiler does, or a proof shows that it is the same protocol.
- * A mutant that contradicts nothing that its source states is another protocol, which must pass the model checker.
+ * `valid.txt` lists the mutants that are other valid protocols, which must pass the model checker.
  *
  * The generator judges all mutants, and TypeScript 7.0 those that it accepts. A sample of all, the
  * same each time, goes to 5.9, 6.0 and 7.0 too: there all three must refuse the same.
@@ -16,8 +16,9 @@ import { seedOfRun, sized } from "../seed.ts";
 import { audit, pairName, summary } from "./audit.ts";
 import type { Outcome, Verdicts } from "./audit.ts";
 import { cases, check, compile, fastest, removeCases, sampling } from "./judge.ts";
-import { verified, writeCases } from "./judge.ts";
+import { passesModelChecker, writeCases } from "./judge.ts";
 import { specimens } from "./mutants.ts";
+import type { Mutant } from "./mutants.ts";
 import { sameStructure } from "./proof.ts";
 
 /** Every how manieth mutant is of the sample. */
@@ -58,15 +59,17 @@ const controls = all.flatMap((specimen) => specimen.controls);
 const mutants = all.flatMap((specimen) => specimen.mutants);
 const sample = mutants.filter((_, index) => index % stride === 0);
 
+const listed = readFileSync("test/mutation/valid.txt", "utf8").match(/^\w.*/gm) ?? ([] as string[]);
+const lineOf = ({ source, name }: Mutant) => `${source}: ${name}`;
+const timeout = sized(600_000, 1e9);
+
 let verdicts: Verdicts = {
   compiled: new Map(),
   codes: new Map(),
   alike: new Set(),
   same: new Set(),
-  sound: new Set(),
+  valid: new Set(),
 };
-
-const timeout = sized(600_000, 1e9);
 
 beforeAll(async () => {
   const typings = all.map(({ typing }) => typing);
@@ -90,12 +93,12 @@ beforeAll(async () => {
       different.has(line) ? [] : pairName(source, pair),
     );
   });
-  const same = new Set(all.flatMap((specimen) => [...sameStructure(specimen)]));
-  const undecided = mutants
-    .filter(({ isFree }) => isFree)
-    .map(({ program }) => program)
-    .filter((program) => !codes.has(program) && !said.has(program) && !same.has(program));
-  verdicts = { compiled, codes, alike: new Set(alike), same, sound: await verified(undecided) };
+  const same = all.flatMap((specimen) => [...sameStructure(specimen)]);
+  const valid = new Set<string>();
+  // The model does not run functions, so it has nothing to say of a mutant that changes only one of those.
+  for (const { kind, program } of mutants.filter((each) => listed.includes(lineOf(each))))
+    if (kind === "payload" || (await passesModelChecker(program))) valid.add(program);
+  verdicts = { compiled, codes, alike: new Set(alike), same: new Set(same), valid };
 }, timeout);
 
 afterAll(() => {
@@ -134,19 +137,15 @@ test("every choreography has mutants of its own", () => {
   }
 });
 
-test.each([
-  ["test/fixtures/protocols/lock", "role", 0],
-  ["test/fixtures/protocols/lock", "event", 0],
-  ["protocols/dkd", "timeout", 0],
-  ["protocols/dkd", "payload", 0],
-  ["test/fixtures/protocols/lock", "payload", 1],
-  ["test/fixtures/protocols/saga", "payload", 1],
-])("of the mutants of %s, those of the kind %s include %i free ones", (folder, kind, count) => {
-  const own = everySpecimen
-    .flatMap((specimen) => specimen.mutants)
-    .filter((mutant) => mutant.source === `${folder}/choreography.ts` && mutant.kind === kind);
-  expect(own).not.toEqual([]);
-  expect(own.filter(({ isFree }) => isFree).map(({ name }) => name)).toHaveLength(count);
+test("every listed mutant exists, and is not refused", () => {
+  const existing = everySpecimen.flatMap((specimen) => specimen.mutants).map(lineOf);
+  const own = listed.filter((line) => all.some(({ source }) => line.startsWith(`${source}: `)));
+  expect(own.filter((line) => !existing.includes(line))).toEqual([]);
+  const refused = mutants.filter(
+    ({ program }) =>
+      verdicts.codes.has(program) || verdicts.compiled.get(fastest)?.refused.has(program),
+  );
+  expect(refused.map(lineOf).filter((line) => listed.includes(line))).toEqual([]);
 });
 
 test("an oracle that accepts everything is found out", () => {
@@ -161,7 +160,7 @@ test("an oracle that accepts everything is found out", () => {
     codes: new Map(),
     alike: new Set(),
     same: new Set(),
-    sound: new Set(),
+    valid: new Set(),
   };
   expect(audit(all, blind).length).toBe(mutants.length);
 });

@@ -1,6 +1,6 @@
 /**
  * What proves that a mutant is the same protocol: its payload is made by another function of the same
- * type, for an event of the same schema, or it lacks a value that nothing needs, and all else is as it was.
+ * type, for an event of the same schema, and all else is as it was.
  */
 import { posix } from "node:path";
 import { Node } from "ts-morph";
@@ -22,7 +22,7 @@ export function sameStructure({ controls, mutants, source }: Specimen): Readonly
   const found = mutants.filter(
     (mutant) =>
       mutant.kind === "payload" &&
-      (mutant.isFree === true || sameSchema(project, source, mutant)) &&
+      sameSchema(project, source, mutant) &&
       structureOf(project, mutant.program) === original,
   );
   return new Set(found.map(({ program }) => program));

@@ -3,15 +3,13 @@ import { optionsOf, stepsOf } from "../chain.ts";
 import type { Chain, Option, Step } from "../chain.ts";
 import { exchange, put, spanOf } from "../change.ts";
 import type { Change } from "../change.ts";
-import { isAnnotated } from "../stated.ts";
 
 export function callChanges(chain: Chain): readonly Change[] {
   return stepsOf(chain).flatMap((step) => {
     const roles = [...optionsOf(step.options.get("roles")?.value).values()];
     return roles.flatMap((role, index) => [
-      ...[...played(chain, step, role), ...pair(chain, step, role, roles[index + 1])].map(
-        (each) => ({ ...each, isFree: !isAnnotated(chain, step) }),
-      ),
+      ...played(chain, step, role),
+      ...pair(chain, step, role, roles[index + 1]),
       change(step, `no ${role.name}`, [put(role.whole, "")]),
     ]);
   });

@@ -4,20 +4,15 @@ import { stepsOf } from "../chain.ts";
 import type { Chain, Option, Step } from "../chain.ts";
 import { insert, put, spanOf } from "../change.ts";
 import type { Change, Kind } from "../change.ts";
-import { isAnnotated } from "../stated.ts";
 
 export function optionChanges(chain: Chain): readonly Change[] {
   return stepsOf(chain).flatMap((step) => [
-    ...without(step, "timeout", ["within"]).map((change) => ({
-      ...change,
-      isFree: chain.header.has("within"),
-    })),
-    ...without(step, "timeout", ["onTimeout", "onAbort", "epochs"]),
+    ...without(step, "timeout", ["within", "onTimeout", "onAbort", "epochs"]),
     ...atOnce(step),
     ...absence(step),
     // How many vetoes end a wait is for its author to say: one is right, too.
     ...without(step, "count", step.verb === "wait" ? [] : ["atLeast", "atMost", "combines"]),
-    ...fewer(step).map((change) => ({ ...change, isFree: !isAnnotated(chain, step) })),
+    ...fewer(step),
     ...otherLock(step),
   ]);
 }

@@ -4,7 +4,6 @@ import { stepsOf } from "../chain.ts";
 import type { Chain, Option, Step } from "../chain.ts";
 import { put, spanOf } from "../change.ts";
 import type { Change } from "../change.ts";
-import { isAnnotated, namesReceiver } from "../stated.ts";
 
 const unknown = "stranger";
 
@@ -14,10 +13,9 @@ export function roleChanges(chain: Chain): readonly Change[] {
       const option = step.options.get(name);
       if (option === undefined) return [];
       const others = chain.roles.filter((role) => role !== roleOf(option));
-      return [...others, ...(name === "by" ? [unknown] : [])].map((role) => ({
-        ...renamed(step, option, role),
-        isFree: role !== unknown && !(name === "to" ? namesReceiver : isAnnotated)(chain, step),
-      }));
+      return [...others, ...(name === "by" ? [unknown] : [])].map((role) =>
+        renamed(step, option, role),
+      );
     }),
   );
 }

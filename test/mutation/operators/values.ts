@@ -5,18 +5,15 @@ import { stepsOf } from "../chain.ts";
 import type { Chain, Option, Step } from "../chain.ts";
 import { insert, put, spanOf } from "../change.ts";
 import type { Change, Edit } from "../change.ts";
-import { isAnnotated, isNeeded } from "../stated.ts";
 
 export function valueChanges(chain: Chain): readonly Change[] {
   const steps = stepsOf(chain);
   return steps.flatMap((step, index) => [
     ...functionsOf(step).map((option): Change => {
       const edits = [put(spanOf(option), "() => undefined")];
-      const detail = `${option.name} of nothing`;
-      const isFree = option.name === "action" && !isNeeded(chain, step);
-      return { kind: "payload", step: step.label, detail, edits, isFree };
+      return { kind: "payload", step: step.label, detail: `${option.name} of nothing`, edits };
     }),
-    ...ofOtherEvent(chain, step, [...steps.slice(index + 1), ...steps.slice(0, index)]),
+    ...ofOtherEvent(step, [...steps.slice(index + 1), ...steps.slice(0, index)]),
     ...functionsOf(step).flatMap((option) => early(step, option, steps.slice(index + 1))),
   ]);
 }
@@ -33,7 +30,7 @@ function functionsOf({ options }: Step): readonly Option[] {
 }
 
 /** The payload, and the event, of the nearest step that has another event. */
-function ofOtherEvent(chain: Chain, step: Step, others: readonly Step[]): readonly Change[] {
+function ofOtherEvent(step: Step, others: readonly Step[]): readonly Change[] {
   const own = step.options.get("event");
   const payload = step.options.get("payload");
   const other = others.find(({ options }) => {
@@ -46,8 +43,7 @@ function ofOtherEvent(chain: Chain, step: Step, others: readonly Step[]): readon
   const name = own.value.getText();
   const edits = [put(spanOf(own), event)];
   const unless = { one: name, other: event };
-  const isFree = !isAnnotated(chain, step);
-  const wrong: Change = { kind: "event", step: step.label, detail: event, edits, unless, isFree };
+  const wrong: Change = { kind: "event", step: step.label, detail: event, edits, unless };
   if (theirs === undefined || theirs === payload.value.getText()) return [wrong];
   const detail = `payload of ${other?.label ?? ""}`;
   const swapped = [put(spanOf(payload), theirs)];
