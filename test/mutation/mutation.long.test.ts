@@ -138,12 +138,12 @@ test("every choreography has mutants of its own", () => {
 });
 
 test("every listed mutant exists, and is not refused", () => {
-  const existing = everySpecimen.flatMap((specimen) => specimen.mutants).map(lineOf);
+  const existing = new Set(everySpecimen.flatMap((specimen) => specimen.mutants).map(lineOf));
   const own = listed.filter((line) => all.some(({ source }) => line.startsWith(`${source}: `)));
-  expect(own.filter((line) => !existing.includes(line))).toEqual([]);
+  expect(own.filter((line) => !existing.has(line))).toEqual([]);
   const refused = mutants.filter(
     ({ program }) =>
-      verdicts.codes.has(program) || verdicts.compiled.get(fastest)?.refused.has(program),
+      verdicts.codes.has(program) || verdicts.compiled.get(fastest)?.refused.has(program) === true,
   );
   expect(refused.map(lineOf).filter((line) => listed.includes(line))).toEqual([]);
 });

@@ -46,10 +46,10 @@ function scenarioOf(run: number): Scenario {
 /** How a run ended, in the words of the explorer. */
 function outcomeOf({ ends }: Report, scripts: Scripts): string {
   // In the model, a role without steps returns before the others begin. In a run, it waits for their confirmations.
-  const idle = Object.values(scripts).flatMap(({ role, steps }) => (steps.length > 1 ? [] : role));
+  const isIdle = (role: string) =>
+    Object.values(scripts).some((each) => each.role === role && each.steps.length === 1);
   const all = ends.map(
-    ({ role, error }) =>
-      `${role} ${error === undefined || idle.includes(role) ? "returned" : "gave up"}`,
+    ({ role, error }) => `${role} ${error === undefined || isIdle(role) ? "returned" : "gave up"}`,
   );
   const isNamed = scripts.p.steps.at(-1)?.label !== undefined;
   const results = ends.filter(({ error }) => isNamed && error === undefined);

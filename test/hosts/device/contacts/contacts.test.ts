@@ -127,7 +127,7 @@ it.each(Array.from({ length: sized(2, 40) }, (_, seed) => seed))(
     }
     await world.settle();
     // Three power cuts in a row while a session resumes pause it, for an hour at most.
-    const pauses = world.errors.filter((error) => /times in a row while resuming/.test(`${error}`));
+    const pauses = world.errors.filter((error) => error.includes("times in a row while resuming"));
     if (pauses.length > 0) await world.pass(3600);
     expect(powerCuts, "no crash point was reached").toBeGreaterThan(0);
     expect([...results.values()], world.errors.join("\n")).toEqual(["buyer", "buyer", "buyer"]);
