@@ -26,7 +26,6 @@ import type { Receiver } from "../role/receivers.ts";
 import type { RoleEnv } from "../role/role-env.ts";
 import { hasTally, areTalliesRequested } from "../send/tally.ts";
 import { isAsk } from "./asking.ts";
-import { CALL_OVER } from "../role/abort-record.ts";
 
 type Compute = Extract<Instruction, { readonly kind: "Compute" }>;
 
@@ -89,7 +88,8 @@ export function isCallOver(env: RoleEnv): boolean {
 }
 
 export function callOverError(where: ErrorPlace): ProtocolError {
-  return new ProtocolError({ code: "Timeout", what: CALL_OVER, todo: checkBeforeRepeat, where });
+  const what = "the other roles have continued without this call";
+  return new ProtocolError({ code: "Timeout", what, todo: checkBeforeRepeat, where });
 }
 
 /**

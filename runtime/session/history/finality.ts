@@ -17,7 +17,7 @@ import { blockIn, lostStep, wonStep } from "../../event/race.ts";
 import { membersOf } from "../../event/session.ts";
 import { scriptFacts } from "../../interpreter/script-facts.ts";
 import { recordsIn } from "../../ledger/role-records.ts";
-import { CALL_OVER, abortCauseOf } from "../role/abort-record.ts";
+import { abortCauseOf } from "../role/abort-record.ts";
 import { hasLost } from "../journal/lost-blocks.ts";
 import type { Message } from "./message.ts";
 import type { Caller, HistoryScope } from "./scope.ts";
@@ -40,18 +40,12 @@ export function finalityInOwnRaces({ event, scope, races }: Message): readonly F
 }
 
 function finalityInCallers(scope: HistoryScope): readonly Finality[] {
-  const { caller, position } = scope;
+  const { caller } = scope;
   if (caller === undefined) return [];
   const races = racesAround(caller.scope.scripts, caller.label);
   return [
     caller.isOptional ? finalityInOptionalCall(scope) : "settled",
-    ...races.map((site) => {
-      if (scope.session.segment) return finalityInRace(caller.scope, site, position);
-      if (isLeftAsLost(scope)) return "discarded";
-      const atPosition = raceIterationAt(caller.scope, site, position);
-      const iteration = Math.min(atPosition, lastIterationFor(caller, site));
-      return finalityInRace(caller.scope, { ...site, iteration }, position);
-    }),
+    ...races.map((site) => finalityOfCall(scope, caller, site)),
     ...finalityInCallers(caller.scope),
   ];
 }
@@ -122,22 +116,37 @@ function hasAbortStepRun(
   });
 }
 
-/** Checks whether a device has left this call because the call's block had lost its race. */
-function isLeftAsLost({ ledger, session }: HistoryScope): boolean {
-  const records = recordsIn(ledger, session.id);
-  return Object.keys(session.participants).some((role) =>
-    membersOf(session.participants, role).some((device) => {
-      const { abort } = records.endOf(role, device);
-      return abort !== undefined && abortCauseOf(abort)?.sentence.includes(CALL_OVER) === true;
-    }),
-  );
+/**
+ * Returns the finality of a nested session in a race around its call. In a repeated race, the call's
+ * position can suggest too late an iteration, because a device that has not yet seen a ruling still
+ * opens the call.
+ */
+function finalityOfCall(scope: HistoryScope, caller: Caller, site: RaceSite): Finality {
+  const { position, session } = scope;
+  const atPosition = raceIterationAt(caller.scope, site, position);
+  const mayBeLate = atPosition > 0 && session.segment === undefined;
+  if (mayBeLate && hasTimedOut(scope)) return "discarded";
+  const iteration = Math.min(atPosition, mayBeLate ? lastIterationFor(caller, site) : Infinity);
+  return finalityInRace(caller.scope, { ...site, iteration }, position);
 }
 
 /**
- * Returns the last iteration of a race that a call can belong to. The call's position can be later,
- * because a device that has not yet seen the ruling still opens it. The bound follows from the
- * call's own iteration: a block that loses skips `stride` of those, and one that wins uses at least
- * one, unless the call is in a branch.
+ * Checks whether a single role has aborted this call with `Timeout`. In a race, the call's block has
+ * then lost: a role that leaves a losing block records that code, and a real timeout makes it lose.
+ * A family can do without one member.
+ */
+function hasTimedOut({ ledger, session }: HistoryScope): boolean {
+  const records = recordsIn(ledger, session.id);
+  return Object.entries(session.participants).some(([role, id]) => {
+    const abort = typeof id === "string" ? records.endOf(role, id).abort : undefined;
+    return abort !== undefined && abortCauseOf(abort)?.code === "Timeout";
+  });
+}
+
+/**
+ * Returns the last iteration of a race that a call can belong to. That follows from the call's own
+ * iteration: a block that loses skips `stride` of those, and one that wins uses at least one,
+ * unless the call is in a branch.
  */
 function lastIterationFor({ scope, label, iteration }: Caller, site: RaceSite): number {
   const { race, block } = site;

@@ -19,9 +19,6 @@ import { peerText } from "../../event/peer-text.ts";
 import { plainBlames, readRecord, truncateReason } from "../../event/record.ts";
 import type { AbortCause } from "../../wait/aborts.ts";
 
-/** The cause in the abort of a call that its callers have left. The history recognises it. */
-export const CALL_OVER = "the other roles have continued without this call";
-
 type ParsedAbort = Omit<AbortCause, "author"> & {
   /** The code of the error with which the record's author aborted. */
   readonly code: string;
