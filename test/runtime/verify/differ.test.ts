@@ -44,17 +44,34 @@ function scenarioOf(run: number): Scenario {
 }
 
 /** How a run ended, in the words of the explorer. */
-function outcomeOf({ ends }: Report, scripts: Scripts): string {
-  // In the model, a role without steps returns before the others begin. In a run, it waits for their confirmations.
-  const isIdle = (role: string) =>
-    Object.values(scripts).some((each) => each.role === role && each.steps.length === 1);
+function outcomeOf({ ends }: Pick<Report, "ends">, scripts: Scripts): string {
   const all = ends.map(
-    ({ role, error }) => `${role} ${error === undefined || isIdle(role) ? "returned" : "gave up"}`,
+    ({ role, error }) => `${role} ${error === undefined ? "returned" : "gave up"}`,
   );
   const isNamed = scripts.p.steps.at(-1)?.label !== undefined;
   const results = ends.filter(({ error }) => isNamed && error === undefined);
   const different = new Set(results.map(({ result }) => show(result))).size;
   return `${all.toSorted().join(", ")}; ${different} results`;
+}
+
+/**
+ * In the model, a role returns with its last step. In a run it then waits for its peers' confirmations, and a peer's
+ * abort can still end it. Returns the run's outcome, and those in which some of these roles had returned.
+ */
+function outcomesBeforeConfirming({ ends }: Report, scripts: Scripts): readonly string[] {
+  const { result } = ends.find(({ error }) => error === undefined) ?? {};
+  const variants = ends.reduce<Report["ends"][]>(
+    (all, end) => {
+      const { error, ...rest } = end;
+      const last =
+        scripts[end.role as keyof Scripts].steps.at(-1)?.label ?? `completed.${end.role}`;
+      const mayBeDone = error?.code === "Aborted" && error.where.step === last;
+      const own = mayBeDone ? [end, { ...rest, result }] : [end];
+      return all.flatMap((others) => own.map((each) => [...others, each]));
+    },
+    [[]],
+  );
+  return variants.map((each) => outcomeOf({ ends: each }, scripts));
 }
 
 it("the explorer knows each way in which simulated runs end", { timeout: 1e8 }, async () => {
@@ -70,7 +87,10 @@ it("the explorer knows each way in which simulated runs end", { timeout: 1e8 }, 
     for (let run = 0; run < runs; run += 1) {
       const report = await runScenario(trialFor(scripts), scenarioOf((seed + at) * 100 + run));
       const name = `protocol ${seed + at}, mistake: ${mistake}, run ${run}`;
-      expect(outcomes, name).toContain(outcomeOf(report, scripts));
+      const known = outcomesBeforeConfirming(report, scripts).find((each) =>
+        outcomes.includes(each),
+      );
+      expect(outcomes, name).toContain(known ?? outcomeOf(report, scripts));
       const wrong = report.broken.filter(({ property }) => property !== "agreement");
       expect(wrong, name).toEqual([]);
       compared += 1;
