@@ -28,7 +28,7 @@ const choreographies = compiled.flatMap(({ choreographies: found, locals }) =>
   found.map((each) => ({ name: each.global.name, each, locals })),
 );
 
-/** Three of each, and a hundred with `npm run soak`. */
+/** One of each, and a hundred with `npm run soak`. */
 const worlds = Array.from({ length: process.env["SOAK"] === undefined ? 1 : 100 }, (_, at) => at);
 
 const scriptsOf = new Map<string, Readonly<Record<string, Script>>>();

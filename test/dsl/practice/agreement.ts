@@ -133,9 +133,10 @@ export const bully = choreography("bully", {
   .broadcast("Lead", {
     by: "starter",
     event: Named,
-    payload: ({ Alive, self }) => {
+    payload: ({ Alive, participants }) => {
       const [first] = Alive.toSorted((a, b) => b.payload.number - a.payload.number);
-      return { device: first?.author ?? self };
+      // If none has answered, the first member gets another chance.
+      return { device: first?.author ?? participants.member[0] ?? "" };
     },
     accept: ({ device }, { participants }) => isAmong(participants.member, device),
     within: 20,

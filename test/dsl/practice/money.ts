@@ -213,7 +213,7 @@ export const rideHailing = choreography("ride-hailing", {
 /** Bids are sealed by a hash until all are there, and who does not open its own is out. */
 export const sealedAuction = choreography("sealed-auction", {
   roles: { seller: one, bidder: many },
-  session: "Seal{all p ∈ bidder} . Open*? . Award . Pay",
+  session: "Seal{all p ∈ bidder} . Open*? . { Award | Unsold . abort } . Pay",
   params: {},
   device: type<{ readonly limit: number }>(),
   abort: GaveUp,
@@ -242,15 +242,26 @@ export const sealedAuction = choreography("sealed-auction", {
     within: 20,
     onTimeout: "absent",
   })
-  .broadcast("Award", {
+  .choice("Award | Unsold", {
     by: "seller",
-    event: Named,
-    payload: ({ Open }) => {
-      const [best] = Open.toSorted((a, b) => b.payload.cents - a.payload.cents);
-      return { device: best?.author ?? "" };
+    decide: ({ Open }) => (Open.length > 0 ? "Award" : "Unsold"),
+    branches: {
+      Award: (b) =>
+        b.broadcast("Award", {
+          by: "seller",
+          event: Named,
+          payload: ({ Open }) => {
+            const [best] = Open.toSorted((a, b) => b.payload.cents - a.payload.cents);
+            return { device: best?.author ?? "" };
+          },
+          accept: ({ device }, { participants }) => isAmong(participants.bidder, device),
+          within: 40,
+        }),
+      Unsold: (b) =>
+        b
+          .broadcast("Unsold", { by: "seller", within: 40 })
+          .abort("abort", { by: "seller", reason: "no bid was opened", within: 20 }),
     },
-    accept: ({ device }, { participants }) => isAmong(participants.bidder, device),
-    within: 40,
   })
   .broadcast("Pay", {
     by: "bidder",

@@ -98,6 +98,15 @@ export const needhamSchroederLowe = choreography("needham-schroeder-lowe", {
 export const scalarOf = (random: Uint8Array): bigint =>
   Point.Fn.create(Point.Fn.fromBytes(random, true));
 
+export function isPoint(bytes: Uint8Array): boolean {
+  try {
+    Point.fromBytes(bytes);
+    return true;
+  } catch {
+    return false;
+  }
+}
+
 /** Schnorr's identification (1989), in rounds: the prover knows the logarithm of its public key. */
 export const identification = choreography("identification", {
   roles: { prover: one, verifier: one },
@@ -115,6 +124,8 @@ export const identification = choreography("identification", {
         payload: ({ entropy }) => ({
           bytes: Point.BASE.multiply(scalarOf(entropy("nonce")(32))).toBytes(),
         }),
+        accept: ({ bytes }) =>
+          isPoint(bytes) ? accepted : rejected("BadPoint", "it is not a point"),
         within: 10,
       })
       .send("Challenge", {

@@ -422,7 +422,7 @@ export class MembershipLife {
       const again = this.world.replicaOf(start);
       again.learn(log.toReversed());
       // In a fork the order decides, by design.
-      if (again.constitution !== replica.constitution && this.#foes.hasOldCopy !== true)
+      if (this.#foes.hasOldCopy !== true && again.constitution !== replica.constitution)
         this.faults.add("order");
       const isForged = log.some(
         (one) =>
