@@ -246,8 +246,8 @@ export const sealedAuction = choreography("sealed-auction", {
     by: "seller",
     decide: ({ Open }) => (Open.length > 0 ? "Award" : "Unsold"),
     branches: {
-      Award: (b) =>
-        b.broadcast("Award", {
+      Award: (sale) =>
+        sale.broadcast("Award", {
           by: "seller",
           event: Named,
           payload: ({ Open }) => {

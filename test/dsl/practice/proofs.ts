@@ -98,9 +98,9 @@ export const needhamSchroederLowe = choreography("needham-schroeder-lowe", {
 export const scalarOf = (random: Uint8Array): bigint =>
   Point.Fn.create(Point.Fn.fromBytes(random, true));
 
-export function isPoint(bytes: Uint8Array): boolean {
+export function isPoint(encoded: Uint8Array): boolean {
   try {
-    Point.fromBytes(bytes);
+    Point.fromBytes(encoded);
     return true;
   } catch {
     return false;
@@ -124,8 +124,8 @@ export const identification = choreography("identification", {
         payload: ({ entropy }) => ({
           bytes: Point.BASE.multiply(scalarOf(entropy("nonce")(32))).toBytes(),
         }),
-        accept: ({ bytes }) =>
-          isPoint(bytes) ? accepted : rejected("BadPoint", "it is not a point"),
+        accept: ({ bytes: point }) =>
+          isPoint(point) ? accepted : rejected("BadPoint", "it is not a point"),
         within: 10,
       })
       .send("Challenge", {
