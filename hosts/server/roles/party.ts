@@ -35,7 +35,7 @@ import { SERVER } from "../../wire/roles.ts";
 import { Reporter } from "../options/reporter.ts";
 import { ownParties } from "../state/manifest.ts";
 import type { Ending } from "../state/manifest.ts";
-import { withCause, withError, withPromptNamed } from "../state/outcome.ts";
+import { errorForEnding, withCause, withError, withPromptNamed } from "../state/outcome.ts";
 import { withJoined } from "../state/progress.ts";
 import { isExpendable, withoutStall } from "../state/stall.ts";
 import type { Client } from "../views.ts";
@@ -74,6 +74,10 @@ const CANCELLED_WHILE_STALLED: Ending = {
 };
 const NOT_STARTED: Ending = { reason: "ActionFailed", why: "it could not start its role" };
 const NOT_SAVED: Ending = { reason: "SaveFailed", why: "it could not save the result" };
+const SAVE_CUT_OFF: Ending = {
+  reason: "OutcomeUnknown",
+  why: "a call of save was cut off, and may have succeeded",
+};
 
 export class ServerParty {
   readonly id: string;
@@ -211,6 +215,7 @@ export class ServerParty {
     // This process lacks the session's protocol version, so it can only abort the roles and report
     // their side effects.
     if (invitation.outdated === true && isResumed) {
+      this.#reportUnresumed(invitation);
       declineOn(this.host, invitation);
       return undefined;
     }
@@ -223,7 +228,10 @@ export class ServerParty {
     replica.update(withJoined);
     // The session was cancelled while stalled, and its side effects are only to be reported. So
     // abort without calling the application's `inputs` or `actions`.
-    if (before.lastTry === "report") return this.#abort(invitation, CANCELLED_WHILE_STALLED);
+    if (before.lastTry === "report") {
+      this.#reportUnresumed(invitation);
+      return this.#abort(invitation, CANCELLED_WHILE_STALLED);
+    }
     return this.#joinWithOptions(invitation, client).catch((error: unknown) =>
       this.#handleFailure(error, invitation),
     );
@@ -358,6 +366,21 @@ export class ServerParty {
       this.reporter.error(error, client, needsNoWarning);
     } else if (this.id === SERVER || !(needsNoWarning || reachesLead(failure)))
       this.reporter.error(thrownBy(failure), client);
+  }
+
+  /**
+   * Tells `onError` why the session has failed, if its roles are aborted without being resumed and
+   * so throw no error.
+   */
+  #reportUnresumed(invitation: AnyInvitation): void {
+    const { context, replica, application, client } = this.#scope;
+    if (this.id !== SERVER) return;
+    const ending = application.isSaveInDoubt
+      ? SAVE_CUT_OFF
+      : (replica.draft.ending ?? this.#endingFromClientAbort(invitation) ?? NOT_STARTED);
+    const where = { protocol: context.served.name };
+    const error = new ProtocolError({ ...errorForEnding(ending), where });
+    this.reporter.error(error, client, isRoutine(error));
   }
 
   /**

@@ -133,7 +133,7 @@ export function withOutcome(
   return { ...manifest, result: undefined, error: cause ?? errorForEnding(UNEXPLAINED_ABORT) };
 }
 
-function errorForEnding({ code = "Aborted", reason, why }: Ending): StoredError {
+export function errorForEnding({ code = "Aborted", reason, why }: Ending): StoredError {
   const what = `the session has ended: ${why}`;
   const detail = reason === "Cancelled" ? why : undefined;
   return { code, reason, detail, what, todo: checkBeforeRepeat, blamed: [], missing: [] };

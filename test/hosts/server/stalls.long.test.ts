@@ -331,6 +331,23 @@ describe.each(STORES)("a session that ends its process on %s", (name, it) => {
     expect([hold.undo.mock.calls.length, await service().list()]).toEqual([1, []]);
   });
 
+  it("tells onError that its outcome is unknown, if it is cancelled after save", async () => {
+    const save = vi.fn<() => unknown>();
+    const { cluster, session, think, service, crash, supervise } = await held(name, {}, { save });
+    save.mockImplementation(crash);
+    think.resolve(TEA);
+    await supervise(80);
+    cluster.errors.length = 0;
+    await service().cancel(session);
+    expect(await supervise(30)).toBe(0);
+    const unknown = { reason: "OutcomeUnknown" };
+    expect(cluster.errors).toMatchObject([
+      { ...unknown, what: expect.stringContaining("the session has ended") },
+      { ...unknown, where: { role: "shop" } },
+      { ...unknown, where: { role: "shop" } },
+    ]);
+  });
+
   it("does not stall one that only waits", async () => {
     const { cluster, order, think } = await held(name);
     for (let crashes = 0; crashes < 5; crashes += 1) {
@@ -388,6 +405,17 @@ describe.each(STORES)("a deployment that lacks a version on %s", (name, it) => {
       ]);
     },
   );
+
+  it("tells onError once that the session was cancelled", async () => {
+    const { cluster, protocol, session, service, deploy } = await held(name);
+    await deploy({}, edited(protocol));
+    await service().cancel(session);
+    await cluster.pass(20);
+    await deploy();
+    await cluster.pass(20);
+    expect(cluster.outcomes).toEqual(["aborted"]);
+    expect(cluster.errors).toMatchObject([{ code: "Outdated" }, { reason: "Cancelled" }]);
+  });
 });
 
 describe.each(STORES)("after an outage of %s", (name, it) => {
