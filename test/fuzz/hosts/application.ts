@@ -63,11 +63,17 @@ export class Application {
 
   /** The option `actions` for these roles. */
   actions(roles: readonly string[], processOf: (self: string) => Process): object {
+    const { history } = this;
     const { contract, asked, undone, flaky } = this.story;
     const own = (step: Step): object => {
       const act = (context: Context) => processOf(context.self).act(step, context);
-      const undo = (value: unknown, { idempotencyKey: key }: Orphan) =>
-        processOf(this.history.deviceOf(key)).record({ kind: "undone", step, key, value });
+      const undo = (value: { from: string }, { idempotencyKey }: Orphan) => {
+        // A late answer is undone under the key that it was sent with, which is its step's label.
+        const [prompt] =
+          idempotencyKey === step.label ? history.all("started", value.from, step) : [];
+        const key = prompt?.key ?? idempotencyKey;
+        processOf(history.deviceOf(key)).record({ kind: "undone", step, key, value });
+      };
       const run = asked.includes(step) ? ask : act;
       const retry =
         flaky?.step === step

@@ -23,6 +23,8 @@ it.each([
     "a device that is joined again for one role's undo does not replay its other, erased role",
   ],
   [60067, "a commit point counts if its record and the abort arrive in one batch"],
+  [973_598_509, "a server that lacks the version tells onError that a client has cancelled"],
+  [973_598_522, "a member's answer that a full quorum leaves over is undone under its own key"],
 ])("story %i: %s", async (seed) => {
   expect((await playAll([seed])).failed).toEqual([]);
 });
