@@ -1,7 +1,7 @@
 /**
  * Lets a simulated role survive a full disk, as on a real device. It matters for sessions with
  * `undo`: a role must store its end record before any step is undone, so it has to wait for space
- * and try again.
+ * and try again. It also matters for streams, whose end a peer awaits without a deadline.
  */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { recordsIn } from "../../ledger/role-records.ts";

@@ -80,12 +80,13 @@ export class SimulatedHost {
   }
 
   /**
-   * Starts or resumes a role. If the session has steps with `undo`, a role that fails on a full
-   * disk is run again once there is space.
+   * Starts or resumes a role. If the session has steps with `undo` or a stream, a role that fails
+   * on a full disk is run again once there is space.
    */
   play(script: Script, signal: AbortSignal): Task<Outcome> {
     const { disk } = this.#device;
-    if (disk === undefined || !this.#hasUndo) return this.#attempt(script, { signal });
+    const needsEndRecord = this.#hasUndo || Object.values(this.part.scripts).some(hasStream);
+    if (disk === undefined || !needsEndRecord) return this.#attempt(script, { signal });
     const options = { ...this.#optionsOf(script, undefined), maxDoubt: MAX_DOUBT };
     return retryOnFullDisk(disk, options, (observe) => this.#attempt(script, { signal, observe }));
   }

@@ -71,6 +71,23 @@ it("agrees on what everyone has computed, although a restart skips the first seg
   expect(ends.map(({ error }) => error)).toEqual([undefined, undefined]);
 });
 
+it("ends for a role outside the stream, when a sender's abort had to wait for disk space", async () => {
+  const inputs = () => ({ count: 9, charge: (value: number) => value });
+  const trial: Trial = { scripts: total.scripts, begin: () => ({ inputs }) };
+  const faults = [
+    { kind: "full", devices: ["alice"], at: 0, until: 2 },
+    { kind: "crash", devices: ["bob"], at: 0 },
+  ] as const;
+  // With this seed, the disk is full before the first message.
+  const scenario = { ...swarm(1_901_472_065, { devices: 3, faults: [] }), faults, healed: 3 };
+  const { ends, broken } = await runScenario(trial, scenario);
+  expect(broken).toEqual([]);
+  expect(ends).toMatchObject([
+    { role: "source", error: { code: "Storage" } },
+    { role: "auditor", error: { code: "Aborted" } },
+  ]);
+});
+
 it(
   "gives the right total under faults, or an abort that blames nobody wrongly",
   async () => {
