@@ -17,8 +17,8 @@ import { phaseOf } from "./phase.ts";
 import type { Terms } from "./terms.ts";
 
 /**
- * The time that a client has to open its session. `FINISH_SECONDS` is its time to finish after the
- * server has.
+ * The time within which a session must be opened, unless it is a room or a stored session with a
+ * client. `FINISH_SECONDS` is a client's time to finish after the server has.
  */
 const OPEN_SECONDS = 30;
 const FINISH_SECONDS = 3600;
@@ -106,17 +106,19 @@ export function silenceTimeoutTime(manifest: Manifest, terms: Terms, heardAt: nu
  * callbacks, such as `onReceipt`. 0 means at once.
  */
 export function conclusionTime(manifest: Manifest, { store, seconds }: Terms): number {
-  const { room, activeAt, overAt } = manifest;
+  const { room, seats, activeAt, overAt } = manifest;
   const phase = phaseOf(manifest);
   if (phase === "gathering" || phase === "stalled" || phase === "ended") return Infinity;
   if (manifest.ending !== undefined) return 0;
   // An in-memory session with clients has no conclusion time, because concluding it would also
   // close their connections.
-  if (!store.isDurable && manifest.seats.length > 0) return Infinity;
-  // The session's first event has not arrived yet.
-  if (phase === "opening") return activeAt + (room === undefined ? OPEN_SECONDS : RESUME_SECONDS);
+  if (!store.isDurable && seats.length > 0) return Infinity;
+  // The session's first event is not stored yet. A process may have stopped before it wrote that
+  // event, so a client gets its usual time to reconnect.
+  if (phase === "opening")
+    return activeAt + (room === undefined && seats.length === 0 ? OPEN_SECONDS : RESUME_SECONDS);
   if (!manifest.isDone) return Infinity;
-  const unfinished = manifest.seats.filter((seat) => !hasFinished(seat));
+  const unfinished = seats.filter((seat) => !hasFinished(seat));
   if (unfinished.length === 0) return 0;
   if (overAt === undefined) {
     // The server's roles have ended but the clients still have steps, so no server timer will end

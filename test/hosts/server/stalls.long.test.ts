@@ -7,7 +7,16 @@ import { edited, protocolOf, say, scriptOf } from "../../runtime/scripts.ts";
 import { temporaryFolder } from "../relay/harness.ts";
 import { Cluster, STORES, usePostgres } from "./cluster.ts";
 import type { AnyProtocol, Options, StoreName } from "./cluster.ts";
-import { ORDER, PAID, awaits, charges, expectFailure, shopProtocol, stalled } from "./shop.ts";
+import {
+  ORDER,
+  PAID,
+  awaits,
+  charges,
+  expectFailure,
+  plainShop,
+  shopProtocol,
+  stalled,
+} from "./shop.ts";
 
 usePostgres();
 
@@ -428,6 +437,20 @@ describe.each(STORES)("after an outage of %s", (name, it) => {
     cluster.first.machine.database = "up";
     await cluster.pass(5);
     expect(order.value).toEqual(PAID);
+  });
+
+  it.each([2, 3])("a client completes whose server died at write %i", async (write) => {
+    const cluster = await Cluster.of(name, plainShop);
+    cluster.first.machine.killAt = { write, isStored: false };
+    const order = cluster.connect();
+    await cluster.pass(100);
+    await cluster.start();
+    await cluster.pass(20);
+    expect([cluster.first.machine.isDead, order.error, order.value]).toEqual([
+      true,
+      undefined,
+      PAID,
+    ]);
   });
 
   it("overdue sessions wake at limits.wakesPerSecond", async () => {
