@@ -524,7 +524,10 @@ describe.each(STORES)("a process that is killed on %s", (name, it) => {
     expect([undo.mock.calls, cluster.orphans]).toEqual([[], []]);
     expect(cluster.errors).toMatchObject([
       ...Array.from({ length: stuck[0]?.stalled?.attempts ?? 1 }, () => ({})),
-      { reason: "OutcomeUnknown", what: expect.stringContaining("the session has ended") },
+      ...stuck.map(() => ({
+        reason: "OutcomeUnknown",
+        what: expect.stringContaining("has ended"),
+      })),
       { reason: "OutcomeUnknown", where: { step: "Paid" } },
     ]);
   });
