@@ -49,7 +49,7 @@ export interface Message {
 export function messageOf(event: SignedEvent, scope: HistoryScope): Message | undefined {
   const { session, scripts } = scope;
   const label = labelOf(event.step);
-  const place = scope.places.get(event.hash);
+  const place = scope.places.of(event);
   const roles = place ? [place.role] : rolesPlayedBy(session.participants, event.author);
   const [written] = roles.flatMap((role) =>
     scriptFacts(scripts[role] ?? { steps: [] })
@@ -66,9 +66,20 @@ export function messageOf(event: SignedEvent, scope: HistoryScope): Message | un
     );
     return receiving === undefined || devices.length === 0 ? [] : { ...receiving, devices };
   });
-  const races = place?.races ?? racesInside(scope, label);
-  const turn = place ? (place.turns.at(-1)?.turn ?? callTurn(scope)) : event.iteration;
-  return { event, scope, ...written, turn, receivers, races };
+  return {
+    event,
+    scope,
+    ...written,
+    receivers,
+    // These are getters, because messages that are read later can correct the place.
+    get turn(): number {
+      const { turns } = scope.places.of(event) ?? {};
+      return turns ? (turns.at(-1)?.turn ?? callTurn(scope)) : event.iteration;
+    },
+    get races(): readonly RaceSite[] {
+      return scope.places.of(event)?.races ?? racesInside(scope, label);
+    },
+  };
 }
 
 /**

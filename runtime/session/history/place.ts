@@ -6,14 +6,14 @@
  * The event's own `iteration` does not give that position: it counts the runs of its step, and a
  * step in one branch of a loop may first run in the loop's third iteration. The monitor does not
  * give it directly either. It must never blame an honest device, so it keeps every state that the
- * author could be in. This file narrows those states to one, using the order of the events.
+ * author could be in. This file narrows those states to one, using the other events.
  *
  * A *decider* is the device that chooses a branch. With `only`, a function selects it from a
  * family, a role played by several devices. A *choice by everyone* has no decider: each role
  * computes the branch for itself.
  */
-import type { Script } from "../../../dsl/projection/script.ts";
-import { addressedStep } from "../../event/addressed.ts";
+import type { EventWait, Script } from "../../../dsl/projection/script.ts";
+import { addressedStep, labelOf } from "../../event/addressed.ts";
 import type { SignedEvent } from "../../event/envelope.ts";
 import { iterationOf } from "../../interpreter/counts.ts";
 import { nodeOf } from "../../interpreter/frames.ts";
@@ -23,6 +23,7 @@ import { scriptFacts } from "../../interpreter/script-facts.ts";
 import type { Ledger } from "../../ledger/ledger.ts";
 import type { LocalState } from "../../monitor/local-state.ts";
 import type { SeenWorld } from "../../monitor/seen-world.ts";
+import { Decisions } from "./decisions.ts";
 import type { RaceSite } from "./steps.ts";
 
 /** The position of an event in its author's script. */
@@ -34,10 +35,8 @@ export interface Place {
   readonly races: readonly RaceSite[];
 }
 
-/** A state of the author's script that could have written the event, with the races around it. */
-interface Candidate extends Pick<Place, "races"> {
-  readonly state: InterpreterState;
-}
+/** A place at which the author could have written the event, with its state there. */
+type Candidate = Place & Pick<InterpreterState, "script" | "facts" | "performed">;
 
 /**
  * Narrows the monitor to the branch whose message was sent first, as a running role does. The
@@ -102,27 +101,95 @@ function firstSlots({
 }
 
 /**
- * Picks an event's place among the monitor's states. There can be several, because no event records
- * a choice by everyone. It takes the earliest loop iteration that is not before that of any message
- * that the author had received.
- * @param placeAt returns the place of an earlier event of the session
+ * The places of a session's events. The monitor can have several states for an event, because no
+ * event records a choice by everyone. Its place is then the earliest that no other message rules
+ * out. That is a lower bound, which a message read later can raise.
  */
-export function placeIn(
-  states: readonly LocalState[],
-  event: SignedEvent,
-  placeAt: (step: string, iteration: number) => Place | undefined,
-): Place | undefined {
-  const isPossible = ({ state: { script, performed, turns } }: Candidate): boolean =>
-    scriptFacts(script).waits.every(({ label, addressed }) => {
-      const step = addressed ? addressedStep(label, event.author) : label;
-      const taken = placeAt(step, iterationOf(performed, "wait", label) - 1);
-      return taken === undefined || compareTurns(taken.turns, turns) <= 0;
+export class Places {
+  readonly #ledger: Ledger;
+  readonly #session: string;
+  /** The places that each event can still have, by hash, the earliest first. */
+  readonly #candidates = new Map<string, readonly Candidate[]>();
+  readonly #decisions = new Decisions();
+
+  constructor(ledger: Ledger, session: string) {
+    this.#ledger = ledger;
+    this.#session = session;
+  }
+
+  /** Notes the states that an event's author could reach before writing it. */
+  add(event: SignedEvent, states: readonly LocalState[]): void {
+    const all = candidatesIn(states, event, [])
+      .map((each) => ({ ...each, turns: this.#sharedTurns(event, each) }))
+      .toSorted((a, b) => compareTurns(a.turns, b.turns));
+    if (all.length > 0) this.#narrow(event, all);
+  }
+
+  /** Returns an event's place, or `undefined` if the monitor has not followed the event. */
+  of(event: SignedEvent): Place | undefined {
+    const all = this.#candidates.get(event.hash) ?? [];
+    return all.length > 1 ? this.#narrow(event, all) : all[0];
+  }
+
+  #narrow(event: SignedEvent, all: readonly Candidate[]): Place | undefined {
+    const possible = all.length > 1 ? all.filter((each) => this.#isPossible(event, each)) : all;
+    // Only a faulty message can rule out every place.
+    const [first, ...others] = possible.length > 0 ? possible : all;
+    if (first === undefined) return undefined;
+    const isCertain = others.every(({ turns }) => compareTurns(first.turns, turns) === 0);
+    if (isCertain) this.#decisions.add({ ...first, label: labelOf(event.step) });
+    this.#candidates.set(event.hash, isCertain ? [first] : [first, ...others]);
+    return first;
+  }
+
+  /**
+   * Checks that a place follows the step's previous run, is not before any message that the author
+   * had received, and fits the branches that other messages show.
+   */
+  #isPossible(event: SignedEvent, candidate: Candidate): boolean {
+    const { script, turns } = candidate;
+    const orderOf = ([earlier]: readonly Place[]): number =>
+      earlier === undefined ? -1 : compareTurns(earlier.turns, turns);
+    return (
+      orderOf(this.#placesAt(event.step, event.iteration - 1)) < 0 &&
+      this.#decisions.allows({ script, label: labelOf(event.step), turns }) &&
+      scriptFacts(script).waits.every(
+        (wait) => orderOf(this.#received(event, candidate, wait)) <= 0,
+      )
+    );
+  }
+
+  /**
+   * Returns a place's iterations in the numbering of the other roles. An author that cannot count
+   * an outer loop gets that iteration from a message whose value it still has, since values are
+   * dropped when an iteration begins.
+   */
+  #sharedTurns(event: SignedEvent, candidate: Candidate): readonly Turn[] {
+    const { script, facts, turns } = candidate;
+    return turns.map((own, at) => {
+      if (own.atMost !== undefined || at === turns.length - 1) return own;
+      const told = scriptFacts(script)
+        .waits.filter(({ label }) => Object.hasOwn(facts, label))
+        .map((wait) => this.#received(event, candidate, wait))
+        .map((places) => (places.length === 1 ? places[0]?.turns[at] : undefined));
+      return told.find((each) => each?.loop === own.loop && each.atMost !== undefined) ?? own;
     });
-  const all = candidatesIn(states, event, []).toSorted((a, b) =>
-    compareTurns(a.state.turns, b.state.turns),
-  );
-  const found = (all.length > 1 ? all.find(isPossible) : undefined) ?? all[0];
-  return found && { role: found.state.script.role, turns: found.state.turns, races: found.races };
+  }
+
+  /** Returns the possible places of the message that the author had last received at a wait. */
+  #received(
+    { author }: SignedEvent,
+    { performed }: Candidate,
+    { label, addressed }: EventWait,
+  ): readonly Place[] {
+    const step = addressed ? addressedStep(label, author) : label;
+    return this.#placesAt(step, iterationOf(performed, "wait", label) - 1);
+  }
+
+  #placesAt(step: string, iteration: number): readonly Place[] {
+    const [event] = this.#ledger.events({ session: this.#session, step, iteration });
+    return this.#candidates.get(event?.hash ?? "") ?? [];
+  }
 }
 
 /** Compares two loop positions lexicographically, over the loops that they share. */
@@ -149,7 +216,9 @@ function candidatesIn(
     if (instruction.kind === "WriteToLedger") {
       const { label, to, iteration } = instruction;
       const step = to === undefined ? label : addressedStep(label, to);
-      return step === event.step && iteration === event.iteration ? [{ state, races }] : [];
+      if (step !== event.step || iteration !== event.iteration) return [];
+      const { script, facts, performed, turns } = state;
+      return [{ role: script.role, turns, races, script, facts, performed }];
     }
     if (here.kind !== "forked" || instruction.kind !== "Fork") return [];
     const { node: race, wanted } = instruction.race ?? {};

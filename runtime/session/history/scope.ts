@@ -19,8 +19,7 @@ import type { MonitorOptions } from "../../monitor/monitor.ts";
 import type { Conformance } from "../../monitor/rules.ts";
 import { joinedParams, withParsedParams } from "../../origin/params.ts";
 import { parseAccepted } from "../../value/parse.ts";
-import { hasChangingDecider, inDecidersOrder, placeIn, withDeciders } from "./place.ts";
-import type { Place } from "./place.ts";
+import { Places, hasChangingDecider, inDecidersOrder, withDeciders } from "./place.ts";
 
 /** Links a nested session to the step of its parent that opened it: a `call`, or a loop without a bound. */
 export interface Caller {
@@ -50,8 +49,8 @@ export class HistoryScope {
   readonly caller: Caller | undefined;
   /** Replays each author's script to check the session's events, and to find their `places`. */
   readonly monitor: SessionMonitor;
-  /** The script position of each event that the monitor has followed, by hash. */
-  readonly places = new Map<string, Place>();
+  /** The script position of each event that the monitor has followed. */
+  readonly places: Places;
   /** The position in the history of each event that has been read, by hash. */
   readonly positions = new Map<string, number>();
   /** The position in the history of this session's first event. */
@@ -68,6 +67,7 @@ export class HistoryScope {
     this.session = session;
     this.scripts = scripts;
     this.caller = caller;
+    this.places = new Places(ledger, session.id);
     const lacksParams = session.params === WITHHELD_PARAMS;
     const [script] = Object.values(scripts);
     const options: MonitorOptions = {
@@ -78,13 +78,7 @@ export class HistoryScope {
       parserOf: () => parseAccepted,
       searchSteps: () => SEARCH_STEPS.least + SEARCH_STEPS.perEvent * this.positions.size,
       narrow: (world) => inDecidersOrder(world, ledger, session.id),
-      onStep: (event, states) => {
-        const place = placeIn(states, event, (step, iteration) => {
-          const [earlier] = ledger.events({ session: session.id, step, iteration });
-          return earlier && this.places.get(earlier.hash);
-        });
-        if (place !== undefined) this.places.set(event.hash, place);
-      },
+      onStep: (event, states) => this.places.add(event, states),
     };
     this.monitor = new SessionMonitor(options);
     this.#placer = Object.values(scripts).some(hasChangingDecider)

@@ -1,18 +1,20 @@
 /** Collects the faults in the histories of random contracts. */
+import { expect } from "vitest";
 import type { HistoryEntry } from "../../../dsl/application/history.ts";
 import { membersOf } from "../../../runtime/event/session.ts";
 import { fleet } from "../../../runtime/simulator/testing.ts";
+import { officeOf } from "../../hosts/server/workflows/office.ts";
 import { Observer } from "./observer.ts";
 import type { Program } from "./programs.ts";
 
 /** Each single role is played under its own name. */
-export function castOf({ global }: Program): Record<string, string | string[]> {
+function castOf({ global }: Program): Record<string, string | string[]> {
   return Object.fromEntries(
     Object.keys(global.roles).map((role) => [role, role === "f" ? ["dave", "erin"] : role]),
   );
 }
 
-export function playersOf(program: Program): readonly (readonly [role: string, name: string])[] {
+function playersOf(program: Program): readonly (readonly [role: string, name: string])[] {
   const cast = castOf(program);
   return Object.keys(cast).flatMap((role) => membersOf(cast, role).map((name) => [role, name]));
 }
@@ -23,14 +25,14 @@ interface Played {
   readonly hasFailed: boolean;
 }
 
-export function fails(result: Promise<unknown>): Promise<boolean> {
+function fails(result: Promise<unknown>): Promise<boolean> {
   return result.then(
     () => false,
     () => true,
   );
 }
 
-export class Findings {
+class Findings {
   readonly faults: string[] = [];
   shown = 0;
   withheld = 0;
@@ -86,6 +88,34 @@ export async function findingsOnRuns(programs: readonly Program[]): Promise<Find
     for (const histories of [live, await read()])
       for (const [at, player] of players.entries())
         findings.add(played, player.join(" "), histories[at] ?? []);
+  }
+  return findings;
+}
+
+/** Reads the history of each user and role on a service, after a restart. */
+export async function findingsOnService(
+  store: Parameters<typeof officeOf>[0],
+  programs: readonly Program[],
+): Promise<Findings> {
+  const findings = new Findings();
+  for (const program of programs) {
+    const observer = new Observer(program);
+    let users: Readonly<Record<string, unknown>> = {};
+    const actions = (session: { users: typeof users }) => (({ users } = session), observer.actions);
+    const office = await officeOf(store, program.protocol, { actions, inputs: () => ({}) });
+    await office.service.start({ id: "s", users: castOf(program) });
+    for (let round = 0; (await office.service.list()).length > 0; round += 1)
+      await office.cluster.pass(2 ** round);
+    await office.restart();
+    const played = { program, observer, hasFailed: await fails(office.service.result("s")) };
+    for (const [role, user] of playersOf(program)) {
+      const party = role === "f" ? Object.keys(users).find((id) => users[id] === user) : "server";
+      const history = await office.service.history("s", { user });
+      findings.add(played, `${role} ${party}`, history);
+      if (role !== "f") expect(await office.service.history("s", { role })).toEqual(history);
+    }
+    expect(await office.service.history("s", { user: "stranger" })).toEqual([]);
+    await office.cluster.close();
   }
   return findings;
 }

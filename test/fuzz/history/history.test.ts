@@ -4,10 +4,8 @@
  */
 import { beforeAll, describe, expect, it } from "vitest";
 import { ANY_STORE, usePostgres } from "../../hosts/server/cluster.ts";
-import { officeOf } from "../../hosts/server/workflows/office.ts";
 import { seedOfRun, sized } from "../../seed.ts";
-import { Findings, castOf, fails, findingsOnRuns, playersOf } from "./findings.ts";
-import { Observer } from "./observer.ts";
+import { findingsOnRuns, findingsOnService } from "./findings.ts";
 import { programsFrom } from "./programs.ts";
 import type { Program } from "./programs.ts";
 
@@ -25,29 +23,6 @@ it("on runs, while they go on and after their end", { timeout }, async () => {
 
 describe.each(ANY_STORE)("on a service with %s", (store, test) => {
   test("for each user and role, after a restart", { timeout }, async () => {
-    const findings = new Findings();
-    for (const program of programs) {
-      const observer = new Observer(program);
-      let users: Readonly<Record<string, unknown>> = {};
-      const actions = (session: { users: typeof users }) => (
-        ({ users } = session),
-        observer.actions
-      );
-      const office = await officeOf(store, program.protocol, { actions, inputs: () => ({}) });
-      await office.service.start({ id: "s", users: castOf(program) });
-      for (let round = 0; (await office.service.list()).length > 0; round += 1)
-        await office.cluster.pass(2 ** round);
-      await office.restart();
-      const played = { program, observer, hasFailed: await fails(office.service.result("s")) };
-      for (const [role, user] of playersOf(program)) {
-        const party = role === "f" ? Object.keys(users).find((id) => users[id] === user) : "server";
-        const history = await office.service.history("s", { user });
-        findings.add(played, `${role} ${party}`, history);
-        if (role !== "f") expect(await office.service.history("s", { role })).toEqual(history);
-      }
-      expect(await office.service.history("s", { user: "stranger" })).toEqual([]);
-      await office.cluster.close();
-    }
-    expect(findings.failures(count)).toEqual([]);
+    expect((await findingsOnService(store, programs)).failures(count)).toEqual([]);
   });
 });

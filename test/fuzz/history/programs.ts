@@ -42,11 +42,17 @@ function globalsFrom(first: number, count: number): readonly (readonly [number, 
   return [...found, ...racesFrom(first, Math.ceil(count / 4))];
 }
 
-export async function programsFrom(first: number, count: number): Promise<readonly Program[]> {
+export function programsFrom(first: number, count: number): Promise<readonly Program[]> {
+  return programsOf(globalsFrom(first, count));
+}
+
+export async function programsOf(
+  globals: readonly (readonly [seed: number, Global])[],
+): Promise<readonly Program[]> {
   const cwd = mkdtempSync(join(root, ".fuzz-"));
   try {
     const programs: Program[] = [];
-    for (const [at, [seed, global]] of globalsFrom(first, count).entries()) {
+    for (const [at, [seed, global]] of globals.entries()) {
       const [style, file] = [new Style(seed, false), join(cwd, `${at}/choreography.ts`)];
       mkdirSync(join(cwd, `${at}`));
       // A server chooses the ids of a family's members.
