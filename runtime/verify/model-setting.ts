@@ -124,8 +124,8 @@ export class ModelSetting {
 
   /** Checks whether a role takes part in a step of `protocol`, which may be a called protocol. */
   performs(protocol: string, role: string, label: string): boolean {
-    return withCalled(this.players.map(({ script }) => script))
-      .filter((script) => script.protocol === protocol && script.role === role)
+    return this.#scriptsOf(protocol)
+      .filter((script) => script.role === role)
       .some(({ steps }) => allNodes(steps).some((node) => node.label === label));
   }
 
@@ -134,8 +134,7 @@ export class ModelSetting {
    * only after the last iteration does not, and so no role may read the iteration there (AURA1808).
    */
   sharesLoop(protocol: string, label: string, loop: string): boolean {
-    return withCalled(this.players.map(({ script }) => script))
-      .filter((script) => script.protocol === protocol)
+    return this.#scriptsOf(protocol)
       .map(({ steps }) => allNodes(steps).map((node) => node.label))
       .every((labels) => labels.includes(loop) || !labels.includes(label));
   }
@@ -215,6 +214,12 @@ export class ModelSetting {
       throw modelInputError(what, "Raise --devices, or lower the quorum with --param");
     }
     return params;
+  }
+
+  /** Returns the scripts of `protocol`, which may be a called protocol. */
+  #scriptsOf(protocol: string): readonly Script[] {
+    const all = withCalled(this.players.map(({ script }) => script));
+    return all.filter((script) => script.protocol === protocol);
   }
 
   get #turns(): number {
