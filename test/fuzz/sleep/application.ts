@@ -19,6 +19,8 @@ export interface Life {
   readonly isDead: boolean;
   /** The round in which it was killed in the middle of its work. */
   readonly crashedIn?: number | undefined;
+  /** Whether its roles run on an outdated copy of the session, whose work is never stored. */
+  readonly isDoomed?: boolean;
 }
 
 /** An open prompt or a running job. */
@@ -225,6 +227,8 @@ export class Application {
   #act(action: Action, context: Context, time: TimeSource, life: Life): unknown {
     if (life.isDead) return new Promise(() => undefined);
     const task = taskOf(action, context);
+    // Only a `once` action waits until the answers before it are stored.
+    if (life.isDoomed === true && !isOnce(action)) return this.answerTo(task);
     const first = this.#firstCalls.get(task.key);
     if (first === undefined)
       this.#firstCalls.set(task.key, { action, round: this.round, at: time.epoch() });

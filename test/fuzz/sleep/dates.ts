@@ -81,9 +81,21 @@ export const DATE_INVARIANTS: Readonly<Record<string, Invariant>> = {
       const open = racing.filter(({ key }) => prompts.some((each) => each.key === key));
       const deadline = Math.min(...racing.map((each) => each.deadline));
       if (at < deadline - PRECISION) return move.kind !== "wait" || open.length === racing.length;
+      // Only its receiver's wait closes a prompt, and a client begins that wait once it is back.
+      if (hasLostClient(rounds.slice(0, index + 1), racing))
+        return move.kind !== "wait" || [0, racing.length].includes(open.length);
       return open.length === 0 && at <= Math.max(deadline, backAt(rounds, round)) + TOLERANCE;
     }),
 };
+
+/** Whether a client has given up on the server since these prompts opened. */
+function hasLostClient(rounds: readonly Round[], [prompt]: Round["prompts"]): boolean {
+  const since = rounds.findIndex(({ prompts }) => prompts.some(({ key }) => key === prompt?.key));
+  return rounds
+    .slice(since)
+    .flatMap(({ facts }) => facts)
+    .some(({ kind, text }) => kind === "ends" && text.endsWith(" Disconnected"));
+}
 
 /**
  * Whether the session has timed out at a required message whose date had passed. That must not happen to a prompt with an

@@ -53,6 +53,8 @@ it.each([
 it.each([
   [70_040, "stalled", "a stall during a sleep extends the deadline of the job after it"],
   [71_153, "overdue", "a reassignment undoes the former user's early answer to a required step"],
+  [1_393_023_388, "overdue", "a race's prompts stay open until their offline arbiter is back"],
+  [1_393_023_431, "overtaken", "an outdated copy's answer to an earlier iteration is discarded"],
 ])("story %i with dates, %s: %s", async (seed, form) => {
   expect((await playAll([withDeputies(datedStory(seed))], [form])).failed).toEqual([]);
 });

@@ -32,6 +32,15 @@ class ServerLife implements Life {
   crashedIn: number | undefined;
   /** The wait of `service.result`, which ends as soon as the process begins to close. */
   readonly request = { isDead: false };
+  readonly #cacheUses: CacheUses;
+
+  constructor(cacheUses: CacheUses) {
+    this.#cacheUses = cacheUses;
+  }
+
+  get isDoomed(): boolean {
+    return this.#cacheUses.doomed.size > 0;
+  }
 
   get isDead(): boolean {
     return this.process?.machine.isDead === true;
@@ -212,7 +221,7 @@ export class ServiceStage implements Stage {
 
   async #serve(): Promise<void> {
     const app = this.#app;
-    const life = new ServerLife();
+    const life = new ServerLife(this.cacheUses);
     const actions = (): object => {
       if (this.isBroken) throw new Error("the customer table is down");
       return app.actions(this.#roles, this.#cluster.time, () => life);
