@@ -40,7 +40,7 @@ async function play(seed: number, isSilent: boolean): Promise<Outcome | undefine
   if (givesUp(global) || allSteps(steps).length > MAX_STEPS) return undefined;
   const callees = calleesIn(global.steps).map((each) => globalOf(each.roles, each.steps, each));
   const isRefused = [global, ...callees].some((each) => checkGlobal(each).length > 0);
-  if (isRefused || isBlurred(global)) return undefined;
+  if (isRefused || isBlurred(global) || dating.hasImpossibleDate(steps)) return undefined;
   const ends = await run.play(global, params);
   const timeouts = ends.filter(({ error }) => error?.code === "Timeout");
   const isAtEnd = timeouts.some(({ error }) => error?.where.step === "P910");

@@ -1,5 +1,5 @@
 /** Adds dates and interrupts to a random choreography whose authors are slow. */
-import { isEventStep } from "../../../dsl/model/global.ts";
+import { isEventStep, partsOf } from "../../../dsl/model/global.ts";
 import type { EventStep } from "../../../dsl/model/global.ts";
 import { getOrMake } from "../../../runtime/get-or-make.ts";
 import { Chance } from "../../../runtime/simulator/world/chance.ts";
@@ -40,6 +40,21 @@ export class Dating {
     const dated = this.#steps(steps, false);
     const roles = { ...random.roles, r: "one" } as const;
     return globalOf(roles, this.#seed % 3 === 0 ? [this.#race(dated)] : dated);
+  }
+
+  /**
+   * Whether a required message follows a later date than its own, so that it must time out. A step that several branches
+   * share has its date from the first of them.
+   */
+  hasImpossibleDate(steps: List): boolean {
+    const latestAfter = (list: List, start: number): number =>
+      list.reduce((before, step) => {
+        const date = this.dates.get(step.label) ?? before;
+        if (date < before && isEventStep(step) && step.onTimeout === undefined) return Infinity;
+        const parts = step.verb === "call" ? [step.callee] : partsOf(step);
+        return Math.max(before, date, ...parts.map((part) => latestAfter(part.steps, before)));
+      }, start);
+    return latestAfter(steps, 0) === Infinity;
   }
 
   /** A message with the head's `within`, whose author takes so many epochs. */
