@@ -9,6 +9,7 @@ import { chair, member } from "./council/actions.ts";
 import { council } from "./council/generated/council.protocol.ts";
 import { debate } from "./election/generated/debate.protocol.ts";
 import { outbid } from "./outbid/generated/outbid.protocol.ts";
+import { waver } from "./outbid/generated/waver.protocol.ts";
 import { rental } from "./rental/generated/rental.protocol.ts";
 import { tender } from "./rental/generated/tender.protocol.ts";
 import { DAY_OF_STAY, guest, host, lines } from "./rental/roles.ts";
@@ -209,6 +210,46 @@ it.each([
     const bids = (await all(runs.buyer)).filter(({ step }) => step === "Deal.Bid");
     expect(bids.map(({ status }) => status).join(" ")).toBe(
       rounds.replaceAll("won", "counted").replaceAll("lost", "discarded"),
+    );
+  },
+);
+
+it.each(["won lost won lost", "won won lost won", "passed lost won won", "won passed lost won"])(
+  "gives a late call in a branch the fate of its own round of a race, in the rounds %s",
+  async (text) => {
+    const rounds = text.split(" ");
+    const devices = fleet("boss", "buyer", "seller");
+    const { runs } = await devices.start(waver, {
+      participants: { boss: "boss", buyer: "buyer", seller: "seller" },
+      actions: {
+        boss: { Stop: ask },
+        buyer: {
+          Ready: ask,
+          "Buy | Pass": ({ turn }) => (rounds[turn] === "passed" ? "Pass" : "Buy"),
+          Deal: { Bid: () => 5 },
+        },
+        seller: {},
+      },
+    });
+    const answer = async (device: "boss" | "buyer"): Promise<void> => {
+      for await (const prompt of runs[device].prompts())
+        if (prompt.step === "Stop" || prompt.step === "Ready") return prompt.answer(1);
+    };
+    for (const round of rounds) {
+      await devices.skip(5);
+      if (round === "lost") {
+        await devices.offline("boss");
+        await answer("boss");
+        await devices.skip(5);
+      }
+      await answer("buyer");
+      await devices.skip(5);
+      await devices.online("boss");
+    }
+    await runs.buyer.result;
+    const bids = (await all(runs.buyer)).filter(({ step }) => step === "Deal.Bid");
+    expect(bids.map(({ status }) => status)).toEqual(
+      rounds.flatMap((round) => ({ won: "counted", lost: "discarded" })[round] ?? []),
     );
   },
 );

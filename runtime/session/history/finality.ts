@@ -146,17 +146,19 @@ function hasTimedOut({ ledger, session }: HistoryScope): boolean {
 /**
  * Returns the last iteration of a race that a call can belong to. That follows from the call's own
  * iteration: a block that loses skips `stride` of those, and one that wins uses at least one,
- * unless the call is in a branch.
+ * unless the call is in a branch. The messages in the race can show that more were used.
  */
 function lastIterationFor({ scope, label, iteration }: Caller, site: RaceSite): number {
   const { race, block } = site;
   const leastPerWin = race.blocks[block]?.some((node) => node.label === label) === true ? 1 : 0;
+  const usedBefore = (run: number): number => scope.places.callsBefore(label, race.label, run);
   let used = 0;
   // A block that has timed out can have a second ruling, which names the winner.
   const rulings = new Map(rulingsOn(scope, site).map((each) => [each.iteration, each]));
   for (const [raceIteration, { step, payload }] of rulings) {
-    used += step === wonStep(race.label) && blockIn(payload) === block ? leastPerWin : race.stride;
-    if (iteration < used) return raceIteration;
+    const hasWon = step === wonStep(race.label) && blockIn(payload) === block;
+    used = Math.max(used, usedBefore(raceIteration)) + (hasWon ? leastPerWin : race.stride);
+    if (iteration < Math.max(used, usedBefore(raceIteration + 1))) return raceIteration;
   }
   return Infinity;
 }

@@ -15,9 +15,10 @@
 import type { EventWait, Script } from "../../../dsl/projection/script.ts";
 import { addressedStep, labelOf } from "../../event/addressed.ts";
 import type { SignedEvent } from "../../event/envelope.ts";
+import { getOrMake } from "../../get-or-make.ts";
 import { iterationOf } from "../../interpreter/counts.ts";
 import { nodeOf } from "../../interpreter/frames.ts";
-import type { InterpreterState, Step, Turn } from "../../interpreter/instruction.ts";
+import type { InterpreterState, Performed, Step, Turn } from "../../interpreter/instruction.ts";
 import { proceed } from "../../interpreter/interpreter.ts";
 import { scriptFacts } from "../../interpreter/script-facts.ts";
 import type { Ledger } from "../../ledger/ledger.ts";
@@ -111,6 +112,8 @@ export class Places {
   /** The places that each event can still have, by hash, the earliest first. */
   readonly #candidates = new Map<string, readonly Candidate[]>();
   readonly #decisions = new Decisions();
+  /** For each run of a race, the counts with which the author of each message can have begun it. */
+  readonly #raceStarts = new Map<string, (readonly Performed[])[]>();
 
   constructor(ledger: Ledger, session: string) {
     this.#ledger = ledger;
@@ -123,6 +126,20 @@ export class Places {
       .map((each) => ({ ...each, turns: this.#sharedTurns(event, each) }))
       .toSorted((a, b) => compareTurns(a.turns, b.turns));
     if (all.length > 0) this.#narrow(event, all);
+    for (const [at, { race, iteration }] of all[0]?.races.entries() ?? []) {
+      const sites = all.map(({ races }) => races[at]);
+      if (sites.some((site) => site?.race.label !== race.label || site.iteration !== iteration))
+        continue;
+      const counts = sites.map((site) => site?.performed ?? {});
+      getOrMake(this.#raceStarts, `${race.label} ${iteration}`, () => []).push(counts);
+    }
+  }
+
+  /** Returns a lower bound on the iterations of a call that were used before a run of a race. */
+  callsBefore(label: string, race: string, iteration: number): number {
+    return (this.#raceStarts.get(`${race} ${iteration}`) ?? [])
+      .map((counts) => Math.min(...counts.map((each) => iterationOf(each, "call", label))))
+      .reduce((most, each) => Math.max(most, each), 0);
   }
 
   /** Returns an event's place, or `undefined` if the monitor has not followed the event. */
@@ -224,7 +241,12 @@ function candidatesIn(
     const { node: race, wanted } = instruction.race ?? {};
     const names = Object.keys(race?.blocks ?? {});
     return here.blocks.flatMap((block, at) => {
-      const site = race && { race, block: names[at] ?? "", iteration: wanted?.iteration };
+      const site = race && {
+        race,
+        block: names[at] ?? "",
+        iteration: wanted?.iteration,
+        performed: state.performed,
+      };
       return candidatesIn(block, event, site ? [...races, site] : races);
     });
   });

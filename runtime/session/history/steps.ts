@@ -5,6 +5,7 @@ import { isRaceNode } from "../../../dsl/projection/race-node.ts";
 import { allNodes, isEventWait } from "../../../dsl/projection/script.ts";
 import type { RaceNode, Script, ScriptNode } from "../../../dsl/projection/script.ts";
 import { getOrMake } from "../../get-or-make.ts";
+import type { Performed } from "../../interpreter/instruction.ts";
 import { scriptFacts } from "../../interpreter/script-facts.ts";
 import { isPartial } from "../../interpreter/wait-rule.ts";
 import type { ScriptsByRole } from "../../monitor/local-types.ts";
@@ -29,6 +30,8 @@ export interface RaceSite {
   readonly block: string;
   /** The iteration of the race, if known. */
   readonly iteration?: number | undefined;
+  /** The author's counts of its steps when that iteration began, if known. */
+  readonly performed?: Performed;
 }
 
 const receiving = new WeakMap<Script, Map<string, ReceivingRole | undefined>>();
