@@ -49,10 +49,10 @@ const STALLED_AFTER_MS = 500;
 /** The silence after which the connection is replaced. */
 const REVIVE_AFTER_MS = 3000;
 /**
- * Milliseconds of silence after which the device stops waiting: without a connection, with one, and
- * after a piece of a longer backlog.
+ * Milliseconds of silence after which the device stops waiting: without a connection, with one,
+ * after a piece of a longer backlog, and after a connection was replaced at one of those limits.
  */
-const MAX_SILENCE_MS = { unreachable: 5000, silent: 10_000, piece: 20_000 };
+const MAX_SILENCE_MS = { unreachable: 5000, silent: 10_000, piece: 20_000, replaced: 3000 };
 /** The longest total wait for the relay's backlog, in milliseconds, in case it never ends. */
 const MAX_WAIT_MS = 600_000;
 
@@ -77,10 +77,12 @@ interface Waiting {
    */
   isChecked: boolean;
   /**
-   * When a silent connection is replaced. A new one, or one that has just delivered a piece, is
-   * more likely slow than dead, so it is replaced only shortly before the device stops waiting.
+   * When a silent connection is replaced, which happens once:
+   * - `soon`: after `REVIVE_AFTER_MS`, which leads to `done`.
+   * - `late`: at the limit of its silence, which leads to `doneLate`. A connection that has just
+   *   opened or delivered a piece is more likely slow than dead, and replacing it loses its read.
    */
-  revival: "soon" | "late" | "done";
+  revival: "soon" | "done" | "late" | "doneLate";
   /** Whether the wait may restart after a suspension. That is allowed once, so that the wait ends. */
   mayRestart: boolean;
 }
@@ -221,7 +223,7 @@ export class RelayBacklog {
     this.update();
     if (this.#state !== state) return;
     const elapsed = this.#now() - this.#timer.setAt;
-    // A longer silence began with a connection, which may be being replaced.
+    // Only a connected relay can be silent this long, so keep its limit while it reconnects.
     const wasReachable = state.silence >= MAX_SILENCE_MS.unreachable;
     state.total += elapsed;
     state.silence = this.#source.isCongested?.() === true ? 0 : state.silence + elapsed;
@@ -234,12 +236,14 @@ export class RelayBacklog {
     const wasConnected = this.#source.isConnected();
     const link = wasConnected || wasReachable ? "silent" : "unreachable";
     const maxSilence = MAX_SILENCE_MS[state.hasPieces ? "piece" : link];
-    if (state.revival === "late" && wasConnected && state.silence >= maxSilence - REVIVE_AFTER_MS) {
-      state.revival = "done";
+    if (state.revival === "late" && wasConnected && state.silence >= maxSilence) {
+      state.revival = "doneLate";
+      state.silence = 0;
       this.#source.revive();
     }
+    const limit = state.revival === "doneLate" ? MAX_SILENCE_MS.replaced : maxSilence;
     const isEndless = state.total >= MAX_WAIT_MS;
-    if (isEndless || state.silence >= maxSilence)
+    if (isEndless || state.silence >= limit)
       return this.#enter({ kind: "gave-up", wasConnected, isEndless });
     this.#setTimer(TICK_MS, () => this.#tick(state));
     if (state.isStalled) this.#onRead();

@@ -93,7 +93,7 @@ describe.each(KINDS)("a shop (%s)", (kind) => {
 
   it.each([
     ["down", 5],
-    ["stalled", 10],
+    ["stalled", 13],
   ] as const)("resumes after a bounded time if its relay is %s", async (state, bound) => {
     const shop = await Shop.create(kind, [sleep("Pack", 1)]);
     const { world } = shop;
