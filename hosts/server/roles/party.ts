@@ -29,13 +29,20 @@ import { isOptionalRole } from "../../../runtime/session/role/required-roles.ts"
 import { Cancellation, cancelRun } from "../../../runtime/session/run/cancel.ts";
 import { waitUntil } from "../../../runtime/time/wait-until.ts";
 import { sameValue } from "../../../runtime/value/canonical.ts";
+import type { AbortCause } from "../../../runtime/wait/aborts.ts";
 import type { Backlog } from "../../../runtime/wait/backlog.ts";
 import { castOf } from "../../wire/opening.ts";
 import { SERVER } from "../../wire/roles.ts";
 import { Reporter } from "../options/reporter.ts";
 import { ownParties } from "../state/manifest.ts";
 import type { Ending } from "../state/manifest.ts";
-import { errorForEnding, withCause, withError, withPromptNamed } from "../state/outcome.ts";
+import {
+  errorForAbort,
+  errorForEnding,
+  withCause,
+  withError,
+  withPromptNamed,
+} from "../state/outcome.ts";
 import { withJoined } from "../state/progress.ts";
 import { isExpendable, withoutStall } from "../state/stall.ts";
 import type { Client } from "../views.ts";
@@ -342,13 +349,16 @@ export class ServerParty {
    * Returns a client's abort as the session's ending, for use when the server's roles could not
    * even be resumed.
    */
-  #endingFromClientAbort({ session }: AnyInvitation): Ending | undefined {
+  #endingFromClientAbort(invitation: AnyInvitation): Ending | undefined {
+    const cause = this.#clientAbort(invitation);
+    return cause && { reason: cause.reason, why: cause.detail ?? "a party has aborted it" };
+  }
+
+  /** Returns the cause of the session's first abort, if that came before the roles were resumed. */
+  #clientAbort({ session }: AnyInvitation): AbortCause | undefined {
     const { events, ledger } = this.#scope;
     if (this.#stage !== "joining" || !events.isAborted) return undefined;
-    const [cause] = ledger
-      .events({ session: session.id })
-      .flatMap((each) => abortCauseOf(each) ?? []);
-    return cause && { reason: cause.reason, why: cause.detail ?? "a party has aborted it" };
+    return ledger.events({ session: session.id }).flatMap((each) => abortCauseOf(each) ?? [])[0];
   }
 
   /**
@@ -375,11 +385,11 @@ export class ServerParty {
   #reportUnresumed(invitation: AnyInvitation): void {
     const { context, replica, application, client } = this.#scope;
     if (this.id !== SERVER) return;
-    const ending = application.isSaveInDoubt
-      ? SAVE_CUT_OFF
-      : (replica.draft.ending ?? this.#endingFromClientAbort(invitation) ?? NOT_STARTED);
-    const where = { protocol: context.served.name };
-    const error = new ProtocolError({ ...errorForEnding(ending), where });
+    const ending = application.isSaveInDoubt ? SAVE_CUT_OFF : replica.draft.ending;
+    const abort = ending === undefined ? this.#clientAbort(invitation) : undefined;
+    const fault =
+      abort === undefined ? errorForEnding(ending ?? NOT_STARTED) : errorForAbort(abort);
+    const error = new ProtocolError({ ...fault, where: { protocol: context.served.name } });
     this.reporter.error(error, client, isRoutine(error));
   }
 

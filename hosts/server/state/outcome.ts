@@ -44,14 +44,19 @@ export function withError(error: ProtocolError): Change {
  * Stores a client's abort as the session's error. This is for a server that plays no role, and so
  * has no error of its own.
  */
-export function withClientsAbort({ reason, detail }: AbortCause): Change {
+export function withClientsAbort(cause: AbortCause): Change {
+  const error = errorForAbort(cause);
+  return (manifest) =>
+    (manifest.error ?? manifest.ending) === undefined ? { ...manifest, error } : manifest;
+}
+
+/** Words a client's abort as the session's error. Its detail is the client's text, and so is quoted. */
+export function errorForAbort({ reason, detail }: AbortCause): StoredError {
   const why =
     detail === undefined
       ? UNEXPLAINED_ABORT.why
       : `a party has aborted it, for the reason ${JSON.stringify(detail)}`;
-  const error = { ...errorForEnding({ reason, why }), detail };
-  return (manifest) =>
-    (manifest.error ?? manifest.ending) === undefined ? { ...manifest, error } : manifest;
+  return { ...errorForEnding({ reason, why }), detail };
 }
 
 /** Stores the cause of a failure, unless one is already stored. */

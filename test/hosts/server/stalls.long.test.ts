@@ -415,6 +415,21 @@ describe.each(STORES)("a deployment that lacks a version on %s", (name, it) => {
     },
   );
 
+  it("tells onError of a client's abort, and quotes its text", async () => {
+    const protocol = shopProtocol([ORDER], [say("Order", stalled().run)]);
+    const cluster = await Cluster.of(name, protocol);
+    const order = cluster.connect();
+    await cluster.pass();
+    await cluster.first.close();
+    await cluster.start({}, edited(protocol));
+    order.run.cancel('no "tea"');
+    await cluster.pass(20);
+    expect(cluster.errors).toMatchObject([
+      { code: "Outdated" },
+      { reason: "Cancelled", what: expect.stringContaining(JSON.stringify('no "tea"')) },
+    ]);
+  });
+
   it("tells onError once that the session was cancelled", async () => {
     const { cluster, protocol, session, service, deploy } = await held(name);
     await deploy({}, edited(protocol));
