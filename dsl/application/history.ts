@@ -40,7 +40,8 @@ export interface HistoryEntry<
   readonly step: Step;
   /**
    * The iteration of the innermost loop around the step, as its action reads it. In a call
-   * without a loop of its own, it is the call's iteration. Outside any loop it is 0.
+   * without a loop of its own, it is the call's iteration. Outside any loop it is 0. No message
+   * records a choice by `everyone`, so after one it is inferred, and can be too low.
    */
   readonly turn: number;
   /**

@@ -146,7 +146,8 @@ function hasTimedOut({ ledger, session }: HistoryScope): boolean {
 /**
  * Returns the last iteration of a race that a call can belong to. That follows from the call's own
  * iteration: a block that loses skips `stride` of those, and one that wins uses at least one,
- * unless the call is in a branch. The messages in the race can show that more were used.
+ * unless the call is in a branch. The messages in the race can show that more iterations of the
+ * call were used.
  */
 function lastIterationFor({ scope, label, iteration }: Caller, site: RaceSite): number {
   const { race, block } = site;
