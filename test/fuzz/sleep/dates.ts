@@ -106,7 +106,10 @@ export function hasMissedDate(play: Play): boolean {
   const end = rounds
     .flatMap(({ facts }) => facts)
     .find((fact) => endOf([fact], SERVER) !== undefined);
-  const action = app.story.actions.find(({ label }) => label === end?.step);
+  const { actions } = app.story;
+  // A role that is at a `local` step when the date of its next message passes fails at that step.
+  const at = actions.findIndex(({ label }) => label === end?.step);
+  const action = actions.find((each, index) => at >= 0 && index >= at && each.isLocal !== true);
   if (end === undefined || action?.until === undefined || action.isOptional === true) return false;
   const date = dateAt(play, action, action.until, end);
   if (end.at + PRECISION < date) return false;

@@ -55,6 +55,12 @@ it.each([
   [71_153, "overdue", "a reassignment undoes the former user's early answer to a required step"],
   [1_393_023_388, "overdue", "a race's prompts stay open until their offline arbiter is back"],
   [1_393_023_431, "overtaken", "an outdated copy's answer to an earlier iteration is discarded"],
+  [1_690_338_935, "crashed", "a crash only delays the undo of a member who has left"],
+  [
+    1_690_339_001,
+    "overdue",
+    "a role fails at the local step before a message whose date has passed",
+  ],
 ])("story %i with dates, %s: %s", async (seed, form) => {
   expect((await playAll([withDeputies(datedStory(seed))], [form])).failed).toEqual([]);
 });

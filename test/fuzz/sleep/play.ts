@@ -2,7 +2,7 @@
 import { reasonOf } from "./application.ts";
 import type { Application, OpenPrompt } from "./application.ts";
 import { SECONDS } from "./contract.ts";
-import { isSilent, merged, outcomeOf } from "./round.ts";
+import { isMembersUndo, isSilent, merged, outcomeOf } from "./round.ts";
 import type { Move, Round } from "./round.ts";
 import type { Stage } from "./stages/stage.ts";
 import { castOf } from "./story.ts";
@@ -162,7 +162,13 @@ export class Play<On extends Stage = Stage> {
         () => hasHappened() || app.unwanted.length > 0,
       );
     const seconds = expected.at - expected.start;
-    if (!isSilent(expected)) return stage.pass(seconds + this.#bonus() + TOLERANCE, hasHappened);
+    // A crash can put a member's undo off until this round, which does not end the wait.
+    const undos = (): number => app.facts.filter(isMembersUndo).length;
+    if (!isSilent(expected))
+      return stage.pass(
+        seconds + this.#bonus() + TOLERANCE,
+        () => app.activity - undos() > this.#activity,
+      );
     // An outage extends an optional job's time, which ends with its signal.
     if (expected.unwanted.some(({ action }) => action.isOptional === true))
       return stage.pass(seconds + TOLERANCE, () => hasHappened() || app.hasSignalledJob);

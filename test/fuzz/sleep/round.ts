@@ -101,8 +101,12 @@ function moveText(move: Move): string {
  * Whether the fact is compared at the end, since its round may differ. A job is reported when it answers, or earlier if
  * its process has died. The step of a member who has left need not be undone before the session's end.
  */
-function isUntimed({ kind, action }: Fact): boolean {
-  return kind === "orphans" || (kind === "undoes" && action?.by === FAMILY);
+function isUntimed(fact: Fact): boolean {
+  return fact.kind === "orphans" || isMembersUndo(fact);
+}
+
+export function isMembersUndo({ kind, action }: Fact): boolean {
+  return kind === "undoes" && action?.by === FAMILY;
 }
 
 function factText({ kind, text }: Fact): string {
