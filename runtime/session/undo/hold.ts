@@ -59,14 +59,16 @@ export function holdOf(role: Finishing): Hold | undefined {
   const { env } = role;
   const { effects, hosting, script } = env;
   const hasServer = serverRoles(env).length > 0;
-  if (hasServer && isServer(env)) return isServerAlone(env) ? undefined : holdForServer(role);
   if (!hasServer && effects.hasUndo)
     return {
       needsRecord: true,
       wait: (label, onFollowing) => holdForPeers(role, label, onFollowing),
     };
+  // This includes a family's first member on a server without a single role, since the server
+  // reports that member's outcome as the session's.
+  if (isServer(env)) return isServerAlone(env) ? undefined : holdForServer(role);
   if (hosting.rule.decider === "peers") return laterStepsHold(role);
-  if (isServer(env) || !hasOnceStep([script])) return undefined;
+  if (!hasOnceStep([script])) return undefined;
   const needsRecord = pendingSenders(role, ledgerViewOf(env, script.role)).length > 0;
   const later = hasServer ? undefined : laterStepsHold(role);
   return {
