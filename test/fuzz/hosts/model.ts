@@ -23,7 +23,15 @@ import {
   mayStillArrive,
 } from "./limits.ts";
 import type { Rule } from "./stages/stage.ts";
-import { RETRY_DELAY, SERVER, devicesOf, hasEffect, playersOf, rolesOf } from "./story.ts";
+import {
+  RETRY_DELAY,
+  SERVER,
+  clientsOf,
+  devicesOf,
+  hasEffect,
+  playersOf,
+  rolesOf,
+} from "./story.ts";
 import type { Story } from "./story.ts";
 
 /** Seconds: more than an action lingers, and less than a deadline. */
@@ -226,7 +234,10 @@ function* nobodyWaitsForAnIdleClient(play: Play): Iterable<string> {
   );
   for (const device of devicesOf(story).filter((each) => each !== fault.device)) {
     if (awaitsTheDecision(play, device, fault.device)) continue;
-    const [end] = history.all("completed", device);
+    // `service.result` also waits for the room to close, which a client's `local` step keeps open.
+    const isOnServer = own.length > 0 && !clientsOf(story).includes(device);
+    const done = device === SERVER ? "saved" : "role completed";
+    const [end] = history.all(isOnServer ? done : "completed", device);
     if (end === undefined || end.time > over + slack)
       yield `${device} had no result after the last step, with ${fault.device} away`;
   }
