@@ -10,11 +10,11 @@ import type { ScriptBody, ScriptNode } from "../../../dsl/projection/script.ts";
 import { CONTINUED } from "../../event/continued.ts";
 import type { SignedEvent } from "../../event/envelope.ts";
 import { openedStep, recordStep } from "../../event/record.ts";
-import { membersOf, rolesPlayedBy } from "../../event/session.ts";
+import { membersOf } from "../../event/session.ts";
 import { fold, skip } from "../../interpreter/fold.ts";
 import { causalRecords } from "../../ledger/role-records.ts";
 import { hasCommitPoint } from "../../monitor/local-types.ts";
-import { isServer, serverEnd } from "../finish/server-rule.ts";
+import { isServer, serverEnd, serverRoles } from "../finish/server-rule.ts";
 import type { RoleEnv } from "../role/role-env.ts";
 
 /**
@@ -140,14 +140,10 @@ export function isBinding(env: CommitEnv, commit: SignedEvent): boolean {
   return reply !== undefined && past.isBefore(commit.hash, reply.hash);
 }
 
-/**
- * Returns the abort record of one of the server's roles, if there is one. On a server that plays
- * only members of a family, the first member counts as the server.
- */
+/** Returns the abort record of one of the server's roles, if there is one. */
 export function serverAbort(env: CommitEnv): SignedEvent | undefined {
   const { server = "" } = env.hosting.rule;
-  const roles = rolesPlayedBy(env.session.participants, server);
-  return roles.flatMap((role) => causalRecords(env).endOf(role, server).abort ?? [])[0];
+  return serverRoles(env).flatMap((role) => causalRecords(env).endOf(role, server).abort ?? [])[0];
 }
 
 /**

@@ -54,19 +54,18 @@ const CALLEE_GRACE = 2;
  * - Where no server has a role, a role with an `undo` waits for the other roles.
  * - Any other peer does not wait, and only journals the steps that are left.
  * - Any other client waits for the server and the remaining messages, if it has a `once` step.
+ *   So does a family member on the server.
  */
 export function holdOf(role: Finishing): Hold | undefined {
   const { env } = role;
   const { effects, hosting, script } = env;
   const hasServer = serverRoles(env).length > 0;
+  if (hasServer && isServer(env)) return isServerAlone(env) ? undefined : holdForServer(role);
   if (!hasServer && effects.hasUndo)
     return {
       needsRecord: true,
       wait: (label, onFollowing) => holdForPeers(role, label, onFollowing),
     };
-  // This includes a family's first member on a server without a single role, since the server
-  // reports that member's outcome as the session's.
-  if (isServer(env)) return isServerAlone(env) ? undefined : holdForServer(role);
   if (hosting.rule.decider === "peers") return laterStepsHold(role);
   if (!hasOnceStep([script])) return undefined;
   const needsRecord = pendingSenders(role, ledgerViewOf(env, script.role)).length > 0;
@@ -158,6 +157,8 @@ function* holdClient(role: Finishing, label: string): Task<ProtocolError | undef
     serverEnd(env) ??
     (serverState(env) === "stopped" ? serverFailure() : undefined);
   const deadline = simulationDeadline(role);
+  // On a server without a single role, a family's first member is the party that the others await.
+  if (isServer(env)) return yield* awaitMessages(role, label, deadline);
   const end = yield* waitFor({
     ...abortWatch(abort.waitAt(label)),
     check,

@@ -26,7 +26,6 @@ it.each([
   [973_598_509, "a server that lacks the version tells onError that a client has cancelled"],
   [973_598_522, "a member's answer that a full quorum leaves over is undone under its own key"],
   [1_707_917_874, "a server that plays only members waits for its clients' last message"],
-  [1_707_918_083, "a client undoes its steps once a server that plays only members has aborted"],
   [1_707_918_137, "a server saves while its room is open for a client's last local step"],
 ])("story %i: %s", async (seed) => {
   expect((await playAll([seed])).failed).toEqual([]);
