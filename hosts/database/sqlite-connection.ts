@@ -2,14 +2,14 @@
  * Opens a SQLite connection in a child process (see sqlite-process.ts), or in this process if a
  * child is unnecessary or cannot be started.
  */
-import { basename } from "node:path";
+import { isMainThread } from "node:worker_threads";
 import Sqlite from "libsql";
 import * as v from "valibot";
+import type { Fault } from "../../dsl/errors/file-error.ts";
 import { acrossCopies } from "../../dsl/support/across-copies.ts";
-import { errorMessage } from "../../dsl/support/built-ins.ts";
 import { getOrMake } from "../../runtime/get-or-make.ts";
-import { requireNodeModule } from "../../runtime/platform/node-host.ts";
 import { SqliteProcess } from "./sqlite-process.ts";
+import { ChildFailure } from "./sqlite-process-errors.ts";
 import { sqliteUri } from "./sqlite-uri.ts";
 
 /**
@@ -33,7 +33,15 @@ export interface SqliteConnection {
    * would share its stale WAL index.
    */
   readonly canReopen: boolean;
+  /** Resolves once the warning is out, for a connection that should have had a child process. */
+  readonly warned?: Promise<void>;
   readonly isOpen: () => boolean;
+  /**
+   * Opens another connection to the file, with these SQLite URI parameters. One that was in a child
+   * never moves to this process, since the application may rely on that to use the files.
+   * @throws ChildFailure if the child has ended and does not start again
+   */
+  readonly another: (...parameters: readonly string[]) => SqliteConnection;
   /** Runs statements in order and returns their results, stopping at the first error. */
   readonly batch: (statements: readonly Statement[]) => unknown[];
   /**
@@ -41,88 +49,64 @@ export interface SqliteConnection {
    * a full disk.
    */
   readonly rollBack: () => void;
-  readonly close: () => void;
+  /** Closes the connection at once. The promise waits for the end of a child that has no other. */
+  readonly close: () => Promise<void>;
 }
 
 const results = v.array(v.unknown());
-/**
- * Holds the one child process, which all loaded copies of this package share. `"none"` means that
- * SQLite runs in this process.
- */
-const shared = acrossCopies<{ child?: SqliteProcess | "none" }>("sqlite-process.1", {});
+/** Holds this thread's latest child process, which all loaded copies of this package share. */
+const shared = acrossCopies<{ child?: SqliteProcess }>("sqlite-process.2", {});
+/** The warnings that were given, as for `warnOnce`, which has no codes. */
+const warnings = acrossCopies("warnings.1", new Set<string>());
 
-/**
- * Opens a connection with these SQLite URI parameters. Starts a new child process if the shared one
- * has ended.
- */
-export function connectSqlite(path: string, ...parameters: readonly string[]): SqliteConnection {
-  const uri = sqliteUri(path, ...parameters);
-  const child = (shared.child ??= firstChild());
-  if (child === "none") return inThisProcess(uri);
+// A worker that ends with a connection open would leave a zombie, since no other thread can reap
+// its child. If the worker continues after all, its connections open again.
+if (!isMainThread) process.once("beforeExit", () => void shared.child?.end());
+
+/** Opens a connection. If the child process does not start, it warns and uses this process. */
+export function connectSqlite(path: string): SqliteConnection {
+  // Windows needs no child process, because its locks belong to a handle.
+  if (process.platform === "win32") return inThisProcess(path);
   try {
-    return inChild(child, uri);
+    return inChild(path);
   } catch (error) {
-    if (child.isRunning) throw error;
-    shared.child = new SqliteProcess(driverPath());
-    return inChild(shared.child, uri);
+    if (!(error instanceof ChildFailure)) throw error;
+    return { warned: error.fault.then(warn), ...inThisProcess(path) };
   }
 }
 
-/**
- * Starts the child process that all connections share, or returns `"none"` if SQLite is to run in
- * this process.
- */
-function firstChild(): SqliteProcess | "none" {
-  // Windows needs no child process, because its locks belong to a handle. In Electron or a packaged
-  // program, spawning `execPath` would start the application again.
-  if (process.platform === "win32" || !/^node(?:js)?[-\d.]*$/.test(basename(process.execPath)))
-    return "none";
+function warn({ what, todo }: Fault): void {
+  const text = `SQLite runs in this process, because ${what}. ${todo}. Otherwise open or copy the store's files only from another process.`;
+  if (!warnings.has(text)) process.emitWarning(text, { code: "AURA_SQLITE_IN_PROCESS" });
+  warnings.add(text);
+}
+
+/** Opens a connection in the shared child process, which it starts if none is running. */
+function openInChild(uri: string): readonly [child: SqliteProcess, id: number] {
   try {
-    return new SqliteProcess(driverPath());
+    if (shared.child?.isRunning === true) return [shared.child, shared.child.open(uri)];
   } catch (error) {
-    process.emitWarning(
-      `SQLite runs in this process, because its own did not start: ${errorMessage(error)}. Open or copy the store's files only from another process.`,
-      { code: "AURA_SQLITE_IN_PROCESS" },
-    );
-    return "none";
+    if (!(error instanceof ChildFailure)) throw error;
   }
+  shared.child = new SqliteProcess();
+  return [shared.child, shared.child.open(uri)];
 }
 
-/**
- * Returns the path of libsql's main file. The module cache is searched first, because in a bundle
- * `import.meta.url` may be missing or refer to the build machine.
- */
-function driverPath(): string {
-  const { createRequire } = requireNodeModule("node:module");
-  const loaded = Object.values(createRequire(process.execPath).cache);
-  return (
-    loaded.find((module) => module?.exports === Sqlite)?.filename ??
-    createRequire(import.meta.url).resolve("libsql")
-  );
-}
-
-function inChild(child: SqliteProcess, uri: string): SqliteConnection {
-  const id = Number(child.call("open", 0, uri));
-  let isClosed = false;
+function inChild(path: string, ...parameters: readonly string[]): SqliteConnection {
+  const [child, id] = openInChild(sqliteUri(path, ...parameters));
+  let closing: Promise<void> | undefined;
   return {
     canReopen: true,
-    isOpen: () => !isClosed && child.isRunning,
+    isOpen: () => closing === undefined && child.isRunning,
+    another: (...others) => inChild(path, ...others),
     batch: (statements) => v.parse(results, child.call("batch", id, statements)),
     rollBack: () => void child.call("rollBack", id),
-    close: () => {
-      if (isClosed) return;
-      isClosed = true;
-      try {
-        child.call("close", id);
-      } catch (error) {
-        if (child.isRunning) throw error;
-      }
-    },
+    close: () => (closing ??= child.close(id)),
   };
 }
 
-function inThisProcess(uri: string): SqliteConnection {
-  const sqlite = new Sqlite(uri, { timeout: 0 });
+function inThisProcess(path: string, ...uriParameters: readonly string[]): SqliteConnection {
+  const sqlite = new Sqlite(sqliteUri(path, ...uriParameters), { timeout: 0 });
   const statements = new Map<string, Sqlite.Statement>();
   const perform = ([kind, sql, parameters = []]: Statement): unknown => {
     if (kind === "exec") return void sqlite.exec(sql);
@@ -139,11 +123,12 @@ function inThisProcess(uri: string): SqliteConnection {
   return {
     canReopen: false,
     isOpen: () => sqlite.open,
+    another: (...others) => inThisProcess(path, ...others),
     batch: (batch) => batch.map(perform),
     rollBack: () => {
       if (sqlite.inTransaction) sqlite.exec("ROLLBACK");
     },
-    close: () => {
+    close: async () => {
       statements.clear();
       if (sqlite.open) sqlite.close();
     },

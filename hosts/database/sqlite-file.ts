@@ -39,6 +39,7 @@ import {
   fileReplaced,
   sqliteError,
 } from "./sqlite-errors.ts";
+import { ChildFailure } from "./sqlite-process-errors.ts";
 import {
   closeWithoutCheckpoint,
   identityOf,
@@ -143,6 +144,7 @@ export class SqliteFile {
     // Connect now, which creates the WAL index file. On a full disk, only a serving process may use
     // the reserve for that.
     await this.#withRetries(access === "serve", () => undefined);
+    await this.#sqlite.warned;
   }
 
   /** Runs one statement in a transaction of its own. Parameters are written `$1`, `$2` and so on. */
@@ -255,7 +257,8 @@ export class SqliteFile {
     if (canShrink === 0 && unused > reclaimThreshold(total)) await this.#vacuum(total - unused);
   }
 
-  close(): void {
+  /** Closes the file at once. The promise waits for the end of a child process that is left idle. */
+  close(): Promise<void> {
     try {
       if (this.#fatalFault === undefined) this.#checkFiles();
       // Checkpoint explicitly, since closing does not while another connection is open. This is
@@ -268,7 +271,7 @@ export class SqliteFile {
     }
     this.#fatalFault ??= this.#owner.closed;
     this.#writeLock.close();
-    this.#sqlite.close();
+    return this.#sqlite.close();
   }
 
   async #freePages(): Promise<void> {
@@ -340,6 +343,8 @@ export class SqliteFile {
         this.#connect();
         return work();
       } catch (error) {
+        if (error instanceof ChildFailure)
+          throw unusable(this.#owner, this.#path, await error.fault);
         if (mayLackSpace(error)) {
           if (mayUseReserve && this.#space.releaseReserve()) continue;
           if (this.#space.freeBytes < RESERVE_FILE_BYTES)
@@ -359,7 +364,7 @@ export class SqliteFile {
   #connect(): void {
     if (!this.#sqlite.isOpen()) {
       this.#logFiles = undefined;
-      this.#sqlite = connectSqlite(this.#path);
+      this.#sqlite = this.#sqlite.another();
     }
     if (this.#logFiles !== undefined) return;
     // On macOS, plain fsync leaves a commit in the drive's cache. Other systems ignore this setting.
@@ -398,7 +403,7 @@ export class SqliteFile {
     if (outcome === "busy") throw unusable(owner, path, logRemoved(owner));
     if (outcome !== "saved") this.#fatalFault = logConflict(owner, outcome);
     else if (!this.#sqlite.canReopen) this.#fatalFault = logRemoved(owner);
-    closeWithoutCheckpoint(this.#sqlite, path);
+    closeWithoutCheckpoint(this.#sqlite);
     if (this.#fatalFault !== undefined) throw unusable(owner, path, this.#fatalFault);
   }
 
@@ -426,7 +431,7 @@ export class SqliteFile {
       try {
         this.#sqlite.rollBack();
       } catch {
-        this.#sqlite.close();
+        this.#sqlite.close().catch(() => undefined);
       }
       throw error;
     }

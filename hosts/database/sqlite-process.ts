@@ -16,96 +16,33 @@ import { Socket } from "node:net";
 import { deserialize, serialize } from "node:v8";
 import * as v from "valibot";
 import { errorCode } from "../../runtime/platform/node-host.ts";
+import { ChildFailure, endOf, notStarted, requireNode } from "./sqlite-process-errors.ts";
+import { PROGRAM, moduleForChild } from "./sqlite-program.ts";
 
-/**
- * The child's program. It is a string, because a bundler would omit a separate file and rewrite a
- * function. Each message is a 32-bit length followed by a V8-serialized value.
- *
- * - The child ignores the signals that supervisors send to all of a service's processes, since the
- *   parent still writes as it shuts down.
- * - It exits with its parent, and without a checkpoint, because an operator may already be copying
- *   the files.
- * - It forces garbage collection on close, because libsql closes a file only after the finalizers
- *   of its statements have run.
- */
-const PROGRAM = `
-  const { readSync, writeSync } = require("node:fs");
-  const { deserialize, serialize } = require("node:v8");
-  const Sqlite = require(process.argv[1]);
-  process.title = "aura-sqlite";
-  for (const name of ["HUP", "INT", "QUIT", "TERM", "USR1", "USR2"]) process.on("SIG" + name, () => {});
-  process.on("exit", () => process.kill(process.pid, "SIGKILL"));
-  const connections = new Map();
-  let lastId = 0;
-
-  function transfer(move, bytes) {
-    for (let at = 0; at < bytes.length; ) {
-      try {
-        at += move(3, bytes, at, bytes.length - at) || process.exit();
-      } catch (error) {
-        if (error.code !== "EINTR") throw error;
-      }
-    }
-    return bytes;
-  }
-  function perform([method, id, argument]) {
-    if (method === "open") {
-      connections.set(++lastId, { sqlite: new Sqlite(argument, { timeout: 0 }), statements: new Map() });
-      return lastId;
-    }
-    const { sqlite, statements } = connections.get(id);
-    if (method === "rollBack") return void (sqlite.inTransaction && sqlite.exec("ROLLBACK"));
-    if (method === "close") return void (connections.delete(id), sqlite.close());
-    return argument.map(([kind, sql, parameters]) => {
-      if (kind === "exec") return void sqlite.exec(sql);
-      if (!statements.has(sql)) statements.set(sql, sqlite.prepare(sql));
-      try {
-        const result = statements.get(sql)[kind](parameters);
-        return kind === "run" ? result.changes : result;
-      } catch (error) {
-        statements.delete(sql);
-        throw error;
-      }
-    });
-  }
-  function reply(outcome) {
-    const frame = Buffer.concat([Buffer.alloc(4), serialize(outcome)]);
-    frame.writeUInt32LE(frame.length - 4);
-    transfer(writeSync, frame);
-    setImmediate(serve);
-  }
-  function serve() {
-    const length = transfer(readSync, Buffer.allocUnsafe(4)).readUInt32LE();
-    const request = deserialize(transfer(readSync, Buffer.allocUnsafe(length)));
-    const outcome = {};
-    try {
-      outcome.value = perform(request);
-    } catch ({ message, code, rawCode }) {
-      outcome.error = { message, code, rawCode };
-    }
-    if (request[0] !== "close") return reply(outcome);
-    gc();
-    setImmediate(() => setImmediate(reply, outcome));
-  }
-  reply({});`;
 const FLAGS = ["--expose-gc", "--max-semi-space-size=1", "--v8-pool-size=1"];
+/**
+ * The variables that would load the application's agents, loaders or debugger into the child, or
+ * fill its stderr while the parent cannot read that.
+ */
+const NOT_INHERITED = /^(?:NODE_|WATCH_REPORT|LD_DEBUG)/;
 const LENGTH_BYTES = 4;
+/** The time limit for the child's first message. Node hangs if it cannot create its threads. */
+const START_MS = 20_000;
 
 type Request = readonly [
-  method: "open" | "batch" | "rollBack" | "close",
-  connection: number,
+  method: "load" | "open" | "batch" | "rollBack" | "close",
+  connection?: number,
   uriOrStatements?: unknown,
 ];
-/** The signature that `readSync` and `writeSync` share. */
-type ReadOrWrite = (
-  descriptor: number,
-  bytes: Buffer,
-  at: number,
-  length: number,
-  from: null,
-) => number;
+/** Reads or writes some of `bytes`, from the offset `at`, and returns how many. */
+type Move = (descriptor: number, bytes: Buffer, at: number) => number;
 
-const outcome = v.object({ value: v.optional(v.unknown()), error: v.optional(v.looseObject({})) });
+/** A message of the child: the outcome of a request, or a module that it `needs` first. */
+const message = v.object({
+  value: v.optional(v.unknown()),
+  error: v.optional(v.looseObject({})),
+  needs: v.optional(v.tuple([v.string(), v.optional(v.string())])),
+});
 /**
  * The shape of the pipe's internal handle, which is needed because Node has no public API for
  * blocking reads from a child.
@@ -114,76 +51,162 @@ const pipeHandle = v.object({ fd: v.pipe(v.number(), v.minValue(0)), setBlocking
 
 export class SqliteProcess {
   readonly #child: ChildProcess;
-  readonly #pipe: Socket;
-  readonly #descriptor: number;
+  /** Resolves once the child has ended and is reaped, to the reason why it did. */
+  readonly #ended: Promise<unknown>;
+  /** The pipe to the child. It is missing if the child was not spawned. */
+  #pipe: { readonly socket: Socket; readonly descriptor: number } | undefined;
+  #connections = 0;
 
   /**
-   * Starts the child process.
-   * @param driver the path of libsql's main file
-   * @throws Error if the process does not start
+   * Starts the child process. The caller must `open` a connection, whose `close` ends the child.
+   * @throws ChildFailure if the process does not start
    */
-  constructor(driver: string) {
-    this.#child = spawn(process.execPath, [...FLAGS, "-e", PROGRAM, driver], {
-      cwd: "/",
-      // Omit the variables that would load the application's agents, loaders or debugger into the
-      // child.
-      env: Object.fromEntries(
-        Object.entries(process.env).filter(([name]) => !/^(?:NODE_|WATCH_REPORT)/.test(name)),
-      ),
-      stdio: ["ignore", "ignore", "ignore", "pipe"],
-    });
-    this.#child.on("error", () => undefined).unref();
-    const pipe = this.#child.pid === undefined ? undefined : this.#child.stdio[3];
-    const handle: unknown = pipe && Reflect.get(pipe, "_handle");
-    if (!(pipe instanceof Socket) || !v.is(pipeHandle, handle)) {
-      pipe?.destroy();
-      throw new Error(`${process.execPath} did not start with a pipe`);
+  constructor() {
+    this.#child = spawnChild();
+    this.#ended = endOf(this.#child);
+    try {
+      this.#connect();
+      this.call("load");
+      this.#child.unref();
+    } catch (error) {
+      throw notStarted(
+        this.end().then(() => (error instanceof ChildFailure ? this.#ended : error)),
+      );
     }
-    handle.setBlocking(true);
-    this.#pipe = pipe.on("error", () => undefined).unref();
-    this.#descriptor = handle.fd;
-    this.#receive();
+    // Only the output of a failed start is quoted. Later output could contain stored values.
+    this.#child.stderr?.destroy();
   }
 
   get isRunning(): boolean {
-    return !this.#pipe.destroyed;
+    return this.#pipe?.socket.destroyed === false;
+  }
+
+  /** Opens a connection, and returns its id. */
+  open(uri: string): number {
+    try {
+      const id = Number(this.call("open", 0, uri));
+      this.#connections += 1;
+      return id;
+    } finally {
+      if (this.#connections === 0) void this.end();
+    }
+  }
+
+  /** Closes a connection at once. After the last one, the promise waits for the child's `end`. */
+  async close(id: number): Promise<void> {
+    this.#connections -= 1;
+    try {
+      this.call("close", id);
+    } catch (error) {
+      if (this.isRunning) throw error;
+    } finally {
+      if (this.#connections === 0 || !this.isRunning) await this.end();
+    }
+  }
+
+  /**
+   * Ends the child, and resolves once it is reaped. Only the thread that spawned it can do that, so
+   * the thread is kept alive until then.
+   */
+  async end(): Promise<void> {
+    this.#pipe?.socket.destroy();
+    // After a failed spawn, `kill` would signal the whole process group.
+    if (this.#child.pid !== undefined) this.#child.kill("SIGKILL");
+    this.#child.ref();
+    await this.#ended;
   }
 
   /**
    * Sends a request to the child, and blocks until it replies.
-   * @throws Error with the fields of the driver's error, or if the process has ended
+   * @throws Error with the fields of the driver's error; ChildFailure if the process has ended
    */
   call(...request: Request): unknown {
-    const frame = Buffer.concat([Buffer.alloc(LENGTH_BYTES), serialize(request)]);
-    frame.writeUInt32LE(frame.length - LENGTH_BYTES);
-    this.#transfer(writeSync, frame);
-    return this.#receive();
+    this.#send(request);
+    for (;;) {
+      const { value, error, needs } = this.#receive(read);
+      if (error !== undefined) throw Object.assign(new Error("SQLite failed"), error);
+      if (needs === undefined) return value;
+      this.#send(moduleForChild(...needs));
+    }
   }
 
-  #receive(): unknown {
-    const length = this.#transfer(readSync, Buffer.allocUnsafe(LENGTH_BYTES)).readUInt32LE();
-    const bytes = this.#transfer(readSync, Buffer.allocUnsafe(length));
-    const { value, error } = v.parse(outcome, deserialize(bytes));
-    if (error !== undefined) throw Object.assign(new Error("SQLite failed"), error);
-    return value;
+  /** Waits for the child's first message, and makes the pipe block. */
+  #connect(): void {
+    if (this.#child.pid === undefined) throw this.#failure();
+    const socket = this.#child.stdio[3];
+    const handle: unknown = socket && Reflect.get(socket, "_handle");
+    if (!(socket instanceof Socket) || !v.is(pipeHandle, handle))
+      throw new Error(`${process.execPath} has no pipes that can block`);
+    this.#pipe = { socket: socket.on("error", () => undefined).unref(), descriptor: handle.fd };
+    this.#receive(readWithinLimit);
+    handle.setBlocking(true);
+  }
+
+  #send(value: unknown): void {
+    const frame = Buffer.concat([Buffer.alloc(LENGTH_BYTES), serialize(value)]);
+    frame.writeUInt32LE(frame.length - LENGTH_BYTES);
+    this.#transfer(writeSync, frame);
+  }
+
+  #receive(move: Move): v.InferOutput<typeof message> {
+    const length = this.#transfer(move, Buffer.allocUnsafe(LENGTH_BYTES)).readUInt32LE();
+    return v.parse(message, deserialize(this.#transfer(move, Buffer.allocUnsafe(length))));
   }
 
   /** Reads or writes all of `bytes`, blocking meanwhile. Throws if the child has ended. */
-  #transfer(move: ReadOrWrite, bytes: Buffer): Buffer {
+  #transfer(move: Move, bytes: Buffer): Buffer {
     for (let at = 0; at < bytes.length;) {
       let moved = 0;
       try {
         // Never use a closed pipe's descriptor, which may have been reused for another file.
-        if (this.isRunning) moved = move(this.#descriptor, bytes, at, bytes.length - at, null);
+        if (this.#pipe?.socket.destroyed === false) moved = move(this.#pipe.descriptor, bytes, at);
       } catch (error) {
         if (errorCode(error) === "EINTR") continue;
+        if (errorCode(error) === "ETIMEDOUT") throw error;
       }
-      if (moved === 0) {
-        this.#pipe.destroy();
-        throw new Error(`the child process aura-sqlite (${this.#child.pid}) has ended`);
-      }
+      if (moved === 0) throw this.#failure();
       at += moved;
     }
     return bytes;
   }
+
+  #failure(): ChildFailure {
+    void this.end();
+    return new ChildFailure(`(${this.#child.pid}) has ended`, this.#ended);
+  }
+}
+
+function spawnChild(): ChildProcess {
+  try {
+    requireNode();
+    return spawn(process.execPath, [...FLAGS, "-e", PROGRAM], {
+      cwd: "/",
+      env: Object.fromEntries(
+        Object.entries(process.env).filter(([name]) => !NOT_INHERITED.test(name)),
+      ),
+      stdio: ["ignore", "ignore", "pipe", "pipe"],
+    });
+  } catch (error) {
+    throw notStarted(error);
+  }
+}
+
+function read(descriptor: number, bytes: Buffer, at: number): number {
+  return readSync(descriptor, bytes, at, bytes.length - at, null);
+}
+
+/** Reads from a pipe that does not block yet, by polling it every millisecond. */
+function readWithinLimit(descriptor: number, bytes: Buffer, at: number): number {
+  const neverChanged = new Int32Array(new SharedArrayBuffer(4));
+  for (let waited = 0; waited < START_MS; waited += 1) {
+    try {
+      return read(descriptor, bytes, at);
+    } catch (error) {
+      if (errorCode(error) !== "EAGAIN") throw error;
+    }
+    Atomics.wait(neverChanged, 0, 0, 1);
+  }
+  throw Object.assign(new Error(`it did not answer within ${START_MS / 1000} s`), {
+    code: "ETIMEDOUT",
+  });
 }

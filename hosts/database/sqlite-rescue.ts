@@ -6,7 +6,6 @@
 import { renameSync, statSync, truncateSync } from "node:fs";
 import type { BigIntStats } from "node:fs";
 import * as v from "valibot";
-import { connectSqlite } from "./sqlite-connection.ts";
 import type { SqliteConnection } from "./sqlite-connection.ts";
 
 /** The identities (device and inode) of the -wal and -shm files, or "" for a missing file. */
@@ -96,15 +95,14 @@ export function rescueLog(
  * Closes a connection without a checkpoint. The last connection to close would checkpoint from its
  * own index and delete the log, so a read-only connection is held open to be the last.
  */
-export function closeWithoutCheckpoint(sqlite: SqliteConnection, path: string): void {
-  const last = connectSqlite(path, "mode=ro");
+export function closeWithoutCheckpoint(sqlite: SqliteConnection): void {
+  const last = sqlite.another("mode=ro");
   try {
     last.batch([["exec", "PRAGMA schema_version"]]);
   } catch {
     // The read can fail on a stale -shm file, but by then it has taken the lock that is needed.
   }
-  sqlite.close();
-  last.close();
+  void Promise.allSettled([sqlite.close(), last.close()]);
 }
 
 /**

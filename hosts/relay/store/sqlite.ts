@@ -88,8 +88,8 @@ export async function openSqlite(
     })
     .catch((error: unknown) => Promise.reject(sqliteError(RELAY, path, error)));
   if (use === "manage") return asDatabase(file, undefined);
-  const unlock = await lockForServing(path, clock, RELAY).catch((error: unknown) => {
-    file.close();
+  const unlock = await lockForServing(path, clock, RELAY).catch(async (error: unknown) => {
+    await file.close();
     throw error;
   });
   new DiskSpace(path).holdReserve();
@@ -121,7 +121,7 @@ async function openFile(path: string, clock: TimeSource, access: Access): Promis
       );
     return file;
   } catch (error) {
-    file.close();
+    await file.close();
     throw error;
   }
 }
@@ -142,8 +142,9 @@ function asDatabase(file: SqliteFile, unlock: (() => void) | undefined): Databas
     wake: () => undefined,
     broadcast: () => true,
     close: async () => {
-      file.close();
+      const closing = file.close();
       unlock?.();
+      await closing;
     },
   };
 }

@@ -81,8 +81,9 @@ export async function openSqliteSessions(
       await file.truncateFiles();
     },
     close: async () => {
-      file.close();
+      const closing = file.close();
       unlock();
+      await closing;
     },
   };
 }
@@ -107,7 +108,7 @@ async function openFile(path: string, clock: TimeSource): Promise<SqliteFile> {
       );
     return file;
   } catch (error) {
-    file.close();
+    await file.close();
     throw error;
   }
 }

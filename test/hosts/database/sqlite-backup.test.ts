@@ -108,7 +108,7 @@ it.each([
   const [moved, copy] = [join(temporaryFolder(), "a.db"), join(temporaryFolder(), "a.db")];
   if (what === "file") renameSync(path, moved);
   else renameSync(dirname(path), dirname(moved));
-  if (next === "close") file.close();
+  if (next === "close") await file.close();
   await expect(file.query(INSERT)).rejects.toThrow(next === "use" ? "begins empty" : "closed");
   copyFileSync(moved, copy);
   expect(contentsOf(copy)).toEqual([1, "ok"]);
@@ -121,7 +121,7 @@ it("leaves the log to a database that has replaced the file", async () => {
   copyFileSync(`${path}.old`, path);
   const other = new Sqlite(path);
   other.exec(INSERT);
-  file.close();
+  await file.close();
   expect(afterCrash()).toEqual([2, "ok"]);
   other.close();
 });
@@ -149,7 +149,7 @@ describe.each([
     execFileSync("sqlite3", [path, sql]);
     for (const next of [CHECK, INSERT])
       expect(await file.query(next).then(() => "written", String)).toContain(says);
-    file.close();
+    await file.close();
     expect(afterCrash()).toEqual([rows, "ok"]);
   });
 });
@@ -219,7 +219,7 @@ testWith("procfs")("a killed child's commits are synced before they are read", a
 });
 
 it("without a child process, it warns, and takes no write once its log is gone", async () => {
-  const shared = acrossCopies<{ child?: unknown }>("sqlite-process.1", {});
+  const shared = acrossCopies<{ child?: unknown }>("sqlite-process.2", {});
   const [{ child }, { execPath }] = [shared, process];
   const warn = vi.spyOn(process, "emitWarning").mockReturnValue();
   onTestFinished(() => {
@@ -264,11 +264,11 @@ it.each([0, 1])(
     copyFileSync(path, moved);
     rmSync(path);
     await expect(file.query(INSERT)).rejects.toThrow("moved");
-    file.close();
+    await file.close();
     if (starts > 0) {
       const empty = new SqliteFile(path, wallClock({ epochMs: 1 }), RELAY);
       await empty.configure("serve");
-      empty.close();
+      await empty.close();
       const [, kept = ""] = /writes are in (\S+)\. /.exec(String(warn.mock.lastCall?.[0])) ?? [];
       copyFileSync(kept, `${path}-wal`);
     }

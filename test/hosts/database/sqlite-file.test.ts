@@ -15,8 +15,8 @@ import { temporaryFolder } from "../relay/harness.ts";
 it("asks the drive to flush each commit, on macOS too", async () => {
   const folder = mkdtempSync(join(tmpdir(), "aura-sqlite-"));
   const file = new SqliteFile(join(folder, "a.db"), virtualClock(), RELAY);
-  onTestFinished(() => {
-    file.close();
+  onTestFinished(async () => {
+    await file.close();
     rmSync(folder, { recursive: true });
   });
   await file.configure("serve");
@@ -47,7 +47,7 @@ it("neither writes nor checkpoints while another process does either", async () 
 
   await relay.query("INSERT INTO t VALUES (1)");
   takeTurn();
-  command.close();
+  await command.close();
   expect(statSync(`${path}-wal`).size).toBeGreaterThan(0);
   other.exec("ROLLBACK");
   await relay.close();

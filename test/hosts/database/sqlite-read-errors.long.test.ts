@@ -38,7 +38,7 @@ testWith("gcc", "procfs").each(["a recovery", "a checkpoint"])(
     execFileSync(tools.gcc ?? "", ["-shared", "-fPIC", "-xc", "-o", library, "-"], {
       input: FAILING_READ,
     });
-    const shared = acrossCopies<{ child?: unknown }>("sqlite-process.1", {});
+    const shared = acrossCopies<{ child?: unknown }>("sqlite-process.2", {});
     const { child } = shared;
     onTestFinished(() => void ((shared.child = child), vi.unstubAllEnvs()));
     vi.stubEnv("LD_PRELOAD", library).stubEnv("TRIGGER", trigger);
@@ -54,7 +54,7 @@ testWith("gcc", "procfs").each(["a recovery", "a checkpoint"])(
     await file.truncateFiles().catch(() => undefined);
     expect(existsSync(trigger)).toBe(false);
     await file.truncateFiles();
-    file.close();
+    await file.close();
     const reopened = open(file === first ? folder : crashed);
     expect(await reopened.query(CHECK)).toEqual([{ sum: 20, integrity_check: "ok" }]);
   },
