@@ -111,10 +111,12 @@ const STATES: Readonly<Record<string, string>> = {
   Offer: "Waiting for an offer",
   "Accept | Counter | Decline": "Waiting for the host",
   Paid: "Waiting for the payment",
-  CheckIn: "Confirmed",
+  Cancel: "Confirmed",
   Stay: "Staying",
   Complaint: "Checked out",
   Ruling: "In review",
+  // The guest and the host are not told of the ruling. They wait for the refund.
+  Refund: "In review",
 };
 
 function stateOf({ result, error, stalled, waiting }: Session): string {

@@ -97,7 +97,7 @@ export function clientOf(
 export function toListEntry(
   id: string,
   manifest: Manifest,
-  liveUsers: Users,
+  liveUsers: Users = new Map(),
   now = -Infinity,
 ): OpenSession {
   const { room, session, seats, since, stall, running = [], waits = [] } = manifest;

@@ -18,17 +18,12 @@ import type { StoredSession } from "../store/session-store.ts";
 export type ServedEntry = HistoryEntry & { readonly user?: unknown };
 
 /**
- * Returns the roles whose history a user may read. `owner` is the hash of the user's id. A role
- * that was reassigned away from the user is not included.
+ * Checks whether a user plays this role on this party, and so may read its history. `owner` is the
+ * hash of the user's id. A role that was reassigned away from the user does not count.
  */
-export function rolesOfUser({ start, seats }: Manifest, owner: string): readonly Viewer[] {
-  const onServer = (start?.users ?? []).flatMap(({ role, party, ...each }) =>
-    each.owner === owner && party !== undefined ? { role, device: party } : [],
-  );
-  const onClients = seats
-    .filter((seat) => seat.owner === owner)
-    .flatMap(({ id, roles }) => roles.map((role) => ({ role, device: id })));
-  return [...onServer, ...onClients];
+export function isPlayedBy(manifest: Manifest, owner: string, { role, device }: Viewer): boolean {
+  const seat = manifest.seats.find(({ id, roles }) => id === device && roles.includes(role));
+  return (seat ?? assigneeAt(manifest, { party: device, role }))?.owner === owner;
 }
 
 /**

@@ -25,7 +25,7 @@ import {
   unknownSession,
 } from "./arguments.ts";
 import { earlyEntry } from "./history-early.ts";
-import { rolesOfUser, sendersIn } from "./history-users.ts";
+import { isPlayedBy, sendersIn } from "./history-users.ts";
 import type { ServedEntry } from "./history-users.ts";
 import { readSession, storedLedger, unsealer } from "./stored-messages.ts";
 
@@ -48,10 +48,9 @@ export async function historyOf(
   const stored = await sessions.lookUp(id, (rowId) => readSession(sessions, rowId));
   if (stored === undefined) throw unknownSession(id);
   const { manifest } = stored;
-  const userRoles = owner === undefined ? undefined : rolesOfUser(manifest, owner);
   const isShown = (viewer: Viewer): boolean =>
     viewer.role === (role ?? viewer.role) &&
-    (userRoles?.some((each) => each.role === viewer.role && each.device === viewer.device) ?? true);
+    (owner === undefined || isPlayedBy(manifest, owner, viewer));
   const early = (manifest.inbox?.answers ?? []).filter(
     (answer) => isEarly(answer) && isShown({ role: answer.role, device: answer.party }),
   );
@@ -67,6 +66,16 @@ export async function historyOf(
     early.map((answer) => earlyEntry(manifest, scripts, answer, time.epochMs)),
   );
   return [...entries, ...waiting.filter((entry) => entry !== undefined)];
+}
+
+/** Returns the steps of the sent messages in a user's history. `owner` is the hash of its id. */
+export async function messagesOfUser(
+  stored: StoredSession,
+  reading: Pick<HistorySource, "scripts" | "epochMs">,
+  owner: string,
+): Promise<readonly string[]> {
+  const isShown = (viewer: Viewer): boolean => isPlayedBy(stored.manifest, owner, viewer);
+  return (await sentMessages(stored, reading, isShown)).map(({ step }) => step);
 }
 
 /**

@@ -8,6 +8,8 @@ import {
   requireText,
   unknownSession,
 } from "./arguments.ts";
+import { entryForUser } from "./list-user.ts";
+import { storedEvents } from "./stored-messages.ts";
 import type { ListedSession, OpenSession } from "../options/serve-options.ts";
 import type { ServiceContext } from "../options/context.ts";
 import { detailsOf, toServedPrompt } from "../views.ts";
@@ -94,7 +96,7 @@ export async function listSessions(
     if (row === undefined || isOpen(row.manifest) === isEnded) return [];
     if (owner === undefined) return [await describeSession(context, sessions, row)];
     if (!ownersOf(row.manifest).includes(owner)) return [];
-    return [withoutCauses(await describeSession(context, sessions, row))];
+    return [await entryForUser(context, sessions, row, owner)];
   };
   // A lookup by id has at most one entry, so any later page is empty.
   if (id !== undefined)
@@ -112,11 +114,7 @@ async function describeSession(
   sessions: ServedSessions,
   row: ManifestRow,
 ): Promise<ListedSession> {
-  const details = await detailsOf(
-    context,
-    row.manifest,
-    async () => (await sessions.store.load(row.id))?.revision.events ?? [],
-  );
+  const details = await detailsOf(context, row.manifest, () => storedEvents(sessions, row.id));
   return { ...sessions.listed(row), ...details };
 }
 
@@ -164,17 +162,4 @@ async function collectPage<Item>(
     last = place;
   }
   return items.slice(0, limit);
-}
-
-/**
- * Removes error messages thrown by actions, since an application may send a user's list to that
- * user.
- */
-function withoutCauses({ cause: _ofSession, ...session }: ListedSession): ListedSession {
-  const { running, stalled } = session;
-  return {
-    ...session,
-    ...(running && { running: running.map(({ cause: _ofAttempt, ...attempt }) => attempt) }),
-    ...(stalled?.step !== undefined && { stalled: { ...stalled, cause: "the step has failed" } }),
-  };
 }

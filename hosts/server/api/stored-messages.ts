@@ -1,6 +1,7 @@
 /** Reads a stored session's events without running it. */
 import { memorySecrets } from "../../../runtime/event/erasable.ts";
 import { assumeSigned } from "../../../runtime/event/envelope.ts";
+import type { SignedEvent } from "../../../runtime/event/envelope.ts";
 import { openPayload } from "../../../runtime/event/sealed.ts";
 import { systemEntropy as random } from "../../../runtime/crypto/system-entropy.ts";
 import type { Ledger } from "../../../runtime/ledger/ledger.ts";
@@ -32,6 +33,13 @@ export async function readSession(
   const secrets = new SessionSecrets(() => undefined);
   secrets.apply(edits);
   return { record: loaded.record, manifest, events, sealingSecret: secrets.load(SEALING_SECRET) };
+}
+
+export async function storedEvents(
+  { store }: ServedSessions,
+  rowId: string,
+): Promise<readonly SignedEvent[]> {
+  return (await store.load(rowId))?.revision.events ?? [];
 }
 
 /**

@@ -133,15 +133,18 @@ export class ServedSessions {
     return by === "token" && this.resident.has(value) ? value : this.store.find(by, value);
   }
 
+  /** Builds a session's entry for the operator's `service.list`. */
+  listed(row: ManifestRow): OpenSession {
+    return toListEntry(row.id, this.withActivity(row), row.users, this.#context.time.epoch());
+  }
+
   /**
-   * Builds a session's entry for `service.list`. It adds what the stored manifest cannot show: a
-   * stall because this process lacks the protocol's version, and the current activity of roles that
-   * run here.
+   * Adds to a stored manifest what it cannot show: a stall because this process lacks the protocol's
+   * version, and the current activity of roles that run here.
    */
-  listed({ id, manifest: stored, users = new Map() }: ManifestRow): OpenSession {
-    const stall = stallOf(stored, this.#context.served);
-    const manifest = { ...stored, stall, ...this.resident.get(id)?.activity };
-    return toListEntry(id, manifest, users, this.#context.time.epoch());
+  withActivity({ id, manifest }: ManifestRow): Manifest {
+    const stall = stallOf(manifest, this.#context.served);
+    return { ...manifest, stall, ...this.resident.get(id)?.activity };
   }
 
   /**

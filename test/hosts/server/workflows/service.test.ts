@@ -95,16 +95,15 @@ describe.each(ALL_STORES)("a started session on %s", (store, test) => {
       ({ error }) => error,
     );
     expect(errors).toMatchObject([
-      {
-        reason: "ActionFailed",
-        where: { step: "Payout" },
-        message: expect.not.stringContaining("IBAN"),
-      },
+      { reason: "ActionFailed", message: expect.not.stringMatching(/IBAN|Payout/) },
       {
         code: "Timeout",
         where: { step: "Approve" },
         what: "the deadline passed while manager had not answered 'Approve'",
       },
+    ]);
+    expect(await office.service.list({ id: "hotel" })).toMatchObject([
+      { error: { where: { step: "Payout" }, message: expect.not.stringContaining("IBAN") } },
     ]);
   });
 });
