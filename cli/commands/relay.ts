@@ -10,6 +10,7 @@ import { CredentialJournal } from "../../hosts/relay/credential-journal.ts";
 import { credentialsIn } from "../../hosts/relay/credentials.ts";
 import type { RelayCredentials } from "../../hosts/relay/credentials.ts";
 import { startRelay } from "../../hosts/relay/server.ts";
+import type { DatabaseUse } from "../../hosts/relay/store/database.ts";
 import { SQLITE_FILE, openDatabase, requireFolder } from "../../hosts/relay/store/open.ts";
 import type { AddCommand, CommandHost } from "../../codegen/command.ts";
 import { lookUp } from "../../codegen/files/text-file.ts";
@@ -90,6 +91,7 @@ export const addRelay: AddCommand = (program, host) => {
 function addCredentialCommands(relay: Command, host: CommandHost): void {
   const withCredentials = async <T>(
     work: (credentials: RelayCredentials) => Promise<T>,
+    use: DatabaseUse = "manage",
   ): Promise<T> => {
     const flags = relay.opts<RelayFlags>();
     const folder = resolve(host.cwd, flags.folder);
@@ -103,7 +105,7 @@ function addCredentialCommands(relay: Command, host: CommandHost): void {
         "Pass the relay's --folder or --database, or run `aura relay` first",
       );
     const clock = wallClock({ epochMs: 1 });
-    const database = await openDatabase(folder, flags.database, clock);
+    const database = await openDatabase(folder, flags.database, clock, use);
     try {
       const warn = ({ message }: Error): void => host.error(message);
       database.warnings?.forEach(warn);
@@ -147,7 +149,7 @@ function addCredentialCommands(relay: Command, host: CommandHost): void {
     .command("list")
     .description("show the credentials and their storage use")
     .action(async () => {
-      const rows = (await withCredentials(({ list }) => list())).map((each) => [
+      const rows = (await withCredentials(({ list }) => list(), "read")).map((each) => [
         each.name,
         each.revoked ? "revoked" : "active",
         megabytes(each.usedBytes),

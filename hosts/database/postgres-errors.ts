@@ -55,7 +55,10 @@ function adviceFor(owner: DatabaseOwner): readonly Advice[] {
       /^(?:57014|55P03|40P01)$/,
       `End the transaction that locks the aura_* tables (see pg_stat_activity), or reduce the ${postgres}'s load`,
     ],
-    [/^25006$/, "Point the URL at the primary server"],
+    [
+      /^25006$/,
+      "Point the URL at the primary server, with a user for whom default_transaction_read_only is off",
+    ],
     [/^57P0/, `Wait until the ${postgres} has restarted`],
     [/^ERR_TLS_CERT_ALTNAME_INVALID$/, `Use the host name that the ${postgres}'s certificate has`],
     [

@@ -85,14 +85,21 @@ interface ReadyStore {
   readonly warnings: readonly ProtocolError[];
 }
 
+/**
+ * Whether the caller writes to the store. For `read`, a store that has all its tables is checked
+ * but not repaired, so that a replica or a read-only user can open it.
+ */
+type Intent = "read" | "write";
+
 export async function setUpStore(
   pool: PostgresPool,
   url: string,
   layout: StoreLayout,
+  intent: Intent = "write",
 ): Promise<ReadyStore> {
   const place = await locateStore(pool, url, layout);
   await pool.usePath(place.path);
-  return new StoreSetup(pool, layout, place).run();
+  return new StoreSetup(pool, layout, place).run(intent);
 }
 
 class StoreSetup {
@@ -123,12 +130,13 @@ class StoreSetup {
    * or in its own. Only the latter gets notification channels with a suffix. An existing store
    * keeps its mark, or stays without one, so that all its processes keep using the same channels.
    */
-  async run(): Promise<ReadyStore> {
+  async run(intent: Intent): Promise<ReadyStore> {
     const { settings, tables, trigger, oldWrite, selectVersion, insertVersion } = this.#layout;
     const { schema, isDefault } = this.#place;
     const { names, mark } = await this.#find();
     const hasVersion = names.includes(settings.name) && (await this.#checkVersion());
-    await this.#checkRows(names);
+    const repairs = intent === "write" || names.length < tables.length;
+    await this.#checkRows(names, repairs);
     const parts = [
       schemaPart(schema),
       ...tables.map(tablePart),
@@ -156,7 +164,8 @@ class StoreSetup {
         isNeeded: true,
       });
     }
-    if (missing.length > 0) await this.#make(missing).catch(() => this.#makeEach(missing));
+    if (repairs && missing.length > 0)
+      await this.#make(missing).catch(() => this.#makeEach(missing));
     // Check the version again, because another process may have created the store first. The mark
     // (a table comment) is reread below for the same reason, and because this user may lack the
     // right to set it.
@@ -192,7 +201,7 @@ class StoreSetup {
    * Detects missing columns and lost rows in the store's tables. Throws for a fatal loss, and warns
    * of any other.
    */
-  async #checkRows(names: readonly string[]): Promise<void> {
+  async #checkRows(names: readonly string[], repairs: boolean): Promise<void> {
     const schema = this.#quotedSchema;
     const exists = (table: string): boolean => names.includes(table);
     const hasRows = (table: string, where = "true"): string =>
@@ -205,7 +214,7 @@ class StoreSetup {
     const losses = this.#layout.losses({ schema, exists, hasRows });
     for (const loss of await this.#filterBySql(losses, ({ when }) => when)) {
       if (loss.isFatal === true) throw this.#pool.errors.with(loss);
-      if (loss.adjust !== undefined) await this.#underLock(`${loss.adjust};`);
+      if (repairs && loss.adjust !== undefined) await this.#underLock(`${loss.adjust};`);
       this.#warn(loss);
     }
   }

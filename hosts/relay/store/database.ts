@@ -61,6 +61,13 @@ interface PeerListener {
   readonly onReconnect: () => void;
 }
 
+/**
+ * The purpose for which a database is opened. Only one process at a time may `serve` from a SQLite
+ * folder. `manage` is for a command that changes credentials, and `read` for one that only shows
+ * them, which a PostgreSQL replica allows.
+ */
+export type DatabaseUse = "serve" | "manage" | "read";
+
 export interface Database extends DatabaseConnection {
   /**
    * Stores messages in one durable transaction. `messages` must be sorted by account. An account's

@@ -9,20 +9,19 @@ import type { TimeSource } from "../../../runtime/time/time-source.ts";
 import { isPostgresUrl } from "../../database/connection.ts";
 import { isConnectionString } from "../../database/connection-string.ts";
 import { withDriver } from "../../database/driver.ts";
-import type { Database } from "./database.ts";
+import type { Database, DatabaseUse } from "./database.ts";
 
 export const SQLITE_FILE = "relay.db";
 
 /**
  * Opens PostgreSQL if `url` is given, and otherwise SQLite in `folder`.
  * @param clock counts milliseconds, for the deadlines of database calls
- * @param use only one process at a time may `serve` from a SQLite folder
  */
 export async function openDatabase(
   folder: string,
   url: string | undefined,
   clock: TimeSource,
-  use: "serve" | "manage" = "manage",
+  use: DatabaseUse = "manage",
 ): Promise<Database> {
   requireFolder(folder);
   if (url !== undefined && !isPostgresUrl(url)) {
@@ -36,11 +35,11 @@ export async function openDatabase(
     if (existsSync(join(folder, FORMAT_FILE))) refuseNewerFolder(nodeFiles, folder);
     if (url !== undefined) {
       const { openPostgres } = await withDriver("pg", import("./postgres.ts"));
-      return await openPostgres(url, clock);
+      return await openPostgres(url, clock, use);
     }
     nodeFiles.makeFolder(folder);
     const { openSqlite } = await withDriver("libsql", import("./sqlite.ts"));
-    return await openSqlite(resolve(folder, SQLITE_FILE), clock, use);
+    return await openSqlite(resolve(folder, SQLITE_FILE), clock, use === "serve" ? use : "manage");
   } catch (error) {
     throw fileError("Storage", `the relay cannot use ${folder}`, error);
   }

@@ -4,7 +4,7 @@ import { RELAY } from "../../database/owner.ts";
 import { Notifications } from "../../database/postgres-notifications.ts";
 import { PostgresPool } from "../../database/postgres-pool.ts";
 import { setUpStore } from "../../database/postgres-setup.ts";
-import type { Database } from "./database.ts";
+import type { Database, DatabaseUse } from "./database.ts";
 import { appendMessages } from "./postgres-append.ts";
 import { Broadcasts } from "./postgres-broadcasts.ts";
 import { RELAY_LAYOUT } from "./postgres-layout.ts";
@@ -24,14 +24,21 @@ const BATCH_ROWS = 1000;
 const LATEST = `
   SELECT seq FROM aura_messages WHERE account = watched.owner AND channel = watched.name ORDER BY seq DESC LIMIT 1`;
 
-export async function openPostgres(url: string, clock: TimeSource): Promise<Database> {
+export async function openPostgres(
+  url: string,
+  clock: TimeSource,
+  use: DatabaseUse,
+): Promise<Database> {
   const pool = new PostgresPool(url, clock, RELAY);
-  const { suffix, warnings } = await setUpStore(pool, url, RELAY_LAYOUT).catch(
-    async (error: unknown) => {
-      await pool.close();
-      throw error;
-    },
-  );
+  const { suffix, warnings } = await setUpStore(
+    pool,
+    url,
+    RELAY_LAYOUT,
+    use === "read" ? use : "write",
+  ).catch(async (error: unknown) => {
+    await pool.close();
+    throw error;
+  });
   const notifications = new Notifications(pool, clock, `aura_append${suffix}`);
   let broadcasts: Broadcasts | undefined;
   const wake: Database["wake"] = (account, channel) =>
@@ -39,7 +46,9 @@ export async function openPostgres(url: string, clock: TimeSource): Promise<Data
   return {
     isShared: true,
     warnings,
-    query: (text, values = [], certainty = "durable") => pool.query(text, values, certainty),
+    // A result that is only shown acknowledges nothing, so it need not survive a failover.
+    query: (text, values = [], certainty = use === "read" ? "hint" : "durable") =>
+      pool.query(text, values, certainty),
     append: async (messages, now) => {
       const results = await appendMessages(pool, messages, now);
       // Wake readers for duplicates too, since the process that stored the original may have died
