@@ -9,6 +9,7 @@ import type { TimeSource } from "../../../runtime/time/time-source.ts";
 import { isPostgresUrl } from "../../database/connection.ts";
 import { isConnectionString } from "../../database/connection-string.ts";
 import { withDriver } from "../../database/driver.ts";
+import { warnOfMissingValue } from "../../database/missing-value.ts";
 import type { Database, DatabaseUse } from "./database.ts";
 
 export const SQLITE_FILE = "relay.db";
@@ -31,6 +32,8 @@ export async function openDatabase(
       todo: "Use postgres://user:password@host/database, or omit it to use SQLite in the relay's folder",
     });
   }
+  if (use === "serve")
+    warnOfMissingValue(`The relay's ${url === undefined ? "folder" : "database"}`, url ?? folder);
   try {
     if (existsSync(join(folder, FORMAT_FILE))) refuseNewerFolder(nodeFiles, folder);
     if (url !== undefined) {

@@ -7,6 +7,7 @@ import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { isPostgresUrl } from "../../database/connection.ts";
 import type { Settings } from "../options/serve-options.ts";
 import { isConnectionString } from "../../database/connection-string.ts";
+import { warnOfMissingValue } from "../../database/missing-value.ts";
 import { detached } from "./detached.ts";
 import { openSessionTables } from "./open-tables.ts";
 import { folderKey, makeStoreFolder, serverKey, sharedKey } from "./server-keys.ts";
@@ -55,6 +56,7 @@ export class DatabaseLocation {
       });
     this.#location = isUrl ? location : resolve(location);
     this.#service = service;
+    warnOfMissingValue("The option store", location);
     // Warn about a store inside `.next`. A standalone Next.js server changes into that folder, so a
     // relative path ends up there.
     if (!isUrl && /[\\/]\.next[\\/]/.test(this.#location))
