@@ -132,10 +132,10 @@ export function moduleForChild(name: string, from: string | undefined): ModuleAn
  */
 function fileOf(name: string, from: string | undefined): string {
   const { createRequire } = requireNodeModule("node:module");
-  const require = createRequire(from ?? process.execPath);
-  const exports: unknown = from === undefined ? Sqlite : require(name);
+  const requireFrom = createRequire(from ?? process.execPath);
+  const exports: unknown = from === undefined ? Sqlite : requireFrom(name);
   return (
-    Object.values(require.cache).find((module) => module?.exports === exports)?.filename ??
-    createRequire(from ?? import.meta.url).resolve(name)
+    Object.values(requireFrom.cache).find((module) => module?.exports === exports)?.filename ??
+    createRequire(from ?? (import.meta.url || process.execPath)).resolve(name)
   );
 }
