@@ -67,7 +67,8 @@ let errors: readonly CompilerError[] = [];
 beforeAll(() => {
   for (const release of releases)
     unpack(new URL(`${release}.json.br`, stored), join(project.folder, release));
-  copyFileSync(new URL("type-names.ts", stored), join(project.folder, "type-names.ts"));
+  for (const file of ["type-names.ts", "mocks.ts"])
+    copyFileSync(new URL(file, stored), join(project.folder, file));
   errors = project.compile();
 }, 480_000);
 afterAll(project.remove);
@@ -87,6 +88,16 @@ it("lists only breaks that the compiler reports, and that the manual accounts fo
   const manual = readFileSync(join(root, "docs/operate/upgrading.md"), "utf8");
   const text = manual.replaceAll(/\s+/g, " ");
   expect(knownBreaks.filter(({ reason }) => !text.includes(reason))).toEqual([]);
+});
+
+it("tells users of every member that a mock for 0.3.0 must add", () => {
+  const lists = readFileSync(new URL("mocks.ts", stored), "utf8").match(/added: \[[^\]]*/g) ?? [];
+  const added = lists.flatMap((list) => list.match(/(?<=")\w+(?=")/g) ?? []);
+  const manual = readFileSync(join(root, "docs/operate/upgrading.md"), "utf8");
+  const section = manual.split(/^## /m).find((each) => each.startsWith("From 0.3.0"));
+  const rows = section?.match(/^\| Implement or mock .*/gm)?.join() ?? "";
+  expect(added).toContain("history");
+  expect(added.filter((member) => !rows.includes(`\`${member}\``))).toEqual([]);
 });
 
 it("has the programs of every release whose API report is kept", () => {

@@ -107,7 +107,7 @@ it.each([
   await service.ready;
   await service.close();
   await (await startRelay({ folder, port: 0 })).close();
-  const named = (option: string) => [
+  const named = (option: string): unknown[] => [
     expect.stringContaining(`${option} contains "${text}"`),
     MISSING,
   ];
@@ -122,5 +122,5 @@ it.each([
   const warnings = watchWarnings();
   warnOfMissingValue("the option store", url);
   expect(warnings).toHaveLength(count);
-  expect(warnings.join()).not.toMatch(/hunter2/i);
+  expect(JSON.stringify(warnings)).not.toMatch(/hunter2/i);
 });
