@@ -10,6 +10,7 @@
 import type { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { StepCount } from "../../../runtime/session/history/step-counts.ts";
 import type { UnusedAnswer } from "../../../runtime/session/undo/unused-answer.ts";
+import type { Silence } from "../../../runtime/session/role/duration.ts";
 import type { StepFailure } from "../../../runtime/session/journal/stalls.ts";
 import type { Attempt } from "../../../runtime/task.ts";
 import type { Outage } from "../../../runtime/wait/outages.ts";
@@ -466,6 +467,11 @@ export interface Room {
   readonly params?: string | undefined;
   /** The session's maximum duration in seconds, if every wait reaches its deadline. */
   readonly duration?: number | undefined;
+  /**
+   * How long the clients can be silent and still be waiting. Set once only they have steps left.
+   * Version 0.4 did not store it.
+   */
+  readonly silence?: Silence | undefined;
 }
 
 export interface RoleSize {

@@ -56,6 +56,7 @@ const room = v.object({
   deadline: v.number(),
   params: text,
   duration: time,
+  silence: v.optional(v.object({ date: v.number(), span: v.number() })),
 });
 const start = v.object({
   id: v.string(),

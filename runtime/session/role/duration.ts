@@ -1,12 +1,13 @@
 /**
  * Estimates how long a session can take, for the deadlines of runtime waits that have no `within`
- * of their own.
+ * of their own, and for the cleanup of abandoned sessions.
  */
-import { bodiesIn } from "../../../dsl/projection/script.ts";
+import { UNTIL_CANCELLED } from "../../../dsl/model/stream.ts";
+import { bodiesIn, isEventWait, isEventWrite } from "../../../dsl/projection/script.ts";
 import type { ScriptBody, ScriptNode } from "../../../dsl/projection/script.ts";
 import { amountsOf } from "../../interpreter/amount.ts";
 import type { Amounts } from "../../interpreter/amount.ts";
-import { latestDate } from "../../interpreter/dates.ts";
+import { dateWithoutValues, latestDate } from "../../interpreter/dates.ts";
 import { fold, skip } from "../../interpreter/fold.ts";
 import type { InterpreterState, ScriptSession } from "../../interpreter/instruction.ts";
 import { isInterrupt } from "../../interpreter/race.ts";
@@ -22,7 +23,17 @@ const UNKNOWN_SPAN = 30 * 86_400;
  * The epochs allowed for a date that is not known here: a callee's, or any date before the roles
  * run.
  */
-const UNKNOWN_DATE = 2 * 365 * 86_400;
+export const UNKNOWN_DATE: number = 2 * 365 * 86_400;
+
+/** The assumptions of an estimate. */
+interface Estimate {
+  /** The epochs assumed for a wait whose length depends on a callee's params. */
+  readonly unknownWait: number;
+  /** Returns how many iterations of a loop count, given its body and its limit. */
+  readonly turns: (body: ScriptBody, atMost: number) => number;
+}
+
+const WHOLE_RUN: Estimate = { unknownWait: 0, turns: (_body, atMost) => atMost };
 
 /**
  * Records the script's dates that can currently be evaluated. Call it at each step, because the
@@ -78,9 +89,67 @@ export function longestRun({
   ...dated
 }: Pick<RoleEnv, "scripts" | "session"> & Dated): number {
   return Object.values(scripts).reduce(
-    (sum, { steps }) => sum + durationOf(steps, session, 0, UNKNOWN_SPAN),
+    (sum, { steps }) =>
+      sum + durationOf(steps, session, 0, { ...WHOLE_RUN, unknownWait: UNKNOWN_SPAN }),
     MARGIN + untilLastDate(dated, scripts),
   );
+}
+
+/** How long a session can go without a message, although none of its deadlines has passed. */
+export interface Silence {
+  /** The epoch of the latest date that follows from the params, or 0. */
+  readonly date: number;
+  /** The epochs that can pass after that date, or after the latest message if that is later. */
+  readonly span: number;
+}
+
+/**
+ * Bounds a session's silence from its scripts and params alone, so that a cleanup can tell a session
+ * that waits from an abandoned one. A date that depends on a step's value counts as `UNKNOWN_DATE`.
+ */
+export function longestSilence({
+  scripts,
+  session,
+}: Pick<RoleEnv, "scripts"> & { readonly session: ScriptSession }): Silence {
+  const all = Object.values(scripts);
+  const dates = all.flatMap((script) => {
+    const scope = { script, session, facts: {}, turns: [] };
+    return Object.keys(script.dates ?? {}).map((name) =>
+      dateWithoutValues(name, scope) === 0 ? Infinity : latestDate(name, scope),
+    );
+  });
+  const estimate: Estimate = {
+    unknownWait: UNKNOWN_SPAN,
+    // If every iteration has a message, a silence spans at most the end of one and the start of the
+    // next.
+    turns: (body, atMost) =>
+      silentExit(body) === "again" && atMost < UNTIL_CANCELLED ? atMost : Math.min(atMost, 2),
+  };
+  const waits = Math.max(0, ...all.map(({ steps }) => durationOf(steps, session, 0, estimate)));
+  return {
+    date: Math.max(0, ...dates.filter(Number.isFinite)),
+    span: Math.ceil(
+      // A wait for the end of a stream has no deadline.
+      (waits < UNTIL_CANCELLED - 1 ? waits : UNKNOWN_DATE) +
+        (dates.includes(Infinity) ? UNKNOWN_DATE : 0),
+    ),
+  };
+}
+
+/** Returns how a role can leave these steps without any message: by repeating a loop, at their end, or never. */
+function silentExit(body: ScriptBody): "again" | "end" | "never" {
+  for (const node of body) {
+    if (node.instruction === "Again") return "again";
+    const isMessage = isEventWait(node) || isEventWrite(node);
+    if (isMessage ? node.onTimeout === undefined : node.instruction === "RunSubProtocol")
+      return "never";
+    if (node.instruction !== "Branch" && node.instruction !== "Loop") continue;
+    const bodies = node.instruction === "Loop" ? [node.steps] : Object.values(node.branches);
+    const exits = bodies.map(silentExit);
+    if (exits.includes("again")) return "again";
+    if (!exits.includes("end")) return "never";
+  }
+  return "end";
 }
 
 /**
@@ -88,16 +157,15 @@ export function longestRun({
  * whose limit depends on them counts as one iteration. A step with `failover` counts three times:
  * once for the leader's event, and twice for the vote on whether it arrived.
  * @param iteration the loop iteration for which the durations are evaluated
- * @param unknownWait the epochs assumed for a wait whose length depends on a callee's params
  */
 function durationOf(
   body: ScriptBody,
   session: ScriptSession,
   iteration = 0,
-  unknownWait = 0,
+  estimate = WHOLE_RUN,
 ): number {
   const amountsAt = (node: ScriptNode): Omit<Amounts, "atLeast"> => ({
-    within: unknownWait,
+    within: estimate.unknownWait,
     epochs: 0,
     atMost: 1,
     ...amountsOf("atLeast" in node ? withoutQuorum(node) : node, session, iteration),
@@ -109,9 +177,7 @@ function durationOf(
   const addSlowestBody = (node: ScriptNode, total: number): number =>
     total +
     Math.max(
-      ...bodiesIn<ScriptNode>(node).map((each) =>
-        durationOf(each, session, iteration, unknownWait),
-      ),
+      ...bodiesIn<ScriptNode>(node).map((each) => durationOf(each, session, iteration, estimate)),
     );
   return fold<number>(body, 0, {
     WriteToLedger: addWait,
@@ -122,15 +188,13 @@ function durationOf(
     RunSubProtocol: (node, total) =>
       addWait(node, total) +
       (node.script.dates === undefined ? 0 : UNKNOWN_DATE) +
-      durationOf(node.script.steps, { ...session, params: undefined }, 0, unknownWait),
+      durationOf(node.script.steps, { ...session, params: undefined }, 0, estimate),
     Loop: (node, total) => {
       const { within, atMost } = amountsAt(node);
       // Durations can vary by iteration. Take the longer of the first and the last as the estimate
       // for each.
-      const ends = [0, atMost - 1].map((each) =>
-        durationOf(node.steps, session, each, unknownWait),
-      );
-      return total + within + atMost * Math.max(...ends);
+      const ends = [0, atMost - 1].map((each) => durationOf(node.steps, session, each, estimate));
+      return total + within + estimate.turns(node.steps, atMost) * Math.max(...ends);
     },
     Branch: addSlowestBody,
     Fork: addSlowestBody,
