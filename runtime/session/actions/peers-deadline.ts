@@ -30,9 +30,11 @@ import { turnIn } from "../../interpreter/turns.ts";
 import { timesOf } from "../../interpreter/wait-times.ts";
 import { calledScripts, nodesWithin } from "../../monitor/local-types.ts";
 import { nowOf } from "../../time/time-source.ts";
+import type { AwaitedMessages } from "../../wait/lateness.ts";
 import { endOf, latenessOf } from "../../wait/watch.ts";
 import { awaitedOnServer } from "../role/awaited.ts";
 import { nodesOf } from "../role/computed.ts";
+import { datedWait, outageOver } from "../role/deadline.ts";
 import type { RoleEnv } from "../role/role-env.ts";
 import type { PromptRequest } from "./asking.ts";
 
@@ -230,9 +232,9 @@ export function endOfWait(
   });
   const calls = before.filter((node) => node.instruction === "RunSubProtocol");
   const called = calls.length > 0 ? eventsIn(calls) : [];
-  const latest = [...events, ...called].reduce((last, { epoch }) => Math.max(last, epoch), -1);
+  const seen = [...events, ...called];
   // Cap the time at the present, because an author's clock may be ahead of this device's.
-  const lastEventEpoch = latest < 0 ? time.epoch() : Math.min(latest, time.epoch());
+  const lastEventEpoch = Math.min(latestEpoch(seen) ?? Infinity, time.epoch());
   const finishedNodes = [
     ...allNodes<ScriptNode>(before.filter(isRaceNode)),
     ...(called.length > 0 ? calls : []),
@@ -240,11 +242,8 @@ export function endOfWait(
   // A member of a family (a role with several devices) writes its own contribution just before it
   // waits for the others'. That write has the wait's label, and is not an earlier message.
   const earlier = before.at(-1)?.label === wait.label ? before.slice(0, -1) : before;
-  const lastEventLabels = events.flatMap(({ step, epoch }) =>
-    epoch === latest ? messageLabel(step) : [],
-  );
   const { start, sleeps } = lastMessageEnd(
-    { env, turn, state, peer, lastEventEpoch, lastEventLabels, finishedNodes },
+    { env, turn, state, peer, events: seen, lastEventEpoch, finishedNodes },
     withoutOtherBranches(earlier, events),
   );
   const timeout = totalWaitEpochs([wait], env, turn);
@@ -311,8 +310,8 @@ interface PeerProgress extends Pick<SenderPosition, "env" | "turn" | "state"> {
   readonly peer: string;
   /** The epoch of the latest event that the peer wrote or received before its wait. */
   readonly lastEventEpoch: number;
-  /** The labels of the events that the peer wrote or received at `lastEventEpoch`. */
-  readonly lastEventLabels: readonly string[];
+  /** The events that the peer wrote or received before its wait. */
+  readonly events: readonly SignedEvent[];
   /**
    * The earlier races, with their steps, and the earlier calls whose events are known. Like a
    * message, each has ended by `lastEventEpoch`, so the sleeps before it must not be added again.
@@ -322,36 +321,58 @@ interface PeerProgress extends Pick<SenderPosition, "env" | "turn" | "state"> {
 
 /**
  * Returns the epoch at which the peer finished its last message among these nodes (`start`), and
- * the sleeps that follow that message. Normally `start` is `lastEventEpoch`. But if the peer let an
- * optional message to this role time out, no event shows that, so `start` is that message's
- * deadline.
+ * the sleeps that follow that message. Normally `start` is `lastEventEpoch`. But if an optional
+ * step timed out, no event shows that, so `start` is that step's deadline.
  */
 function lastMessageEnd(
   past: PeerProgress,
   nodes: ScriptBody,
 ): { start: number; sleeps: ScriptBody } {
-  const { env, peer, lastEventEpoch, lastEventLabels, finishedNodes } = past;
+  const { env, state, peer, events, lastEventEpoch, finishedNodes } = past;
   const index = nodes.findLastIndex((node) => "event" in node || finishedNodes.includes(node));
   const sleeps = nodes.slice(index + 1).filter((node) => "epochs" in node);
   const node = nodes[index];
-  const mayBeOmitted =
-    node !== undefined &&
-    isEventWrite(node) &&
-    node.onTimeout !== undefined &&
-    !lastEventLabels.includes(node.label) &&
-    nodesOf(env.script, node.label).some(isEventWait);
-  if (!mayBeOmitted) return { start: lastEventEpoch, sleeps };
-  const before = lastMessageEnd(past, nodes.slice(0, index));
+  if (node === undefined || !(isEventWait(node) || isEventWrite(node)) || !node.onTimeout)
+    return { start: lastEventEpoch, sleeps };
+  const { label } = node;
+  // The step began after the events of the other steps. Its own earlier ones are of past iterations.
+  const others = events.filter(({ step }) => messageLabel(step) !== label);
+  const begunAt = Math.min(lastEventEpoch, latestEpoch(others) ?? lastEventEpoch);
+  const arrived = events.filter(
+    ({ step, epoch }) => messageLabel(step) === label && epoch >= begunAt,
+  );
+  const isWaitedOut = isEventWait(node) || nodesOf(env.script, label).some(isEventWait);
+  if (!isWaitedOut || arrived.length >= eventsNeeded(node, past))
+    return { start: lastEventEpoch, sleeps };
+  // A member of a family writes its contribution just before it waits for the others'.
+  const earlier = nodes.slice(0, nodes[index - 1]?.label === label ? index - 1 : index);
+  const before = lastMessageEnd({ ...past, events: others, lastEventEpoch: begunAt }, earlier);
   const since = afterWaits(past, before.start, before.sleeps);
   const deadline = afterWaits(past, since, [node]);
   const now = env.time.epoch();
   if (deadline > now) return { start: lastEventEpoch, sleeps };
-  const awaited =
-    node.until === undefined ? awaitedOnServer(env, [peer], since, [node.label]) : undefined;
-  return {
-    start: Math.min(now, endOf({ deadline, awaited, backlog: env.backlog })),
-    sleeps,
-  };
+  const roles = isEventWait(node) ? [peer, node.from] : [peer];
+  const awaitedSince = (from: number): AwaitedMessages | undefined =>
+    awaitedOnServer(env, roles, from, [label]);
+  const date = node.until === undefined || !state ? undefined : latestDate(node.until, state);
+  const wait =
+    date === undefined
+      ? { deadline, awaited: awaitedSince(since) }
+      : datedWait(date, Math.min(since, outageOver(env, date, since) ?? since), awaitedSince);
+  const end = endOf({ ...wait, backlog: env.backlog });
+  return { start: Math.max(lastEventEpoch, Math.min(now, end)), sleeps };
+}
+
+/** Returns the number of events that end a step before its deadline. */
+function eventsNeeded(node: ScriptNode, { env, turn }: PeerProgress): number {
+  const amounts = amountsOf(node, env.session, turn);
+  return node.instruction !== "AwaitThreshold" || "what" in amounts ? 1 : amounts.atLeast;
+}
+
+function latestEpoch(events: readonly SignedEvent[]): number | undefined {
+  return events.length === 0
+    ? undefined
+    : events.reduce((last, { epoch }) => Math.max(last, epoch), 0);
 }
 
 /** Returns the epoch at which a peer that begins at `start` has waited out these nodes. */

@@ -76,24 +76,41 @@ export function dueAt({ time, timeline }: RoleEnv, date: number): number {
   return Math.max(date, Math.min(nowOf(time), timeline.position));
 }
 
-/**
- * Computes the deadline of a wait that ends at a date. If the date fell into a recent outage of the
- * server, the wait counts from the start of that outage, so that the outage can extend it.
- */
+/** Computes the deadline of this role's wait that ends at a date. */
 function deadlineAtDate(
   env: RoleEnv,
   date: number,
   { slot, awaitedSince, known }: DeadlineOptions,
 ): Deadline {
-  const { time, backlog, keepDeadline } = env;
-  const now = nowOf(time);
-  const outage = backlog?.lateness?.outages.find(
-    ([from, to]) => from < date && date <= to && now <= to + epochsIn(CATCH_UP_SECONDS, time),
-  );
-  const since = keepDeadline(`${slot} since`, outage?.[0] ?? Math.min(now, dueAt(env, 0)));
+  const now = nowOf(env.time);
+  const proposed = outageOver(env, date, now) ?? Math.min(now, dueAt(env, 0));
+  const wait = datedWait(date, env.keepDeadline(`${slot} since`, proposed), awaitedSince);
+  return known === undefined ? wait : { ...wait, deadline: known };
+}
+
+/**
+ * Returns the start of the server's outage into which a date fell, if a role reached its step
+ * before or just after the outage's end. The wait counts from there, so that the outage extends it.
+ */
+export function outageOver(
+  { time, backlog }: RoleEnv,
+  date: number,
+  reachedAt: number,
+): number | undefined {
+  return backlog?.lateness?.outages.find(
+    ([from, to]) => from < date && date <= to && reachedAt <= to + epochsIn(CATCH_UP_SECONDS, time),
+  )?.[0];
+}
+
+/** Describes a wait that counts from the epoch `since`, and ends at a date. */
+export function datedWait(
+  date: number,
+  since: number,
+  awaitedSince: DeadlineOptions["awaitedSince"],
+): Deadline {
   const awaited = awaitedSince(since);
   return {
-    deadline: known ?? Math.max(date, since),
+    deadline: Math.max(date, since),
     within: 0,
     // Extend a date only for the server's own actions. `ignoresLateness` marks a wait that involves
     // a client, which has only until the date. `isDated` sets the same limit for the answer to a

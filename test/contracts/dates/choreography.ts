@@ -362,3 +362,19 @@ export const prepayment = choreography("prepayment", {
   )
   .broadcast("Done", { by: "platform", schema: z.int(), payload: ({ Pay }) => Pay ?? 0 })
   .returns("Done");
+
+/** The shop's prompt follows an optional message that a third role also waits for. */
+export const quotation = choreography("quotation", {
+  roles: { shop: one, buyer: one, bank: one },
+  session: "Quote? . Order",
+  params: closing,
+  within: "1h",
+})
+  .broadcast("Quote", {
+    by: "buyer",
+    schema: z.int(),
+    until: ({ params }) => params.closes,
+    onTimeout: "absent",
+  })
+  .broadcast("Order", { by: "shop", schema: z.int() })
+  .returns("Order");

@@ -53,6 +53,7 @@ it.each([
 it.each([
   [70_040, "stalled", "a stall during a sleep extends the deadline of the job after it"],
   [71_153, "overdue", "a reassignment undoes the former user's early answer to a required step"],
+  [881_017, "fleet late", "a prompt's deadline counts an outage over the date of an omitted job"],
   [1_393_023_388, "overdue", "a race's prompts stay open until their offline arbiter is back"],
   [1_393_023_431, "overtaken", "an outdated copy's answer to an earlier iteration is discarded"],
   [1_690_338_935, "crashed", "a crash only delays the undo of a member who has left"],

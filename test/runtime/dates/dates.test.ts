@@ -5,6 +5,7 @@ import { arrival } from "../../contracts/dates/generated/arrival.protocol.ts";
 import { deposit } from "../../contracts/dates/generated/deposit.protocol.ts";
 import { instalments } from "../../contracts/dates/generated/instalments.protocol.ts";
 import { lodging } from "../../contracts/dates/generated/lodging.protocol.ts";
+import { quotation } from "../../contracts/dates/generated/quotation.protocol.ts";
 import { rent } from "../../contracts/dates/generated/rent.protocol.ts";
 import { returns } from "../../contracts/dates/generated/returns.protocol.ts";
 import { tender } from "../../contracts/dates/generated/tender.protocol.ts";
@@ -163,6 +164,13 @@ describe.each(["peers", "server"] as const)("under the rule of the %s", (rule) =
     expect(deadlines(world)).toMatchObject({ "Renew | abort": day(14).getTime() });
     await world.skipTo(14 * DAY + 100);
     expect(world.ends).toEqual({ tenant: "Timeout", landlord: "Timeout" });
+  });
+
+  it("a prompt after an omitted broadcast has its time from that message's date", async () => {
+    const actions = { shop: { Order: ask }, buyer: { Quote: ask }, bank: {} };
+    const world = await open(rule, quotation, actions, {}, { closes: day(5) });
+    await world.skipTo(5 * DAY);
+    expect(deadlines(world)).toEqual({ Order: (5 * DAY + HOUR) * 1000 });
   });
 
   it("a collect continues at its date with the contributions so far", async () => {
