@@ -8,6 +8,8 @@
  */
 import * as v from "valibot";
 import { event } from "../../dsl/model/event.ts";
+import { labelled, toHex } from "../crypto/hash.ts";
+import { canonicalText } from "../value/canonical.ts";
 import { byName } from "./by-name.ts";
 
 /**
@@ -50,6 +52,21 @@ export function computedStep(step: string): string {
  */
 export function callsStep(role: string): string {
   return computedStep(`${role}.calls`);
+}
+
+/**
+ * Returns the step name of the `SessionComputed` record in which a device commits to the epoch that
+ * the date `name` has for these inputs. A device that later computes another epoch, as after a move
+ * to another time zone, writes a second record in iteration 1.
+ */
+export function dateStep(name: string, inputs: object): string {
+  const hash = labelled("aura/session/date/v1", name, canonicalText(inputs));
+  return computedStep(`until.${toHex(hash).slice(0, TEXT_DIGITS)}`);
+}
+
+/** Reads the epoch from the payload of a {@link dateStep} record. It is `NaN` if there is none. */
+export function committedEpoch(payload: unknown): number {
+  return Number(isComputedPayload(payload) ? payload.hashes["epoch"] : undefined);
 }
 
 export function isComputedStep(step: string): boolean {

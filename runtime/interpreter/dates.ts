@@ -14,7 +14,7 @@ import { ProtocolError } from "../../dsl/errors/errors.ts";
 import { detached } from "../event/detached.ts";
 import { amountsOf, delayOf } from "./amount.ts";
 import { callAuthor } from "./instruction.ts";
-import type { DatesByName, InterpreterState, Turn } from "./instruction.ts";
+import type { DatesByName, Facts, InterpreterState, Turn } from "./instruction.ts";
 import { commonTurns, iterationContext, turnIn } from "./turns.ts";
 
 /** The part of the interpreter's state that evaluating a date needs. */
@@ -51,18 +51,35 @@ export function isInTime(epoch: number, date = Infinity): boolean {
   return epoch < date;
 }
 
+/** One evaluation of a date. Devices whose `until` reads the same `inputs` must get the same epoch. */
+export interface ComputedDate {
+  readonly name: string;
+  readonly epoch: number;
+  /** The agreed values, `turn` and `last`, as far as `until` read them. */
+  readonly inputs: Facts;
+}
+
+/** Evaluates a date. Returns `undefined` if `until` fails, or reads a value that is not there. */
+export function computeDate(name: string, state: DateScope): ComputedDate | undefined {
+  const date = state.script.dates?.[name];
+  const scope = withinLoops(state, date?.loops ?? []);
+  const values = { ...scope.facts, ...iterationContext(commonTurns(scope)) };
+  const inputs: Record<string, unknown> = {};
+  const getters = [...(date?.agreed ?? []), "turn", "last"].map(
+    (field) => [field, { get: () => detached((inputs[field] = values[field])) }] as const,
+  );
+  const { epoch } = evaluateDate(date, scope, Object.fromEntries(getters));
+  const isComplete = epoch !== undefined && !Object.values(inputs).includes(undefined);
+  return isComplete ? { name, epoch, inputs } : undefined;
+}
+
 /**
  * Evaluates a date for the monitor, which checks another device's events against its script without
- * knowing that device's values. Getters stand in for the values, and the result is 0 if `until`
- * reads any of them or fails.
+ * knowing that device's values. Returns `undefined` if `until` reads any of them.
  */
-export function dateWithoutValues(name: string, scope: DateScope): number {
-  const date = scope.script.dates?.[name];
-  let reads = 0;
-  const get = (): undefined => void (reads += 1);
-  const unknown = [...(date?.agreed ?? []), "last"].map((label) => [label, { get }] as const);
-  const { epoch = 0 } = evaluateDate(date, scope, Object.fromEntries(unknown));
-  return reads === 0 ? epoch : 0;
+export function dateWithoutValues(name: string, scope: DateScope): ComputedDate | undefined {
+  const date = computeDate(name, scope);
+  return Object.keys(date?.inputs ?? {}).every((field) => field === "turn") ? date : undefined;
 }
 
 /**

@@ -16,6 +16,7 @@ import { present } from "../../dsl/support/defined-fields.ts";
 import type { ScriptBody, Stream } from "../../dsl/projection/script.ts";
 import { blocksOf } from "../event/race.ts";
 import { dateWithoutValues } from "../interpreter/dates.ts";
+import type { ComputedDate } from "../interpreter/dates.ts";
 import { nodeOf } from "../interpreter/frames.ts";
 import type {
   Instruction,
@@ -97,6 +98,8 @@ export interface WaitOracle {
    * (`toOnly`), out of the `members` that play the role. If absent, the search tries all members.
    */
   readonly selected?: (state: InterpreterState, members: readonly string[]) => readonly string[];
+  /** @internal Whether the role may have continued before this date, because it computed another. */
+  readonly waives?: (date: ComputedDate) => boolean;
   /**
    * Whether the search may skip a wait or write that blocks the role. Used only to diagnose a
    * violation.
@@ -233,7 +236,7 @@ class Search {
       case "GetCurrentEpoch":
         return this.#onlySuccessor(here, { kind: "CurrentEpoch", epoch: 0 });
       case "WaitEpochs": {
-        const since = Math.max(here.since + instruction.epochs, untilEpoch(here));
+        const since = Math.max(here.since + instruction.epochs, this.#untilEpoch(here));
         return this.#onlySuccessor({ ...here, since }, { kind: "Acknowledged" });
       }
       case "CheckForEvent":
@@ -272,7 +275,10 @@ class Search {
       case "short":
         return this.#onlySuccessor(here, answer);
       case "late": {
-        const deadline = Math.max((here.cameAt ?? here.since) + wait.within, untilEpoch(here));
+        const deadline = Math.max(
+          (here.cameAt ?? here.since) + wait.within,
+          this.#untilEpoch(here),
+        );
         return this.#onlySuccessor({ ...here, since: Math.max(here.since, deadline) }, answer);
       }
       case "missing":
@@ -298,6 +304,16 @@ class Search {
       const from = open.includes(branch) ? here : withSkipped(here, offer);
       return this.#after(from, { kind: "Chosen", branch });
     });
+  }
+
+  /**
+   * Returns the epoch that the current step waits for (its `until`), if that follows from the params
+   * alone, and otherwise 0.
+   */
+  #untilEpoch({ step: { state } }: SequentialState): number {
+    const node = nodeOf(state.frames);
+    const date = node && "until" in node ? dateWithoutValues(node.until, state) : undefined;
+    return date === undefined || this.#oracle.waives?.(date) === true ? 0 : date.epoch;
   }
 
   #onlySuccessor(here: SequentialState, result: InstructionResult): readonly LocalState[] {
@@ -419,15 +435,6 @@ function joinedWith(path: JoinedBlocks, end: SequentialState): JoinedBlocks {
     since: Math.max(path.since, end.since),
     ...(passed && { passed }),
   };
-}
-
-/**
- * Returns the epoch that the current step waits for (its `until`), if that follows from the params
- * alone, and otherwise 0.
- */
-function untilEpoch({ step: { state } }: SequentialState): number {
-  const node = nodeOf(state.frames);
-  return node !== undefined && "until" in node ? dateWithoutValues(node.until, state) : 0;
 }
 
 /**

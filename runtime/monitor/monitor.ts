@@ -3,7 +3,8 @@
  * author's roles, given what the author had seen. For each role it tracks the interpreter states
  * that the role may be in, and an event conforms if one of them can write it. A verdict depends
  * only on the event and its causal past, so all devices reach the same one, whatever the order of
- * arrival.
+ * arrival. The exception is a date (`until`), which each device computes: an event that precedes it
+ * is a violation only if its author has committed to the same date, and is otherwise *disputed*.
  *
  * Some facts are unobservable: the author's `accept` results and asynchronous schemas, a decision
  * that led to no event, a nested session's outcome, and when a role began to wait. The monitor
@@ -34,6 +35,7 @@ import { isUnknownVersionRecord } from "../event/unknown-version.ts";
 import { VOTE, votedLabel } from "../event/vote.ts";
 import { usesParams } from "../interpreter/amount.ts";
 import { iterationOf } from "../interpreter/counts.ts";
+import type { ComputedDate } from "../interpreter/dates.ts";
 import { start } from "../interpreter/interpreter.ts";
 import { enterSegment, segmentEntries } from "../interpreter/segment.ts";
 import { isRefused } from "../value/parse.ts";
@@ -51,7 +53,7 @@ import type { LocalTypes, ScriptsByRole, WriteStep } from "./local-types.ts";
 import { pinBreach } from "./pins.ts";
 import { violation } from "./rules.ts";
 import type { Breach, Conformance } from "./rules.ts";
-import { seenWorldOf } from "./seen-world.ts";
+import { hasCommittedTo, seenWorldOf } from "./seen-world.ts";
 import { nextPosition, inSlot, slotKey, mergeSeen, unseen } from "./seen.ts";
 import type { AuthorEntry, ChainPosition, Seen } from "./seen.ts";
 import type { Parser } from "../value/parse.ts";
@@ -104,6 +106,14 @@ export interface Progress {
 
 type ProgressByRole = ReadonlyMap<string, Progress>;
 
+/** The causal past of an event that is being judged. */
+interface Past {
+  /** The entry of the event's own author. */
+  readonly own: AuthorEntry;
+  /** Builds the view of that past for the search of the author's states. */
+  readonly view: () => SeenWorld;
+}
+
 interface Judged {
   /** A summary of this event and its causal past: the last event of each author. */
   readonly known: Seen;
@@ -124,6 +134,8 @@ export class SessionMonitor {
    * then by nonce. An author has one branch unless it has forked by reusing a nonce.
    */
   readonly #progress = new WeakMap<ChainPosition["line"], Map<number, ProgressByRole>>();
+  /** For each disputed event, by its position, the date that it precedes. */
+  readonly #disputed = new WeakMap<ChainPosition, ComputedDate>();
 
   constructor(options: MonitorOptions) {
     this.#options = options;
@@ -241,7 +253,9 @@ export class SessionMonitor {
     }
     const before = this.#progressAt(author, own.point);
     const isOwn = author === this.#options.self;
-    const result = isOwn ? before : this.#advanceAuthor(event, before, seen, own);
+    const { result, waived } = isOwn
+      ? { result: before, waived: undefined }
+      : this.#advanceWithDates(event, before, seen, own);
     const breaksRule = "code" in result;
     const point = nextPosition(own.point);
     const { line } = point;
@@ -254,7 +268,41 @@ export class SessionMonitor {
       line.slots.set(slot, { nonce, hash: event.hash });
     }
     seen.set(author, { point, forked: false, faulty: own.faulty || breaksRule });
-    return { known: seen, conformance: breaksRule ? violation(event, result) : conforms };
+    // The author's later events are disputed too, until the date has come on this device.
+    const earlier = own.point && this.#disputed.get(own.point);
+    const date = waived ?? (earlier && earlier.epoch > event.epoch ? earlier : undefined);
+    if (date !== undefined) this.#disputed.set(point, date);
+    if (breaksRule) return { known: seen, conformance: violation(event, result) };
+    return {
+      known: seen,
+      conformance: date ? { status: "conforms", disputedDate: date.name } : conforms,
+    };
+  }
+
+  /**
+   * Advances the author past an event. If that breaks a rule, it tries again without the dates that
+   * the author has not committed to. If that helps, `waived` is the latest of them.
+   */
+  #advanceWithDates(
+    event: SignedEvent,
+    before: ProgressByRole,
+    seen: Seen,
+    own: AuthorEntry,
+  ): { readonly result: ProgressByRole | Breach; readonly waived?: ComputedDate | undefined } {
+    const { scripts, get } = this.#options;
+    const view = (): SeenWorld => this.#viewOfPast(event.author, seen);
+    const strict = this.#advanceAuthor(event, before, { own, view });
+    if (!("code" in strict) || !Object.values(scripts).some(({ dates }) => dates))
+      return { result: strict };
+    const waived: ComputedDate[] = [];
+    const waives = (date: ComputedDate): boolean =>
+      !hasCommittedTo(date, own, get) && waived.push(date) > 0;
+    const lenient = this.#advanceAuthor(event, before, {
+      own,
+      view: () => ({ ...view(), waives }),
+    });
+    if ("code" in lenient) return { result: strict };
+    return { result: lenient, waived: waived.toSorted((a, b) => b.epoch - a.epoch)[0] };
   }
 
   /**
@@ -300,24 +348,18 @@ export class SessionMonitor {
    * result, a failover vote, and the end of a role or segment. Any other event must be a step of a
    * script.
    * @param before the author's progress before the event
-   * @param own the author's entry in `seen`, the event's causal past
    */
-  #advanceAuthor(
-    event: SignedEvent,
-    before: ProgressByRole,
-    seen: Seen,
-    own: AuthorEntry,
-  ): ProgressByRole | Breach {
+  #advanceAuthor(event: SignedEvent, before: ProgressByRole, past: Past): ProgressByRole | Breach {
     if (event.step === openedStep) return openingFault(event) ?? before;
     if (isComputedStep(event.step)) return this.#computedFault(event) ?? before;
-    if (isRuling(event.step)) return this.#raceRecordFault(event, before, seen) ?? before;
+    if (isRuling(event.step)) return this.#raceRecordFault(event, before, past) ?? before;
     const voted = votedLabel(event.step);
     if (voted !== undefined) return this.#voteFault(event, voted) ?? before;
     const record = this.#checkEndRecord(event);
     if (record !== undefined) {
-      return "code" in record ? record : this.#endRole(event, record.role, before, seen);
+      return "code" in record ? record : this.#endRole(event, record.role, before, past);
     }
-    const leaving = event.type === CONTINUED ? this.#leaveSegment(event, before, seen) : undefined;
+    const leaving = event.type === CONTINUED ? this.#leaveSegment(event, before, past) : undefined;
     if (leaving !== undefined) return leaving;
     const label = labelOf(event.step);
     const writers = this.#types.of(event.author).filter(({ writes }) => writes.has(label));
@@ -330,7 +372,7 @@ export class SessionMonitor {
     for (const { writes } of writers) nodes.push(...(writes.get(label) ?? []));
     const malformed = this.#contentFault(event, label, nodes);
     if (malformed !== undefined) return malformed;
-    const earlier = inSlot(own.point, slotKey(event.step, event.iteration));
+    const earlier = inSlot(past.own.point, slotKey(event.step, event.iteration));
     if (earlier !== undefined) {
       const what = "it fills a slot that an earlier event of its author has filled";
       return { code: "Twice", what, contradicts: [earlier] };
@@ -342,7 +384,7 @@ export class SessionMonitor {
       const next = this.#advanceRole(
         event,
         before.get(role) ?? this.#initialProgress(script, event.author),
-        seen,
+        past,
       );
       if ("code" in next) {
         breach ??= next;
@@ -372,7 +414,7 @@ export class SessionMonitor {
    * Checks a race arbiter's record. The record does not change the role's states: the search reads
    * it from the causal past.
    */
-  #raceRecordFault(event: SignedEvent, before: ProgressByRole, seen: Seen): Breach | undefined {
+  #raceRecordFault(event: SignedEvent, before: ProgressByRole, past: Past): Breach | undefined {
     const { author } = event;
     const race = raceOf(
       event,
@@ -386,8 +428,8 @@ export class SessionMonitor {
     const { states, ended } = before.get(race.first) ?? {};
     if (ended !== undefined) return afterEndBreach(ended);
     return (
-      rulingBreach(event, race, seen.get(author)?.point) ??
-      (states && prematureWinBreach(event, race, states, this.#viewOfPast(author, seen)))
+      rulingBreach(event, race, past.own.point) ??
+      (states && prematureWinBreach(event, race, states, past.view()))
     );
   }
 
@@ -425,13 +467,13 @@ export class SessionMonitor {
   #leaveSegment(
     event: SignedEvent,
     before: ProgressByRole,
-    seen: Seen,
+    past: Past,
   ): ProgressByRole | Breach | undefined {
     for (const { role, script } of this.#types.of(event.author)) {
       const stream = script.streams?.find(({ loop }) => continuedStep(role, loop) === event.step);
       const progress = before.get(role);
       if (stream === undefined || progress === undefined) continue;
-      const next = this.#advanceRole(event, progress, seen, stream);
+      const next = this.#advanceRole(event, progress, past, stream);
       return "code" in next ? next : new Map([...before, [role, next]]);
     }
     return undefined;
@@ -446,12 +488,12 @@ export class SessionMonitor {
   #advanceRole(
     event: SignedEvent,
     progress: Progress,
-    seen: Seen,
+    past: Past,
     leaving?: Stream,
   ): Progress | Breach {
     if (progress.ended !== undefined) return afterEndBreach(progress.ended);
     if (progress.states === undefined) return progress;
-    const world = this.#viewOfPast(event.author, seen);
+    const world = past.view();
     const { states, isCut } = reachableStates(
       progress.states,
       world,
@@ -528,19 +570,18 @@ export class SessionMonitor {
     event: SignedEvent,
     role: string,
     before: ProgressByRole,
-    seen: Seen,
+    { own, view }: Past,
   ): ProgressByRole | Breach {
     const progress = before.get(role);
     if (progress === undefined) return before;
-    const { author, step, hash } = event;
-    const own = seen.get(author) ?? unseen;
+    const { step, hash } = event;
     const done = inSlot(own.point, slotKey(completedStep(role), 0));
     const earlier = done ?? inSlot(own.point, slotKey(step, 0));
     if (earlier !== undefined) return afterEndBreach(earlier);
     const endsRole = step !== confirmedStep(role);
     const after = endsRole ? new Map([...before, [role, { ...progress, ended: hash }]]) : before;
     if (step === abortedStep(role) || progress.states === undefined) return after;
-    const world = this.#viewOfPast(author, seen);
+    const world = view();
     const { states, isCut } = reachableStates(progress.states, world);
     const canReachScriptEnd = states.some(
       ({ step: { instruction }, since }) =>

@@ -55,7 +55,14 @@ export interface Violation {
  * @tier advanced
  */
 export type Conformance =
-  | { readonly status: "conforms" }
+  | {
+      readonly status: "conforms";
+      /**
+       * @internal The name of a date that the event precedes on this device, and that its author may
+       * have computed differently. Such an event proves no fault, but must not count.
+       */
+      readonly disputedDate?: string;
+    }
   /** Part of the event's causal past has not arrived yet. */
   | { readonly status: "waiting" }
   | { readonly status: "violates"; readonly violation: Violation };

@@ -4,11 +4,13 @@
  * events that a wait is for: their step, iteration and authors.
  */
 import { addressedStep } from "../event/addressed.ts";
+import { committedEpoch, dateStep } from "../event/computed.ts";
 import type { SignedEvent } from "../event/envelope.ts";
 import { blockIn, blocksOf } from "../event/race.ts";
 import { abortedStep } from "../event/record.ts";
 import type { Session } from "../event/session.ts";
 import { voteStep } from "../event/vote.ts";
+import type { ComputedDate } from "../interpreter/dates.ts";
 import type { Wanted } from "../interpreter/instruction.ts";
 import { authorsOf, majorityOf, quorumOf, waitStatus } from "../interpreter/wait-rule.ts";
 import type { WaitOracle } from "./local-state.ts";
@@ -32,6 +34,17 @@ export interface SeenWorld extends WaitOracle {
   readonly witness: (wanted: Wanted) => string | undefined;
   /** How many events of the step the author had seen, and how many devices may write it. */
   readonly tally: (wanted: Wanted) => { readonly have: number; readonly of: number };
+}
+
+/** Whether an author, up to its event at `point`, has committed to this epoch of a date and to no other. */
+export function hasCommittedTo(
+  { name, inputs, epoch }: ComputedDate,
+  { point }: AuthorEntry,
+  get: AuthorContext["get"],
+): boolean {
+  const step = dateStep(name, inputs);
+  const [first = "", second] = [0, 1].map((iteration) => inSlot(point, slotKey(step, iteration)));
+  return second === undefined && committedEpoch(get(first)?.payload) === epoch;
 }
 
 /**

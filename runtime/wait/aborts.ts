@@ -68,7 +68,15 @@ export const reachDevices: string = `Make sure that these devices are reachable.
  * them run.
  */
 export const disagreementAdvice =
-  "Check that schemas and steps at everyone do not depend on a library version, locale, clock or mutable state; or let one role compute the value and broadcast it";
+  "Check that schemas, until and steps at everyone do not depend on a library version, locale, time zone, clock or mutable state; or let one role compute the value and broadcast it";
+
+/**
+ * Says that devices computed different instants for the date `name`. The sentence has its own
+ * advice, because peers see only the start of an error's cause.
+ */
+export function dateDisagreement(name: string): string {
+  return `the roles disagree about the date of '${name.replace(/ .*/, "")}': make its until give one instant in every time zone and locale`;
+}
 
 /**
  * Returns the options for a `waitFor` that has no deadline, and ends with an error once the session

@@ -15,6 +15,7 @@ import { blockAt, placeOf } from "../role/role-env.ts";
 import type { RoleEnv } from "../role/role-env.ts";
 import { hidesAborts } from "../role/catch-up.ts";
 import { isBetweenParties, isSealed } from "../sealing/offers.ts";
+import { explainedByDates } from "../send/date-record.ts";
 import type { EventWriter } from "../send/write.ts";
 import { hasCommitPoint, hasOnceStep } from "../../monitor/local-types.ts";
 import { takesActions } from "../actions/empty-message.ts";
@@ -91,8 +92,9 @@ export class RoleAbort {
    *
    * @returns the role's first error, which is the one that counts
    */
-  abort(error: ProtocolError): ProtocolError {
+  abort(cause: ProtocolError): ProtocolError {
     if (this.#failure !== undefined) return this.#failure;
+    const error = explainedByDates(cause, this.env);
     this.#failure = error;
     this.interrupt();
     const { writer, notices } = this.#hooks;
@@ -101,7 +103,8 @@ export class RoleAbort {
     const { role, abort: event } = this.env.script;
     const step = error.where.step ?? abortedStep(role);
     notices.tellBlame(step);
-    const shown = this.#forPeers(error);
+    // Peers recognise an abort that is passed on by its sentence, so that must stay as it is.
+    const shown = this.#forPeers(cause.code === "Aborted" ? cause : error);
     try {
       const record = abortRecord(shown, notices.blamed(), this.#asksForEnds(error));
       this.#hooks.beforeRecord();

@@ -27,6 +27,7 @@ import type { Notices } from "../observe/notices.ts";
 import type { Collectors } from "../receive/collectors.ts";
 import { placeOf } from "../role/role-env.ts";
 import type { RoleEnv } from "../role/role-env.ts";
+import { warnOfDifferingDate } from "../send/date-record.ts";
 import { EncodedPayload } from "../send/payload.ts";
 import { REQUEST, areTalliesRequested, tallyStep, writeNote } from "../send/tally.ts";
 import type { EventWriter } from "../send/write.ts";
@@ -134,6 +135,7 @@ export function* complete(
   // Skip encoding, because plain text within the schema's limits is its own wire form.
   const completion = new EncodedPayload({ role: name, blamed: notices.blamed() });
   writer.writeRecord(completedStep(name), SessionCompleted, completion);
+  warnOfDifferingDate(env);
   const checks = caller === undefined ? withCallees(role) : [];
   notices.tellReturned(step, [...new Set(checks.flatMap(({ results }) => results.uncompared()))]);
 }

@@ -9,7 +9,7 @@ import { validatePayload } from "../../event/record.ts";
 import type { Session } from "../../event/session.ts";
 import type { Pinnable } from "../../interpreter/instruction.ts";
 import { pinShortfall } from "../../interpreter/short-pin.ts";
-import { pinBreach } from "../../monitor/pins.ts";
+import { hashesIn, pinBreach } from "../../monitor/pins.ts";
 import type { PinContext } from "../../monitor/pins.ts";
 import { violation } from "../../monitor/rules.ts";
 import { andThen, isPromise } from "../../task.ts";
@@ -62,7 +62,10 @@ export function asPin(
         const verdict = judge(pin);
         if (verdict.status !== "conforms") return verdict;
         const breach = pinBreach(pin, pins(), { session, get, judge, parserOf });
-        return breach === undefined ? verdict : violation(pin, breach);
+        if (breach !== undefined) return violation(pin, breach);
+        // A pin must not make a contribution count that precedes a date on this device.
+        const pinned = hashesIn(pin.payload).flatMap((hash) => get(hash) ?? []);
+        return pinned.map(judge).find((each) => "disputedDate" in each) ?? verdict;
       },
     },
     read: (payload) => {

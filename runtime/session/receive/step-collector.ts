@@ -18,6 +18,7 @@ import type { SessionMonitor } from "../../monitor/monitor.ts";
 import { andThen, settled } from "../../task.ts";
 import type { Task } from "../../task.ts";
 import { awaited } from "../../value/parse.ts";
+import { dateDisagreement } from "../../wait/aborts.ts";
 import type { ExplainedVerdict } from "../actions/views.ts";
 import type { CausalPast } from "../role/causal-past.ts";
 import type { Parser } from "../../value/parse.ts";
@@ -357,6 +358,10 @@ export class StepCollector {
     if (conformance.status === "violates") {
       const { code, what, evidence } = conformance.violation;
       return { event: signed, verdict: rejected(code, what), value, evidence };
+    }
+    if (conformance.status === "conforms" && conformance.disputedDate !== undefined) {
+      const explanation = dateDisagreement(conformance.disputedDate);
+      return { event: signed, verdict: { accepted: false, explanation, differs: true }, value };
     }
     const run = (): Awaitable<Verdict> => judge(value, author, signed.hash);
     const verdict = yield* awaitVerdict?.(signed.hash, run) ?? settled(run());

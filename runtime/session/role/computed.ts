@@ -11,6 +11,7 @@ import { labelled, toHex } from "../../crypto/hash.ts";
 import { TEXT_DIGITS } from "../../event/computed.ts";
 import { sentParams } from "../../event/session.ts";
 import type { Session } from "../../event/session.ts";
+import type { ComputedDate } from "../../interpreter/dates.ts";
 import type { Facts, Knowledge } from "../../interpreter/instruction.ts";
 import { scriptFacts } from "../../interpreter/script-facts.ts";
 import type { Describer, Description } from "../../value/exact.ts";
@@ -58,6 +59,8 @@ export class ComputedValues {
    * label. The commitments before that message are made from them.
    */
   readonly writing = new Map<string, Knowledge>();
+  /** The dates that the role has computed, by the step name of their commitment records. */
+  readonly dates = new Map<string, ComputedDate>();
   /** True if the role has committed to its params since it started. */
   hasSentParams = false;
   readonly #session: Session;

@@ -115,7 +115,7 @@ export function longestSilence({
   const dates = all.flatMap((script) => {
     const scope = { script, session, facts: {}, turns: [] };
     return Object.keys(script.dates ?? {}).map((name) =>
-      dateWithoutValues(name, scope) === 0 ? Infinity : latestDate(name, scope),
+      dateWithoutValues(name, scope) === undefined ? Infinity : latestDate(name, scope),
     );
   });
   const estimate: Estimate = {

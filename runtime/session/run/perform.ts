@@ -18,6 +18,7 @@ import { complete, finalAbort } from "../finish/complete.ts";
 import { awaitCollectors, owesTally } from "../receive/private-checks.ts";
 import type { Contributions } from "../receive/quorum.ts";
 import type { RaceBlock } from "../role/race-block.ts";
+import { commitToDates } from "../send/date-record.ts";
 import { send } from "../send/send.ts";
 import { areTalliesRequested, tallyStep, writeNote } from "../send/tally.ts";
 import type { Thread } from "../undo/commit-thread.ts";
@@ -66,6 +67,7 @@ export function* perform(
     const error = stages.step === openedStep ? finalAbort(stages, label) : undefined;
     if (error !== undefined) throw error;
     stages.step = label;
+    if (state !== undefined) commitToDates(stages, { state, instruction });
     const task = dispatch(stages, instruction, state, track);
     const result = yield* untilSessionEnd(stages, label, task, false);
     track.thread?.received(stages, result, instruction.kind === "AwaitEvent");

@@ -142,7 +142,7 @@ export function committedHashes(
 }
 
 /** Checks whether a step's value may depend on a secret, so that its hash must be encrypted. */
-function isSecret(label: string, { script, call }: RoleEnv): boolean {
+export function isSecret(label: string, { script, call }: RoleEnv): boolean {
   const hasSealedParams = call?.hasSealedParams === true;
   if (label === "params") return hasSealedParams;
   return nodesOf(script, label).some((node) =>

@@ -200,5 +200,6 @@ function conforms(event: GroupEvent, { ledger, time, monitor, checks }: Role): b
     authorization: { kind: "device" },
     bytes: new Uint8Array(),
   };
-  return monitor.judge(draft).status === "conforms";
+  const verdict = monitor.judge(draft);
+  return verdict.status === "conforms" && verdict.disputedDate === undefined;
 }

@@ -15,7 +15,7 @@ import type { Receiver } from "../role/receivers.ts";
 import type { RoleEnv } from "../role/role-env.ts";
 import type { EventWriter } from "./write.ts";
 
-interface Author {
+export interface Author {
   readonly env: RoleEnv;
   readonly writer: EventWriter;
 }
