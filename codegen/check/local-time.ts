@@ -2,15 +2,26 @@
  * Warns of local time in code whose results devices compare. It is not an error, because the
  * program is correct while its devices share a time zone, and earlier releases accepted it.
  */
+import { ts } from "ts-morph";
+import { isDated } from "../../dsl/model/dates.ts";
 import { allSteps } from "../../dsl/model/global.ts";
 import { commonCode } from "./actions.ts";
-import { localTimeAt } from "../reach/ambient.ts";
+import { dateArguments, localTimeAt } from "../reach/ambient.ts";
 import { findMatchingCause } from "../reach/determinism.ts";
+import type { Nondeterminism } from "../reach/determinism.ts";
 import { graphOf } from "../reach/graph.ts";
+import type { ModuleGraph } from "../reach/graph.ts";
 import { isBuiltIn } from "../reach/resolve.ts";
 import type { SourceChoreography } from "../read/choreography.ts";
 import { expressionOf, placeOfNode } from "../read/source.ts";
 import { isCode } from "../read/option-text.ts";
+import { sharedContext } from "../read/schema-samples.ts";
+import { TextSamples, functionOf, memberOf, samplesIn } from "../read/text-samples.ts";
+import type { Value, Values } from "../read/text-samples.ts";
+
+const UTC_ADVICE = "Use Date.UTC, the getUTC and setUTC methods, or a text that ends in Z";
+const SCHEMA_ADVICE =
+  "Pass the instant as a Date, or as a text whose schema requires a zone, such as z.iso.datetime({ offset: true }); or append Z or an offset";
 
 /**
  * Returns a warning for each schema, `accept` or shared function that depends on the device's time
@@ -18,24 +29,70 @@ import { isCode } from "../read/option-text.ts";
  * @param named shortens a file's path
  */
 export function localTimeWarnings(
-  { global, params, file }: SourceChoreography,
+  choreography: SourceChoreography,
   named: (path: string) => string,
 ): readonly string[] {
+  const { global, params, file } = choreography;
   if (isBuiltIn(file)) return [];
-  const codes = allSteps(global.steps).flatMap((step): readonly unknown[] => [
+  const steps = allSteps(global.steps);
+  const codes = steps.flatMap((step): readonly unknown[] => [
     ...commonCode(step),
     "event" in step && step.event,
     "accept" in step && step.accept,
   ]);
+  const dates = new Set(steps.filter(isDated).map(({ until }) => until));
   return [params, ...codes].filter(isCode).flatMap((code) => {
-    const root = expressionOf(code);
-    const found =
-      root && findMatchingCause(root.compilerNode, graphOf(root.getSourceFile()), localTimeAt);
-    if (found === undefined) return [];
-    const place = placeOfNode(found.node);
+    const expression = expressionOf(code);
+    if (expression === undefined) return [];
+    const [root, graph] = [expression.compilerNode, graphOf(expression.getSourceFile())];
+    const warning = (found: Nondeterminism | undefined, advice: string): string | undefined => {
+      if (found === undefined) return undefined;
+      const place = placeOfNode(found.node);
+      return `${named(place.file)}:${place.line}:${place.column}: ${found.what} follows the device's time zone, so devices can disagree. ${advice}.`;
+    };
+    const parsed = dates.has(code)
+      ? findZonelessText(root, graph, sharedContext(choreography))
+      : undefined;
     return (
-      `${named(place.file)}:${place.line}:${place.column}: ${found.what} follows the device's time zone, so devices can disagree. ` +
-      "Use Date.UTC, the getUTC and setUTC methods, or a text that ends in Z."
+      warning(findMatchingCause(root, graph, localTimeAt), UTC_ADVICE) ??
+      warning(parsed, SCHEMA_ADVICE) ??
+      []
     );
   });
+}
+
+/** Finds where an `until` function, or code that it reaches, parses text that may lack a zone. */
+function findZonelessText(
+  root: ts.Node,
+  graph: ModuleGraph,
+  context: Value,
+): Nondeterminism | undefined {
+  const calls: ts.CallExpression[] = [];
+  findMatchingCause(root, graph, (node) => void (ts.isCallExpression(node) && calls.push(node)));
+  const samples = new TextSamples(graph, calls);
+  const given = new Map([[functionOf(root, graph) ?? root, () => [context]]]);
+  const parsedBy = (node: ts.Node): Values => {
+    const [text] = dateArguments(node);
+    if (text !== undefined) return samples.of(text, given);
+    // `Date.parse` may also be a callback, as in `list.map(Date.parse)`.
+    if (!ts.isCallExpression(node) || !ts.isPropertyAccessExpression(node.expression)) return [];
+    const isCallback = node.arguments[0]?.getText() === "Date.parse";
+    return isCallback ? memberOf(samples.of(node.expression.expression, given)) : [];
+  };
+  return findMatchingCause(root, graph, (node) =>
+    samplesIn(parsedBy(node)).every(isInstant)
+      ? undefined
+      : "a Date made from a text that may have no zone",
+  );
+}
+
+/**
+ * Checks whether all devices read a text of this form alike: it ends in a zone, or is an ISO date
+ * without a time, which is in UTC. The empty text is no date anywhere.
+ */
+function isInstant(sample: string): boolean {
+  return (
+    /(?:Z|GMT|UTC?|[+-][\d?]+:[\d?]+|(?::[\d?.]+|\?|GMT|UTC) ?[+-]\d{4})$/i.test(sample) ||
+    /^(?:(?:\d{4}|\?(?=-\d\d-))(?:-\d\d){0,2})?$/.test(sample)
+  );
 }

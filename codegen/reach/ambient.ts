@@ -71,14 +71,19 @@ export function describeLocaleDependence(name: string): string | undefined {
 export function localTimeAt(node: ts.Node): string | undefined {
   if (ts.isPropertyAccessExpression(node))
     return zoneMethods.test(node.name.text) ? node.name.text : undefined;
-  if (!ts.isNewExpression(node) && !ts.isCallExpression(node)) return undefined;
-  const callee = node.expression.getText();
-  const [first, second] = node.arguments ?? [];
-  if (first === undefined || !/^Date(?:\.parse)?$/.test(callee)) return undefined;
-  if (second !== undefined) return "a Date made from a year and a month";
+  const [first, second] = dateArguments(node);
+  if (first === undefined) return undefined;
+  if (second !== undefined || ts.isSpreadElement(first))
+    return "a Date made from a year and a month";
   // A date with a time of day is local unless it ends in a zone, which may also be a template's last part.
   const isLocal = /[T ](?:\d\d|\$\{[^}]*\}):\d\d(?::\d\d(?:\.\d+)?)?["'`]$/.test(first.getText());
   return isLocal ? "a Date made from a text without a zone" : undefined;
+}
+
+/** Returns the arguments of `new Date(…)` or `Date.parse(…)`, and none for any other node. */
+export function dateArguments(node: ts.Node): readonly ts.Expression[] {
+  if (!ts.isNewExpression(node) && !ts.isCallExpression(node)) return [];
+  return /^Date(?:\.parse)?$/.test(node.expression.getText()) ? (node.arguments ?? []) : [];
 }
 
 /** The exports of Node's modules that give the same result on every device. */
