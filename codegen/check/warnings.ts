@@ -5,6 +5,7 @@ import { deadlineRisks } from "./deadlines.ts";
 import { commitRisks } from "./commits.ts";
 import { durationWarnings } from "./durations.ts";
 import { emptyMessageRisks } from "./empty-messages.ts";
+import { lateInterruptRisks } from "./late-interrupts.ts";
 import { localTimeWarnings } from "./local-time.ts";
 import { lockRisks } from "./locks.ts";
 import { loopDateRisks } from "./loop-dates.ts";
@@ -81,6 +82,7 @@ function stepWarnings(
       ...emptyMessageRisks(global),
       ...deadlineRisks(global),
       ...raceRisks(global),
+      ...lateInterruptRisks(global),
       ...streamRisks,
       ...commitRisks(global),
       ...payoutRisks(global),

@@ -84,6 +84,15 @@ export const raceRules = Object.freeze({
       "interrupts: true instead. If the message is meant to outlast the other blocks, write " +
       "// @allow AURA1328 in its options.",
   },
+  AURA1329: {
+    rule: "warning",
+    title: "An interrupt cannot win after the date at which another block ends.",
+    explanation:
+      "A date takes effect only once its step is reached. In first ( Pay . CheckIn || Cancel ), " +
+      "a guest can cancel after check-in for as long as Pay is unanswered. Give Pay the until of " +
+      "CheckIn, or move it before the race. If Pay always ends earlier, write " +
+      "// @allow AURA1329 in the interrupt's options.",
+  },
 } as const);
 
 /**

@@ -32,12 +32,17 @@ export const booking = choreography("booking", {
     }),
   )
   // The guest can cancel until check-in. That ends the session, and so undoes the payment.
+  // The payment has the same date, or a slow one would keep Cancel open after check-in.
   .parallel(
     "Paid || Cancel",
     {
       Paid: (b) =>
         b
-          .broadcast("Paid", { by: "provider", schema: z.object({ payment: z.string() }) })
+          .broadcast("Paid", {
+            by: "provider",
+            schema: z.object({ payment: z.string() }),
+            until: ({ params }) => params.checkIn,
+          })
           .wait("CheckIn", { at: "platform", until: ({ params }) => params.checkIn }),
       Cancel: (b) =>
         b

@@ -159,6 +159,15 @@ export const protectionCases = [
     says: "warning: poll.ts:8:12: step Stop: its deadline keeps the race open after 'Pay' has timed out. Write interrupts: true in place of within, so that it closes with the other blocks. (AURA1328)",
   },
   {
+    code: "AURA1329",
+    text: polling("first ( Stop || Pay . Rest )", [
+      '.parallel("Stop || Pay", { Stop: (b) => b',
+      '.broadcast("Stop", { by: "clerk", interrupts: true }),',
+      'Pay: (b) => b.broadcast("Pay", { by: "clerk" }).wait("Rest", { at: "chair", until: () => new Date(0) }) }, { first: "chair" })',
+    ]),
+    says: "warning: poll.ts:8:12: step Stop: it can still win after the date of 'Rest', because 'Pay' can last beyond that date. Give 'Pay' the until of 'Rest', or move it before the race. (AURA1329)",
+  },
+  {
     code: "AURA1631",
     text: polling("Cancel?", [
       '.send("Cancel", { by: "chair", to: "clerk", onTimeout: "absent" })',

@@ -60,7 +60,7 @@ const blocks = {
   "a sleep until a date": ["Go . Stay", tell("Go", "b") + sleep("Stay", END)],
 } as const;
 
-describe.each(Object.entries(blocks))("beside %s, a message", (_, block) => {
+describe.each(Object.entries(blocks))("beside %s, a message", (name, block) => {
   it.each(['"1m"', '"short"'])("with the header's within of %s closes too early", (within) =>
     expect(race(block, tell("Stop", "c"), within)).toEqual(["Stop AURA1324"]),
   );
@@ -69,8 +69,10 @@ describe.each(Object.entries(blocks))("beside %s, a message", (_, block) => {
     expect(race(block, tell("Stop", "c", deadline))).toEqual(["Stop AURA1328"]),
   );
 
-  it("that interrupts is right", () =>
-    expect(race(block, tell("Stop", "c", "interrupts: true"))).toEqual([]));
+  it("that interrupts is right, unless an earlier step can outlast a date", () =>
+    expect(race(block, tell("Stop", "c", "interrupts: true"))).toEqual(
+      name === "a sleep until a date" ? ["Stop AURA1329"] : [],
+    ));
 });
 
 describe("there is no warning for", () => {
@@ -231,6 +233,103 @@ describe("instalments that can be stopped", () => {
         steps + tell("Refund", "a", "once: true"),
       ),
     ).toEqual([]);
+  });
+});
+
+describe("an interrupt that races a date", () => {
+  const STOP = tell("Stop", "c", "interrupts: true");
+  const stay = sleep("Stay", END);
+  const dated = (until: string) => tell("Go", "b", `until: ${until}`);
+  const own = (more: string) => `.local("Go", { at: "a", ${more} })`;
+  const both = `.parallel("Go || Stay", { Go: (b) => b${tell("Go", "b")}, Stay: (b) => b${stay} })`;
+  const call = (name: string, rest: string) => `.call("${name}", { ${rest} })`;
+
+  it.each<[string, string, string]>([
+    ["a message", "Go . Stay", tell("Go", "b") + stay],
+    ["a message with a within", "Go . Stay", tell("Go", "b", 'within: "5m"') + stay],
+    [
+      "a message with another date",
+      "Go . Stay",
+      dated("({ params }) => new Date(params.long)") + stay,
+    ],
+    [
+      "a message with a later date",
+      "Go . Stay",
+      dated("({ params }) => new Date(+params.end + 9)") + stay,
+    ],
+    ["the arbiter's own action", "Go . Stay", tell("Go", "a") + stay],
+    ["a side effect", "Go . Stay", own("once: true, action: () => 1") + stay],
+    ["a sleep", "Go . Stay", sleep("Go", 'epochs: "1d"') + stay],
+    [
+      "the second of two messages",
+      "Go . Pay . Stay",
+      tell("Go", "b", END) + tell("Pay", "b") + stay,
+    ],
+    [
+      "a loop",
+      "rec Loop { Go . { More . Loop | Done } } . Stay",
+      loop(tell("Go", "b"), "a") + stay,
+    ],
+    ["a parallel block", "( Go || Stay )", both],
+    [
+      "a call",
+      "Go . Stay",
+      call("Go", 'choreography: note, roles: { a: "b", z: "a" }, params: () => ({})') + stay,
+    ],
+    ["a message before a dated one", "Go . Pay", tell("Go", "b") + tell("Pay", "b", END)],
+    [
+      "a message, although the arbiter speaks last",
+      "Go . Stay . Over",
+      tell("Go", "b") + stay + tell("Over", "a"),
+    ],
+    [
+      "a message before a call with the date",
+      "Go . Stay",
+      tell("Go", "b") +
+        call("Stay", 'choreography: night, roles: { a: "a" }, params: ({ params }) => params'),
+    ],
+  ])("can win late because of %s", (_, session, steps) =>
+    expect(race([session, steps], STOP)).toEqual(["Stop AURA1329"]),
+  );
+
+  it.each<[string, string, string]>([
+    ["no earlier step", "Go", sleep("Go", END)],
+    ["the same date", "Go . Stay", tell("Go", "b", `once: true, ${END}`) + stay],
+    ["the same date in other words", "Go . Stay", dated("(c) => c.params.end") + stay],
+    [
+      "an earlier date",
+      "Go . Stay",
+      dated("({ params }) => new Date(params.end.getTime() - 1000)") + stay,
+    ],
+    [
+      "an earlier sleep until a date",
+      "Go . Stay",
+      sleep("Go", "until: ({ params }) => new Date(params.long)") + stay,
+    ],
+    ["a computation", "Go . Stay", own("action: () => 1") + stay],
+    [
+      "a message that the arbiter does not wait for",
+      "Go . Stay",
+      '.send("Go", { by: "b", to: "c", schema: z.int() })' + stay,
+    ],
+    [
+      "a date from the earlier message",
+      "Go . Stay",
+      tell("Go", "b") + sleep("Stay", "until: ({ Go }) => new Date(Go)"),
+    ],
+    [
+      "a sleep after the date",
+      "Go . Stay . Rest",
+      tell("Go", "b") + stay + sleep("Rest", 'epochs: "1d"'),
+    ],
+  ])("cannot with %s", (_, session, steps) => expect(race([session, steps], STOP)).toEqual([]));
+
+  it("cannot if the step is before the race, or a third block ends at the date", () => {
+    const stop = `Stop: (b) => b${STOP} }, { first: "a" })`;
+    const moved = `${tell("Go", "b")}.parallel("Stay || Stop", { Stay: (b) => b${stay}, ${stop}`;
+    expect(found("Go . first ( Stay || Stop )", moved)).toEqual([]);
+    const third = `.parallel("Go || End || Stop", { Go: (b) => b${tell("Go", "b", 'within: "1d"')}${stay}, End: (b) => b${sleep("End", END)}, ${stop}`;
+    expect(found("first ( Go . Stay || End || Stop )", third)).toEqual([]);
   });
 });
 

@@ -225,6 +225,18 @@ export const advice: Readonly<Record<DiagnosticCode, Advice>> = {
   AURA1326: ["Move interrupts there", ["leave it out", ["interrupts: true, schema: text()", "…"]]],
   AURA1327: ["Give one of them a deadline in place of interrupts"],
   AURA1328: ["Write interrupts: true in place of within"],
+  AURA1329: [
+    "Give 'Pay' the until of 'CheckIn'",
+    [
+      "move it before the race",
+      ["first ( Pay . CheckIn", "Pay . first ( CheckIn"],
+      ['\n    .broadcast("Pay", { by: "clerk", schema: text() })', ""],
+      [
+        '.parallel("Pay || Cancel", {\n  Pay:',
+        '.broadcast("Pay", { by: "clerk", schema: text() }).parallel("CheckIn || Cancel", {\n  CheckIn:',
+      ],
+    ],
+  ],
   AURA1401: ["Name an enclosing loop"],
   AURA1402: ["put one between 'rec Loop {' and 'Loop'"],
   AURA1403: [

@@ -126,14 +126,14 @@ it("a cancellation before check-in refunds the payment", async () => {
     .toEqual([expect.stringMatching(/^bank: refunded all of payment-/)]);
 });
 
-it("an unpaid booking expires, and a payment from a stale page is refunded", async () => {
+it("an unpaid booking expires at check-in, and a payment from a stale page is refunded", async () => {
   const { page, printed, until, as } = await offered();
   await as("Hana", "Decline");
   await press(page, "Accept");
   await as("Gus", "Pay at the bank");
   const stale = await page.context().newPage();
   await stale.goto(page.url());
-  await press(page, "Next week");
+  for (const _ of [1, 2]) await press(page, "Next week");
   await until("Expired", "expired");
   await press(stale, "Pay at the bank");
   await expect

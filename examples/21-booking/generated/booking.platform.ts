@@ -13,7 +13,7 @@ interface ExpectedScriptType extends ScriptOf<typeof booking, "platform"> {}
 export const platform = {
   protocol: "booking",
   role: "platform",
-  digest: "10e51e78afce406c4b3f5b493d5eacda763e4a313b56a946a44a78cd5384f803",
+  digest: "2f732909f9f240a1ea8e040a3465102a19198a7aacfbd91630b5da869da9af65",
   format: 2,
   params: z
     .object({ checkIn: z.date("Enter a date"), checkOut: z.date("Enter a date") })
@@ -90,13 +90,14 @@ export const platform = {
       stride: 1,
       blocks: {
         Paid: [
-          // Paid: wait for provider.
+          // Paid: wait for provider until the step's date.
           {
             instruction: "AwaitEvent",
             label: "Paid",
             from: "provider",
             event: stepEvents.Paid,
-            within: "2d",
+            within: 0,
+            until: "Paid",
           },
           // CheckIn: sleep until the step's date.
           { instruction: "WaitEpochs", label: "CheckIn", epochs: 0, until: "CheckIn" },
@@ -201,6 +202,7 @@ export const platform = {
     },
   ],
   dates: {
+    Paid: { until: ({ params }) => params.checkIn, agreed: ["Offer", "Accept"] },
     CheckIn: { until: ({ params }) => params.checkIn, agreed: ["Offer", "Accept", "Paid"] },
     Stay: {
       until: ({ params }) => params.checkOut,

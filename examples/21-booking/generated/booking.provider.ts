@@ -13,7 +13,7 @@ interface ExpectedScriptType extends ScriptOf<typeof booking, "provider"> {}
 export const provider = {
   protocol: "booking",
   role: "provider",
-  digest: "10e51e78afce406c4b3f5b493d5eacda763e4a313b56a946a44a78cd5384f803",
+  digest: "2f732909f9f240a1ea8e040a3465102a19198a7aacfbd91630b5da869da9af65",
   format: 2,
   params: z
     .object({ checkIn: z.date("Enter a date"), checkOut: z.date("Enter a date") })
@@ -88,7 +88,9 @@ export const provider = {
       label: "Paid || Cancel",
       first: "platform",
       stride: 1,
-      delays: { Paid: { max: [{ product: [2, "2d"] }, { date: "CheckIn", plus: "2d" }] } },
+      delays: {
+        Paid: { max: ["2d", { date: "Paid", plus: "2d" }, { date: "CheckIn", plus: "2d" }] },
+      },
       blocks: {
         Paid: [
           // Paid: send to everyone.
@@ -97,6 +99,7 @@ export const provider = {
             label: "Paid",
             event: stepEvents.Paid,
             payload: passedAction,
+            until: "Paid",
           },
         ],
         Cancel: [
@@ -192,6 +195,7 @@ export const provider = {
     },
   ],
   dates: {
+    Paid: { until: ({ params }) => params.checkIn, agreed: ["Offer", "Accept"] },
     CheckIn: { until: ({ params }) => params.checkIn, agreed: ["Offer", "Accept", "Paid"] },
     Stay: {
       until: ({ params }) => params.checkOut,

@@ -8,7 +8,7 @@ import type { Outlines, ScriptOf } from "aura-choreography/dsl";
 
 const head = {
   protocol: "booking",
-  digest: "10e51e78afce406c4b3f5b493d5eacda763e4a313b56a946a44a78cd5384f803",
+  digest: "2f732909f9f240a1ea8e040a3465102a19198a7aacfbd91630b5da869da9af65",
   format: 2,
   params: z
     .object({ checkIn: z.date("Enter a date"), checkOut: z.date("Enter a date") })
@@ -18,6 +18,7 @@ const head = {
     }),
   abort: stepEvents.abort,
   dates: {
+    Paid: { until: ({ params }) => params.checkIn, agreed: ["Offer", "Accept"] },
     CheckIn: { until: ({ params }) => params.checkIn, agreed: ["Offer", "Accept", "Paid"] },
     Stay: {
       until: ({ params }) => params.checkOut,
@@ -87,7 +88,9 @@ export const outlines: Outlines<"booking", "guest" | "host" | "platform" | "prov
         label: "Paid || Cancel",
         first: "platform",
         stride: 1,
-        delays: { Paid: { max: [{ product: [2, "2d"] }, { date: "CheckIn", plus: "2d" }] } },
+        delays: {
+          Paid: { max: ["2d", { date: "Paid", plus: "2d" }, { date: "CheckIn", plus: "2d" }] },
+        },
         blocks: {
           Paid: [
             {
@@ -95,7 +98,8 @@ export const outlines: Outlines<"booking", "guest" | "host" | "platform" | "prov
               label: "Paid",
               from: "provider",
               event: stepEvents.Paid,
-              within: "2d",
+              within: 0,
+              until: "Paid",
             },
           ],
           Cancel: [
@@ -234,7 +238,9 @@ export const outlines: Outlines<"booking", "guest" | "host" | "platform" | "prov
         label: "Paid || Cancel",
         first: "platform",
         stride: 1,
-        delays: { Paid: { max: [{ product: [2, "2d"] }, { date: "CheckIn", plus: "2d" }] } },
+        delays: {
+          Paid: { max: ["2d", { date: "Paid", plus: "2d" }, { date: "CheckIn", plus: "2d" }] },
+        },
         blocks: {
           Paid: [
             {
@@ -242,7 +248,8 @@ export const outlines: Outlines<"booking", "guest" | "host" | "platform" | "prov
               label: "Paid",
               from: "provider",
               event: stepEvents.Paid,
-              within: "2d",
+              within: 0,
+              until: "Paid",
             },
           ],
           Cancel: [
@@ -392,7 +399,8 @@ export const outlines: Outlines<"booking", "guest" | "host" | "platform" | "prov
               label: "Paid",
               from: "provider",
               event: stepEvents.Paid,
-              within: "2d",
+              within: 0,
+              until: "Paid",
             },
             { instruction: "WaitEpochs", label: "CheckIn", epochs: 0, until: "CheckIn" },
           ],
@@ -542,7 +550,9 @@ export const outlines: Outlines<"booking", "guest" | "host" | "platform" | "prov
         label: "Paid || Cancel",
         first: "platform",
         stride: 1,
-        delays: { Paid: { max: [{ product: [2, "2d"] }, { date: "CheckIn", plus: "2d" }] } },
+        delays: {
+          Paid: { max: ["2d", { date: "Paid", plus: "2d" }, { date: "CheckIn", plus: "2d" }] },
+        },
         blocks: {
           Paid: [
             {
@@ -550,6 +560,7 @@ export const outlines: Outlines<"booking", "guest" | "host" | "platform" | "prov
               label: "Paid",
               event: stepEvents.Paid,
               payload: passedAction,
+              until: "Paid",
             },
           ],
           Cancel: [
@@ -692,7 +703,9 @@ export const outlines: Outlines<"booking", "guest" | "host" | "platform" | "prov
         label: "Paid || Cancel",
         first: "platform",
         stride: 1,
-        delays: { Paid: { max: [{ product: [2, "2d"] }, { date: "CheckIn", plus: "2d" }] } },
+        delays: {
+          Paid: { max: ["2d", { date: "Paid", plus: "2d" }, { date: "CheckIn", plus: "2d" }] },
+        },
         blocks: {
           Paid: [
             {
@@ -700,7 +713,8 @@ export const outlines: Outlines<"booking", "guest" | "host" | "platform" | "prov
               label: "Paid",
               from: "provider",
               event: stepEvents.Paid,
-              within: "2d",
+              within: 0,
+              until: "Paid",
             },
           ],
           Cancel: [

@@ -105,7 +105,13 @@ export const enrolment = choreography("enrolment", {
           .broadcast("Pay", { by: "pupil", schema: z.int(), until: ({ params }) => params.start })
           .broadcast("Seat", { by: "school", schema: z.int() })
           .wait("Start", { at: "school", until: ({ params }) => params.start }),
-      Cancel: (b) => b.broadcast("Cancel", { by: "pupil", schema: z.string(), interrupts: true }),
+      Cancel: (b) =>
+        b.broadcast("Cancel", {
+          // @allow AURA1329
+          by: "pupil",
+          schema: z.string(),
+          interrupts: true,
+        }),
     },
     { first: "school" },
   )

@@ -1,6 +1,7 @@
 /** A message with `interrupts` stays open while another block of its race can end, and no longer. */
 import { describe, expect, it } from "vitest";
 import { ask } from "../../../index.ts";
+import { advance } from "../../contracts/dates/generated/advance.protocol.ts";
 import { beacon } from "../../contracts/dates/generated/beacon.protocol.ts";
 import { match } from "../../contracts/dates/generated/match.protocol.ts";
 import { prepayment } from "../../contracts/dates/generated/prepayment.protocol.ts";
@@ -53,6 +54,30 @@ describe.each(["peers", "server"] as const)("under the rule of the %s", (rule) =
         code: "Timeout",
         what: expect.stringContaining(cause),
       });
+  });
+
+  it.each([
+    ["is paid", 5],
+    ["is never paid", "Timeout"],
+  ])("an interrupt closes at the date that an earlier step shares, if that %s", async (_, end) => {
+    const actions = { platform: {}, guest: { Pay: ask, Cancel: ask }, host: {} };
+    const world = await open(rule, prepayment, actions, {}, { ...terms, checkOut: terms.checkIn });
+    await world.skipTo(90 * DAY - 5);
+    if (end === 5) await world.answer("Pay", end);
+    expect(world.asked()).toContain("Cancel");
+    await world.skipTo(90 * DAY);
+    expect(world.asked()).toEqual([]);
+    await world.skipTo(91 * DAY);
+    expect(world.ends).toEqual(everyone(end));
+  });
+
+  it("an interrupt cannot win once a slow step before its race has outlasted the date", async () => {
+    const actions = { shop: { Book: ask }, buyer: { Cancel: ask } };
+    const world = await open(rule, advance, actions, {}, { closes: new Date(DAY * 1000) });
+    await world.skipTo(3 * DAY);
+    expect(world.asked()).toEqual(["Book"]);
+    await world.answer("Book", 1);
+    expect([world.asked(), world.ends]).toEqual([[], { shop: 0, buyer: 0 }]);
   });
 
   it("its block keeps the race open once it has been sent", async () => {
