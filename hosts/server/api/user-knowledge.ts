@@ -127,12 +127,14 @@ export class UserKnowledge {
     const { waits = [], running = [], seats, stall, error } = manifest;
     const named = [...waits, ...running, ...seats.map(({ wait }) => wait), stall, error];
     const labels = [...openPrompts(manifest).map(labelOf), ...named.flatMap((n) => n?.step ?? [])];
-    const senders = this.#steps.flatMap(({ after, sender }) => (after.length > 0 ? [] : sender));
+    const senders = new Set(
+      this.#steps.flatMap(({ after, sender }) => (after.length > 0 ? [] : sender)),
+    );
     return this.#steps.some(
       (step) =>
         step.after.length > 0 &&
         (labels.some((label) => isLabelOf(step, label)) ||
-          (step.sender !== undefined && !senders.includes(step.sender))),
+          (step.sender !== undefined && !senders.has(step.sender))),
     );
   }
 }

@@ -51,7 +51,13 @@ function stepsIn(body: ScriptBody, site: Site): readonly KnownStep[] {
     const { calls, role, after, script, outer } = site;
     const { label = "" } = node;
     const sender = senderAt(node, script);
-    const step = { calls, label, role, after, sender: sender && outer(sender) };
+    const step = {
+      calls,
+      label,
+      role,
+      after,
+      sender: sender === undefined ? sender : outer(sender),
+    };
     return [...(isShown(node, site) ? [step] : []), ...stepsInside(node, site)];
   });
 }
@@ -89,6 +95,7 @@ function senderAt(node: ScriptNode, script: Script): string | undefined {
   if (node.instruction === "Fork") return node.first === script.role ? undefined : node.first;
   // With `only`, one member of the role's own family decides or writes, and the others wait for it.
   if (node.instruction === "Branch") return node.from ?? (node.only && script.role);
-  const isFromFamily = node.instruction === "WriteToLedger" && receivingRole(script, node.label);
+  const isFromFamily =
+    node.instruction === "WriteToLedger" && receivingRole(script, node.label) !== undefined;
   return isFromFamily ? script.role : undefined;
 }
