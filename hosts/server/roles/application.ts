@@ -13,6 +13,7 @@ import type { Orphan } from "../../../runtime/session/journal/orphan.ts";
 import { Cancellation, cancelled } from "../../../runtime/session/run/cancel.ts";
 import { isSealed } from "../../../runtime/session/sealing/offers.ts";
 import { isPromise } from "../../../runtime/task.ts";
+import { isPlainObject } from "../../../runtime/value/plain.ts";
 import { snapshotOf } from "../../../runtime/value/snapshot.ts";
 import type { Callbacks } from "../../../runtime/wait/callbacks.ts";
 import { secondAfter } from "../../wire/seconds.ts";
@@ -21,6 +22,7 @@ import { withResult } from "../state/outcome.ts";
 import { withSaveBegun, withSaveFailed } from "../state/progress.ts";
 import type { Client } from "../views.ts";
 import { ResumeFailure } from "./failures.ts";
+import { ForwardedActions } from "./forwarded-actions.ts";
 import type { RunScope } from "./run-scope.ts";
 
 /** The server party on whose behalf an application function is called. */
@@ -52,13 +54,18 @@ export class ApplicationCalls {
    */
   readonly isWoken: boolean;
   /**
-   * True if `inputs` or `actions` has returned a promise. It may then load data that changes
-   * between calls, so idle roles are not kept in memory, but replayed each time.
+   * True if `inputs` or `actions` has returned a promise. Cached roles could not wait for it when
+   * they wake, so they are not kept in memory, but replayed each time.
    */
   hasAsyncOption = false;
   readonly #scope: RunScope;
   /** The results of the `inputs` and `actions` functions, so that each is called once. */
   readonly #optionResults = new Map<string, Promise<unknown>>();
+  /**
+   * For each of those functions that has returned at once: hands the roles the result of a later
+   * call, or returns false if that needs a replay.
+   */
+  readonly #renewals = new Map<"inputs" | "actions", (value: unknown) => boolean>();
 
   constructor(scope: RunScope) {
     const { before, context } = (this.#scope = scope);
@@ -94,11 +101,28 @@ export class ApplicationCalls {
     if (typeof option !== "function") return option;
     const call = (): Promise<unknown> =>
       getOrMake(this.#optionResults, name, async (): Promise<unknown> => {
-        const value: unknown = Reflect.apply(option, undefined, [caller.client]);
+        const value = this.#call(name, caller.client);
         this.hasAsyncOption ||= isPromise(value);
-        return value;
+        return isPromise(value) ? value : this.#renewable(name, value);
       });
     return this.isWoken ? this.#callToResume(name, call, caller) : this.#callToBegin(call, caller);
+  }
+
+  /**
+   * Calls `inputs` and `actions` again for cached roles that wake, as for those that are loaded from
+   * the store. Returns false if the roles must be replayed instead. That calls the functions once
+   * more, and so reports a failure in the usual way.
+   */
+  renew(client: Client): boolean {
+    try {
+      return [...this.#renewals].every(([name, handOver]) => {
+        const value = this.#call(name, client);
+        if (isPromise(value)) Promise.resolve(value).catch(() => undefined);
+        return !isPromise(value) && handOver(value);
+      });
+    } catch {
+      return false;
+    }
   }
 
   /**
@@ -149,6 +173,24 @@ export class ApplicationCalls {
       if (!this.isSaveInDoubt) replica.update(withSaveFailed);
       throw error.cause;
     }
+  }
+
+  #call(name: "inputs" | "actions", client: Client): unknown {
+    const option = this.#scope.context.settings[name];
+    return typeof option === "function" ? Reflect.apply(option, undefined, [client]) : option;
+  }
+
+  /** Returns the value to give the roles, and prepares `renew` if the session can be cached. */
+  #renewable(name: "inputs" | "actions", value: unknown): unknown {
+    const { context, before } = this.#scope;
+    if (!context.store.isDurable || before.seats.length > 0) return value;
+    if (name === "inputs") {
+      this.#renewals.set(name, (next) => hasSameFields(value, next));
+      return value;
+    }
+    const actions = new ForwardedActions((context.protocol ?? context.served).scripts, value);
+    this.#renewals.set(name, (next) => actions.replace(next));
+    return actions.standIns;
   }
 
   /**
@@ -216,6 +258,14 @@ export class ApplicationCalls {
   #cancellation({ cancelling }: Caller): ProtocolError {
     return cancelled(cancelling.signal.reason, { protocol: this.#scope.context.served.name });
   }
+}
+
+/** Checks whether two inputs are the same, or are objects whose fields are identical or equal data. */
+function hasSameFields(one: unknown, other: unknown): boolean {
+  const isSame = (a: unknown, b: unknown): boolean =>
+    Object.is(a, b) || (typeof snapshotOf(a) === "string" && snapshotOf(a) === snapshotOf(b));
+  if (!isPlainObject(one) || !isPlainObject(other)) return isSame(one, other);
+  return Object.keys({ ...one, ...other }).every((name) => isSame(one[name], other[name]));
 }
 
 /**

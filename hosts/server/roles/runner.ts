@@ -207,6 +207,13 @@ export class RoleRunner {
     else lateness.probe();
   }
 
+  /** Calls `inputs` and `actions` again for cached roles. Returns false if they need a replay instead. */
+  renewOptions(): boolean {
+    const { client, callerContext } = this.#scope;
+    this.#applyReassignments();
+    return client === undefined || callerContext.run(() => this.#application.renew(client));
+  }
+
   /**
    * Continues roles that stayed in memory while the session was cached, once this process has the
    * lease again. The results of their actions were stored before it released the lease, so their

@@ -213,7 +213,8 @@ export class SessionDriver implements SessionCopy {
   followLease(manifest: Manifest, claim: "assumed" | "stored"): void {
     this.lease.follow(manifest, claim);
     if (this.#suspendedRoles === undefined || !this.lease.isValid) return;
-    if (this.residency !== "resident") return this.#stopSuspended();
+    if (this.residency !== "resident" || !this.#suspendedRoles.renewOptions())
+      return this.#stopSuspended();
     this.roles = this.#suspendedRoles;
     this.#suspendedRoles = undefined;
     this.roles.unsuspend();

@@ -2,6 +2,7 @@
 import { AsyncLocalStorage } from "node:async_hooks";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { ask, serve } from "../../../../hosts/server/index.ts";
+import { ApplicationCalls } from "../../../../hosts/server/roles/application.ts";
 import { ServerSession } from "../../../../hosts/server/session/server-session.ts";
 import { reminded } from "../../../contracts/calendar/generated/reminded.protocol.ts";
 import { expense } from "../../../contracts/office/generated/expense.protocol.ts";
@@ -23,11 +24,24 @@ import type { OfficeOptions } from "./office.ts";
 
 usePostgres();
 
-/** The server calls `actions` whenever it starts a session's roles. */
+/** Returns a list that gets a session's id whenever the server starts or replays its roles. */
+function watchStarts(): unknown[] {
+  const [started, runs] = [Array<unknown>(), new Set<ApplicationCalls>()];
+  const option = Reflect.get(ApplicationCalls.prototype, "option");
+  const spy = vi.spyOn(ApplicationCalls.prototype, "option");
+  spy.mockImplementation(function (this: ApplicationCalls, name, caller) {
+    if (!runs.has(this)) started.push(caller.client.id);
+    runs.add(this);
+    return option.call(this, name, caller);
+  });
+  onTestFinished(() => spy.mockRestore());
+  return started;
+}
+
 async function counted(store: StoreName = "SQLite", options: OfficeOptions = {}) {
   const Payout = vi.fn<() => number>(() => 30);
-  const started: unknown[] = [];
-  const actions = ({ id }: { id?: unknown }) => (started.push(id), expenseActions(Payout));
+  const started = watchStarts();
+  const actions = () => expenseActions(Payout);
   const office = await expenses(store, { actions, ...options });
   const begin = async (...ids: string[]) => {
     for (const id of ids) await office.service.start({ ...taxi, id });
@@ -265,13 +279,14 @@ describe("the cache", () => {
 
   it("counts the results of local steps", async () => {
     const reviewer = { Book: () => "x".repeat(200_000), Score: ask };
-    const actions = vi.fn<() => object>(() => ({ reviewer, lead: { Veto: ask, Offer: ask } }));
+    const started = watchStarts();
+    const actions = () => ({ reviewer, lead: { Veto: ask, Offer: ask } });
     const limits = { cachedBytes: 1_000_000 };
     const { service, cluster } = await officeOf("SQLite", hiring, { actions, limits });
     await service.start({ id: "job", users: { reviewer: [mia, max] } });
     await cluster.pass();
     await service.answer("job", "Score", 1, { user: mia });
-    expect(actions).toHaveBeenCalledTimes(2);
+    expect(started).toHaveLength(2);
   });
 
   it("takes no call once the service is closed", async () => {
@@ -283,7 +298,8 @@ describe("the cache", () => {
   });
 
   it("fires a cached session's timer on time, without a replay", async () => {
-    const actions = vi.fn<() => object>(() => ({ guest: { Reply: ask } }));
+    const started = watchStarts();
+    const actions = () => ({ guest: { Reply: ask } });
     const { service, cluster } = await officeOf("SQLite", reminded, { actions });
     await service.start({ id: "party" });
     await cluster.pass(DAY - 20);
@@ -292,7 +308,7 @@ describe("the cache", () => {
     expect(cluster.outcomes).toEqual([]);
     await cluster.pass(3);
     expect(cluster.outcomes).toEqual(["completed"]);
-    expect(actions).toHaveBeenCalledTimes(2);
+    expect(started).toHaveLength(2);
   });
 
   it.for([-1, 1.5, "5"])("refuses %j as a limit", (limit) => {
@@ -337,3 +353,142 @@ it.for([0, 500])(
     expect(await call("admin", cancel)).toEqual(["observe admin", "onReceipt admin", "undo admin"]);
   },
 );
+
+describe("a cached session that wakes calls the actions function again", () => {
+  /** Starts a claim at the rate 1. The function reads the rate, which is 2 from then on. */
+  async function rated(actionsAt: (rate: number) => unknown, more = (_rate: () => number) => ({})) {
+    let rate = 1;
+    const started = watchStarts();
+    const actions = () => actionsAt(rate);
+    const { service, cluster } = await expenses("SQLite", { actions, ...more(() => rate) });
+    await service.start(taxi);
+    await cluster.pass();
+    const answer = async (step: "Approve" | "Settled") => {
+      rate += 1;
+      await (step === "Approve"
+        ? service.answer("taxi", step, FINE, { user: mia })
+        : service.answer("taxi", step, "tx"));
+      await cluster.pass();
+    };
+    return {
+      service,
+      cluster,
+      answer,
+      raise: () => (rate += 1),
+      replays: () => started.length - 1,
+    };
+  }
+
+  it("for an answer and for a cancellation, without a replay", async () => {
+    const calls: string[] = [];
+    const { service, cluster, answer, raise, replays } = await rated((rate) =>
+      expenseActions({
+        run: () => calls.push(`pay ${rate}`),
+        undo: () => calls.push(`undo ${rate}`),
+      }),
+    );
+    await answer("Approve");
+    raise();
+    await service.cancel("taxi");
+    await cluster.pass();
+    expect([calls, replays()]).toEqual([["pay 2", "undo 3"], 0]);
+  });
+
+  it("for the timer of a retry", async () => {
+    const rates: number[] = [];
+    const { cluster, answer, raise, replays } = await rated((rate) =>
+      expenseActions({
+        run: () => (rates.push(rate) === 1 ? Promise.reject(new Error("busy")) : 30),
+        retry: { attempts: 2, delay: "30s" },
+      }),
+    );
+    await answer("Approve");
+    raise();
+    await cluster.pass(50);
+    expect([rates, replays()]).toEqual([[2, 3], 0]);
+  });
+
+  it("and calls the methods of the new object", async () => {
+    class Finance {
+      readonly #rate: number;
+      constructor(rate: number) {
+        this.#rate = rate;
+      }
+      Payout = () => 30;
+      Done() {
+        return `at ${this.#rate}`;
+      }
+    }
+    const { service, answer, replays } = await rated((rate) => ({
+      ...expenseActions(),
+      finance: new Finance(rate),
+    }));
+    await answer("Approve");
+    await answer("Settled");
+    expect([await service.result("taxi"), replays()]).toEqual(["at 3", 0]);
+  });
+
+  it("and replays if an earlier action may have set a variable of the new functions", async () => {
+    const { service, answer, replays } = await rated(() => {
+      let note = "forgotten";
+      const Approve = () => ((note = "remembered"), FINE);
+      return {
+        ...expenseActions(),
+        manager: { Approve },
+        finance: { Payout: () => 30, Done: () => note },
+      };
+    });
+    await answer("Settled");
+    expect([await service.result("taxi"), replays()]).toEqual(["remembered", 1]);
+  });
+
+  it.each([
+    [
+      "a step is no longer asked",
+      (rate: number) => ({
+        ...expenseActions(),
+        provider: { Settled: rate === 1 ? ask : () => "tx" },
+      }),
+    ],
+    [
+      "it returns a promise",
+      (rate: number) =>
+        rate === 1
+          ? expenseActions()
+          : Promise.resolve({ ...expenseActions(), provider: { Settled: () => "tx" } }),
+    ],
+  ])("and replays if %s", async (_, actionsAt) => {
+    const { service, answer } = await rated(actionsAt);
+    await answer("Approve");
+    expect(await service.result("taxi")).toBe("fine tx");
+  });
+
+  it("and stalls if it throws", async () => {
+    const Payout = vi.fn<() => number>(() => 30);
+    const { service, cluster, answer, raise } = await rated((rate) => {
+      if (rate === 2) throw new Error("no rates");
+      return expenseActions(Payout);
+    });
+    await answer("Approve");
+    expect(await service.list()).toMatchObject([
+      { stalled: { cause: expect.stringContaining("no rates") } },
+    ]);
+    expect(Payout).not.toHaveBeenCalled();
+    raise();
+    await service.retry("taxi");
+    await cluster.pass();
+    expect(Payout).toHaveBeenCalledOnce();
+  });
+
+  it("and the inputs function, which needs a replay only for another value", async () => {
+    const rates: unknown[] = [];
+    const Payout = ({ device }: { device: { rate: number } }) => rates.push(device.rate);
+    const { answer, replays } = await rated(
+      () => expenseActions(Payout),
+      (rate) => ({ inputs: () => ({ rate: Math.min(rate(), 2) }) }),
+    );
+    await answer("Approve");
+    await answer("Settled");
+    expect([rates, replays()]).toEqual([[2], 1]);
+  });
+});
