@@ -8,6 +8,7 @@ import { requireAccountless } from "../../../runtime/session/parties/requirement
 import type { AnyProtocol } from "../../../runtime/session/parties/requirements.ts";
 import { requireCode } from "../../../runtime/session/host/passed-actions.ts";
 import { versionsOf } from "../../../runtime/session/open/versions.ts";
+import { DEFAULT_RETENTION_SECONDS, isLikelyDays } from "../store/retention-period.ts";
 import { epochsOf } from "../../../runtime/time/durations.ts";
 import type { TimeSource } from "../../../runtime/time/time-source.ts";
 import { wallClock } from "../../../runtime/time/wall-clock.ts";
@@ -71,6 +72,8 @@ export function contextOf(served: AnyProtocol, given: Settings): ServiceContext 
     // clients of a room are checked when they enter.
     if (others.length > 0) unsealed.warn(version, others, false);
   }
+  const seconds = durationsInSeconds(settings, time);
+  warnOfRetention(settings.retention);
   const effects = new Map<AnyProtocol, boolean>();
   return {
     settings,
@@ -81,7 +84,7 @@ export function contextOf(served: AnyProtocol, given: Settings): ServiceContext 
     origins: new Origins(settings.origins),
     unsealed,
     limits: resolveLimits(settings),
-    seconds: durationsInSeconds(settings, time),
+    seconds,
     hasEffects: (version) =>
       getOrMake(effects, version, () =>
         mayHaveEffects({ ...served, scripts: version.scripts }, settings),
@@ -187,7 +190,7 @@ function resolveLimits({ limits: given, store }: Settings): ServiceContext["limi
 
 function durationsInSeconds(settings: Settings, time: TimeSource): ServiceContext["seconds"] {
   const { handshakeTimeout = 10, closeTimeout = 10, lease = 10 } = settings;
-  const { retention = "30d", roomTimeout = "1h" } = settings;
+  const { retention = DEFAULT_RETENTION_SECONDS, roomTimeout = "1h" } = settings;
   const closesImmediately = closeTimeout === 0 || closeTimeout === "0s";
   return {
     cache: CACHE_SECONDS,
@@ -197,6 +200,14 @@ function durationsInSeconds(settings: Settings, time: TimeSource): ServiceContex
     retention: epochsOf("retention", retention, time),
     room: epochsOf("roomTimeout", roomTimeout, time),
   };
+}
+
+function warnOfRetention(retention: Settings["retention"]): void {
+  if (!isLikelyDays(retention)) return;
+  process.emitWarning(
+    `serve has retention: ${retention}, so it deletes a session ${retention} seconds after its end. Pass "${retention}d" if you mean days, or "${retention}s" to keep it so.`,
+    { code: "AURA_RETENTION_UNIT" },
+  );
 }
 
 function invalid(option: string, expected: string): ProtocolError {

@@ -282,7 +282,8 @@ interface ServerSettings<Params, Who, Result, User> {
   readonly onFailure?: "abort" | "stall" | undefined;
   /**
    * How long the store keeps a session after its end, for receipts and missed results. Defaults to
-   * `"30d"`. If the store used a longer period before, only an explicit value shortens it.
+   * `"30d"`. If the store used a longer period before, only an explicit value shortens it. A
+   * number counts seconds.
    */
   readonly retention?: number | Duration;
   /** How long a process may be silent before another takes its stored sessions over. Defaults to `"10s"`. */

@@ -77,7 +77,7 @@ export class DatabaseStore implements SessionStore {
     this.#period = new RetentionPeriod({
       time,
       seconds: context.seconds.retention,
-      isDefault: context.settings.retention === undefined,
+      option: context.settings.retention,
     });
     const retention = new Retention({
       time,

@@ -2,7 +2,7 @@
  * Decides how long ended sessions are kept. Deletion is irreversible, so the longest `retention`
  * among the running processes applies. To find it, each process regularly *announces* its own in
  * the store's settings table. A process without that option inherits a longer period that the store
- * used before.
+ * used before. So does, for a day, one whose option probably has the wrong unit.
  */
 import type { TimeSource } from "../../../runtime/time/time-source.ts";
 import type { SessionTables } from "./session-tables.ts";
@@ -11,9 +11,15 @@ export interface PeriodOptions {
   readonly time: TimeSource;
   /** This process's configured retention period, or the default. */
   readonly seconds: number;
-  /** True if the application did not set `retention`. */
-  readonly isDefault: boolean;
+  /** The option as the application passed it. */
+  readonly option: unknown;
 }
+
+export const DEFAULT_RETENTION_SECONDS: number = 30 * 86_400;
+/** How long a retention that is probably meant in days leaves a store's longer one in force. */
+const HOLD_SECONDS = 86_400;
+/** Numbers from here on are taken as seconds without doubt. It is over 27 years in days. */
+const MAX_DAYS = 10_000;
 
 /** How often a process on a shared store announces its retention. */
 const ANNOUNCE_SECONDS = 60;
@@ -24,6 +30,11 @@ const VALID_SECONDS = 900;
  * processes time out, reconnect and announce again.
  */
 const GRACE_SECONDS = 15;
+
+/** Checks whether a `retention` option is a small number without a unit, other than whole hours. */
+export function isLikelyDays(option: unknown): option is number {
+  return typeof option === "number" && option < MAX_DAYS && option % 3600 !== 0;
+}
 
 export class RetentionPeriod {
   readonly #options: PeriodOptions;
@@ -41,10 +52,14 @@ export class RetentionPeriod {
    * runs, and after a success on an unshared store, where no other process needs a renewal.
    */
   #nextAttemptAt = -Infinity;
+  /** The time until which a longer period that the store used before outranks this process's. */
+  readonly #inheritsUntil: number;
 
   constructor(options: PeriodOptions) {
     this.#options = options;
     this.#seconds = options.seconds;
+    const holdEnd = isLikelyDays(options.option) ? options.time.epoch() + HOLD_SECONDS : -Infinity;
+    this.#inheritsUntil = options.option === undefined ? Infinity : holdEnd;
   }
 
   /**
@@ -53,7 +68,9 @@ export class RetentionPeriod {
    */
   renew(tables: SessionTables): void {
     const now = this.#options.time.epoch();
-    if (now < this.#nextAttemptAt) return;
+    const isHoldOver = now >= this.#inheritsUntil && this.#seconds !== this.#options.seconds;
+    if (isHoldOver) this.#seconds = this.#options.seconds;
+    else if (now < this.#nextAttemptAt) return;
     this.#nextAttemptAt = Infinity;
     this.#attempt = this.#announce(tables, now);
     this.#attempt.then(
@@ -86,39 +103,44 @@ export class RetentionPeriod {
   }
 
   /**
-   * Adopts a longer retention that the store used before, unless the application has set its own.
+   * Adopts a longer retention that the store used before, unless the application has clearly set its own.
    */
   async inherit(tables: SessionTables, seconds: number): Promise<void> {
-    const { time, isDefault, seconds: initial } = this.#options;
-    if (!isDefault || seconds <= this.#seconds) return;
+    const { time, option, seconds: initial } = this.#options;
+    if (time.epoch() >= this.#inheritsUntil || seconds <= this.#seconds) return;
     await tables.announceRetention(seconds, time.epoch());
+    const days = Math.round(seconds / 86_400);
     if (this.#seconds === initial)
       process.emitWarning(
-        `serve has no retention option, so it keeps ended sessions for ${Math.round(seconds / 86_400)} days, as its store did before. Pass retention to choose.`,
+        option === undefined
+          ? `serve has no retention option, so it keeps ended sessions for ${days} days, as its store did before. Pass retention to choose.`
+          : `serve's store had a longer retention than ${initial} seconds, which stays in force for the next 24 hours. Then ended sessions are deleted. Pass retention with a unit to choose now.`,
         { code: "AURA_RETENTION_KEPT" },
       );
     this.#seconds = Math.max(this.#seconds, seconds);
   }
 
   /**
-   * Writes this process's retention to the store. Without the `retention` option, it first adopts
-   * any longer period that the store used last.
+   * Writes this process's retention to the store. If it may inherit, it first adopts any longer
+   * period that the store used last.
    */
   async #announce(tables: SessionTables, now: number): Promise<void> {
     const { first, last } = this.#announced;
-    if (this.#options.isDefault) await this.inherit(tables, await lastRetention(tables));
-    if (tables.isShared || !this.#options.isDefault)
+    if (now < this.#inheritsUntil) await this.inherit(tables, await lastRetention(tables));
+    if (tables.isShared || this.#options.option !== undefined)
       await tables.announceRetention(this.#seconds, now);
     this.#announced = { first: now - last > 2 * ANNOUNCE_SECONDS ? now : first, last: now };
   }
 }
 
 /**
- * Returns the retention period that applied at the store's latest announcement, or 0 if there is
- * none. In a shared store, that is the longest of the announcements that were still valid then.
+ * Returns the retention period that applied at the store's latest announcement, or 0 if it has
+ * kept nothing yet. In a shared store, that is the longest of the announcements that were still valid then.
  */
 async function lastRetention(tables: SessionTables): Promise<number> {
   const all = await tables.retentions();
+  // A process with the default announces nothing to an unshared store.
+  if (all.length === 0) return (await tables.hasEnded()) ? DEFAULT_RETENTION_SECONDS : 0;
   const since = Math.max(...all.map(({ at }) => at)) - (tables.isShared ? VALID_SECONDS : 0);
   return Math.max(0, ...all.filter(({ at }) => at >= since).map(({ seconds }) => seconds));
 }

@@ -59,6 +59,7 @@ const ANNOUNCE = `
   INSERT INTO aura_session_settings (name, value)
   SELECT $1, $2 FROM aura_session_settings WHERE name = 'schema_version'
   ON CONFLICT (name) DO UPDATE SET value = excluded.value`;
+const SELECT_ENDED = `SELECT id FROM aura_sessions WHERE service = $1 AND expires BETWEEN ${LOWEST} AND ${HIGHEST} LIMIT 1`;
 const ANNOUNCED = "SELECT name, value FROM aura_session_settings WHERE name LIKE $1";
 
 const expiry = v.object({ expires: v.number() });
@@ -93,6 +94,7 @@ export function retentionQueries(
         ...ID_PARAMETER_NUMBERS.flatMap((_, at) => pairs[at] ?? ["", 0]),
       ]);
     },
+    hasEnded: async () => (await query(SELECT_ENDED, [service])).length > 0,
     announceRetention: async (seconds, now) =>
       void (await query(ANNOUNCE, [`${prefix}${seconds}`, `${now}`])),
     retentions: async () =>

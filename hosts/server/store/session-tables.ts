@@ -142,6 +142,8 @@ export interface RetentionQueries {
   readonly storeEndTimes: (
     sessions: readonly { readonly id: string; readonly end: number }[],
   ) => Promise<void>;
+  /** Checks whether any session has a stored end time. */
+  readonly hasEnded: () => Promise<boolean>;
   /**
    * Records this process's retention period, so that other processes on the database can see it.
    */

@@ -85,6 +85,38 @@ describe.each(STORES)("a changed retention on %s", (name, it) => {
     },
   );
 
+  it.each([
+    ["90 days", { retention: "90d" }],
+    ["the default", {}],
+    ["0.3", {}],
+  ] as const)("from %s to a bare 90 warns a day before it deletes", async (origin, before) => {
+    const warn = vi.spyOn(process, "emitWarning").mockReturnValue();
+    onTestFinished(() => warn.mockRestore());
+    const { office, isKeptOn, asReleased } = await withEndedSession(name, before);
+    if (origin === "0.3") await asReleased(30);
+    await office.restart({ retention: 90 }, undefined, DAY);
+    expect(warn).toHaveBeenCalledWith(expect.stringContaining('"90d"'), {
+      code: "AURA_RETENTION_UNIT",
+    });
+    expect(await isKeptOn(1.5)).toBe(true);
+    await office.restart({ retention: 90 });
+    expect([await isKeptOn(2.4), await isKeptOn(2.6)]).toEqual([true, false]);
+  });
+
+  it.each([
+    [90, 90, 1],
+    ["90d", "90s", 0],
+    ["90d", 3600, 0],
+  ] as const)("from %o to %o applies at once, with %i warnings", async (before, after, count) => {
+    const warn = vi.spyOn(process, "emitWarning").mockReturnValue();
+    onTestFinished(() => warn.mockRestore());
+    const { office, isKeptOn } = await withEndedSession(name, { retention: before });
+    warn.mockClear();
+    await office.restart({ retention: after }, undefined, DAY);
+    expect(await isKeptOn(1.01)).toBe(false);
+    expect(warn).toHaveBeenCalledTimes(count);
+  });
+
   it("counts from the first cleanup for an unreadable session of 0.3", async () => {
     const { office, isKeptOn, asReleased } = await withEndedSession(name, {});
     await asReleased(30);
