@@ -21,10 +21,13 @@ import { PRESETS } from "../../runtime/session/journal/hosting.ts";
 import type { ServerRule } from "../../runtime/session/journal/hosting.ts";
 import type { AnyProtocol } from "../../runtime/session/parties/requirements.ts";
 import { abortCauseOf } from "../../runtime/session/role/abort-record.ts";
+import { longestSilence } from "../../runtime/session/role/duration.ts";
 import type { Notice } from "../../runtime/session/observe/notices.ts";
 import type { Progress } from "../../runtime/session/observe/progress.ts";
 import type { SessionRun } from "../../runtime/session/host/run.ts";
 import { isSending } from "../../runtime/session/observe/activity.ts";
+import { isLocal } from "../../runtime/task.ts";
+import type { WakeCondition } from "../../runtime/task.ts";
 import { Notifier } from "../../runtime/time/notifier.ts";
 import { nowOf } from "../../runtime/time/time-source.ts";
 import { waitUntil } from "../../runtime/time/wait-until.ts";
@@ -62,6 +65,9 @@ interface ClientRolesOptions {
   readonly serverState: NonNullable<ServerRule["serverState"]>;
   readonly observe: (notice: Notice) => void;
 }
+
+/** Each report costs the server a write, and a shorter sleep cannot make a room seem abandoned. */
+const LONG_SLEEP_SECONDS = 7 * 86_400;
 
 export class ClientRoles {
   /** The client's copy of the session's ledger. */
@@ -128,6 +134,14 @@ export class ClientRoles {
       roster,
       stored?.roster !== undefined,
     ));
+    if (stored !== undefined) {
+      const { date, span } = longestSilence({ scripts: version.scripts, session });
+      stored.keepUntil(Math.max(options.time.epoch(), date) + span);
+      // A date from a step's value can be later than `longestSilence` assumes.
+      options.progress.watch(() => {
+        for (const { epoch } of conditionsOf(options.progress)) stored.keepUntil(epoch);
+      });
+    }
     const versions = version === protocol ? undefined : protocol.versions;
     const params = versions?.paramsFor(session.params, sentParams(session));
     this.session = { ...session, params: params ?? session.params };
@@ -191,7 +205,7 @@ export class ClientRoles {
    */
   get waiting(): Frame<"events">["waiting"] {
     const { progress, time } = this.#options.options;
-    const [wait] = progress.waits;
+    const wait = waitToReport(progress);
     if (wait === undefined) return undefined;
     const { step, from, epoch } = wait;
     const seconds = Math.min(epoch - time.epoch(), ENDLESS_SECONDS);
@@ -319,11 +333,23 @@ export class ClientRoles {
 function reportWaits(progress: Progress, link: Link): () => void {
   let lastReported = "";
   const report = (): void => {
-    const [wait] = progress.waits;
+    const wait = waitToReport(progress);
     const waitSummary = String([link.isPeerDone, wait?.step, wait?.epoch, wait?.from]);
     if (link.isPeerDone && !link.isDone && waitSummary !== lastReported) link.flush();
     lastReported = waitSummary;
   };
   progress.watch(report);
   return report;
+}
+
+/** Returns the first wait for another party, or else a long sleep, whose date the server may not know. */
+function waitToReport(progress: Progress): WakeCondition | undefined {
+  const isLongSleep = ({ kind, since, epoch }: WakeCondition): boolean =>
+    kind === "EpochReached" && epoch - since > LONG_SLEEP_SECONDS;
+  return progress.waits[0] ?? conditionsOf(progress).find(isLongSleep);
+}
+
+/** Returns the parties and times for which the roles wait. */
+function conditionsOf({ pauses }: Progress): readonly WakeCondition[] {
+  return pauses.flatMap((pause) => pause.wake?.() ?? []).filter((each) => !isLocal(each));
 }

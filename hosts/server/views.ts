@@ -257,11 +257,12 @@ function retryAtField(retryAt: number | undefined): { readonly retryAt?: Date } 
 
 /**
  * Returns the waits that a room's clients have reported, one per step. A list shows them once the
- * server's roles have ended (`isDone`).
+ * server's roles have ended (`isDone`). It omits sleeps, since clients report only long ones.
  */
 function clientWaits(seats: readonly Seat[]): readonly Wait[] {
   const waits = seats.flatMap((seat) => (hasFinished(seat) ? [] : (seat.wait ?? [])));
-  return [...new Map(waits.map((wait) => [wait.step, wait])).values()];
+  const awaited = waits.filter(({ from }) => from.length > 0);
+  return [...new Map(awaited.map((wait) => [wait.step, wait])).values()];
 }
 
 /**

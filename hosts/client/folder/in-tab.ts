@@ -10,7 +10,8 @@ import type { FileChange, FilePart } from "../../../runtime/platform/tab-databas
 import { lock } from "../../../runtime/platform/tab-lock.ts";
 import type { TimeSource } from "../../../runtime/time/time-source.ts";
 import { wallClock } from "../../../runtime/time/wall-clock.ts";
-import { UNUSED_MS, alreadyOpen } from "./log.ts";
+import { isAbandoned } from "./expiry.ts";
+import { alreadyOpen } from "./log.ts";
 import type { SessionLog, Storage } from "./log.ts";
 
 /**
@@ -34,7 +35,7 @@ export const inTab: Storage = {
 
 /**
  * Locks the session `key` and reads its records. It also deletes the folder's other sessions that
- * are unlocked and have not been written for `UNUSED_MS`.
+ * are unlocked and abandoned.
  */
 async function openTabLog(
   folder: string,
@@ -53,6 +54,8 @@ async function openTabLog(
       cancelTimer,
     );
     const parts = await database.read();
+    const recordsOf = (session: string): readonly Uint8Array[] =>
+      parts.flatMap(({ path, bytes }) => (path === session ? [bytes] : []));
     const own = parts.filter(({ path }) => path === key);
     // A record's number is its write time in milliseconds, increased if necessary to stay unique.
     let number = own.at(-1)?.number ?? 0;
@@ -65,13 +68,13 @@ async function openTabLog(
       return (store) => store.put(part);
     };
     for (const [path, used] of new Map(parts.map((part) => [part.path, part.number])))
-      if (path !== key && used < clock.epoch() - UNUSED_MS)
+      if (path !== key && isAbandoned(clock.epoch() - used, () => recordsOf(path)))
         await lock(`${name}/${path}`, {}).then(
           (release) => database.write([removalIfUnused(path, used)]).then(release, release),
           () => undefined,
         );
     return {
-      records: own.map(({ bytes }) => bytes),
+      records: recordsOf(key),
       write: (records, isReplacement) =>
         database.write([...(isReplacement ? [removal(key)] : []), ...records.map(put)]),
       close: async (isRemoved) => {

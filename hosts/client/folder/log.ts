@@ -21,8 +21,8 @@ export interface SessionLog {
 }
 
 /**
- * Opens and locks the log named `key` in `folder`, and removes the folder's other logs that have
- * not been written for {@link UNUSED_MS}. In a browser, `listener` is notified if another tab
+ * Opens and locks the log named `key` in `folder`, and removes the folder's other logs that are
+ * abandoned (`expiry.ts`). In a browser, `listener` is notified if another tab
  * deletes or upgrades the database.
  * @throws ProtocolError with the reason `AlreadyOpen` if it is locked
  */
@@ -38,9 +38,6 @@ export interface Storage {
   /** Lists the keys of a folder's logs. */
   readonly keys: (folder: string) => Promise<readonly string[]>;
 }
-
-/** How long a stored session may go unwritten before another run deletes it: 90 days. */
-export const UNUSED_MS: number = 90 * 86_400_000;
 
 export function damaged(folder: string, key: string): ProtocolError {
   return new ProtocolError({

@@ -4,11 +4,12 @@
  */
 import { fileError } from "../../../dsl/errors/file-error.ts";
 import { joinBytes } from "../../../runtime/crypto/hash.ts";
-import { RecordFile } from "../../../runtime/ledger/store/record-file.ts";
+import { RecordFile, readRecords } from "../../../runtime/ledger/store/record-file.ts";
 import { fs, requireNodeModule } from "../../../runtime/platform/node-host.ts";
 import { encodeRecord } from "../../../runtime/ledger/store/record.ts";
 import { lockFolder, nodeFileAccess as files } from "../../../runtime/platform/node/index.ts";
-import { UNUSED_MS, alreadyOpen, damaged } from "./log.ts";
+import { isAbandoned } from "./expiry.ts";
+import { alreadyOpen, damaged } from "./log.ts";
 import type { SessionLog, Storage } from "./log.ts";
 
 const LOG = "log";
@@ -91,15 +92,21 @@ function lastUse(sessionFolder: string): number {
   );
 }
 
-/** Deletes the folder's sessions that are unlocked and have not been modified for `UNUSED_MS`. */
+/** Deletes the folder's sessions that are unlocked and abandoned. */
 function removeUnused(folder: string, now: number): void {
   for (const name of keysIn(folder)) {
     const other = `${folder}/${name}`;
     try {
-      if ((lastUse(other) || fs().statSync(other).mtimeMs) < now - UNUSED_MS)
-        remove(other, lockFolder(other));
+      const unusedMs = now - (lastUse(other) || fs().statSync(other).mtimeMs);
+      if (isAbandoned(unusedMs, () => recordsIn(other))) remove(other, lockFolder(other));
     } catch {
       // The session is locked or already gone. Any other failure is retried by the next run.
     }
   }
+}
+
+/** Reads another session's log. It takes no lock, because that would count as a use. */
+function recordsIn(sessionFolder: string): readonly Uint8Array[] {
+  if (!files.list(sessionFolder).includes(LOG)) return [];
+  return readRecords(files.read(`${sessionFolder}/${LOG}`)).records.map(({ payload }) => payload);
 }

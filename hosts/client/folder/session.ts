@@ -32,6 +32,7 @@ import { cancelled } from "../errors.ts";
 import type { ClientOptions } from "../options.ts";
 import { readFrame, writeFrame } from "../../wire/web-frames.ts";
 import type { Frame } from "../../wire/web-frames.ts";
+import { DAY_MS, WAIT_DAYS, recordShape } from "./expiry.ts";
 import { alreadyOpen, damaged, stillUndoing } from "./log.ts";
 import type { OpenLog, SessionLog } from "./log.ts";
 
@@ -72,7 +73,6 @@ interface Holder extends Pick<StoredSessionOptions, "isLeaving"> {
 }
 
 const EVENT = "event ";
-const recordShape = v.object({ name: v.string(), value: binary() });
 const identityShape = v.object({
   token: binary(32),
   seed: binary(32),
@@ -186,6 +186,8 @@ export class StoredSession {
   #mustRewrite: boolean;
   /** The sequence number in the key of the next stored event. */
   #serial = 0;
+  /** The most days until a deadline that this run has stored. */
+  #waitDays = -1;
   #isClosed = false;
 
   constructor(log: SessionLog, key: string, { folder, time, onError }: StoredSessionOptions) {
@@ -254,6 +256,15 @@ export class StoredSession {
 
   keepFrame(frame: Frame<"welcome" | "roster" | "refusal">): void {
     this.#putIfChanged(frame.type, writeFrame(frame));
+  }
+
+  /** Keeps other runs from deleting the session as abandoned while it may wait for this epoch. */
+  keepUntil(deadline: number): void {
+    const { epochMs = 1000 } = this.#time;
+    const days = Math.max(0, Math.round(((deadline - this.#time.epoch()) * epochMs) / DAY_MS));
+    if (days <= this.#waitDays || !Number.isSafeInteger(days)) return;
+    this.#waitDays = days;
+    this.#putIfChanged(WAIT_DAYS, encode({ days }));
   }
 
   keepEvent(bytes: Uint8Array): void {

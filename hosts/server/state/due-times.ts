@@ -9,8 +9,9 @@
  * `activeAt` is the time of the latest client event, `overAt` the time at which the session closed,
  * and `isDone` means that the server's or the seat's roles have ended.
  */
+import { UNTIL_CANCELLED } from "../../../dsl/model/stream.ts";
 import { RESUME_SECONDS } from "../../wire/web-frames.ts";
-import { hasFinished, isGathering, isOpen } from "./manifest.ts";
+import { hasFinished, isGathering, isOpen, NEVER } from "./manifest.ts";
 import type { Manifest, Seat } from "./manifest.ts";
 import { noticeTime } from "./inbox.ts";
 import { phaseOf } from "./phase.ts";
@@ -47,8 +48,8 @@ export function nextWorkTime(manifest: Manifest, terms: Terms): number {
 /**
  * Returns when a session with a stream (an unbounded loop, which has no final deadline) ends
  * because a required client, or every client, has been offline too long.
- * A client may be offline for the protocol's longest bounded wait, or for the retention period if
- * it can resume. A stored stream that the server runs on a schedule has no such limit. Once every
+ * A client may be offline for the protocol's longest bounded wait. If it can resume, it has at least
+ * the retention period, which in a room without the server counts from the last deadline. A stored stream that the server runs on a schedule has no such limit. Once every
  * client's roles have aborted, the session ends a few seconds later.
  */
 export function streamDesertionTime(manifest: Manifest, { seconds, store }: Terms): number {
@@ -68,7 +69,9 @@ export function streamDesertionTime(manifest: Manifest, { seconds, store }: Term
     // makes them wait for that client.
     const mayCatchUp = isDurable && stream.required.includes(id) && manifest.wake !== undefined;
     if (isStoredAndRunning && (stream.isScheduled === true || mayCatchUp)) return Infinity;
-    return awayAt + (isDurable ? Math.max(graceSeconds, seconds.retention) : graceSeconds);
+    if (!isDurable) return awayAt + graceSeconds;
+    const waitsUntil = manifest.isDone ? lastDeadline(manifest) : awayAt;
+    return Math.max(awayAt + graceSeconds, Math.max(awayAt, waitsUntil) + seconds.retention);
   };
   const unfinished = seats.filter(({ isDone }) => isDone !== true);
   // The ledger already records the abort, which ends the server's roles by itself.
@@ -122,17 +125,39 @@ export function conclusionTime(manifest: Manifest, { store, seconds }: Terms): n
   if (unfinished.length === 0) return 0;
   if (overAt === undefined) {
     // The server's roles have ended but the clients still have steps, so no server timer will end
-    // this room. End it once the clients have been silent for the protocol's longest duration, or
-    // sooner if all are offline and none can resume.
+    // this room. End it once it is abandoned, or sooner if all are offline and none can resume.
     const goneAt = unfinished.map(({ isDurable, awayAt = Infinity }) =>
       isDurable ? Infinity : awayAt,
     );
-    const silence = Math.min(room?.duration ?? Infinity, seconds.retention);
-    return Math.min(Math.max(activeAt, ...goneAt), activeAt + silence) + RESUME_SECONDS;
+    const abandonedAt = abandonmentTime(manifest, seconds.retention);
+    return Math.min(Math.max(activeAt, ...goneAt), abandonedAt) + RESUME_SECONDS;
   }
   // No client has a step left, but some have not finished. Wait while one is online or may still
   // reconnect, for at most `FINISH_SECONDS`.
   const lastAway = Math.max(...unfinished.map(({ awayAt = Infinity }) => awayAt));
   const graceSeconds = manifest.isAborted === true ? 0 : RESUME_SECONDS;
   return Math.min(lastAway + graceSeconds, overAt + FINISH_SECONDS);
+}
+
+/**
+ * Returns when a room with silent clients counts as abandoned: `retention` after its last deadline,
+ * or sooner if the protocol's longest duration is over by then. That duration is an estimate, so it
+ * is ignored if a deadline is known to be later.
+ */
+function abandonmentTime(manifest: Manifest, retention: number): number {
+  const last = lastDeadline(manifest);
+  const end = manifest.activeAt + (manifest.room?.duration ?? Infinity);
+  return Math.min(end < last ? Infinity : end, last + retention);
+}
+
+/**
+ * Returns the latest deadline or date that a room's clients can be waiting for. They also report
+ * their waits, since the server cannot compute a date from a step's value.
+ */
+function lastDeadline({ room, seats, activeAt }: Manifest): number {
+  // Only a process that lacks the session's version finds no `silence`. A stream has no duration.
+  const { duration = 0, silence } = room ?? {};
+  const { date = 0, span = duration < UNTIL_CANCELLED ? duration : 0 } = silence ?? {};
+  const reported = seats.flatMap((seat) => (hasFinished(seat) ? [] : (seat.wait?.deadline ?? [])));
+  return Math.max(Math.max(activeAt, date) + span, ...reported.filter((time) => time < NEVER));
 }

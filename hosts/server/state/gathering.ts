@@ -14,14 +14,14 @@ import { present } from "../../../dsl/support/defined-fields.ts";
 import { fromHex, toHex } from "../../../runtime/crypto/hash.ts";
 import type { Session } from "../../../runtime/event/session.ts";
 import type { AnyProtocol } from "../../../runtime/session/parties/requirements.ts";
-import { sessionDuration } from "../../../runtime/session/role/duration.ts";
+import { longestSilence, sessionDuration } from "../../../runtime/session/role/duration.ts";
 import { PartyLedger } from "../../wire/ledger.ts";
 import { encodeParams, sessionOf } from "../../wire/opening.ts";
 import type { Roster } from "../../wire/opening.ts";
 import * as refusals from "./refusals.ts";
 import type { Refusal } from "./refusals.ts";
 import { SERVER } from "../../wire/roles.ts";
-import { isAway, isGathering, ownParties, withEnding } from "./manifest.ts";
+import { isAway, isGathering, isOpen, ownParties, withEnding } from "./manifest.ts";
 import type { Ending, Manifest, Room, Seat } from "./manifest.ts";
 import { RESUME_SECONDS } from "../../wire/web-frames.ts";
 
@@ -157,6 +157,26 @@ export function withSeatReclaimed(manifest: Manifest, token: string): Manifest {
     manifest,
     manifest.seats.map((seat) => (isLent(seat) ? (seat.displaced ?? seat) : seat)),
   );
+}
+
+/** Applies the rules of a room that is filling, or in which only the clients have steps left. */
+export function advanceRoom(manifest: Manifest, venue: Venue, now: number): Manifest {
+  return withSilence(advanceGathering(manifest, venue, now), venue);
+}
+
+/**
+ * Stores how long the clients may be silent, once no timer of the server's roles can end the room.
+ * It also adds that to a room from an earlier release, whose write then corrects its due time.
+ */
+function withSilence(manifest: Manifest, { protocol, serverKey }: Venue): Manifest {
+  const { room, session: id, isDone } = manifest;
+  if (!room || room.silence || !protocol || id === undefined || !isDone || !isOpen(manifest))
+    return manifest;
+  const parties = partiesOf(manifest, serverKey);
+  const roster = { parties, params: paramsOf(room, protocol) };
+  const session = sessionOf(protocol, new PartyLedger(parties, SERVER).ledger, roster, true);
+  const silence = longestSilence({ scripts: protocol.scripts, session });
+  return { ...manifest, room: { ...room, silence } };
 }
 
 /**

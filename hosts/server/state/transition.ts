@@ -16,7 +16,7 @@ import {
   nextWorkTime,
   conclusionTime,
 } from "./due-times.ts";
-import { advanceGathering } from "./gathering.ts";
+import { advanceRoom } from "./gathering.ts";
 import { isGathering, isOpen, isWorkflow, withRolesDue, withEnding } from "./manifest.ts";
 import type { Ending, Manifest } from "./manifest.ts";
 import { noticeTime, owesUndo, pendingAnswers, takesAnswers, withoutUnseen } from "./inbox.ts";
@@ -191,8 +191,8 @@ function applyTimeouts(
 ): Manifest {
   if (silenceTimeoutTime(manifest, terms, clients.heardAt) <= now)
     return withEnding(CLIENT_SILENT)(manifest);
-  if (streamDesertionTime(manifest, terms) > now)
-    return advanceGathering(manifest, terms, Math.floor(now));
+  const advanced = advanceRoom(manifest, terms, Math.floor(now));
+  if (streamDesertionTime(advanced, terms) > now) return advanced;
   return withEnding(
     manifest.seats.every(({ isDone }) => isDone === true) ? ALL_CLIENTS_LEFT : CLIENT_OFFLINE,
   )(manifest);

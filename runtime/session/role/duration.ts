@@ -145,9 +145,9 @@ function silentExit(body: ScriptBody): "again" | "end" | "never" {
       return "never";
     if (node.instruction !== "Branch" && node.instruction !== "Loop") continue;
     const bodies = node.instruction === "Loop" ? [node.steps] : Object.values(node.branches);
-    const exits = bodies.map(silentExit);
-    if (exits.includes("again")) return "again";
-    if (!exits.includes("end")) return "never";
+    const exits = new Set(bodies.map(silentExit));
+    if (exits.has("again")) return "again";
+    if (!exits.has("end")) return "never";
   }
   return "end";
 }
