@@ -71,6 +71,10 @@ export function describeLocaleDependence(name: string): string | undefined {
 export function localTimeAt(node: ts.Node): string | undefined {
   if (ts.isPropertyAccessExpression(node))
     return zoneMethods.test(node.name.text) ? node.name.text : undefined;
+  if (ts.isElementAccessExpression(node)) {
+    const key = accessOn(node.expression)?.key;
+    return zoneMethods.test(key ?? "") ? key : undefined;
+  }
   const [first, second] = dateArguments(node);
   if (first === undefined) return undefined;
   if (second !== undefined || ts.isSpreadElement(first))

@@ -14,6 +14,7 @@ import type { SourceChoreography } from "./choreography.ts";
 import { isCode } from "./option-text.ts";
 import { expressionOf, nodeAt } from "./source.ts";
 import {
+  ANYTHING,
   ANY_TEXT,
   TextSamples,
   UTC_TEXT,
@@ -121,7 +122,7 @@ function callValues(
   if (type !== undefined && /^(?:type|custom)$/.test(name)) return typeValues(type, []);
   const base = receiver === undefined ? [] : of(receiver);
   const isOfText = samplesIn(base).length > 0 || /\biso$/.test(receiver?.getText() ?? "");
-  const text = name === "date" && isOfText ? DAY_TEXT : textOf(name, first);
+  const text = name === "date" && isOfText ? DAY_TEXT : textOf(name, first, graph);
   if (text !== undefined) return [text];
   const given = (): Values => call.arguments.flatMap(of);
   const samples = new TextSamples(graph);
@@ -130,8 +131,13 @@ function callValues(
       .of(first, new Map())
       .flatMap((each) => (typeof each === "string" ? each : each(undefined)));
   if (name === "transform" && first) return samples.returnedBy(first, () => base);
+  if (name === "any" || name === "unknown") return ANYTHING;
+  if (name === "tuple" && first && ts.isArrayLiteralExpression(first))
+    return [
+      (key) => first.elements.filter((_, at) => [undefined, `${at}`].includes(key)).flatMap(of),
+    ];
   if (name === "pipe") return piped(base, call.arguments, of);
-  if (/^(?:array|tuple|set|record|map)$/.test(name))
+  if (/^(?:array|set|record|map)$/.test(name))
     return listOf(() =>
       call.arguments
         .slice(-1)
@@ -151,13 +157,20 @@ function callValues(
 }
 
 /** Returns the sample of a schema or check that fixes the form of a text. */
-function textOf(name: string, option: ts.Node | undefined): string | undefined {
-  const source = option?.getText() ?? "";
-  if (name === "datetime") return /\blocal\b(?!["']?: *false)/.test(source) ? LOCAL_TEXT : UTC_TEXT;
+function textOf(name: string, option: ts.Node | undefined, graph: ModuleGraph): string | undefined {
+  const source = option === undefined ? "" : sourceOf(option, graph);
+  if (name === "datetime")
+    return /[{,]\s*["']?local["']?\s*(?:[,}]|:(?!\s*false))/.test(source) ? LOCAL_TEXT : UTC_TEXT;
   if (name === "endsWith") return ANY_TEXT + (keyOf(option) ?? "");
   if (name !== "regex") return textSchemas.get(name);
   if (/^[^|]*Z\$\/\w*$/.test(source)) return UTC_TEXT;
   return source === String.raw`/^\d{4}-\d{2}-\d{2}$/` ? DAY_TEXT : undefined;
+}
+
+/** Returns the source of an expression, or of the constant that it names. */
+function sourceOf(node: ts.Node, graph: ModuleGraph): string {
+  const [declaration] = declarationsOf(node, graph);
+  return ((declaration && valueOf(declaration)) ?? node).getText();
 }
 
 /** Returns the output of a pipe: that of its last stage that is more than a check. */

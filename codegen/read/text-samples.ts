@@ -16,11 +16,14 @@ export type Values = readonly Value[];
 export const ANY_TEXT = "?";
 export const UTC_TEXT = "2000-01-01T00:00:00.000Z";
 
+/** The values of unvalidated data, any part of which may be text. */
+export const ANYTHING: Values = [ANY_TEXT, (key) => (key === "length" ? [] : ANYTHING)];
+
 /** The most samples of one concatenation, which otherwise multiply. */
 const MAX_SAMPLES = 32;
 
 const textMethods =
-  /^(?:slice|substring|substr|split|trim\w*|replace(?:All)?|pad(?:Start|End)|to(?:Upper|Lower)Case|toString|valueOf)$/;
+  /^(?:slice|substring|substr|split|trim\w*|replace(?:All)?|pad(?:Start|End)|to(?:Upper|Lower)Case|normalize|toString|valueOf)$/;
 const elementMethods = /^(?:at|find|findLast|get)$/;
 const listMethods = /^(?:slice|filter|toSorted|toReversed|sort|reverse|concat)$/;
 
@@ -208,6 +211,9 @@ export class TextSamples {
     if (keyOf(callee) === "String") return samplesIn(argument(0));
     if (!ts.isPropertyAccessExpression(callee)) return [];
     const method = callee.name.text;
+    if (callee.getText() === "JSON.parse") return ANYTHING;
+    if (callee.getText() === "Object.values") return listOf(() => memberOf(argument(0)));
+    if (method === "match" || method === "exec") return listOf(() => [ANY_TEXT]);
     if (/^to(?:ISOString|JSON|UTCString)$/.test(method)) return [UTC_TEXT];
     return this.of(callee.expression, given).flatMap((value): Values => {
       if (typeof value === "string") {
