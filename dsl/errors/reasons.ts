@@ -41,6 +41,9 @@ export const REASONS = [
   "Stalled",
   "UnknownSession",
   "TooLate",
+  "AfterCommit",
+  "Outage",
+  "KeyReused",
   "Failed",
 ] as const;
 

@@ -233,6 +233,12 @@ export async function detailsOf(
   return {
     params: versions === undefined ? own : versions.paramsFor(own, sent),
     users: Object.fromEntries(users),
+    ...present({
+      reports: manifest.reports?.map(({ notice: _pending, at, ...report }) => ({
+        ...structuredClone(report),
+        at: dateOf(at),
+      })),
+    }),
     ...(overAt !== undefined && {
       endedAt: dateOf(overAt),
       ...outcomeOf(manifest, served.name, served.scripts),

@@ -4,8 +4,8 @@
  *
  * A *slot* is one step of one party's role, and a *ticket* identifies an answer so that a repeat
  * counts once. Normally an answer needs an open prompt. An answer with an idempotency key (a
- * *keyed* answer, such as a webhook's) may also be *early*, and wait for its prompt, or *late*, and
- * be stored only to be undone or reported.
+ * *keyed* answer, such as a webhook's) may also be *early*, and wait for its prompt. If its step is
+ * `once`, it is recorded even when it is refused (`state/answers.ts`).
  *
  * An answer may also name the first step of a branch, and so decide the choice before it. A keyed
  * answer does so only with the choice's `promptId`. The choice's prompt stores a *route* to each
@@ -21,7 +21,7 @@ import {
   closedBranchError,
   requireNoValue,
 } from "../../../runtime/session/actions/check-answer.ts";
-import type { CheckedAnswer } from "../../../runtime/session/actions/check-answer.ts";
+import type { CheckedAnswer, Expected } from "../../../runtime/session/actions/check-answer.ts";
 import { versionsOf } from "../../../runtime/session/open/versions.ts";
 import type { AnyProtocol } from "../../../runtime/session/parties/requirements.ts";
 import { drive } from "../../../runtime/task.ts";
@@ -39,33 +39,21 @@ import { versionGone } from "../state/refusals.ts";
 import { askedSteps } from "../options/asked-steps.ts";
 import type { ServerSession } from "../session/server-session.ts";
 import type { ServedSessions } from "../registry/served-sessions.ts";
-import {
-  branchSteps,
-  branchesOf,
-  lacksRoutes,
-  withoutExpiredRoutes,
-  routeTo,
-} from "../state/choices.ts";
+import { MAX_WAITING_ANSWERS, repeatOf } from "../state/answers.ts";
+import type { CheckedReply } from "../state/answers.ts";
+import { branchSteps, branchesOf, lacksRoutes } from "../state/choices.ts";
 import { assigneeAt, ownParties } from "../state/manifest.ts";
 import type { Slot, StoredPrompt } from "../state/manifest.ts";
-import {
-  MAX_EARLY_ANSWERS,
-  askedAt,
-  isRefused,
-  labelOf,
-  mayChoose,
-  openPrompts,
-  storedIdOf,
-  takesAnswers,
-  routeReply,
-} from "../state/inbox.ts";
-import type { Objection, Reply } from "../state/inbox.ts";
+import { askedAt, labelOf, openPrompts, storedIdOf, takesAnswers } from "../state/inbox.ts";
 import { ownershipOf } from "../state/owner.ts";
 import { firstOwnerAt } from "../state/reassignments.ts";
+import type { KeyUse } from "../state/reused-keys.ts";
+import { mayChoose, routeReply } from "../state/routing.ts";
+import type { Objection, Reply, Routing } from "../state/routing.ts";
 import { TICKET_BYTES } from "../state/tickets.ts";
 
 /** The validated arguments of `service.answer`. `Reply` documents the inherited fields. */
-interface Request extends Omit<Reply, "slots" | "ticket"> {
+interface Request extends Omit<Reply, "slots"> {
   readonly value: unknown;
   /**
    * Random bytes that identify the answer (as its ticket) if the request has no idempotency key.
@@ -83,9 +71,8 @@ interface PendingWrite {
 
 const SHOW_PROMPTS = "Show the user the current prompts from service.prompts";
 /**
- * The error for each reason why an answer is refused. The inbox gives those of `Objection`.
- * `unrouted` is for a choice's prompt that was stored without routes, and `keyed` for a keyed
- * answer that would decide a choice without naming its prompt.
+ * The error for each reason why an answer is refused. `keyed` is for a keyed answer that would decide
+ * a choice without naming its prompt.
  */
 const OBJECTIONS = {
   reassigned: {
@@ -113,7 +100,7 @@ const OBJECTIONS = {
   },
   full: {
     reason: "LimitExceeded",
-    what: `${MAX_EARLY_ANSWERS} answers, or 4 MiB of them, already wait for the session's prompts, undo or onOrphan`,
+    what: `${MAX_WAITING_ANSWERS} answers, or 4 MiB of them, already wait for the session's prompts, undo or onOrphan`,
     todo: "Send this one again later",
   },
   unrouted: {
@@ -124,7 +111,7 @@ const OBJECTIONS = {
     what: "an answer with a key decides a choice only with the choice's promptId, and this branch has no prompt of its own to wait for",
     todo: "Pass the promptId of the choice's prompt too, from service.prompts or onPrompt. Or answer the choice's own step, with the branch's name as the value",
   },
-} as const satisfies Record<Objection | "unrouted" | "keyed", unknown>;
+} as const satisfies Record<Exclude<Objection, "outdated" | "branchClosed"> | "keyed", unknown>;
 
 /** Validates the arguments, and offers the answer to its session until it is stored or refused. */
 export async function answerPrompt(
@@ -192,52 +179,44 @@ async function tryAnswer(
   session: ServerSession,
   request: Request,
 ): Promise<PendingWrite | undefined> {
-  const { served, time } = session.context;
-  const where = { protocol: served.name, step: request.step };
+  const { context } = session;
+  const where = { protocol: context.served.name, step: request.step };
   const ticket = computeTicket(session, request);
-  // Recognises a repeat by its ticket. A repeat of an answer that came too late is refused again.
-  const isStored = (): boolean => {
-    if (isRefused(session.manifest, ticket)) throw refusalError("late", where);
-    return session.manifest.inbox?.tickets.includes(ticket) === true;
-  };
-  if (isStored()) return { stored: Promise.resolve(true) };
-  const protocol = versionFor(session, request);
-  const reply = { ...request, ticket, slots: slotsFor(session, protocol, request) };
-  const at = time.epoch();
-  const firstTarget = routeReply(session.manifest, reply, at);
-  // Let the roles catch up first, since the prompt may be about to open after the previous answer,
-  // or to close with an expired timer.
-  if (session.isOverdue || firstTarget === "closed" || firstTarget === "late")
-    await session.awaitPrompts();
-  // Version 0.3 stored a choice's prompt without routes, so run the role to get them. Only an open
-  // prompt has the field `call`.
-  if (typeof firstTarget === "object" && "call" in firstTarget && lacksRoutes(firstTarget))
-    await session.wake();
+  const repeat = repeatOf(session.manifest, ticket);
+  if (repeat?.objection !== undefined) throw refusalError(repeat.objection, where);
+  if (repeat !== undefined) return { stored: Promise.resolve(true) };
+  const reply = { ...request, slots: slotsFor(session, request) };
+  const at = context.time.epoch();
+  await catchUp(session, routeReply(session.manifest, reply, context, at));
   if (!session.isResident) return undefined;
-  const found = routeReply(session.manifest, reply, at);
-  if (found === "repeat") return { stored: Promise.resolve(isStored()) };
-  const [slot] = reply.slots;
-  const isLateEffect =
-    found === "late" && slot !== undefined && (await mayBeEffect(session, protocol, slot));
-  const target = isLateEffect ? slot : found;
-  if (typeof target === "string") throw refusalError(target, where);
-  const accepted = {
-    ...reply,
-    ...(await validateAnswer(protocol, withoutExpiredRoutes(target, at), request)),
-    at,
-  };
-  const storing = isLateEffect ? session.answerLate(slot, accepted) : session.answer(accepted);
-  const judged = storing.then((outcome) => {
-    // If it has meanwhile become too late for the answer's prompt, offer the answer again, so that
-    // it is stored only to be undone or reported.
-    if (outcome === undefined || outcome === "late") return false;
-    // Another call has answered the choice, so retry: the step's own prompt may be about to open.
-    if (outcome === "closed" && target.step !== request.step) return false;
-    if (outcome !== "stored") throw refusalError(outcome, where);
-    // Check again, since this may repeat an earlier call that was refused as too late.
-    return isStored();
-  });
-  return handledLater(judged);
+  // A concurrent call may have recorded the same answer meanwhile.
+  if (repeatOf(session.manifest, ticket) !== undefined) return { stored: Promise.resolve(false) };
+  const routing = routeReply(session.manifest, reply, context, at);
+  const { objection } = routing;
+  const isEffect = objection !== undefined && (await mayBeEffect(session, routing.slot, request));
+  if (objection !== undefined && !isEffect) throw refusalError(objection, where, routing);
+  const checked = await validateAnswer(session, routing, request);
+  const otherUses = otherUsesOfKey(session, request);
+  const storing = session.answer({ ...reply, ...checked, ticket, at, otherUses, isEffect });
+  return handledLater(
+    storing.then((answered) => {
+      if (isEffect && answered?.objection) throw refusalError(answered.objection, where);
+      // Any other objection has arisen since the routing, so offer the answer again.
+      return answered !== undefined && answered.objection === undefined;
+    }),
+  );
+}
+
+/**
+ * Lets the roles run first if that can change an answer's routing. Its prompt may be about to open
+ * after the previous answer, or to close with an expired timer.
+ */
+async function catchUp(session: ServerSession, { prompt, objection }: Routing): Promise<void> {
+  if (objection === "outdated") return;
+  if (session.isOverdue || objection === "closed" || objection === "late")
+    await session.awaitPrompts();
+  // Version 0.3 stored a choice's prompt without routes, so run the role to get them.
+  if (prompt !== undefined && lacksRoutes(prompt)) await session.wake();
 }
 
 /**
@@ -269,63 +248,71 @@ function computeTicket({ manifest, context }: ServerSession, request: Request): 
 }
 
 /**
- * Returns true if a late answer may stand for a side effect, such as a payment, and so must be
- * stored to be undone or reported. That takes a step that has a prompt and may be marked `once`. An
- * answer to a step without a prompt only selects a branch.
+ * Returns the tickets that an answer's key has at the session's other steps. It leaves out choices,
+ * which may share a key with their message, and the steps of other members, who have their own keys.
  */
-async function mayBeEffect(
-  session: ServerSession,
-  protocol: AnyProtocol,
-  slot: Slot,
-): Promise<boolean> {
+function otherUsesOfKey(session: ServerSession, request: Request): readonly KeyUse[] {
+  const isChoice = (step: string): boolean => branchSteps(step).length > 0;
+  if (request.key === undefined || isChoice(request.step)) return [];
+  const others = askableSlots(session).filter(
+    ({ step }) => step !== request.step && !isChoice(step),
+  );
+  const uses = others.flatMap(({ party, role, step }) => {
+    const { owner, isMember = false } = assigneeAt(session.manifest, { party, role }) ?? {};
+    if (isMember && owner !== request.owner) return [];
+    return { role, step, ticket: computeTicket(session, { ...request, step, owner }) };
+  });
+  return [...new Map(uses.map((use) => [use.ticket, use])).values()];
+}
+
+/**
+ * Returns true if an answer may stand for a side effect, such as a payment. That takes a key, and a
+ * step that has a prompt and may be marked `once`. An answer to a step without a prompt only
+ * selects a branch.
+ */
+async function mayBeEffect(session: ServerSession, slot: Slot, { key }: Request): Promise<boolean> {
   const { manifest, context } = session;
   const hasPrompt =
     askedAt(manifest, slot) !== undefined ||
-    context.askedOf(protocol, slot.role).includes(slot.step);
-  return hasPrompt && session.mayBeOnce(slot);
+    context.askedOf(context.protocol ?? context.served, slot.role).includes(slot.step);
+  return key !== undefined && hasPrompt && session.mayBeOnce(slot);
 }
 
 /**
- * Returns the protocol version against which to validate the answer. A keyed answer, such as a
- * payment, can arrive after its ended session's version was dropped, and then uses the current one.
+ * Lists the slots that can have a prompt. If this process lacks the session's version, the current
+ * one stands in for it.
  */
-function versionFor({ manifest, context }: ServerSession, { step, key }: Request): AnyProtocol {
-  const { protocol, served, askedOf } = context;
-  if (protocol !== undefined) return protocol;
-  if (takesAnswers(manifest)) throw new ProtocolError(versionGone(served.name));
-  const roles = ownParties(manifest).flatMap((party) => party.roles);
-  if (key !== undefined && roles.some((role) => askedOf(served, role).includes(step)))
-    return served;
-  throw refusalError("ended", { protocol: served.name });
-}
-
-/**
- * Returns the slots (party, role and step) at which this user may answer the step, and throws if
- * there are none.
- */
-function slotsFor(
-  { manifest, context }: ServerSession,
-  protocol: AnyProtocol,
-  request: Request,
-): readonly Slot[] {
-  const { step, owner } = request;
-  const all = ownParties(manifest).flatMap(({ id: party, roles }) =>
-    roles.flatMap((role) =>
-      context.askedOf(protocol, role).map((each) => ({ party, role, step: each })),
-    ),
+function askableSlots({ manifest, context }: ServerSession): readonly Slot[] {
+  const { protocol = context.served, askedOf } = context;
+  return ownParties(manifest).flatMap(({ id: party, roles }) =>
+    roles.flatMap((role) => askedOf(protocol, role).map((step) => ({ party, role, step }))),
   );
-  // Include the stored prompts, since one may predate a deployment that gave its step a function
-  // instead of `ask`.
-  const slots = [...all, ...openPrompts(manifest)].filter(
+}
+
+/** Returns the slots at which this user may answer the step, and throws if there are none. */
+function slotsFor(session: ServerSession, request: Request): Reply["slots"] {
+  const { manifest, context } = session;
+  const { step, owner, key } = request;
+  const where = { protocol: context.served.name, step };
+  const askable = askableSlots(session);
+  // A stored prompt may predate a deployment that gave its step a function instead of `ask`. A
+  // payment can follow even after that prompt has closed.
+  const stored = key === undefined ? openPrompts(manifest) : (manifest.inbox?.asked ?? []);
+  const all = [...askable, ...stored];
+  const slots = all.filter(
     (slot) => slot.step === step || (mayChoose(request) && branchSteps(slot.step).includes(step)),
   );
   const [first] = slots;
+  if (context.protocol === undefined && (first === undefined || key === undefined))
+    throw refusalError(takesAnswers(manifest) ? "outdated" : "ended", { protocol: where.protocol });
   if (first === undefined)
-    throw [...all, ...openPrompts(manifest)].some((slot) => branchSteps(slot.step).includes(step))
-      ? refusalError("keyed", { protocol: protocol.name, step })
-      : neverAskedError(context.served, step, all);
-  const own = slots.filter((slot) => assigneeAt(manifest, slot)?.owner === owner);
-  if (own.length > 0) return own.map(({ party, role }) => ({ party, role, step }));
+    throw all.some((slot) => branchSteps(slot.step).includes(step))
+      ? refusalError("keyed", where)
+      : neverAskedError(context.served, step, askable);
+  const [own, ...more] = slots
+    .filter((slot) => assigneeAt(manifest, slot)?.owner === owner)
+    .map(({ party, role }) => ({ party, role, step }));
+  if (own !== undefined) return [own, ...more];
   const hasUser = assigneeAt(manifest, first) !== undefined;
   throw new ProtocolError({
     code: "NotAdmitted",
@@ -335,7 +322,7 @@ function slotsFor(
     todo: hasUser
       ? "Pass the user that service.start or service.reassign assigned to the role"
       : "Name one in service.start. Or check the caller yourself, as for a webhook, and leave the option user out",
-    where: { protocol: protocol.name, step, role: first.role },
+    where: { ...where, role: first.role },
   });
 }
 
@@ -361,28 +348,30 @@ function neverAskedError(served: AnyProtocol, step: string, asked: readonly Slot
 }
 
 /**
- * Validates the answer's value. If the answer names a branch of the choice that `target` asks, that
- * branch must be open and the value must fit its first message.
+ * Validates the answer's value. Without the schema of the session's own version, a side effect must
+ * be recorded all the same, but can only be reported.
  */
 async function validateAnswer(
-  protocol: AnyProtocol,
-  target: Slot | StoredPrompt,
-  { step, value }: Request,
-): Promise<CheckedAnswer> {
-  if (!("call" in target) || target.step === step)
-    return validateAgainstSchema(protocol, target, value);
-  const { party, role } = target;
-  const where = { protocol: protocol.name, role, step };
-  if (lacksRoutes(target)) throw refusalError("unrouted", where);
-  const route = routeTo(target, step);
-  if (route === undefined)
-    throw closedBranchError(labelOf({ party, role, step }), branchesOf(target) ?? [], where);
-  // If the branch's first step is a prompt, the value answers it. Otherwise the message is empty or
-  // computed by a function, and the answer only selects the branch.
-  if (route.payload === "asked")
-    return validateAgainstSchema(protocol, { party, role, step }, value);
-  requireNoValue(route.payload === "empty", value, where);
-  return drive(acceptAnswer({}, undefined, where));
+  { context }: ServerSession,
+  { slot, prompt, route, objection }: Routing,
+  { value }: Request,
+): Promise<Pick<CheckedReply, "value" | "reading" | "isReportOnly">> {
+  const { protocol = context.served } = context;
+  const where = { protocol: protocol.name, role: slot.role, step: slot.step };
+  // The branch's first message is empty or computed by a function, so the answer only selects it.
+  if (route !== undefined && route.payload !== "asked") {
+    requireNoValue(route.payload === "empty", value, where);
+    return drive(acceptAnswer({}, undefined, where));
+  }
+  const target = objection === undefined && prompt?.step === slot.step ? prompt : slot;
+  const script = protocol.scripts[slot.role];
+  const forms = (script && askedSteps(script).get(slot.step)) ?? [];
+  try {
+    if (forms.length > 0) return await validateAgainstSchema(forms, target, value, where);
+  } catch (error) {
+    if (objection !== "outdated") throw error;
+  }
+  return { ...(await drive(acceptAnswer({}, value, where))), isReportOnly: true };
 }
 
 /**
@@ -391,21 +380,17 @@ async function validateAnswer(
  * schema of any one.
  */
 async function validateAgainstSchema(
-  { name, scripts }: AnyProtocol,
+  all: readonly Expected[],
   target: Slot | StoredPrompt,
   value: unknown,
+  where: ErrorPlace,
 ): Promise<CheckedAnswer> {
-  const { role, step } = target;
-  const script = scripts[role];
-  const all = (script && askedSteps(script).get(step)) ?? [];
   const own = "form" in target ? all[target.form] : undefined;
   const open = "call" in target ? branchesOf(target) : undefined;
   let failure: unknown;
   for (const expected of own === undefined ? all : [own])
     try {
-      const accepted = await drive(
-        acceptAnswer({ ...expected, open }, value, { protocol: name, role, step }),
-      );
+      const accepted = await drive(acceptAnswer({ ...expected, open }, value, where));
       // Drop the parsed output if the schema is not yet certain, since the prompt may turn out to
       // have another.
       return own === undefined && all.length > 1 ? { value: accepted.value } : accepted;
@@ -415,6 +400,14 @@ async function validateAgainstSchema(
   throw failure;
 }
 
-function refusalError(name: keyof typeof OBJECTIONS, where: ErrorPlace): ProtocolError {
-  return new ProtocolError({ code: "InvalidState", ...OBJECTIONS[name], where });
+function refusalError(
+  name: Objection | "keyed",
+  where: ErrorPlace & { readonly protocol: string },
+  { slot, prompt }: Partial<Routing> = {},
+): ProtocolError {
+  if (name === "outdated") return new ProtocolError(versionGone(where.protocol));
+  if (name !== "branchClosed")
+    return new ProtocolError({ code: "InvalidState", ...OBJECTIONS[name], where });
+  const open = (prompt && branchesOf(prompt)) ?? [];
+  return closedBranchError(slot ? labelOf(slot) : "", open, { ...where, role: slot?.role ?? "" });
 }

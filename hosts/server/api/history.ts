@@ -52,7 +52,10 @@ export async function historyOf(
     viewer.role === (role ?? viewer.role) &&
     (owner === undefined || isPlayedBy(manifest, owner, viewer));
   const early = (manifest.inbox?.answers ?? []).filter(
-    (answer) => isEarly(answer) && isShown({ role: answer.role, device: answer.party }),
+    (answer) =>
+      isEarly(answer) &&
+      !answer.isMisdirected &&
+      isShown({ role: answer.role, device: answer.party }),
   );
   if (manifest.isOpened !== true && early.length === 0) return [];
   const { scripts } = versionFor(served, manifest.digest) ?? unknownVersion(id);

@@ -1,7 +1,7 @@
 /**
  * Finds the steps that are prompts (their action is `ask`, so they wait for a person), and the
  * schema that each answer must fit. With these, any process can validate an answer without running
- * the role.
+ * the role. It also finds the `once` steps.
  */
 import { isPassed } from "../../../dsl/model/contract.ts";
 import { isEventWrite } from "../../../dsl/projection/script.ts";
@@ -31,8 +31,8 @@ const cache = new WeakMap<Script, AskedSteps>();
 export function askedSteps(script: Script): AskedSteps {
   return getOrMake(cache, script, () => {
     const steps = new Map<string, Expected[]>();
-    for (const [step, expected] of stepsIn(script, "", mayBePrompt))
-      getOrMake(steps, step, () => []).push(expected);
+    for (const { step, node } of stepsIn(script).filter(mayBePrompt))
+      getOrMake(steps, step, () => []).push(expectedAt(node));
     return steps;
   });
 }
@@ -52,34 +52,54 @@ const boundCache = new WeakMap<Script, readonly string[]>();
  * have been bound.
  */
 export function promptedSteps(bound: Script): readonly string[] {
-  return getOrMake(boundCache, bound, () => [...new Map(stepsIn(bound, "", isPrompt)).keys()]);
+  return getOrMake(boundCache, bound, () => [
+    ...new Set(stepsIn(bound).flatMap(({ step, node }) => (isPrompt(node) ? step : []))),
+  ]);
 }
 
 function isPrompt(node: ScriptNode): boolean {
   return Object.values(node).some(isAsk);
 }
 
-function mayBePrompt(node: ScriptNode, script: Script): boolean {
+function mayBePrompt({ node, script }: FoundStep): boolean {
   return (
     isPrompt(node) || Object.values(node).some(isPassed) || takesOptionalAction(node, [script])
   );
 }
 
+/** A step of a script or of one of its calls. */
+export interface FoundStep {
+  /** The step's label, after those of the calls around it. */
+  readonly step: string;
+  readonly node: ScriptNode;
+  /** The script that has the node, which is the callee's for a step in a call. */
+  readonly script: Script;
+}
+
 /**
- * Lists the matching steps of a script and of its calls, each with its dotted path and the answer
- * that it expects.
+ * Returns the steps that have a side effect.
+ * @param passedUndos the labels of the steps for which a client passes an `undo`
  */
-function stepsIn(
+export function onceSteps(
   script: Script,
-  prefix: string,
-  isWanted: typeof mayBePrompt,
-): readonly (readonly [string, Expected])[] {
+  passedUndos: readonly string[] = [],
+): readonly FoundStep[] {
+  return stepsIn(script).filter(
+    ({ node }) => "once" in node || (isEventWrite(node) && passedUndos.includes(node.label)),
+  );
+}
+
+function stepsIn(script: Script, prefix = ""): readonly FoundStep[] {
   return scriptFacts(script).nodes.flatMap((node) => {
     const step = `${prefix}${node.label}`;
-    if (node.instruction === "RunSubProtocol") return stepsIn(node.script, `${step}.`, isWanted);
-    if (!isWanted(node, script)) return [];
-    if (node.instruction === "Branch") return [[step, { branches: Object.keys(node.branches) }]];
-    if (!isEventWrite(node)) return [[step, {}]];
-    return [[step, { writes: { event: node.event, isSealed: node.sealedTo !== undefined } }]];
+    return node.instruction === "RunSubProtocol"
+      ? stepsIn(node.script, `${step}.`)
+      : { step, node, script };
   });
+}
+
+function expectedAt(node: ScriptNode): Expected {
+  if (node.instruction === "Branch") return { branches: Object.keys(node.branches) };
+  if (!isEventWrite(node)) return {};
+  return { writes: { event: node.event, isSealed: node.sealedTo !== undefined } };
 }

@@ -97,6 +97,7 @@ export function contextOf(served: AnyProtocol, given: Settings): ServiceContext 
       const script = version.scripts[role];
       return script === undefined ? [] : [...askedSteps(script).keys()];
     },
+    availability: { since: time.epoch() },
     nextOrder: orderClock(time),
   };
 }

@@ -31,6 +31,11 @@ export interface ServiceContext {
   readonly hasEffects: (version: AnyProtocol) => boolean;
   /** Returns the role's steps that may prompt a person, because their action may be `ask`. */
   readonly askedOf: (version: AnyProtocol, role: string) => readonly string[];
+  /**
+   * The time since which this process has been able to take answers: its start, or the last failure
+   * of its store.
+   */
+  readonly availability: { since: number };
   /** Returns a strictly increasing time in microseconds, for ordering sessions and prompts. */
   readonly nextOrder: () => number;
 }

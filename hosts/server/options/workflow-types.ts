@@ -215,6 +215,31 @@ export interface SessionDetails<Params, Who, Result, User> {
   readonly error?: ProtocolError;
   /** The message of the error that an action or `save` threw, if the session has failed. A list for a `user` omits it. */
   readonly cause?: string;
+  /**
+   * The session's last 20 reports to `onError` about side effects, if it has any. They have labels
+   * and keys, and no values. A list for a `user` omits them.
+   */
+  readonly reports?: readonly {
+    /**
+     * `AfterCommit` if the session has failed after a commit point, `Outage` if a prompt ran out
+     * while no server ran, and `KeyReused` if answers to several steps had one `key`.
+     */
+    readonly reason: "AfterCommit" | "Outage" | "KeyReused";
+    readonly at: Date;
+    /** The side effects that stay, or with `KeyReused` the steps that got the key. */
+    readonly effects: readonly {
+      readonly role: string;
+      readonly step: string;
+      /** For each run of the step, its answer's `key`, or else its action's `idempotencyKey`. */
+      readonly keys: readonly string[];
+      /** The number of earlier runs whose keys are left out: beyond 100, or before version 0.5. */
+      readonly omitted?: number | undefined;
+    }[];
+    /** At the session's end, the `once` steps that never ran. */
+    readonly notRun: readonly string[];
+    /** The steps whose prompts ran out while no server ran. */
+    readonly expired: readonly string[];
+  }[];
 }
 
 /**

@@ -103,7 +103,7 @@ export class ServedSessions {
             watched: () =>
               new Set([...this.resident.keys(), ...this.cache.ids, ...this.watchers.ids]),
             onDue: (id) => this.#wake(id),
-            onError: (error) => this.reportSeldom(error),
+            onError: (error) => this.#onStoreError(error),
           });
   }
 
@@ -266,6 +266,13 @@ export class ServedSessions {
     this.store.stop();
   }
 
+  #onStoreError(error: unknown): void {
+    const { availability, time } = this.#context;
+    if (error instanceof ProtocolError && error.code === "Storage")
+      availability.since = time.epoch();
+    this.reportSeldom(error);
+  }
+
   #requireRunning(): void {
     if (this.#isClosing) throw new ProtocolError(CLOSED);
   }
@@ -323,7 +330,7 @@ export class ServedSessions {
         // Clear the cache after a store error. Calls on cached sessions would all wait for the
         // store, whereas a call that must load one fails at once.
         this.cache.clear();
-        this.reportSeldom(error);
+        this.#onStoreError(error);
       },
       onCached: () => {
         if (this.#isClosing) return session.drop();

@@ -15,6 +15,7 @@ import { abortCauseOf } from "../../../runtime/session/role/abort-record.ts";
 import { RunHistory } from "../../../runtime/session/history/run-history.ts";
 import { withCount } from "../../../runtime/session/history/step-counts.ts";
 import type { Count } from "../../../runtime/session/history/step-counts.ts";
+import { fieldOf } from "../../../runtime/session/host/passed-actions.ts";
 import { SessionHost } from "../../../runtime/session/host/session-host.ts";
 import type { HostOptions } from "../../../runtime/session/host/session-host.ts";
 import { causeOf, Reported } from "../../../runtime/session/journal/cause.ts";
@@ -143,6 +144,11 @@ export class ServerParty {
 
   get isJoining(): boolean {
     return this.#stage === "joining";
+  }
+
+  /** The application's actions, once the party has joined the session with them. */
+  get actions(): unknown {
+    return fieldOf(this.#joinOptions, "actions");
   }
 
   get isCancelled(): boolean {

@@ -32,11 +32,14 @@ import type { Intake } from "../replica/session-ledger.ts";
 import { dueSince, isAway, NEVER, ownParties } from "../state/manifest.ts";
 import type { Departure, Ending } from "../state/manifest.ts";
 import { pendingAnswers } from "../state/inbox.ts";
+import { outcomeOf } from "../state/outcome.ts";
 import type { FinishedRoles, PlayingRoles, RolesEnd, RolesReport } from "../state/report.ts";
 import { clientOf } from "../views.ts";
 import { ApplicationCalls } from "./application.ts";
+import { SessionBookkeeper } from "./bookkeeper.ts";
 import { SEALING_SECRET } from "./devices.ts";
 import { ResumeFailure } from "./failures.ts";
+import { reportLeftovers } from "./leftovers.ts";
 import { ServerParty } from "./party.ts";
 import type { PartyEnd } from "./party.ts";
 import { SessionPrompts } from "./prompts.ts";
@@ -68,6 +71,7 @@ export class RoleRunner {
   /** Keeps the roles from acting or timing out while input for them is outstanding. */
   readonly #backlog: RoleBacklog;
   readonly #prompts: SessionPrompts;
+  readonly #bookkeeper: SessionBookkeeper;
   /** The timeline and other state that all of the server's parties share. */
   readonly #shared: SharedRun;
   readonly #lead: ServerParty;
@@ -112,7 +116,8 @@ export class RoleRunner {
     this.#prompts = new SessionPrompts(scope, lateness, () =>
       this.#parties.flatMap(({ progress }) => progress.open),
     );
-    this.#shared = { ...sharedRun(lease.time), positionOf: this.#prompts.positions.of };
+    const bookkeeper = (this.#bookkeeper = new SessionBookkeeper(scope));
+    this.#shared = { ...sharedRun(lease.time), positionOf: this.#prompts.positions.of, bookkeeper };
     const { stalls } = this.#shared.timeline;
     stalls.retries = replica.manifest.retries ?? 0;
     stalls.periods = before.stallPeriods ?? [];
@@ -191,10 +196,11 @@ export class RoleRunner {
     if (this.#state.stage === "playing" && !this.#parties.some((party) => party.isReplaying)) {
       this.#endLateness();
       if (this.#prompts.isInUse) {
-        const pauses = this.#pauses();
+        const activity = this.#activity(this.#pauses());
         // Deliver only answers up to the first timer, so that a later answer waits for that timer
         // to fire.
-        this.#prompts.update(this.#activity(pauses), this.#firstTimer());
+        this.#prompts.update(activity, this.#firstTimer());
+        if (activity === "idle") this.#onIdle();
       }
     }
     for (const { party, why } of this.#dueDepartures())
@@ -292,6 +298,26 @@ export class RoleRunner {
     Object.assign(client.users ?? {}, users);
   }
 
+  /** Reports an outage that the session has survived, once the roles have caught up with it. */
+  #onIdle(): void {
+    const { time } = this.#scope.context;
+    const timer = this.#firstTimer();
+    if (timer < time.epoch()) return;
+    this.#bookkeeper.firstTimer = timer;
+    reportLeftovers(this.#scope, "running");
+  }
+
+  /** Reports what the roles leave at their end. A server without roles does so at the session's end. */
+  #reportEnd(): void {
+    const { context, replica, before } = this.#scope;
+    const hasRoles = before.serverRoles.length > 0;
+    if (hasRoles && before.isDone) return;
+    const hasFailed = hasRoles
+      ? this.#recordedEnd() !== "completed"
+      : outcomeOf(replica.draft, context.served.name).error !== undefined;
+    reportLeftovers(this.#scope, hasFailed ? "failed" : "completed", this.#lead.actions);
+  }
+
   /** Runs all parties to their end, and records whether they finished or could not be resumed. */
   async #play(): Promise<void> {
     const { context, replica, off, onChange } = this.#scope;
@@ -304,6 +330,7 @@ export class RoleRunner {
       // The roles have ended, so erase the key that decrypts the messages sealed to them, for
       // forward secrecy.
       void replica.secrets.erasable.erase(SEALING_SECRET);
+      this.#reportEnd();
       this.#state = { stage: "finished", ending: end, at: context.time.epoch() };
     }
     onChange();

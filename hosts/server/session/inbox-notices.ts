@@ -1,7 +1,7 @@
 /**
  * Runs the callbacks of a session's inbox, in the process that holds its lease: `onPrompt` for each
- * open prompt, and `undo` or `onOrphan` for each answer that no prompt took. A pending callback is
- * stored as the item's `notice`, and is retried until it succeeds.
+ * open prompt, `undo` or `onOrphan` for each answer that no prompt took, and `onError` for each
+ * report. A pending callback is stored as the item's `notice`, and is retried until it succeeds.
  */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { stallPause } from "../../../runtime/session/host/stall.ts";
@@ -11,16 +11,25 @@ import { isInTime } from "../../../runtime/interpreter/dates.ts";
 import { loggable } from "../../../runtime/value/loggable.ts";
 import { Callbacks } from "../../../runtime/wait/callbacks.ts";
 import { secondAfter } from "../../wire/seconds.ts";
-import type { Inbox, Notice, Slot, StoredAnswer, StoredPrompt } from "../state/manifest.ts";
+import type {
+  Inbox,
+  Notice,
+  Slot,
+  StoredAnswer,
+  StoredPrompt,
+  StoredReport,
+} from "../state/manifest.ts";
 import {
   withUndoAbandoned,
   holderChange,
-  openPrompts,
+  noticeItems,
   promptIdOf,
   withoutAnswer,
 } from "../state/inbox.ts";
+import { reportId, withReportDelivered } from "../state/session-reports.ts";
 import type { SessionCopy } from "../roles/run-scope.ts";
 import { toServedPrompt } from "../views.ts";
+import { reportError } from "./report-errors.ts";
 import { UnusedAnswers } from "./unused-answers.ts";
 import type { Call, CallbackName } from "./unused-answers.ts";
 
@@ -62,15 +71,16 @@ export class InboxNotices {
    */
   update(now: number): void {
     const { manifest } = this.#copy.replica;
-    if (manifest.inbox === undefined) return;
     const before = this.#begun;
     const begun = new Set<string>();
     this.#begun = begun;
-    for (const item of [...openPrompts(manifest), ...manifest.inbox.answers]) {
+    for (const item of noticeItems(manifest)) {
       if (item.notice === undefined || item.notice.at > now) continue;
-      const attempt = `${itemId(item)} ${item.notice.failures}`;
+      const attempt = "reason" in item ? reportId(item) : `${itemId(item)} ${item.notice.failures}`;
       begun.add(attempt);
-      if (!before.has(attempt)) void this.#attempt(item, item.notice);
+      if (before.has(attempt)) continue;
+      if ("reason" in item) this.#report(item);
+      else void this.#attempt(item, item.notice);
     }
   }
 
@@ -119,6 +129,14 @@ export class InboxNotices {
     replica.update(
       holderChange(replica.draft, (inbox) => withNotice(inbox, item, next, isLastAttempt)),
     );
+    onChange();
+  }
+
+  #report(report: StoredReport): void {
+    const { replica, context, onChange } = this.#copy;
+    const id = replica.manifest.start?.id ?? context.id;
+    context.reporter.error(reportError(report, context.served.name, id), this.#unused.client);
+    replica.update(withReportDelivered(report));
     onChange();
   }
 

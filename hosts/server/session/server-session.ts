@@ -16,6 +16,8 @@ import { secondAfter } from "../../wire/seconds.ts";
 import type { SessionContext } from "../replica/session-context.ts";
 import type { SessionReplica } from "../replica/session-replica.ts";
 import { SEALING_SECRET, deviceOf } from "../roles/devices.ts";
+import { applyAnswer } from "../state/answers.ts";
+import type { Answered, CheckedReply } from "../state/answers.ts";
 import { deliveredTime, obstacleOf } from "../state/deletion.ts";
 import type { Obstacle } from "../state/deletion.ts";
 import { nextWorkTime } from "../state/due-times.ts";
@@ -23,20 +25,11 @@ import { withClientSeated, advanceGathering, withSeatReclaimed } from "../state/
 import type { Entrant } from "../state/gathering.ts";
 import { assigneeAt, hasLeft, isOverdue, withSeat } from "../state/manifest.ts";
 import type { Ending, Manifest, Seat, Slot } from "../state/manifest.ts";
-import { labelOf, wasCompletedBy03 } from "../state/inbox.ts";
-import type { CheckedReply, Objection } from "../state/inbox.ts";
 import { withLeaseIfDue, dueTime, isHolder, withRolesWoken, withLease } from "../state/lease.ts";
 import { withReassignment } from "../state/reassignments.ts";
 import type { ReassignRefusal, Transfer } from "../state/reassignments.ts";
 import type { Refusal } from "../state/refusals.ts";
-import {
-  applyAnswer,
-  applyLateAnswer,
-  applyCancel,
-  withSessionEnded,
-  applyRetry,
-  withDepartures,
-} from "../state/requests.ts";
+import { applyCancel, withSessionEnded, applyRetry, withDepartures } from "../state/requests.ts";
 import { withRetryBy, storedStall } from "../state/stall.ts";
 import { isAtRest } from "../state/transition.ts";
 import type { Revision } from "../store/session-row.ts";
@@ -175,15 +168,17 @@ export class ServerSession {
   }
 
   /**
-   * Stores an answer to a prompt, or returns why it is refused. If no process holds the lease, this
+   * Stores an answer to a prompt, and returns any objection to it. If no process holds the lease, this
    * one claims it and runs the roles before writing, so that one write stores both the answer and
    * their next steps.
    */
-  async answer(reply: CheckedReply): Promise<"stored" | Objection | undefined> {
+  async answer(reply: CheckedReply): Promise<Pick<Answered, "objection"> | undefined> {
     const { context } = this;
     const { replica, lease, clients, residency } = this.#driver;
     if (!this.isResident) return undefined;
-    const objection = this.#applyRefusable<Objection>((manifest) => applyAnswer(manifest, reply));
+    // A write conflict applies the change again, so only the last result counts.
+    let answered: Answered | undefined;
+    this.#driver.request((manifest) => (answered = applyAnswer(manifest, reply, context)).manifest);
     // Run the roles before the write only if the session has no lease holder and no stall, and no
     // write is in flight. A lost conflict discards this copy, so it must have no connected client
     // either.
@@ -198,7 +193,7 @@ export class ServerSession {
       this.#driver.followLease(replica.draft, "assumed");
       if (lease.claim === "assumed") replica.speculate();
     }
-    return (await this.#awaitWriteAndPrompts()) ? (objection() ?? "stored") : undefined;
+    return (await this.#awaitWriteAndPrompts()) ? answered : undefined;
   }
 
   /**
@@ -207,22 +202,6 @@ export class ServerSession {
    */
   mayBeOnce(slot: Slot): Promise<boolean> {
     return this.#driver.notices.mayBeOnce(slot);
-  }
-
-  /** Stores an answer whose prompt has closed, so that it is undone or reported. */
-  async answerLate(slot: Slot, reply: CheckedReply): Promise<"stored" | Objection | undefined> {
-    if (!this.isResident) return undefined;
-    const hasStepBeenSent = this.#replica.events.some(
-      ({ author, step }) => author === slot.party && step === labelOf(slot),
-    );
-    // Version 0.3 refused a second answer to a step without reporting an orphan. Do the same for
-    // sessions that it completed.
-    if (wasCompletedBy03(this.manifest) && hasStepBeenSent && (reply.turn ?? 0) === 0)
-      return "ended";
-    const objection = this.#applyRefusable<Objection>((manifest) =>
-      applyLateAnswer(manifest, slot, reply, this.context),
-    );
-    return (await this.#replica.flushed()) ? (objection() ?? "stored") : undefined;
   }
 
   /** Waits until the roles have reached their next prompts, waits or actions, here or in another process. */

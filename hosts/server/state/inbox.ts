@@ -11,8 +11,7 @@
  */
 import { isInTime } from "../../../runtime/interpreter/dates.ts";
 import { fateOfUnused } from "../../../runtime/session/undo/unused-answer.ts";
-import { leadsTo } from "./choices.ts";
-import { assigneeAt, hasLeft, isOpen, isOverdue } from "./manifest.ts";
+import { isOpen, isOverdue } from "./manifest.ts";
 import type {
   AskedSlot,
   Manifest,
@@ -21,47 +20,10 @@ import type {
   Stall,
   StoredAnswer,
   StoredPrompt,
+  StoredReport,
 } from "./manifest.ts";
 import { keptTickets } from "./tickets.ts";
 import { hasTurn, withTurn, withoutTurn } from "./turn-set.ts";
-
-/**
- * A call of `service.answer`. `slots` are the parties and roles for which its user may answer the
- * step.
- */
-export interface Reply {
-  readonly step: string;
-  readonly slots: readonly Slot[];
-  /**
-   * The hash of the answering user's id. It is `""` for a user without an identity, as in a request
-   * without a login, and `undefined` if the call names no user.
-   */
-  readonly owner: string | undefined;
-  /** The id that the stored answer gets. A repeat with the same `key` has the same ticket. */
-  readonly ticket: string;
-  /** The caller's idempotency key, such as a webhook's event id. */
-  readonly key: string | undefined;
-  /** The id of the one prompt for which the reply is meant, if the caller names one. */
-  readonly promptId: string | undefined;
-  /** The loop iteration for which the reply is meant, if the caller names one. */
-  readonly turn: number | undefined;
-}
-
-/** A reply whose value has passed its step's schema. */
-export type CheckedReply = Reply & Pick<StoredAnswer, "value" | "reading" | "at">;
-
-/**
- * The reason why a reply is refused:
- *
- * - `reassigned`: the role does not belong to the reply's user any more.
- * - `ended`: the session takes no more answers.
- * - `left`: the user has left the session.
- * - `closed`: no matching prompt is open.
- * - `late`: the reply has an idempotency key, and its prompt has closed.
- * - `unnamed`: the reply could be meant for several prompts of its step.
- * - `full`: the inbox has reached its limits.
- */
-export type Objection = "reassigned" | "ended" | "left" | "closed" | "late" | "unnamed" | "full";
 
 export const EMPTY_INBOX: Inbox = {
   serial: 0,
@@ -72,13 +34,6 @@ export const EMPTY_INBOX: Inbox = {
   asked: [],
 };
 
-/** The number of stored answers at which the inbox refuses further early and late ones. */
-export const MAX_EARLY_ANSWERS = 100;
-/**
- * The limit on the total size of answers whose prompts have not opened yet. Every write of the
- * session's manifest includes them.
- */
-const MAX_EARLY_LENGTH = 4 * 1024 * 1024;
 /** The number of unanswered, closed prompts whose ids are remembered. */
 const MAX_MISSED = 32;
 
@@ -155,16 +110,7 @@ export function awaitsBranchPrompt(answer: StoredAnswer): boolean {
   return isPending(answer) && answer.call === undefined;
 }
 
-/**
- * Returns true if a reply to a branch's first message may also decide the choice before it. A reply
- * with an idempotency key, such as a webhook's, may do so only if it names the choice's prompt.
- * Otherwise it is kept as an early answer.
- */
-export function mayChoose({ key, promptId }: Pick<Reply, "key" | "promptId">): boolean {
-  return key === undefined || promptId !== undefined;
-}
-
-/** Returns true if the answer to a prompt with this ticket (answer id) was refused as too late. */
+/** Returns true if the answer with this ticket was recorded although it was refused. */
 export function isRefused({ inbox }: Manifest, ticket: string): boolean {
   return inbox?.refused?.includes(ticket) === true;
 }
@@ -174,10 +120,17 @@ export function askedAt({ inbox }: Pick<Manifest, "inbox">, slot: Slot): AskedSl
   return inbox?.asked.find(isAt(slot));
 }
 
-/** Returns when `onPrompt`, or the undo or report of an unused answer, is next due. */
+/** Lists the prompts, answers and reports, each of which can have a callback pending. */
+export function noticeItems(
+  manifest: Manifest,
+): readonly (StoredPrompt | StoredAnswer | StoredReport)[] {
+  const { inbox = EMPTY_INBOX, reports = [] } = manifest;
+  return [...openPrompts(manifest), ...inbox.answers, ...reports];
+}
+
+/** Returns when the next of those callbacks is due. */
 export function noticeTime(manifest: Manifest): number {
-  const items = [...openPrompts(manifest), ...(manifest.inbox?.answers ?? [])];
-  return Math.min(...items.map(({ notice }) => notice?.at ?? Infinity));
+  return Math.min(...noticeItems(manifest).map(({ notice }) => notice?.at ?? Infinity));
 }
 
 /**
@@ -201,15 +154,6 @@ export function withReportsDue(manifest: Manifest): Manifest {
 }
 
 /**
- * Returns true if version 0.3 completed the session. Such a session keeps that version's rule, and
- * refuses a second answer without reporting an orphan. Later versions store `missed` when a session
- * ends.
- */
-export function wasCompletedBy03({ isCompleted, isDone, inbox }: Manifest): boolean {
-  return isCompleted === true && isDone && inbox !== undefined && inbox.missed === undefined;
-}
-
-/**
  * Returns true if a late answer, one that no role took and whose step got no other, has yet to be
  * undone.
  */
@@ -228,65 +172,6 @@ export function withUndoAbandoned(answer: StoredAnswer): StoredAnswer {
   return { ...answer, unused: "abandoned", notice: { ...notice, at: 0 } };
 }
 
-/**
- * Decides what becomes of a reply. Returns the open prompt that it answers, which may be the choice
- * before its step; or the slot at which it waits as an early answer; or `"repeat"` if it is already
- * stored; or why it is refused.
- *
- * Only a reply with a key can be early or late. One without must name its prompt or iteration if
- * the step has been asked before, so that a stale form cannot answer a later prompt.
- */
-export function routeReply(
-  manifest: Manifest,
-  { slots, owner, ticket, key, promptId, turn }: Reply,
-  now: number,
-): StoredPrompt | Slot | Objection | "repeat" {
-  const { inbox = EMPTY_INBOX } = manifest;
-  const lateOr = (objection: Objection): Objection => (key === undefined ? objection : "late");
-  if (inbox.tickets.includes(ticket)) return "repeat";
-  if (slots.some((slot) => assigneeAt(manifest, slot)?.owner !== owner)) return "reassigned";
-  if (!takesAnswers(manifest)) return lateOr("ended");
-  if (slots.every(({ party }) => hasLeft(manifest, party))) return lateOr("left");
-  const inTurn = openPrompts(manifest, now).filter((prompt) => fitsTurn(prompt, turn));
-  const own = inTurn.filter((prompt) => slots.some(isAt(prompt)));
-  const isPrecedingChoice = (slot: Slot): boolean =>
-    mayChoose({ key, promptId }) && slots.some((each) => leadsTo(slot, each));
-  const choices = inTurn.filter(isPrecedingChoice);
-  // Prefer the step's own prompts to those of a choice that leads to it.
-  const open = own.length > 0 ? own : choices;
-  const [first] = open;
-  const asked = inbox.asked.filter((last) => slots.some(isAt(last)));
-  const isRepeated = first?.isRepeated === true || (own.length === 0 && asked.length > 0);
-  if (promptId !== undefined) {
-    // An id that matches no open prompt is late only if it can be that of an earlier prompt for
-    // this step. It cannot be if the step has had no prompt, if its first is still open, or if the
-    // id is another open prompt's.
-    const isInvalidPromptId =
-      (asked.length === 0 && !inbox.asked.some(isPrecedingChoice)) ||
-      (first !== undefined && !isRepeated) ||
-      openPrompts(manifest, now).some(({ id }) => id === promptId);
-    const named = [...own, ...choices].find(({ id }) => id === promptId);
-    return named ?? (isInvalidPromptId ? "closed" : lateOr("closed"));
-  }
-  if (open.length > 1) return "unnamed";
-  const isIterationPast = asked.some((last) => (last.turn ?? 0) >= (turn ?? Infinity));
-  if (first === undefined && isIterationPast) return lateOr("closed");
-  // With no prompt open, a reply with a key is stored as an early answer, until its step's prompt
-  // opens.
-  if (key !== undefined) return first ?? (hasCapacity(inbox) ? (slots[0] ?? "closed") : "full");
-  if (first === undefined) return "closed";
-  return isRepeated && turn === undefined ? "unnamed" : first;
-}
-
-/**
- * Returns true if a session's inbox of answers to prompts is below its limits on their number and
- * size.
- */
-export function hasCapacity({ answers }: Inbox): boolean {
-  const length = answers.reduce((sum, { value }) => sum + value.length, 0);
-  return answers.length < MAX_EARLY_ANSWERS && length < MAX_EARLY_LENGTH;
-}
-
 /** Adds an answer and its ticket (its id) to the inbox, and closes the prompt that it answers. */
 export function withAnswer(inbox: Inbox, answer: StoredAnswer): Inbox {
   const next = {
@@ -301,11 +186,7 @@ export function withAnswer(inbox: Inbox, answer: StoredAnswer): Inbox {
  * Stores an answer that is refused as too late, so that it can be undone or reported. If its step
  * may already have an answer, it is only reported.
  */
-export function withRefused(
-  inbox: Inbox,
-  answer: StoredAnswer,
-  promptId: string | undefined,
-): Inbox {
+export function withLate(inbox: Inbox, answer: StoredAnswer, promptId: string | undefined): Inbox {
   const isSecondAnswer =
     promptId !== undefined && answer.turn === undefined
       ? mayHaveAnswer(inbox, answer, promptId)
@@ -354,7 +235,11 @@ export function withPrompt(
     ...inbox.asked.filter((slot) => !isAt(prompt)(slot)),
     { party, role, step, turn, taken, once },
   ];
-  const waiting = inbox.answers.filter(isAt(prompt));
+  // A misdirected answer that names no iteration can be corrected only until this one is over.
+  const bound = inbox.answers.map((each) =>
+    each.isMisdirected && isAt(prompt)(each) ? { ...each, turn: each.turn ?? turn } : each,
+  );
+  const waiting = bound.filter((each) => isAt(prompt)(each) && !each.isMisdirected);
   const early =
     waiting.find(awaitsBranchPrompt) ??
     waiting.find(
@@ -364,7 +249,7 @@ export function withPrompt(
         isInTime(answer.at, earliestDate(prompt)),
     );
   if (early !== undefined) {
-    const answers = inbox.answers.map((each) => (each === early ? { ...each, call } : each));
+    const answers = bound.map((each) => (each === early ? { ...each, call } : each));
     return { ...inbox, asked, answers };
   }
   const values = [...new Set([...inbox.values, ...fields.map(([, snapshot]) => snapshot)])];
@@ -372,6 +257,7 @@ export function withPrompt(
   return {
     ...inbox,
     asked,
+    answers: bound,
     values,
     prompts: [...inbox.prompts, { ...prompt, isRepeated, context }],
   };
@@ -451,7 +337,8 @@ export function withUnused(inbox: Inbox, isLost: (answer: StoredAnswer) => boole
  * `"further"` instead of `"late"`, and is only reported
  */
 function asUnused(answer: StoredAnswer, isSecondAnswer: boolean): StoredAnswer {
-  return { ...answer, unused: isSecondAnswer ? "further" : "late", notice: { at: 0, failures: 0 } };
+  const unused = isSecondAnswer ? "further" : "late";
+  return { ...answer, isMisdirected: undefined, unused, notice: { at: 0, failures: 0 } };
 }
 
 /**
@@ -539,12 +426,12 @@ export function storedIdOf(promptId: string): string {
  * Returns a step's label without its enclosing calls (`Bill` for `Pay.Bill`), which is how stored
  * waits name it.
  */
-export function labelOf({ step }: Slot): string {
+export function labelOf({ step }: Pick<Slot, "step">): string {
   return step.slice(step.lastIndexOf(".") + 1);
 }
 
 /** Returns true if the slot is in the given loop iteration, or none is given. */
-function fitsTurn({ turn: own = 0 }: Slot, turn = own): boolean {
+export function fitsTurn({ turn: own = 0 }: Slot, turn = own): boolean {
   return own === turn;
 }
 

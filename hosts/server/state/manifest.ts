@@ -49,6 +49,11 @@ export interface Manifest {
    * `service.history`. Absent if an earlier release wrote the manifest.
    */
   readonly stepCounts?: readonly StepCount[] | undefined;
+  /** The `once` steps of the server's roles whose fates are decided. Absent after the roles' end. */
+  readonly effects?: readonly StepEffects[] | undefined;
+  /** The steps whose prompts ran out while no server ran, until a report has them. */
+  readonly expired?: readonly string[] | undefined;
+  readonly reports?: readonly StoredReport[] | undefined;
   /** The serialized result of the server's roles, if it is kept. */
   readonly result?: string | undefined;
   /** True if the server's roles have completed, as opposed to aborted. */
@@ -225,6 +230,26 @@ export interface Departure {
   readonly at: number;
 }
 
+/** The side effects of one step that stay, by their idempotency keys. */
+export interface StepEffects {
+  readonly role: string;
+  readonly step: string;
+  readonly keys: readonly string[];
+  /** The number of earlier effects whose keys were dropped, or never noted. */
+  readonly omitted?: number | undefined;
+}
+
+/** A report to the operator. `SessionDetails.reports` explains the fields. */
+export interface StoredReport {
+  readonly reason: "AfterCommit" | "Outage" | "KeyReused";
+  readonly at: number;
+  readonly effects: readonly StepEffects[];
+  readonly notRun: readonly string[];
+  readonly expired: readonly string[];
+  /** The pending call of `onError`. */
+  readonly notice?: Notice | undefined;
+}
+
 /** A session's open prompts, and the answers that its roles have not taken yet. */
 export interface Inbox {
   /**
@@ -246,8 +271,10 @@ export interface Inbox {
   readonly tickets: readonly string[];
   /** Every slot (one step of one party's role) that has had a prompt, with its latest iteration. */
   readonly asked: readonly AskedSlot[];
-  /** The `tickets` of the answers that were refused as too late. */
+  /** The `tickets` of the answers that were recorded although they were refused. */
   readonly refused?: readonly string[] | undefined;
+  /** The hashes of the latest keyed answers' values, by ticket. */
+  readonly digests?: readonly (readonly [ticket: string, digest: string])[] | undefined;
   /** The ids of the most recent prompts that closed without an answer. */
   readonly missed?: readonly string[] | undefined;
 }
@@ -346,13 +373,18 @@ export interface StoredAnswer extends Slot, UnusedAnswer {
    */
   readonly mayWait?: boolean | undefined;
   /**
+   * Set if the answer was refused although its step may still be open, as for a wrong `promptId`.
+   * It waits like an early answer, but no prompt takes it.
+   */
+  readonly isMisdirected?: true | undefined;
+  /**
    * The pending call of `undo` or `onOrphan` for this answer. Set once no role can take the answer.
    */
   readonly notice?: Notice | undefined;
 }
 
 /**
- * A pending `onPrompt`, `undo` or `onOrphan` callback, with its due time and the number of failed
+ * A pending `onPrompt`, `undo`, `onOrphan` or `onError` callback, with its due time and the number of failed
  * attempts.
  */
 export interface Notice {

@@ -74,6 +74,7 @@ export function withRolesEnd(given: Manifest, end: RolesEnd, now: number): Manif
     ...withoutStall(ending === undefined ? given : withEnding(ending)(given)),
     isDone: true,
     failures: undefined,
+    effects: undefined,
     isAborted: isAborted || given.isAborted,
     // Clear `saved` if the only call of `save` has failed, since nothing can have been saved then.
     saved: ending === undefined || mayHaveSaved ? given.saved : undefined,

@@ -3,22 +3,11 @@
  * request. Any process may make them, even one that does not run the session's roles. A session is
  * *stalled* while it waits for another attempt after a failure.
  */
-import { answersAlong, routeTo } from "./choices.ts";
 import { advanceGathering } from "./gathering.ts";
-import { hasLeft, HOLDER_SECONDS, isOpen, isOverdue, withEnding, withSeat } from "./manifest.ts";
-import type { Departure, Ending, Manifest, Slot, StoredPrompt } from "./manifest.ts";
-import {
-  EMPTY_INBOX,
-  withUndoAbandoned,
-  hasCapacity,
-  takesAnswers,
-  routeReply,
-  withAnswer,
-  withRefused,
-  withReportsDue,
-} from "./inbox.ts";
-import type { CheckedReply, Objection } from "./inbox.ts";
-import { withRolesWoken, withoutSpentLease } from "./lease.ts";
+import { hasLeft, HOLDER_SECONDS, isOpen, withEnding, withSeat } from "./manifest.ts";
+import type { Departure, Ending, Manifest } from "./manifest.ts";
+import { EMPTY_INBOX, withUndoAbandoned, takesAnswers, withReportsDue } from "./inbox.ts";
+import { withRolesWoken } from "./lease.ts";
 import { withCause } from "./outcome.ts";
 import { isSaving } from "./phase.ts";
 import { withLastTry, isOnlyStaggered, isStalled, needsVersion, withRetryBy } from "./stall.ts";
@@ -36,74 +25,6 @@ export function withSessionEnded(manifest: Manifest, ending: Ending, now: number
     (each) => each.cause ?? [],
   );
   return withRolesWoken(withCause(cause)(withEnding(ending)(manifest)), now);
-}
-
-/**
- * Applies `service.answer`, or returns why it is refused. A repeat changes nothing. An answer that
- * arrives before its prompt also wakes the roles, because only they know whether its step is
- * already past.
- */
-export function applyAnswer(manifest: Manifest, reply: CheckedReply): Manifest | Objection {
-  const { ticket, key, promptId, turn, value, reading, at } = reply;
-  const target = routeReply(manifest, reply, at);
-  if (typeof target === "string") return target === "repeat" ? manifest : target;
-  // Only an open prompt has a `call`. One for another step is the choice that leads to the reply's
-  // step.
-  if ("call" in target && target.step !== reply.step)
-    return applyBranchAnswer(manifest, target, reply);
-  const { party, role, step } = target;
-  const call = "call" in target ? target.call : undefined;
-  const fitsAnyPrompt = key !== undefined && (promptId ?? turn) === undefined;
-  // An overdue timer may close this prompt before the role takes the answer. An answer that names
-  // no prompt or iteration can then wait for the step's next prompt.
-  const mayWait = (call !== undefined && fitsAnyPrompt && isOverdue(manifest, at)) || undefined;
-  const answer = { party, role, step, turn, ticket, key, call, value, reading, at, mayWait };
-  const next = { ...manifest, inbox: withAnswer(manifest.inbox ?? EMPTY_INBOX, answer) };
-  return withRolesWoken(next, at);
-}
-
-/**
- * Applies a person's answer to the first message of a branch. It also answers the prompt that asks
- * which branch to take.
- */
-function applyBranchAnswer(
-  manifest: Manifest,
-  prompt: StoredPrompt,
-  reply: CheckedReply,
-): Manifest | Objection {
-  const { step, ticket, key, value, reading, at } = reply;
-  const route = routeTo(prompt, step);
-  if (route === undefined) return "closed";
-  const answers = answersAlong(prompt, route, { step, ticket, key, value, reading, at });
-  return withRolesWoken(
-    { ...manifest, inbox: answers.reduce(withAnswer, manifest.inbox ?? EMPTY_INBOX) },
-    at,
-  );
-}
-
-/**
- * Stores an answer to a `once` step whose prompt has closed, to be undone or reported. If the
- * answer turns out not to be late, it is applied normally.
- */
-export function applyLateAnswer(
-  manifest: Manifest,
-  slot: Slot,
-  reply: CheckedReply,
-  terms: Terms,
-): Manifest | Objection {
-  const { ticket, key, promptId, turn, value, at } = reply;
-  const { inbox = EMPTY_INBOX } = manifest;
-  if (routeReply(manifest, reply, at) !== "late") return applyAnswer(manifest, reply);
-  if (!hasCapacity(inbox)) return "full";
-  const answer = { ...slot, turn, ticket, key, value, at };
-  const next = {
-    ...withoutSpentLease(manifest, terms),
-    inbox: withRefused(inbox, answer, promptId),
-  };
-  // A stalled session runs no callbacks between its attempts, which can be a day apart. Bring the
-  // next one forward, so that this answer is undone soon. After crashes, keep the backoff, since an
-  // attempt may kill the process.
-  return manifest.crashes === undefined ? withRetryBy(manifest.stall?.earliest ?? at)(next) : next;
 }
 
 /**

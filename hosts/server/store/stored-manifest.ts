@@ -20,6 +20,7 @@ const VERSION = 3;
 const text = v.optional(v.string());
 const time = v.optional(v.number());
 const flag = v.optional(v.boolean());
+const mark = v.optional(v.literal(true));
 const names = v.array(v.string());
 const counts = v.record(v.string(), v.number());
 const wait = v.object({ step: v.string(), from: names, deadline: v.number() });
@@ -125,6 +126,8 @@ const inbox = v.object({
       at: v.number(),
       reading: text,
       mayWait: flag,
+      isMisdirected: mark,
+      isReportOnly: mark,
       unused: v.optional(v.picklist(["late", "further", "abandoned"])),
       notice,
     }),
@@ -138,7 +141,19 @@ const inbox = v.object({
     }),
   ),
   refused: v.optional(names),
+  digests: v.optional(v.array(v.tuple([v.string(), v.string()]))),
   missed: v.optional(names),
+});
+const effects = v.array(
+  v.object({ role: v.string(), step: v.string(), keys: names, omitted: v.optional(v.number()) }),
+);
+const report = v.object({
+  reason: v.picklist(["AfterCommit", "Outage", "KeyReused"]),
+  at: v.number(),
+  effects,
+  notRun: names,
+  expired: names,
+  notice,
 });
 const error = v.object({
   code: v.custom<ProtocolErrorCode>((code) => typeof code === "string"),
@@ -169,6 +184,9 @@ const manifest = v.object({
   reassignments: v.optional(v.array(reassignment)),
   departures: v.optional(v.array(v.object({ party: v.string(), why: v.string(), at: v.number() }))),
   stepCounts: v.optional(v.array(stepCount)),
+  effects: v.optional(effects),
+  expired: v.optional(names),
+  reports: v.optional(v.array(report)),
   result: text,
   isCompleted: flag,
   error: v.optional(error),
@@ -218,7 +236,7 @@ const manifest = v.object({
     v.array(v.object({ step: v.string(), attempts: v.number(), cause: v.string() })),
   ),
   retries: v.optional(v.number()),
-  isPaused: v.optional(v.literal(true)),
+  isPaused: mark,
   stallPeriods: v.optional(v.array(v.tuple([v.number(), v.number(), v.number()]))),
   lastTry: v.optional(v.picklist(["undo", "report"])),
 });

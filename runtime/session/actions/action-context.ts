@@ -5,6 +5,8 @@
 import type { ActionContext } from "../../../dsl/model/action.ts";
 import { accountAt } from "../../account/summary.ts";
 import { labelled, toHex } from "../../crypto/hash.ts";
+import { addresseeOf, labelOf } from "../../event/addressed.ts";
+import type { SignedEvent } from "../../event/envelope.ts";
 import { detached } from "../../event/detached.ts";
 import type { Session } from "../../event/session.ts";
 import { getOrMake } from "../../get-or-make.ts";
@@ -93,7 +95,21 @@ export function idempotencyKeyOf(
   call: string,
   isCommon: boolean,
 ): string {
-  const name = [session.id, call, ...(isCommon ? [] : [script.role, device.id])];
+  return uuidOf([session.id, call, ...(isCommon ? [] : [script.role, device.id])]);
+}
+
+/** Returns the idempotency key that the action of a role's message received. */
+export function idempotencyKeyOfMessage(message: SignedEvent, role: string): string {
+  const { session, step, iteration, author } = message;
+  return uuidOf([session, payloadCall(labelOf(step), iteration, addresseeOf(step)), role, author]);
+}
+
+/** Names the call of the action that computes a message's payload. */
+export function payloadCall(label: string, iteration: number, to = ""): string {
+  return `payload ${label} ${iteration} ${to}`;
+}
+
+function uuidOf(name: readonly string[]): string {
   const hex = toHex(labelled("aura/session/idempotency/v1", ...name));
   return hex.replace(/^(.{8})(.{4})(.{3})(.{3})(.{12}).*/, "$1-$2-8$3-8$4-$5");
 }

@@ -50,13 +50,13 @@ import { replayOf } from "../journal/replay.ts";
 import type { Replay } from "../journal/replay.ts";
 import type { ActionCall, Site } from "../journal/effect.ts";
 import type { Notices } from "../observe/notices.ts";
-import { blockAt, countedName, placeOf } from "../role/role-env.ts";
+import { blockAt, countedName, pathAt, placeOf } from "../role/role-env.ts";
 import type { RoleEnv } from "../role/role-env.ts";
 import { awaitBacklog } from "../role/catch-up.ts";
 import { branchWritten, contributionState } from "../role/written.ts";
 import { EncodedPayload, encodePayload } from "../send/payload.ts";
 import { readBack } from "../send/send.ts";
-import { actionContext, commonContext, idempotencyKeyOf } from "./action-context.ts";
+import { actionContext, commonContext, idempotencyKeyOf, payloadCall } from "./action-context.ts";
 import { withActionDeadline } from "./action-deadline.ts";
 import { isAsk } from "./asking.ts";
 import type { PromptHost, PromptRequest } from "./asking.ts";
@@ -256,8 +256,8 @@ export class Actions {
    * Names a call of an action. The name is unique within the role's session, and the same in every
    * replay.
    */
-  #nameCall({ purpose, label, writes, to = "" }: Compute): string {
-    if (writes !== undefined) return `${purpose} ${label} ${writes.iteration} ${to}`;
+  #nameCall({ purpose, label, writes, to }: Compute): string {
+    if (writes !== undefined) return payloadCall(label, writes.iteration, to);
     const name = `${purpose} ${countedName(this.#env, label)}`;
     const count = this.#counts.get(name) ?? 0;
     this.#counts.set(name, count + 1);
@@ -272,10 +272,13 @@ export class Actions {
   /** Describes a call for the role's table of side effects. */
   #effectOf({ label, isCommon, action, writes }: Compute, call: string): ActionCall {
     const idempotencyKey = idempotencyKeyOf(this.#env, call, isCommon === true);
+    const path = pathAt(this.#env, label);
     return {
       key: this.#journalKey(call),
       step: label,
+      path: path === label ? undefined : path,
       idempotencyKey,
+      senderKey: this.#env.hosting.shared?.bookkeeper?.senderKeyOf(idempotencyKey),
       undo: Reflect.get(action, "undo"),
       secrets: writes?.isSealed === true ? secretFields(writes.event.schema) : undefined,
       blocks: blockAt(this.#env, label)?.ids,

@@ -18,13 +18,14 @@ import type { AwaitedMessages } from "../../wait/lateness.ts";
 import { stalledTime } from "../../wait/stall-periods.ts";
 import { endOf, isDue, waitFor } from "../../wait/watch.ts";
 import type { Progress } from "../observe/progress.ts";
-import { blockAt, placeOf } from "../role/role-env.ts";
+import { blockAt, pathAt, placeOf } from "../role/role-env.ts";
 import type { PromptRequest } from "./asking.ts";
 import { branchesAt, checkAnswer } from "./check-answer.ts";
 import type { ValidAnswer } from "./check-answer.ts";
 import { laterDeadlines } from "./later-deadlines.ts";
 import { nextDate } from "./next-writes.ts";
 import { nextMessages, peersDeadline } from "./peers-deadline.ts";
+import { rivalDateOf } from "./rival-dates.ts";
 
 /**
  * Use `ask` as a contract's action when a person provides the answer. Each call then becomes a
@@ -111,10 +112,20 @@ function* askPerson(request: PromptRequest): Task<{ readonly value: unknown } | 
     return end;
   } finally {
     unregisterPrompt?.("withdrawn");
+    if (openPrompt.valid === undefined) noteUnanswered(request);
     // If this block loses its race while a `once` answer is being journalled, still report the
     // answer as accepted. The role undoes or reports it, so the caller of `answer` must not.
     openPrompt.close(block?.isLost === true ? onceAnswer : undefined);
   }
+}
+
+function noteUnanswered(request: PromptRequest): void {
+  const { env, step, idempotencyKey } = request;
+  env.hosting.shared?.bookkeeper?.onUnanswered({
+    path: pathAt(env, step.label),
+    idempotencyKey,
+    date: Math.min(promptClosesAt(request) ?? Infinity, rivalDateOf(request) ?? Infinity),
+  });
 }
 
 /**

@@ -16,7 +16,11 @@ export interface ActionCall {
   /** The journal key of the call's answer. */
   readonly key: string;
   readonly step: string;
+  /** In a called choreography: the step's label after those of the calls, as in `Sale.Paid`. */
+  readonly path?: string | undefined;
   readonly idempotencyKey: string;
+  /** For a prompt: the idempotency key that came with its answer. */
+  readonly senderKey?: string | undefined;
   /**
    * The name under which the step's `undo` function is registered, if it has one. The function
    * itself cannot be journalled.
@@ -101,7 +105,9 @@ const blockShape = v.object({
 });
 const entryShape = v.object({
   step: v.string(),
+  path: v.optional(v.string()),
   idempotencyKey: v.string(),
+  senderKey: v.optional(v.string()),
   undo: v.optional(v.string()),
   secrets: v.optional(v.array(v.array(v.string()))),
   blocks: v.optional(v.array(blockShape)),
@@ -111,6 +117,11 @@ const entryShape = v.object({
 /** Extracts the action's key from the key of a journal entry about it. */
 export function actionOf(key: string): string {
   return key.slice(key.indexOf("action "));
+}
+
+/** Extracts the step's label from an action's key: `action SESSION PURPOSE LABEL[@RACE] …`. */
+export function labelIn(key: string): string {
+  return key.split(/[ @]/)[3] ?? "";
 }
 
 /**

@@ -1,6 +1,7 @@
 /** The state that the roles of one host share while they run a session. */
 import type { Position } from "../../interpreter/position.ts";
 import type { TimeSource } from "../../time/time-source.ts";
+import type { ActionCall } from "./effect.ts";
 import { Timeline } from "./timeline.ts";
 
 export interface SharedRun {
@@ -17,6 +18,27 @@ export interface SharedRun {
    * positions.
    */
   readonly positionOf?: (device: string, role: string) => Position;
+  readonly bookkeeper?: Bookkeeper;
+}
+
+/** The part of a host that tells an operator what a session leaves behind. */
+export interface Bookkeeper {
+  /** Returns the key that came with the answer to the prompt of this call, as from a webhook. */
+  senderKeyOf(idempotencyKey: string): string | undefined;
+  /** Called, perhaps again, when an action's answer is kept, or is to be undone or reported. */
+  onFate(role: string, call: ActionCall, isKept: boolean): void;
+  /** Called with the label of each side effect that a role's earlier runs have made final. */
+  onEarlier(role: string, labels: readonly string[]): void;
+  onUnanswered(prompt: UnansweredPrompt): void;
+}
+
+/** A prompt that has closed without an answer, or was already over when its role reached it. */
+export interface UnansweredPrompt {
+  /** The step's label, after those of the calls around it. */
+  readonly path: string;
+  readonly idempotencyKey: string;
+  /** The date at which it closes or loses its race, or `Infinity`. */
+  readonly date: number;
 }
 
 export function sharedRun(time: TimeSource): SharedRun {

@@ -120,6 +120,11 @@ export function placeOf({ script, device }: RoleEnv, step: string): ErrorPlace {
   return { protocol: script.protocol, step, role: script.role, device: device.id };
 }
 
+/** Returns a step's label after those of the calls around it, as in `Sale.Paid`. */
+export function pathAt({ call }: RoleEnv, label: string): string {
+  return call?.from === undefined ? label : `${pathAt(call.from.env, call.from.label)}.${label}`;
+}
+
 /**
  * Returns the race block that contains this step, or else the one that contains its session's call.
  */

@@ -183,6 +183,12 @@ export class Commits {
     return this.#covers(this.#state.final, key);
   }
 
+  /** Returns the journal keys of the earlier runs' actions that are final. */
+  finalKeys(): readonly string[] {
+    const stamped = this.#journal.keys.filter((name) => name.startsWith(STAMP));
+    return stamped.map((name) => name.slice(STAMP.length)).filter((key) => this.isFinal(key));
+  }
+
   /**
    * For a stopped role, returns the devices that may have sent a commit point after the action, or
    * still may. The action cannot be undone until the list is empty.

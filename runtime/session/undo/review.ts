@@ -168,6 +168,10 @@ export class EffectReview {
    * - Peers' records, or another action: it joins `waiting`, which every review revisits.
    */
   #apply(effect: Effect, fate: Fate): void {
+    const { host, options } = this.table;
+    const isDecided = fate.kind !== "wait" && fate.kind !== "doubt";
+    if (isDecided && effect.once && effect.end?.status === "answered")
+      host.hosting.shared?.bookkeeper?.onFate(options.role, effect.call, fate.kind === "keep");
     if (fate.kind === "undo") this.due.set(effect, fate);
     else if (fate.kind === "report") this.reporter.report(effect);
     else if (fate.kind === "keep") this.#keep(effect, fate);

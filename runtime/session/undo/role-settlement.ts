@@ -7,12 +7,13 @@
 import { drive } from "../../task.ts";
 import type { Task } from "../../task.ts";
 import type { EffectTable } from "../journal/effect-table.ts";
-import { actionOf } from "../journal/effect.ts";
+import { actionOf, labelIn } from "../journal/effect.ts";
 import type { Site } from "../journal/effect.ts";
 import type { TrackedRole } from "../journal/effects.ts";
 import type { Commits } from "./commits.ts";
 import type { Owner } from "./owner.ts";
 import { Compensation } from "./compensation.ts";
+import { wasUnsettled } from "./conditions.ts";
 import { Doubts } from "./doubts.ts";
 import { journalFailedError } from "./reports.ts";
 import { EffectReview } from "./review.ts";
@@ -114,7 +115,9 @@ export class RoleSettlement implements TrackedRole {
 
   /** Registers the role with its host, and begins to keep, undo or report its side effects. */
   start(): void {
-    this.#table.host.add(this);
+    const { host } = this.#table;
+    host.add(this);
+    host.hosting.shared?.bookkeeper?.onEarlier(this.options.role, this.#keptEarlier());
     this.#review.changes.watch(() => this.#changed());
     this.#review.start();
     if (this.#table.hasStopped) this.#changed();
@@ -203,6 +206,13 @@ export class RoleSettlement implements TrackedRole {
    */
   review(): void {
     this.#review.run();
+  }
+
+  /** Returns the labels of the side effects that earlier runs have kept as final. */
+  #keptEarlier(): readonly string[] {
+    return (this.commits?.finalKeys() ?? [])
+      .filter((key) => !this.#table.all.has(key) && !wasUnsettled(this.options.journal, key))
+      .map(labelIn);
   }
 
   /**

@@ -23,6 +23,11 @@ export interface UnusedAnswer {
    * - `abandoned`: it was late, and the host has stopped retrying its `undo`.
    */
   readonly unused?: "late" | "further" | "abandoned" | undefined;
+  /**
+   * Set if the answer must not reach `undo`: it may describe the side effect of another step, or no
+   * schema could check it.
+   */
+  readonly isReportOnly?: true | undefined;
 }
 
 /** The options of a prompt's step that say how to handle its unused answer. */
@@ -41,8 +46,9 @@ export interface AnsweredStep {
  * Returns `"undo"` for a late answer that has an idempotency key, and `"report"` for any other
  * unused answer.
  */
-export function fateOfUnused({ key, unused }: UnusedAnswer): Fate["kind"] {
-  const undo = key !== undefined && unused === "late" ? "available" : "unavailable";
+export function fateOfUnused({ key, unused, isReportOnly }: UnusedAnswer): Fate["kind"] {
+  const mayUndo = key !== undefined && unused === "late" && isReportOnly !== true;
+  const undo = mayUndo ? "available" : "unavailable";
   return reversalOf({ status: "answered", undo }).kind;
 }
 

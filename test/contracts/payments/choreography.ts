@@ -1,6 +1,6 @@
 /** Contracts whose payment can come too late. Each session outlasts its payment. */
 import { z } from "zod";
-import { choreography, many, one, type } from "../../../dsl/index.ts";
+import { choreography, everyone, many, one, type } from "../../../dsl/index.ts";
 
 export const checkout = choreography("checkout", {
   roles: { shop: one, provider: one },
@@ -112,4 +112,118 @@ export const deposit = choreography("deposit", {
     schema: z.string(),
     undo: ({ device, Bill }) => device.refund(Bill),
   })
+  .returns("nothing");
+
+export const stages = choreography("stages", {
+  roles: { shop: one, provider: one },
+  session: "Deposit . Balance? . Grace . Close",
+  within: "40d",
+})
+  .send("Deposit", { by: "provider", to: "shop", schema: z.string() })
+  .send("Balance", {
+    by: "provider",
+    to: "shop",
+    schema: z.string(),
+    within: "1h",
+    onTimeout: "absent",
+  })
+  .wait("Grace", { at: "shop", epochs: "1d" })
+  .broadcast("Close", { by: "shop" })
+  .returns("nothing");
+
+export const offer = choreography("offer", {
+  roles: { shop: one, provider: one },
+  session: "{ Paid | Decline } . Grace . Close",
+  params: z.object({ due: z.date() }),
+  within: "40d",
+})
+  .choice("Paid | Decline", {
+    by: "provider",
+    branches: {
+      Paid: (b) =>
+        b.broadcast("Paid", {
+          by: "provider",
+          schema: z.string(),
+          until: ({ params }) => params.due,
+        }),
+      Decline: (b) => b.broadcast("Decline", { by: "provider" }),
+    },
+  })
+  .wait("Grace", { at: "shop", epochs: "1d" })
+  .broadcast("Close", { by: "shop" })
+  .returns("nothing");
+
+/** Its commit point makes `Paid` and `Seat` final, but not `Book`. */
+export const term = choreography("term", {
+  roles: { shop: one, payer: one },
+  session: "Paid . Seat . Start . Book . Attend . { Stay . Refund | abort }",
+  within: "1d",
+})
+  .broadcast("Paid", { by: "payer", schema: z.string() })
+  .local("Seat", { at: "shop", result: type<string>(), once: true })
+  .broadcast("Start", { by: "shop", commits: true })
+  .local("Book", { at: "shop", result: type<string>(), once: true })
+  .broadcast("Attend", /* @allow AURA1432 */ { by: "payer", schema: z.boolean() })
+  .choice("Stay | abort", {
+    by: "shop",
+    branches: {
+      Stay: (b) =>
+        b
+          .broadcast("Stay", { by: "shop" })
+          .broadcast("Refund", { by: "shop", schema: z.string(), once: true }),
+      abort: (b) => b.abort("abort", { by: "shop", reason: "the payer has left" }),
+    },
+  })
+  .returns("nothing");
+
+export const year = choreography("year", {
+  roles: { shop: one, payer: one },
+  session: "Autumn . Spring",
+  within: "1d",
+})
+  .call("Autumn", {
+    choreography: term,
+    roles: { shop: "shop", payer: "payer" },
+    params: () => ({}),
+  })
+  .call(
+    "Spring",
+    /* @allow AURA1432 */ {
+      choreography: term,
+      roles: { shop: "shop", payer: "payer" },
+      params: () => ({}),
+    },
+  )
+  .returns("nothing");
+
+export const monthly = choreography("monthly", {
+  roles: { shop: one, provider: one },
+  session: "rec Next { Paid . Receipt . Next }",
+  within: "40d",
+})
+  .rec("Next", { until: "cancelled" }, (loop) =>
+    loop
+      .send("Paid", { by: "provider", to: "shop", schema: z.string(), once: true })
+      .broadcast("Receipt", { by: "shop", commits: true })
+      .again("Next"),
+  )
+  .returns("nothing");
+
+export const forfeit = choreography("forfeit", {
+  roles: { shop: one, provider: one },
+  session: "Deposit . Rest . Paid? . Close",
+  params: z.object({ due: z.date() }),
+  within: "40d",
+})
+  .send("Deposit", { by: "provider", to: "shop", schema: z.string(), once: true })
+  .wait("Rest", { at: everyone, epochs: "1h" })
+  .send("Paid", {
+    by: "provider",
+    to: "shop",
+    schema: z.string(),
+    once: true,
+    until: ({ params }) => params.due,
+    onTimeout: "absent",
+  })
+  .broadcast("Close", { by: "shop" })
   .returns("nothing");

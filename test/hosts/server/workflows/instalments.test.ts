@@ -79,8 +79,11 @@ describe.each(ANY_STORE)("with a store in %s", (store, test) => {
     await office.cluster.pass(5);
     await office.service.cancel("s");
     await expect(office.service.result("s")).rejects.toThrow("not even a refund");
+    await office.cluster.pass();
     expect(office.cluster.errors.map(String)).toEqual([
+      expect.stringContaining("the time for 'Stop' ran out while no server ran"),
       expect.stringContaining("not even a refund"),
+      expect.stringContaining("after a commit point. These effects stay: 'Share' by school"),
     ]);
   });
 

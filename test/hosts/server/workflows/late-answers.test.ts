@@ -5,11 +5,14 @@ import { ask } from "../../../../hosts/server/index.ts";
 import { hasTurn, withTurn, withoutTurn } from "../../../../hosts/server/state/turn-set.ts";
 import type { TurnSet } from "../../../../hosts/server/state/turn-set.ts";
 import * as manifests from "../../../../hosts/server/store/stored-manifest.ts";
+import { haggle } from "../../../contracts/haggle/generated/haggle.protocol.ts";
 import { checkout } from "../../../contracts/payments/generated/checkout.protocol.ts";
 import { deposit } from "../../../contracts/payments/generated/deposit.protocol.ts";
+import { offer } from "../../../contracts/payments/generated/offer.protocol.ts";
 import { pool } from "../../../contracts/payments/generated/pool.protocol.ts";
 import { rent } from "../../../contracts/payments/generated/rent.protocol.ts";
 import { resale } from "../../../contracts/payments/generated/resale.protocol.ts";
+import { stages } from "../../../contracts/payments/generated/stages.protocol.ts";
 import { waiver } from "../../../contracts/payments/generated/waiver.protocol.ts";
 import { chooseSeed } from "../../../seed.ts";
 import { testWith } from "../../../tools.ts";
@@ -21,6 +24,13 @@ usePostgres();
 
 const PAST_DUE = 3700;
 
+const DUE = { params: { due: new Date(3_600_000) } };
+const WRONG = { promptId: "unknown" };
+
+function choosing(Paid: object): object {
+  return { provider: { "Paid | Decline": ask, Paid } };
+}
+
 function down(): never {
   throw new Error("the bank is down");
 }
@@ -30,7 +40,7 @@ async function shop(
   store: StoreName,
   protocol: AnyProtocol = checkout,
   actionsOf = (Paid: object): object => ({ provider: { Paid } }),
-  users = {},
+  start = {},
 ) {
   const undo = vi.fn<(payment: string, call: object) => void>();
   const office = await officeOf(store, protocol, {
@@ -38,7 +48,7 @@ async function shop(
     inputs: { refund: undo },
   });
   const { cluster } = office;
-  await office.service.start({ id: "s", users });
+  await office.service.start({ id: "s", ...start });
   await cluster.pass();
   /** Resolves with the reason or code of a refusal. No time passes. */
   const pay = async (key: string, options = {}, step = "Paid"): Promise<unknown> => {
@@ -156,7 +166,7 @@ describe.each(["memory", "SQLite"] as const)("a payment on %s", (store) => {
       store,
       pool,
       (Paid) => ({ payer: { Paid } }),
-      users,
+      { users },
     );
     await pay("a", { user: "ann" });
     await office.service.leave("s", { user: "ann" });
@@ -166,6 +176,72 @@ describe.each(["memory", "SQLite"] as const)("a payment on %s", (store) => {
     await pay("kept", { user: "ben" });
     await pay("c", { user: "cy" });
     expect(settled()).toEqual({ undone: ["a", "b", "c"], reported: [] });
+  });
+
+  it("is undone at once if its branch's date has passed, and the choice stays open", async () => {
+    const { office, cluster, pay, settled } = await shop(store, offer, choosing, DUE);
+    const [{ promptId } = {}] = await office.service.prompts();
+    await cluster.pass(PAST_DUE);
+    await refused(office.service.answer("s", "Paid", 5, { key: "a", promptId }), "InvalidInput");
+    expect(await pay("a", { key: undefined, promptId })).toBe("InvalidInput");
+    for (const key of ["a", "a"]) expect(await pay(key, { promptId })).toBe("TooLate");
+    expect(settled()).toEqual({ undone: ["a"], reported: [] });
+    expect(await office.service.prompts()).toMatchObject([{ promptId, branches: ["Decline"] }]);
+  });
+
+  it("is undone at once if its branch would exceed atMost", async () => {
+    const { office, cluster, undo } = await shop(
+      store,
+      haggle,
+      (Counter) => ({
+        host: { "Accept | Counter": ask, Counter },
+        desk: { Offer: () => 1, Done: () => "" },
+      }),
+      { params: { rounds: 1 } },
+    );
+    const [{ promptId } = {}] = await office.service.prompts();
+    const answer = office.service.answer("s", "Counter", { cents: 9 }, { key: "a", promptId });
+    await refused(answer, "InvalidState", { reason: "TooLate" });
+    await cluster.pass();
+    expect(undo.mock.calls).toMatchObject([[{ cents: 9 }, { idempotencyKey: "a" }]]);
+  });
+
+  it("with a wrong promptId never counts, and is settled when its step is over", async () => {
+    const { office, cluster, pay, settled } = await shop(store);
+    for (const key of ["a", "a"]) expect(await pay(key, WRONG)).toBe("InvalidState");
+    await office.restart();
+    expect([await office.steps(), await office.service.history("s")]).toEqual([["Paid"], []]);
+    expect(settled()).toEqual({ undone: [], reported: [] });
+    await cluster.pass(PAST_DUE);
+    expect([await pay("a"), settled()]).toEqual(["TooLate", { undone: ["a"], reported: [] }]);
+  });
+
+  it("with a wrong promptId is settled after one iteration of a stream", async () => {
+    const actions = (Paid: object) => ({ shop: { "Bill | Waive": ask }, provider: { Paid } });
+    const { cluster, pay, settled } = await shop(store, rent, actions);
+    expect(await pay("a", WRONG)).toBe("InvalidState");
+    await pay("Bill", { key: undefined }, "Bill | Waive");
+    expect(settled().undone).toEqual([]);
+    await cluster.pass(PAST_DUE);
+    expect(settled()).toEqual({ undone: ["a"], reported: [] });
+  });
+
+  it("with the promptId of a choice that is over is reported, if another pays", async () => {
+    const { office, pay, settled } = await shop(store, offer, choosing, DUE);
+    const [{ promptId } = {}] = await office.service.prompts();
+    await pay("Paid", { key: "a" }, "Paid | Decline");
+    expect([await pay("a", { promptId }), await pay("b")]).toEqual(["InvalidState", "stored"]);
+    expect(settled()).toEqual({ undone: [], reported: ["a"] });
+  });
+
+  it("counts if its sender corrects the step", async () => {
+    const actions = (Paid: object) => ({ provider: { Deposit: Paid, Balance: Paid } });
+    const { office, cluster, pay, settled } = await shop(store, stages, actions);
+    const [{ promptId } = {}] = await office.service.prompts();
+    expect(await pay("a", { promptId }, "Balance")).toBe("InvalidState");
+    expect(await pay("a", { promptId }, "Deposit")).toBe("stored");
+    await cluster.pass(2 * DAY);
+    expect([settled(), cluster.errors]).toEqual([{ undone: [], reported: [] }, []]);
   });
 
   it("shows a failing undo to the operator, who can retry it or give up", async () => {
@@ -238,6 +314,38 @@ it("undoes a payment for an ended session whose version has been dropped", async
   expect([await pay("a"), settled().undone]).toEqual(["TooLate", ["a"]]);
 });
 
+describe("a payment that reaches a process without its session's version", () => {
+  async function outdated() {
+    const session = await shop("SQLite");
+    await session.office.restart({}, { ...checkout, digest: waiver.digest });
+    for (const [key, value] of Object.entries({ a: "a", b: 5 }))
+      await refused(session.office.service.answer("s", "Paid", value, { key }), "Outdated");
+    await session.office.restart({}, checkout);
+    return session;
+  }
+
+  it("counts if it is sent again to one that has it", async () => {
+    const { office, pay, settled } = await outdated();
+    expect(await pay("a")).toBe("stored");
+    expect(await office.service.history("s")).toMatchObject([{ step: "Paid", value: "a" }]);
+    expect(settled()).toEqual({ undone: [], reported: ["b"] });
+  });
+
+  it("is otherwise undone, or reported if no schema has accepted it", async () => {
+    const { cluster, settled } = await outdated();
+    await cluster.pass(PAST_DUE);
+    expect(settled()).toEqual({ undone: ["a"], reported: ["b"] });
+  });
+});
+
+it("reports a payment for a step that a deployment has given a function", async () => {
+  const { office, cluster, pay, cancel } = await shop("SQLite");
+  await cancel();
+  await office.restart({ actions: { provider: { Paid: () => "paid" } } });
+  expect(await pay("a")).toBe("TooLate");
+  expect(cluster.orphans).toMatchObject([{ answer: "a" }]);
+});
+
 it("holds at most 100 late payments", async () => {
   const { office, undo, pay, cancel } = await shop("memory");
   await cancel();
@@ -263,7 +371,7 @@ it.each([
   [[], PAST_DUE, { undone: ["b"], reported: [] }],
   [["a"], PAST_DUE, { undone: [], reported: ["b"] }],
   [[], 2 * DAY, { undone: ["b"], reported: [] }],
-  [["a"], 2 * DAY, { undone: [], reported: [] }],
+  [["a"], 2 * DAY, { undone: [], reported: ["b"] }],
 ])("judges a head of version 0.3 that has taken %j, after %i s", async (keys, age, expected) => {
   const { encodeManifest } = manifests;
   const added = new Set(["taken", "once", "missed", "refused", "unused"]);

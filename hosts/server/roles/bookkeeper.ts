@@ -1,0 +1,59 @@
+/**
+ * Notes in the manifest what `leftovers.ts` reports: the fates of the roles' side effects, and the
+ * prompts that ran out while no server ran. A running process wakes a session when its timer is
+ * due. So a timer that was overdue when this process could first use the store fell into an outage.
+ */
+import type { ActionCall } from "../../../runtime/session/journal/effect.ts";
+import type { Bookkeeper, UnansweredPrompt } from "../../../runtime/session/journal/shared-run.ts";
+import { dueSince } from "../state/manifest.ts";
+import { withEarlierEffects, withEffectNoted, withExpired } from "../state/session-reports.ts";
+import type { RunScope } from "./run-scope.ts";
+
+export class SessionBookkeeper implements Bookkeeper {
+  /** The time of the roles' first timer, when they were last idle. */
+  firstTimer: number;
+  readonly #scope: RunScope;
+
+  constructor(scope: RunScope) {
+    const { waits = [], isPaused } = scope.before;
+    this.#scope = scope;
+    this.firstTimer = isPaused ? Infinity : Math.min(...waits.map(({ deadline }) => deadline));
+  }
+
+  senderKeyOf(call: string): string | undefined {
+    return this.#scope.replica.draft.inbox?.answers.find((each) => each.call === call)?.key;
+  }
+
+  onFate(role: string, call: ActionCall, isKept: boolean): void {
+    const { replica, off } = this.#scope;
+    const { step, path = step, idempotencyKey, senderKey = idempotencyKey } = call;
+    if (!off.aborted) replica.update(withEffectNoted(role, path, isKept ? senderKey : undefined));
+  }
+
+  onEarlier(role: string, labels: readonly string[]): void {
+    const { replica, before } = this.#scope;
+    // Version 0.4 took no notes. Otherwise they have these effects already, with their keys.
+    if (before.effects === undefined) replica.update(withEarlierEffects(role, labels));
+  }
+
+  onUnanswered(prompt: UnansweredPrompt): void {
+    const { replica, context, off } = this.#scope;
+    if (!off.aborted && this.#endOf(prompt) < context.availability.since)
+      replica.update(withExpired(prompt.path));
+  }
+
+  /** Returns the time at which a prompt ran out, or `Infinity` if no outage can have caused that. */
+  #endOf({ idempotencyKey, date }: UnansweredPrompt): number {
+    const { replica, context, before } = this.#scope;
+    const { inbox, ending } = replica.draft;
+    const stored = inbox?.prompts.find(({ call }) => call === idempotencyKey);
+    if (stored === undefined) {
+      // A prompt that was never shown counts only if it would have opened before its date.
+      const due = Math.min(this.firstTimer, dueSince(before, context.time.epoch()));
+      return due < date ? date : Infinity;
+    }
+    // Another role's timer can close a prompt too, as in a race. A cancellation closes all of them.
+    const timer = ending === undefined ? this.firstTimer : Infinity;
+    return Math.min(date, timer, stored.deadline ?? Infinity, stored.until ?? Infinity);
+  }
+}

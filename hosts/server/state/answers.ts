@@ -1,0 +1,136 @@
+/**
+ * The only way by which an answer enters a session's inbox. A keyed answer to a `once` step stands
+ * for a side effect, such as a payment. It is therefore recorded even if it is refused, and leaves
+ * the inbox only when a role takes it, or it has been undone or reported.
+ */
+import { answersAlong } from "./choices.ts";
+import { EMPTY_INBOX, isRefused, withAnswer, withLate, withRefusedTickets } from "./inbox.ts";
+import { withRolesWoken, withoutSpentLease } from "./lease.ts";
+import { isOverdue } from "./manifest.ts";
+import type { Inbox, Manifest, StoredAnswer } from "./manifest.ts";
+import { withKeyCompared } from "./reused-keys.ts";
+import type { KeyUse } from "./reused-keys.ts";
+import { routeReply } from "./routing.ts";
+import type { Objection, Reply, Routing } from "./routing.ts";
+import { withRetryBy } from "./stall.ts";
+import type { Terms } from "./terms.ts";
+
+/** The number of stored answers at which the inbox refuses those that no prompt takes at once. */
+export const MAX_WAITING_ANSWERS = 100;
+/** The limit on the total size of those answers. Every write of the manifest includes them. */
+const MAX_WAITING_LENGTH = 4 * 1024 * 1024;
+
+/** A reply whose value has been checked. */
+export interface CheckedReply
+  extends Reply, Pick<StoredAnswer, "ticket" | "value" | "reading" | "at" | "isReportOnly"> {
+  /** The tickets that the reply's key has at the session's other steps. */
+  readonly otherUses: readonly KeyUse[];
+  /**
+   * True if the reply stands for a side effect. Finding that out can call the application, so it is
+   * done only for a reply that meets an objection.
+   */
+  readonly isEffect: boolean;
+}
+
+export interface Answered {
+  readonly manifest: Manifest;
+  /** The reason to give the caller, if the reply does not count. */
+  readonly objection?: Objection | undefined;
+}
+
+/**
+ * Returns the response to a repeat of a recorded answer, or `undefined` if the answer is new. A
+ * misdirected answer counts as new, so that its sender can correct it.
+ */
+export function repeatOf(manifest: Manifest, ticket: string): Answered | undefined {
+  const { tickets, answers } = manifest.inbox ?? EMPTY_INBOX;
+  const isMisdirected = answers.some((each) => each.ticket === ticket && each.isMisdirected);
+  if (isMisdirected || !tickets.includes(ticket)) return undefined;
+  return { manifest, objection: isRefused(manifest, ticket) ? "late" : undefined };
+}
+
+/** Applies `service.answer`. */
+export function applyAnswer(given: Manifest, reply: CheckedReply, terms: Terms): Answered {
+  const { ticket, key, turn, value, reading, at, isReportOnly, isEffect } = reply;
+  const repeat = repeatOf(given, ticket);
+  if (repeat !== undefined) return repeat;
+  const routing = routeReply(given, reply, terms, at);
+  const { slot, prompt, objection } = routing;
+  // Only a wrong user leaves no record of a side effect.
+  if (objection !== undefined && (!isEffect || objection === "reassigned"))
+    return { manifest: given, objection };
+  const inbox = withoutCorrected(given.inbox ?? EMPTY_INBOX, reply);
+  const isTaken = prompt !== undefined && objection === undefined;
+  if (!isTaken && !hasCapacity(inbox)) return { manifest: given, objection: "full" };
+  const answer = { ...slot, turn, ticket, key, value, reading, at, isReportOnly };
+  const recorded = (next: Inbox): Manifest =>
+    withKeyCompared({ ...withoutSpentLease(given, terms), inbox: next }, answer, reply.otherUses);
+  if (objection === "late" || objection === "branchClosed") {
+    const manifest = recorded(withLate(inbox, answer, reply.promptId));
+    return { manifest: withCallbacksDue(manifest, at), objection: "late" };
+  }
+  const next =
+    objection === undefined
+      ? routed(given, reply, answer, routing).reduce(withAnswer, inbox)
+      : withMisdirected(inbox, { ...answer, turn: turn ?? prompt?.turn });
+  // Wake the roles even without a prompt, because only they know whether the step is already past.
+  return { manifest: withRolesWoken(recorded(next), at), objection };
+}
+
+/** Returns the answers to store for an accepted reply. One that decides a choice answers that too. */
+function routed(
+  manifest: Manifest,
+  { key, promptId, turn, at }: CheckedReply,
+  answer: StoredAnswer,
+  { prompt, route }: Routing,
+): readonly StoredAnswer[] {
+  if (prompt === undefined) return [answer];
+  if (route !== undefined) return answersAlong(prompt, route, answer);
+  // An overdue timer may close this prompt before the role takes the answer. An answer that names
+  // no prompt or iteration can then wait for the step's next prompt.
+  const fitsAnyPrompt = key !== undefined && (promptId ?? turn) === undefined;
+  const mayWait = (fitsAnyPrompt && isOverdue(manifest, at)) || undefined;
+  return [{ ...answer, call: prompt.call, mayWait }];
+}
+
+/**
+ * Records a refused answer whose step may still be open. Its sender can correct it until that step
+ * is over, after which it is undone or reported, and a repeat is too late.
+ */
+function withMisdirected(inbox: Inbox, answer: StoredAnswer): Inbox {
+  const next = withAnswer(inbox, { ...answer, isMisdirected: true });
+  return withRefusedTickets(next, [answer.ticket]);
+}
+
+/**
+ * Removes the misdirected answers that a reply corrects: one with its key for the same step, or
+ * with its key and value for another step.
+ */
+function withoutCorrected(inbox: Inbox, { ticket, value, otherUses }: CheckedReply): Inbox {
+  const isCorrected = (each: StoredAnswer): boolean =>
+    each.isMisdirected === true &&
+    (each.ticket === ticket ||
+      (each.value === value && otherUses.some((use) => use.ticket === each.ticket)));
+  const corrected = new Set(inbox.answers.filter(isCorrected).map((each) => each.ticket));
+  if (corrected.size === 0) return inbox;
+  return {
+    ...inbox,
+    answers: inbox.answers.filter((each) => !corrected.has(each.ticket)),
+    tickets: inbox.tickets.filter((each) => !corrected.has(each)),
+    refused: inbox.refused?.filter((each) => !corrected.has(each)),
+  };
+}
+
+/**
+ * Brings a stalled session's next attempt forward, because it runs no callbacks between attempts,
+ * which can be a day apart. After crashes the backoff stays, since an attempt may kill the process.
+ */
+function withCallbacksDue(manifest: Manifest, now: number): Manifest {
+  const { crashes, stall } = manifest;
+  return crashes === undefined ? withRetryBy(stall?.earliest ?? now)(manifest) : manifest;
+}
+
+function hasCapacity({ answers }: Inbox): boolean {
+  const length = answers.reduce((sum, { value }) => sum + value.length, 0);
+  return answers.length < MAX_WAITING_ANSWERS && length < MAX_WAITING_LENGTH;
+}
