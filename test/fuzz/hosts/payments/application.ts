@@ -3,13 +3,16 @@ import { ProtocolError } from "../../../../dsl/errors/errors.ts";
 import { ask } from "../../../../hosts/server/index.ts";
 import { getOrMake } from "../../../../runtime/get-or-make.ts";
 import type { Orphan } from "../../../../runtime/index.ts";
-import { Books, PAYOUT } from "./books.ts";
+import { Books, PAYOUT, idOf } from "./books.ts";
 import type { Life } from "./books.ts";
-import { TURNS } from "./contract.ts";
+import { TURNS, choiceOf } from "./contract.ts";
 import type { Instalment } from "./contract.ts";
+import { Reports } from "./reports.ts";
 import type { Story } from "./story.ts";
 
 export const BROKEN = "the bank is down";
+
+const REPORTS = new Set<unknown>(["AfterCommit", "KeyReused", "Outage"]);
 
 interface Context extends Readonly<Record<string, unknown>> {
   readonly turn?: number;
@@ -18,6 +21,7 @@ interface Context extends Readonly<Record<string, unknown>> {
 
 export class Application {
   readonly books: Books;
+  readonly reports: Reports;
   readonly errors: string[] = [];
   /** Until the operator mends it. */
   failure: Story["failure"];
@@ -30,6 +34,7 @@ export class Application {
   constructor(story: Story) {
     this.#story = story;
     this.books = new Books(story);
+    this.reports = new Reports(this.books);
     this.failure = story.failure;
   }
 
@@ -46,7 +51,7 @@ export class Application {
         this.books.isSaved = true;
       }),
       onOrphan: alive(life, (orphan: Orphan) => {
-        const key = orphan.status === "answered" ? String(orphan.answer) : PAYOUT;
+        const key = orphan.status === "answered" ? this.#idOf(orphan.answer, orphan) : PAYOUT;
         if (orphan.once && !orphan.resumes)
           this.books.settle(key, "reported", orphan.idempotencyKey, life);
       }),
@@ -54,11 +59,18 @@ export class Application {
     };
   }
 
+  #idOf(answer: unknown, { step }: Orphan): string {
+    const instalment = this.#story.booking.instalments.find(({ name }) =>
+      step.endsWith(`Paid${name}`),
+    );
+    return instalment === undefined ? PAYOUT : idOf({ key: String(answer), instalment });
+  }
+
   #actions(life: Life): object {
     const { booking, failure } = this.#story;
-    const undo = alive(life, (key: string, { idempotencyKey }: Orphan) => {
+    const undo = alive(life, (key: string, call: Orphan) => {
       if (this.areRefundsDown) throw new Error(BROKEN);
-      this.books.settle(key, "refunded", idempotencyKey, life);
+      this.books.settle(this.#idOf(key, call), "refunded", call.idempotencyKey, life);
     });
     const run = alive(life, ({ idempotencyKey }: Context) => {
       this.books.payoutKeys.add(idempotencyKey);
@@ -72,6 +84,7 @@ export class Application {
       const { name, shape, hasUndo } = instalment;
       const paid = { [`Paid${name}`]: hasUndo ? { run: ask, undo } : ask };
       Object.assign(provider, shape === "call" ? { [`Call${name}`]: paid } : paid);
+      if (shape === "choice") Object.assign(provider, { [choiceOf(instalment)]: ask });
       Object.assign(shop, this.#stepsAround(instalment, life));
     }
     return { shop, provider };
@@ -84,10 +97,13 @@ export class Application {
     return {
       [`Open${name}`]: alive(
         life,
-        ({ turn = 0 }: Context) => void (isWaived(turn) || billed.set(instalment, turn)),
+        ({ turn = 0 }: Context) =>
+          void (isWaived(turn) || shape === "choice" || billed.set(instalment, turn)),
       ),
       [`Seen${name}`]: alive(life, (context: Context) => {
-        seen.set(`${name} ${context.turn ?? 0}`, context[`Paid${name}`] ?? context[`Call${name}`]);
+        const [turn, key] = [context.turn ?? 0, context[`Paid${name}`] ?? context[`Call${name}`]];
+        seen.set(`${name} ${turn}`, key);
+        if (key !== undefined) billed.set(instalment, turn);
       }),
       ...(shape === "branch" && {
         [`Bill${name} | Waive${name}`]: ({ turn }: Context) =>
@@ -109,16 +125,20 @@ export class Application {
   #onError(error: unknown, life: Life): void {
     const { books } = this;
     this.errors.push(String(error));
+    if (error instanceof ProtocolError && REPORTS.has(error.reason)) this.reports.tell(error, life);
     if (!(error instanceof ProtocolError) || !error.what.includes("was not undone")) return;
     const unreported = [...books.payments.values()].find(
       (each) =>
         `Paid${each.instalment.name}` === error.where.step &&
         books.stateOf(each) === "taken" &&
-        books.fatesOf(each.key) === "kept",
+        !books.isFinal(each) &&
+        books.fatesOf(idOf(each)) === "kept",
     );
     books.isSaveInDoubt = books.hasCrashed;
     books.settle(
-      getOrMake(this.#doubts, error.what, () => unreported?.key ?? PAYOUT),
+      getOrMake(this.#doubts, error.what, () =>
+        unreported === undefined ? PAYOUT : idOf(unreported),
+      ),
       "reported",
       error.what,
       life,

@@ -10,6 +10,8 @@ type Fate = "refunded" | "reported";
 /** A server process. */
 export interface Life {
   isDead: () => boolean;
+  /** The move in which it started. */
+  readonly startedIn: number;
   /** The move in which it was killed at a write. */
   crashedIn?: number;
 }
@@ -21,10 +23,21 @@ interface Entry {
   readonly move: number;
 }
 
+/** A route can pass one key to both instalments, which makes two entries in the books. */
+export function idOf({ key, instalment }: Pick<Payment, "key" | "instalment">): string {
+  return `${key} for ${instalment.name}`;
+}
+
 export class Books {
   move = 0;
-  /** By key, the payments whose webhook has had its response. */
+  /** By id, the payments whose webhook has had its response. */
   readonly payments = new Map<string, Payment>();
+  /** The ids of the payments that were too late for their prompt, although its step was not over. */
+  readonly missed = new Set<string>();
+  /** The ids of the payments that were not settled when their key reached a second step. A refund could hit the other use. */
+  readonly copies = new Set<string>();
+  /** By instalment, the iterations that its commit point has ended. */
+  readonly committed = new Map<Instalment, number>();
   /** By instalment, the iteration of its latest prompt. */
   readonly billed = new Map<Instalment, number>();
   /** By instalment and iteration, the payment that the shop got, once that step is over. */
@@ -58,9 +71,28 @@ export class Books {
     return (this.#entries.get(key) ?? []).map(({ fate }) => fate).join(" and ") || "kept";
   }
 
-  stateOf({ key, instalment, turn }: Payment): "taken" | "early" | "further" | "late" {
+  get isPayoutFinal(): boolean {
+    return this.#story.booking.commits && this.isPaidOut;
+  }
+
+  /** Whether a step has taken the payment, and a commit point has followed. */
+  isFinal(payment: Payment): boolean {
+    const turn = this.#turnOf(payment);
+    if (turn === undefined) return false;
+    const { instalments } = this.#story.booking;
+    const later = instalments.slice(instalments.indexOf(payment.instalment) + 1);
+    return (
+      this.isPayoutFinal ||
+      turn < (this.committed.get(payment.instalment) ?? 0) ||
+      later.some((each) => this.committed.has(each))
+    );
+  }
+
+  stateOf(payment: Payment): "taken" | "early" | "further" | "late" {
+    const { instalment, turn } = payment;
     const { name } = instalment;
-    if ([...this.seen.values()].includes(key)) return "taken";
+    if (this.#turnOf(payment) !== undefined) return "taken";
+    if (this.missed.has(idOf(payment))) return "late";
     if (this.outcome === "open" && !this.seen.has(`${name} ${turn ?? lastTurn(instalment)}`))
       return "early";
     return this.seen.get(`${name} ${turn ?? this.billed.get(instalment)}`) === undefined
@@ -77,12 +109,18 @@ export class Books {
     const { outcome, payoutKeys, isPaidOut, isSaved } = this;
     // The bank may have carried out a payout whose every reply was an error.
     const unpaid = outcome === "failed" && this.fatesOf(PAYOUT) !== "kept" ? "reported" : "kept";
-    const taken = [...this.seen.values()].filter((key) => key !== undefined);
+    const taken = [...this.seen].flatMap(([place, key]) =>
+      typeof key === "string" ? key + place.slice(0, 1) : [],
+    );
     return [
-      ...[...this.payments.values()].flatMap((payment) =>
-        differs(`${payment.key} (${this.stateOf(payment)})`, payment.key, this.#expected(payment)),
+      ...[...this.payments].flatMap(([id, payment]) =>
+        differs(`${id} (${this.stateOf(payment)})`, id, this.#expected(payment)),
       ),
-      ...differs("the payout", PAYOUT, isPaidOut ? this.#fateOfTaken(true) : unpaid),
+      ...differs(
+        "the payout",
+        PAYOUT,
+        isPaidOut ? this.#fateOfTaken(true, this.isPayoutFinal) : unpaid,
+      ),
       ...(new Set(taken).size < taken.length ? ["a payment was taken twice"] : []),
       ...(payoutKeys.size > 1 ? ["the payout has several idempotency keys"] : []),
       ...(outcome === "completed" && !(isPaidOut && isSaved)
@@ -92,11 +130,17 @@ export class Books {
     ];
   }
 
+  /** Returns the iteration in which the shop got the payment. */
+  #turnOf({ key, instalment }: Payment): number | undefined {
+    const turns = Array.from({ length: lastTurn(instalment) + 1 }, (_, turn) => turn);
+    return turns.find((turn) => this.seen.get(`${instalment.name} ${turn}`) === key);
+  }
+
   #expected(payment: Payment): Fate | "kept" {
     const { hasUndo } = payment.instalment;
-    const late = hasUndo ? "refunded" : "reported";
+    const late = hasUndo && !this.copies.has(idOf(payment)) ? "refunded" : "reported";
     const fates = {
-      taken: this.#fateOfTaken(hasUndo),
+      taken: this.#fateOfTaken(hasUndo, this.isFinal(payment)),
       early: "kept",
       further: "reported",
       late,
@@ -104,8 +148,8 @@ export class Books {
     return fates[this.stateOf(payment)];
   }
 
-  #fateOfTaken(hasUndo: boolean): Fate | "kept" {
-    if (this.outcome !== "failed" || (this.#story.booking.commits && this.isPaidOut)) return "kept";
+  #fateOfTaken(hasUndo: boolean, isFinal: boolean): Fate | "kept" {
+    if (this.outcome !== "failed" || isFinal) return "kept";
     return hasUndo && !this.isSaveInDoubt ? "refunded" : "reported";
   }
 }

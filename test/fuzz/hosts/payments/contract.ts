@@ -8,10 +8,12 @@ export const TURNS = 3;
 /** One payment step, with the steps around it. Their labels end in its `name`. */
 export interface Instalment {
   readonly name: string;
-  readonly shape: "required" | "race" | "optional" | "branch" | "call";
+  readonly shape: "required" | "race" | "optional" | "branch" | "call" | "choice";
   readonly repeat: "none" | "loop" | "stream";
   /** Otherwise the contract marks the step `once`. */
   readonly hasUndo: boolean;
+  /** A commit point follows each iteration's payment. */
+  readonly commits?: boolean;
 }
 
 export interface Booking {
@@ -32,6 +34,20 @@ export function randomBooking(chance: Chance): Booking {
   return { instalments, commits: chance.happens(0.3) };
 }
 
+/** Adds commit points, and payments that are branches of the provider's choice and close at a date. */
+export function withCalendar(booking: Booking, chance: Chance): Booking {
+  const instalments = booking.instalments.map((each): Instalment => ({
+    ...each,
+    shape: chance.happens(0.4) ? "choice" : each.shape,
+    commits: chance.happens(0.4),
+  }));
+  return { ...booking, instalments };
+}
+
+export function choiceOf({ name }: Instalment): string {
+  return `Paid${name} | Decline${name}`;
+}
+
 export function lastTurn({ repeat }: Instalment): number {
   return repeat === "none" ? 0 : TURNS - 1;
 }
@@ -47,6 +63,7 @@ export function sourceOf({ instalments, commits }: Booking): string {
 export const deal = choreography("deal", {
   roles: { guest: one, shop: one, provider: one },
   session: "Order . ${parts.map(([session]) => session).join(" . ")} . Ready . Confirm . Payout . Grace . Close",
+  params: z.object({ due: z.date() }),
   within: "30d",
   rerun: false,
 })
@@ -62,11 +79,12 @@ export const deal = choreography("deal", {
 
 /** `Open` tells the model that an iteration begins, and `Seen` which payment the shop has got in it. */
 function instalmentOf(instalment: Instalment): Fragment {
-  const { name, repeat } = instalment;
+  const { name, repeat, commits = false } = instalment;
   const [inner, steps] = paymentOf(instalment);
-  const session = `Rest${name} . Open${name} . ${inner} . Seen${name}`;
+  const session = `Rest${name} . Open${name} . ${inner} . Seen${name}${commits ? ` . Keep${name}` : ""}`;
+  const keep = `.send("Keep${name}", { by: "shop", to: "provider", commits: true })`;
   const code = `.wait("Rest${name}", { at: "shop", epochs: "1h" })${told(`Open${name}`)}${steps}
-  .local("Seen${name}", { at: "shop", result: type<void>() })`;
+  .local("Seen${name}", { at: "shop", result: type<void>() })${commits ? keep : ""}`;
   if (repeat === "none") return [session, code];
   const bound =
     repeat === "loop" ? `{ atMost: ${TURNS} }` : `/* @allow AURA1431 */ { until: "cancelled" }`;
@@ -96,6 +114,11 @@ function paymentOf(instalment: Instalment): Fragment {
       return [
         `{ ${Bill} . ${Paid} | ${Waive} }`,
         `.choice("${Bill} | ${Waive}", { by: "shop", branches: { ${Bill}: (b) => b${told(Bill)}${paid()}, ${Waive}: (b) => b${told(Waive)} } })`,
+      ];
+    case "choice":
+      return [
+        `{ ${choiceOf(instalment)} }`,
+        `.choice("${choiceOf(instalment)}", { by: "provider", branches: { ${Paid}: (b) => b${paid(", until: ({ params }) => params.due")}, Decline${name}: (b) => b.send("Decline${name}", { by: "provider", to: "shop" }) } })`,
       ];
     case "call":
       return [

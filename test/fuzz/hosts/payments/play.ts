@@ -6,7 +6,10 @@ import type { Deal } from "../compile.ts";
 import type { Verdict } from "../run.ts";
 import { ROOM } from "../stages/served.ts";
 import { Application, BROKEN } from "./application.ts";
-import { sourceOf, stepOf } from "./contract.ts";
+import { idOf } from "./books.ts";
+import { choiceOf, sourceOf, stepOf } from "./contract.ts";
+import type { Instalment } from "./contract.ts";
+import { Route, turnOf } from "./route.ts";
 import { Stage } from "./stage.ts";
 import { storyOf } from "./story.ts";
 import type { Move, Payment, Story } from "./story.ts";
@@ -32,6 +35,9 @@ class Play {
   readonly #stage: Stage;
   readonly #log: string[] = [];
   readonly #states = new Set<string>();
+  readonly #route = new Route();
+  /** The ids of the payments that were refused for a wrong prompt. Sent again, they count as new. */
+  readonly #refused = new Set<string>();
   #isCancelled = false;
   #retries = 0;
 
@@ -57,7 +63,7 @@ class Play {
     const [stage, { books }, { nextMove, hasClient }] = [this.#stage, this.#app, this.#story];
     await stage.start();
     await stage.request((service) =>
-      service.start({ id: ROOM, users: hasClient ? { guest: "ann" } : {} }),
+      service.start({ id: ROOM, params: stage.params, users: hasClient ? { guest: "ann" } : {} }),
     );
     await this.#make({ kind: "visit" });
     for (let round = 0; books.outcome === "open"; round += 1) {
@@ -88,8 +94,8 @@ class Play {
       assert.match(refusal.reason ?? "", /TooLate|UnknownSession/);
       return refusal.reason === "TooLate";
     });
-    if (isStored) this.#app.books.payments.set(payment.key, payment);
-    await this.#check();
+    if (isStored) this.#app.books.payments.set(idOf(payment), payment);
+    await this.#checkBooks();
     assert.deepEqual(await stage.request((service) => service.list({ id: ROOM })), []);
   }
 
@@ -108,11 +114,28 @@ class Play {
       entry?.waiting.some(({ step }) => step === name) === true;
     if (awaits("Confirm")) await this.#make({ kind: "visit" });
     for (const instalment of this.#story.booking.instalments)
-      if (["required", "branch"].includes(instalment.shape) && awaits(stepOf(instalment)))
-        await this.#make({
-          kind: "pay",
-          payment: { key: `due${this.#log.length}`, instalment, turn: undefined },
-        });
+      if (instalment.shape === "choice") await this.#decide(instalment);
+      else if (["required", "branch"].includes(instalment.shape) && awaits(stepOf(instalment)))
+        await this.#make({ kind: "pay", payment: this.#newPayment(instalment) });
+  }
+
+  /** The provider declines, or chooses to pay and pays in a second step. */
+  async #decide(instalment: Instalment): Promise<void> {
+    const stage = this.#stage;
+    const prompt = await stage.request((service) => this.#route.open(service, instalment));
+    if (prompt?.step !== choiceOf(instalment)) return;
+    const pays = this.#log.length % 2 === 0 && stage.now + 20 * AT_ONCE < this.#story.due;
+    const branch = pays ? stepOf(instalment) : `Decline${instalment.name}`;
+    this.#app.books.move = this.#log.push(`${stage.now} choose ${branch}`);
+    const options = { key: `choice${this.#log.length}`, promptId: prompt.promptId };
+    await stage.request((service) => service.answer(ROOM, prompt.step, branch, options));
+    if (pays) this.#app.books.billed.set(instalment, turnOf(prompt));
+    await this.#check();
+    if (pays) await this.#make({ kind: "pay", payment: this.#newPayment(instalment) });
+  }
+
+  #newPayment(instalment: Instalment): Payment {
+    return { key: `due${this.#log.length}`, instalment, turn: undefined };
   }
 
   async #operate(cause: string): Promise<void> {
@@ -144,6 +167,12 @@ class Play {
       case "pay":
       case "pay and cancel":
         return this.#pay(move.payment, move.kind === "pay and cancel");
+      case "pay for the prompt":
+      case "pay for no prompt":
+        await stage.request((service) => this.#route.open(service, move.payment.instalment));
+        return this.#pay(this.#route.addressed(move.payment, move.kind === "pay for no prompt"));
+      case "redeliver":
+        return this.#redeliver();
       case "pay while refunds fail":
         return this.#payWithoutRefunds(move.payment);
       case "cancel":
@@ -152,7 +181,7 @@ class Play {
       case "wait":
         return stage.pass(move.seconds);
       case "outage":
-        await stage.outage(move.seconds, "kill");
+        await this.#outage(move.seconds);
         return move.payment && this.#pay(move.payment);
       case "restart":
         return stage.outage(0, "close");
@@ -170,27 +199,74 @@ class Play {
     }
   }
 
-  async #pay(payment: Payment, cancels = false): Promise<void> {
-    const [{ books }, { key, instalment, turn }] = [this.#app, payment];
-    const [isNew, hasEnded] = [!books.payments.has(key), books.outcome !== "open"];
-    const wasTaken = books.stateOf(payment) === "taken";
-    this.#isCancelled ||= cancels;
-    const [isTooLate] = await this.#stage.request((service) =>
-      Promise.all([
-        service.answer(ROOM, stepOf(instalment), key, { key, turn }).then(
-          () => false,
-          (error: unknown) =>
-            (error instanceof ProtocolError && error.reason === "TooLate") || Promise.reject(error),
-        ),
-        cancels && service.cancel(ROOM),
-      ]),
+  async #outage(seconds: number): Promise<void> {
+    const stage = this.#stage;
+    const [prompts, [entry]] = await stage.request((service) =>
+      Promise.all([service.prompts(), service.list()]),
     );
-    books.payments.set(key, payment);
+    await stage.outage(seconds, "kill");
+    // A race's prompt ends with the other block's timer.
+    const timers = (entry?.waiting ?? []).map(({ deadline }) => deadline.getTime() / 1000);
+    if (!timers.some((at) => at < stage.now)) return;
+    this.#app.reports.expired.push(...prompts.map(({ step }) => step));
+    if (prompts.length > 0) this.#states.add("outage over a prompt");
+  }
+
+  /** Passes the latest payment of one instalment to the other, if that is open or none is. */
+  async #redeliver(): Promise<void> {
+    const { instalments } = this.#story.booking;
+    const prompts = await this.#stage.request((service) => service.prompts());
+    const instalment =
+      instalments.find((each) => prompts.some(({ step }) => step === stepOf(each))) ??
+      instalments.at(-1);
+    const original = [...this.#app.books.payments.values()].findLast(
+      (each) => each.instalment !== instalment && !this.#refused.has(idOf(each)),
+    );
+    if (instalment === undefined || original === undefined) return;
+    await this.#pay({ key: original.key, instalment, turn: undefined });
+    this.#states.add("redelivered");
+  }
+
+  async #pay(given: Payment, cancels = false): Promise<void> {
+    const [{ books }, id] = [this.#app, idOf(given)];
+    const known = books.payments.get(id);
+    const isNew =
+      known === undefined || (this.#refused.has(id) && books.stateOf(known) === "early");
+    const payment = isNew ? given : known;
+    const [hasEnded, wasTaken] = [books.outcome !== "open", books.stateOf(payment) === "taken"];
+    if (isNew) this.#noteCopies(payment);
+    this.#isCancelled ||= cancels;
+    const [response] = await this.#stage.request((service) =>
+      Promise.all([this.#route.send(service, payment), cancels && service.cancel(ROOM)]),
+    );
+    books.payments.set(id, payment);
+    if (response === "refused") this.#refused.add(id);
+    else this.#refused.delete(id);
     if (wasTaken || (isNew && hasEnded))
-      assert.equal(isTooLate, !wasTaken, `${key} has the wrong response`);
+      assert.equal(response, wasTaken ? "stored" : "TooLate", `${id} has the wrong response`);
+    if (isNew && payment.promptId !== undefined) this.#noteResponse(payment, response);
     this.#states.add(
       isNew ? books.stateOf(payment) + (hasEnded ? " after the end" : "") : "repeated",
     );
+  }
+
+  #noteCopies(payment: Payment): void {
+    const { books } = this.#app;
+    for (const other of books.payments.values()) {
+      if (other.key !== payment.key || other.instalment === payment.instalment) continue;
+      books.copies.add(idOf(payment));
+      if (books.stateOf(other) === "early") books.copies.add(idOf(other));
+    }
+  }
+
+  /** A payment that is too late for the prompt that it names is owed back at once, even if its step is not over. */
+  #noteResponse(payment: Payment, response: string): void {
+    const { books } = this.#app;
+    if (response === "refused") this.#states.add("wrong prompt");
+    if (response !== "TooLate" || books.stateOf(payment) !== "early") return;
+    books.missed.add(idOf(payment));
+    if (payment.instalment.shape === "choice" && this.#stage.now > this.#story.due)
+      this.#states.add("expired branch");
   }
 
   /** The operator must see the failure, and the server must try again by itself. */
@@ -213,10 +289,19 @@ class Play {
   }
 
   async #check(): Promise<void> {
+    await this.#checkBooks();
+    const [entry] = await this.#stage.request((service) => service.list({ id: ROOM }));
+    const violations = this.#app.reports.violations(entry?.reports ?? []);
+    assert.ok(violations.length === 0, violations.join("; "));
+    for (const { reason } of entry?.reports ?? []) this.#states.add(reason);
+  }
+
+  async #checkBooks(): Promise<void> {
     const [app, stage] = [this.#app, this.#stage];
     await stage.pass(AT_ONCE);
     const [ended] = await stage.request((service) => service.list({ ended: true }));
     if (ended !== undefined) app.books.outcome = ended.error === undefined ? "completed" : "failed";
+    if (ended !== undefined) await this.#readCommits();
     const mayFail = this.#isCancelled || (this.#story.processes === "memory" && app.hasFailed);
     assert.ok(
       mayFail || ended?.error === undefined,
@@ -226,5 +311,14 @@ class Play {
     if (app.books.violations().length > 0) await stage.pass(AT_ONCE);
     const violations = app.books.violations();
     assert.ok(violations.length === 0, violations.join("; "));
+  }
+
+  /** A cancellation can overtake a commit point, so only the ledger shows which were sent. */
+  async #readCommits(): Promise<void> {
+    const entries = await this.#stage.request((service) => service.history(ROOM));
+    for (const instalment of this.#story.booking.instalments) {
+      const last = entries.findLast(({ step }) => step === `Keep${instalment.name}`);
+      if (last !== undefined) this.#app.books.committed.set(instalment, last.turn + 1);
+    }
   }
 }

@@ -42,6 +42,11 @@ export class Stage {
     this.#cluster = new Cluster(store, protocol, { onReceipt: undefined });
   }
 
+  /** The clock starts at 0. */
+  get params(): object {
+    return { due: new Date(this.#story.due * 1000) };
+  }
+
   get now(): number {
     return this.#cluster.time.epoch();
   }
@@ -50,7 +55,7 @@ export class Stage {
   async start(): Promise<void> {
     const { processes, hasClient } = this.#story;
     while (this.servers.length < (processes === 2 ? 2 : 1)) {
-      const life: Life = { isDead: () => false };
+      const life: Life = { isDead: () => false, startedIn: this.#app.books.move };
       const reception: object = hasClient
         ? { invitedOnly: true }
         : { server: undefined, authenticate: undefined };
@@ -115,6 +120,7 @@ export class Stage {
       credential: "ann",
       room: ROOM,
       folder,
+      params: this.params,
       inputs: {},
       actions: {},
     });

@@ -1,7 +1,7 @@
 /** Seeded stories of a booking: when its webhooks come, what fails, and what the operator does. */
 import { Chance } from "../../../../runtime/simulator/world/chance.ts";
 import { pick } from "../contract.ts";
-import { TURNS, lastTurn, randomBooking } from "./contract.ts";
+import { TURNS, lastTurn, randomBooking, withCalendar } from "./contract.ts";
 import type { Booking, Instalment } from "./contract.ts";
 
 const STORIES_PER_CONTRACT = 5;
@@ -11,6 +11,7 @@ export interface Payment {
   readonly key: string;
   readonly instalment: Instalment;
   readonly turn: number | undefined;
+  readonly promptId?: string;
 }
 
 export type Move =
@@ -20,6 +21,10 @@ export type Move =
     }
   /** The webhook is the first thing that a server sees after an outage. */
   | { readonly kind: "outage"; readonly seconds: number; readonly payment: Payment | undefined }
+  /** The webhook names its instalment's open or else last prompt, or one that never existed. */
+  | { readonly kind: "pay for the prompt" | "pay for no prompt"; readonly payment: Payment }
+  /** The route passes a payment that it has had before to whichever step is open. */
+  | { readonly kind: "redeliver" }
   | { readonly kind: "wait"; readonly seconds: number }
   /** The process is killed at one of its next writes. */
   | { readonly kind: "crash"; readonly write: number; readonly isStored: boolean }
@@ -36,12 +41,19 @@ export interface Story {
   readonly waived: number;
   readonly failure: "action" | "retries" | "save" | undefined;
   readonly operator: "mends" | "retries too soon" | "gives up";
+  /** The seconds from the start to the date at which a choice's payment closes. */
+  readonly due: number;
   /** An endless supply. */
   readonly nextMove: () => Move;
 }
 
 export function storyOf(seed: number): Story {
-  const booking = randomBooking(new Chance(Math.floor(seed / STORIES_PER_CONTRACT), "booking"));
+  const contract = Math.floor(seed / STORIES_PER_CONTRACT);
+  // These have their own draws, so that the pinned stories without them stay the same.
+  const [dates, routes] = [new Chance(contract, "calendars"), new Chance(seed, "routes")];
+  const hasCalendar = dates.happens(0.7);
+  const plain = randomBooking(new Chance(contract, "booking"));
+  const booking = hasCalendar ? withCalendar(plain, dates) : plain;
   const chance = new Chance(seed, "payments");
   const processes = pick(chance, ["memory", 1, 1, 2] as const);
   const hasStore = processes !== "memory";
@@ -69,7 +81,22 @@ export function storyOf(seed: number): Story {
       ? pick(chance, ["action", "retries", "save"] as const)
       : undefined,
     operator: pick(chance, ["mends", "retries too soon", "gives up"] as const),
-    nextMove: () => randomMove(chance, hasStore, nextPayment),
+    due: pick(routes, [5000, 12_000, 30_000]),
+    nextMove: () =>
+      hasCalendar && routes.happens(0.3)
+        ? randomRoute(routes, hasStore, nextPayment)
+        : randomMove(chance, hasStore, nextPayment),
+  };
+}
+
+function randomRoute(chance: Chance, hasStore: boolean, next: () => Payment): Move {
+  if (chance.happens(0.12)) return { kind: "cancel" };
+  if (hasStore && chance.happens(0.25))
+    return { kind: "outage", seconds: 4000, payment: undefined };
+  if (chance.happens(0.35)) return { kind: "redeliver" };
+  return {
+    kind: chance.happens(0.8) ? "pay for the prompt" : "pay for no prompt",
+    payment: next(),
   };
 }
 
