@@ -8,13 +8,13 @@ import { requireAccountless } from "../../../runtime/session/parties/requirement
 import type { AnyProtocol } from "../../../runtime/session/parties/requirements.ts";
 import { requireCode } from "../../../runtime/session/host/passed-actions.ts";
 import { versionsOf } from "../../../runtime/session/open/versions.ts";
-import { DEFAULT_RETENTION_SECONDS, isLikelyDays } from "../store/retention-period.ts";
 import { epochsOf } from "../../../runtime/time/durations.ts";
 import type { TimeSource } from "../../../runtime/time/time-source.ts";
 import { wallClock } from "../../../runtime/time/wall-clock.ts";
 import { requirePositive } from "../../wire/limit.ts";
 import { inSeconds } from "../../wire/seconds.ts";
 import { Origins } from "./origins.ts";
+import { DEFAULT_RETENTION_SECONDS, warnOfRetention } from "./retention-option.ts";
 import { Reporter } from "./reporter.ts";
 import { otherRoles } from "../../wire/roles.ts";
 import { askedSteps, promptedSteps } from "./asked-steps.ts";
@@ -201,14 +201,6 @@ function durationsInSeconds(settings: Settings, time: TimeSource): ServiceContex
     retention: epochsOf("retention", retention, time),
     room: epochsOf("roomTimeout", roomTimeout, time),
   };
-}
-
-function warnOfRetention(retention: Settings["retention"]): void {
-  if (!isLikelyDays(retention)) return;
-  process.emitWarning(
-    `serve has retention: ${retention}, so it deletes a session ${retention} seconds after its end. Pass "${retention}d" if you mean days, or "${retention}s" to keep it so.`,
-    { code: "AURA_RETENTION_UNIT" },
-  );
 }
 
 function invalid(option: string, expected: string): ProtocolError {

@@ -5,6 +5,7 @@
  * used before. So does, for a day, one whose option probably has the wrong unit.
  */
 import type { TimeSource } from "../../../runtime/time/time-source.ts";
+import { DEFAULT_RETENTION_SECONDS, isLikelyDays } from "../options/retention-option.ts";
 import type { SessionTables } from "./session-tables.ts";
 
 export interface PeriodOptions {
@@ -15,11 +16,8 @@ export interface PeriodOptions {
   readonly option: unknown;
 }
 
-export const DEFAULT_RETENTION_SECONDS: number = 30 * 86_400;
 /** How long a retention that is probably meant in days leaves a store's longer one in force. */
 const HOLD_SECONDS = 86_400;
-/** Numbers from here on are taken as seconds without doubt. It is over 27 years in days. */
-const MAX_DAYS = 10_000;
 
 /** How often a process on a shared store announces its retention. */
 const ANNOUNCE_SECONDS = 60;
@@ -30,11 +28,6 @@ const VALID_SECONDS = 900;
  * processes time out, reconnect and announce again.
  */
 const GRACE_SECONDS = 15;
-
-/** Checks whether a `retention` option is a small number without a unit, other than whole hours. */
-export function isLikelyDays(option: unknown): option is number {
-  return typeof option === "number" && option < MAX_DAYS && option % 3600 !== 0;
-}
 
 export class RetentionPeriod {
   readonly #options: PeriodOptions;
