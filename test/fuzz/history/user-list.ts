@@ -90,6 +90,24 @@ export interface Findings {
   readonly states: Set<string>;
 }
 
+function castOf({ roles }: Global) {
+  const users = Object.fromEntries(
+    Object.keys(roles).map((role) => [
+      role,
+      role === "f" ? ["user f1", "user f2"] : `user ${role}`,
+    ]),
+  );
+  const players = Object.entries(users).flatMap(([role, each]) =>
+    [each].flat().map((user) => ({ role, user })),
+  );
+  return { players, users };
+}
+
+function stateOf({ stalled, error, endedAt }: Partial<ListedSession> = {}): string {
+  if (stalled !== undefined) return stalled.step === undefined ? "stalled" : "stalled at a step";
+  return error?.reason ?? (endedAt === undefined ? "open" : "completed");
+}
+
 /** Lists after every move. After a few moves, the session meets its fate. */
 export async function play(program: Program, fate: (typeof FATES)[number], found: Findings) {
   const { global, style, protocol } = program;
@@ -115,26 +133,14 @@ export async function play(program: Program, fate: (typeof FATES)[number], found
     onFailure: fate === "stalls" ? "stall" : "abort",
     limits: { cachedSessions: 0 },
   });
-  const players = Object.keys(global.roles).flatMap((role) =>
-    (role === "f" ? ["user f1", "user f2"] : [`user ${role}`]).map((user) => ({ role, user })),
-  );
-  const usersOf = (role: string) =>
-    players.filter((each) => each.role === role).map(({ user }) => user);
-  const users = Object.keys(global.roles).map((role) => [
-    role,
-    role === "f" ? usersOf(role) : usersOf(role)[0],
-  ]);
+  const { players, users } = castOf(global);
   const look = async (seconds: number): Promise<void> => {
     await office.cluster.pass(seconds);
     // A pin has no action, so only the ledger shows it.
     for (const { step, value } of await office.service.history("s"))
       if (Array.isArray(value)) sent.add(step);
     const [all] = await office.service.list({ id: "s" });
-    found.states.add(
-      all?.stalled
-        ? `stalled${all.stalled.step === undefined ? "" : " at a step"}`
-        : (all?.error?.reason ?? (all?.endedAt ? "completed" : "open")),
-    );
+    found.states.add(stateOf(all));
     for (const { role, user } of players) {
       const [entry] = await office.service.list({ id: "s", user });
       if (entry === undefined || all === undefined) throw new Error(`${user} has no entry`);
@@ -159,7 +165,7 @@ export async function play(program: Program, fate: (typeof FATES)[number], found
     if (answer.status === "fulfilled") sent.add(step);
     await look(0);
   };
-  await office.service.start({ id: "s", users: Object.fromEntries(users) });
+  await office.service.start({ id: "s", users });
   await look(3);
   for (let left = chance.below(4); left > 0; left -= 1) await move();
   isStruck = true;
