@@ -36,7 +36,7 @@ declare const home: Home;
 const shop = { Quote: () => 450 };
 const customer = { "Buy | Leave": ask, Buy: ask };
 const actions = { shop, customer };
-const participants = { shop: "a", customer: "b" };
+const participants = { shop: "a", customer: "b" } as const;
 const role = ["shop", "customer"] as const;
 
 /** Returns an object that has only the named members of `real`. */
