@@ -8,6 +8,7 @@ import type { Duplex } from "node:stream";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { afterAll, beforeAll, onTestFinished, test, vi } from "vitest";
 import { connect } from "../../../hosts/client/index.ts";
+import { isPostgresUrl } from "../../../hosts/database/connection.ts";
 import { serve } from "../../../hosts/server/index.ts";
 import type { ServeOptions, WorkflowService } from "../../../hosts/server/index.ts";
 import * as tables from "../../../hosts/server/store/open-tables.ts";
@@ -17,6 +18,7 @@ import { virtualClock } from "../../../runtime/index.ts";
 import type { Orphan } from "../../../runtime/index.ts";
 import { sized } from "../../seed.ts";
 import { testWith } from "../../tools.ts";
+import { keepSqliteChild } from "../database/keep-child.ts";
 import { temporaryFolder } from "../relay/harness.ts";
 import { Postgres, postgresBin } from "../relay/postgres.ts";
 import { MemoryNetwork } from "./memory-network.ts";
@@ -86,6 +88,7 @@ export class Cluster {
 
   constructor(store: string | undefined, protocol: AnyProtocol, options: Options) {
     [this.store, this.#protocol, this.#options] = [store, protocol, options];
+    if (store !== undefined && !isPostgresUrl(store)) keepSqliteChild();
     this.network.server.on("upgrade", (...upgrade: [IncomingMessage, Duplex, Buffer]) => {
       this.processes = this.processes.filter(({ machine }) => !machine.isDead);
       const process = this.processes[this.#turn++ % this.processes.length];
