@@ -8,3 +8,13 @@ it.for([70084, 70374])(
     for await (const { failure } of verdicts([seed])) expect(failure).toBeUndefined();
   },
 );
+
+it.for([
+  [1166, "a payment for an expired branch is refunded"],
+  [164, "a payment with a wrong promptId is settled"],
+  [678, "one key for two steps is reported"],
+  [118, "an ending after a commit point is reported"],
+  [109, "an outage over a prompt is reported"],
+] as const)("story %i: %s", async ([seed]) => {
+  for await (const { failure } of verdicts([seed])) expect(failure).toBeUndefined();
+});

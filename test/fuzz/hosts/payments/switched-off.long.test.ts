@@ -1,14 +1,20 @@
 /** Negative controls: the payment stories fail without each rule that they are meant to check. */
 import { expect, it, onTestFinished, vi } from "vitest";
 import * as options from "../../../../hosts/server/options/check-options.ts";
+import { SessionBookkeeper } from "../../../../hosts/server/roles/bookkeeper.ts";
+import * as leftovers from "../../../../hosts/server/roles/leftovers.ts";
 import { ServerSession } from "../../../../hosts/server/session/server-session.ts";
+import * as answers from "../../../../hosts/server/state/answers.ts";
 import * as inbox from "../../../../hosts/server/state/inbox.ts";
+import * as keys from "../../../../hosts/server/state/reused-keys.ts";
 import * as reach from "../../../../runtime/interpreter/reach.ts";
 import * as unused from "../../../../runtime/session/undo/unused-answer.ts";
 import { verdicts } from "./play.ts";
 import { storyOf } from "./story.ts";
 import type { Story } from "./story.ts";
 
+const { applyAnswer } = answers;
+const { withKeyCompared } = keys;
 const { contextOf } = options;
 const { mayBeAsked } = reach;
 const { withoutAnswer } = inbox;
@@ -91,6 +97,55 @@ it.each<[string, () => { mockRestore(): void }, RegExp]>([
   const spy = switchOff();
   onTestFinished(() => spy.mockRestore());
   expect(await firstFailure(skipsTurn)).toMatch(expected);
+});
+
+/** Leaves no record of the answers that get this objection while a prompt is open. */
+function forgetting(forgotten: string) {
+  return vi.spyOn(answers, "applyAnswer").mockImplementation((manifest, reply, terms) => {
+    const answered = applyAnswer(manifest, reply, terms);
+    const isForgotten = answered.objection === forgotten && manifest.inbox?.prompts.length !== 0;
+    return isForgotten ? { ...answered, manifest } : answered;
+  });
+}
+
+function hidingReuse() {
+  return vi.spyOn(keys, "withKeyCompared").mockImplementation((manifest, ...rest) => ({
+    ...withKeyCompared(manifest, ...rest),
+    reports: manifest.reports,
+  }));
+}
+
+// Few stories have these faults, so each row names one. The pinned stories play them with every rule on.
+it.each<[number, string, () => { mockRestore(): void }, RegExp]>([
+  [
+    1166,
+    "a payment for an expired branch has no record",
+    () => forgetting("late"),
+    /\(late\) is kept/,
+  ],
+  [
+    164,
+    "a payment with a wrong promptId has no record",
+    () => forgetting("closed"),
+    /is kept, and must/,
+  ],
+  [678, "one key pays two steps silently", hidingReuse, /pays two steps/],
+  [
+    118,
+    "an ending after a commit point is silent",
+    () => vi.spyOn(leftovers, "reportLeftovers").mockReturnValue(undefined),
+    /stay, and no report/,
+  ],
+  [
+    109,
+    "an outage is silent",
+    () => vi.spyOn(SessionBookkeeper.prototype, "onUnanswered").mockReturnValue(undefined),
+    /ran out in an outage/,
+  ],
+])("story %i fails if %s", async (seed, _, switchOff, expected) => {
+  const spy = switchOff();
+  onTestFinished(() => spy.mockRestore());
+  for await (const { failure } of verdicts([seed])) expect(failure).toMatch(expected);
 });
 
 it.each(["action", "retries", "save"])(
