@@ -57,7 +57,7 @@ export const expense = choreography("expense", {
     branches: {
       Payout: (b) =>
         b
-          .send("Payout", { by: "finance", to: "provider", schema: z.string(), once: true })
+          .broadcast("Payout", { by: "finance", schema: z.string(), once: true })
           .broadcast("Settled", {
             by: "provider",
             schema: z.object({ transfer: z.string().min(1).max(40) }),

@@ -89,9 +89,11 @@ function row(claim: Claim): Html {
   </article>`;
 }
 
-function statusOf({ result, error, waiting }: Claim): string {
+function statusOf({ result, error, running, waiting }: Claim): string {
   if (result) return `${result.isPaid ? "Paid" : "Rejected"}: ${result.detail}`;
   if (error) return error.code === "Timeout" ? "Expired" : "Failed";
+  const payout = running?.find(({ step }) => step === "Payout");
+  if (payout) return `Paying, attempt ${payout.attempt}`;
   const awaited = new Set(waiting.flatMap(({ roles }) => roles));
   if (awaited.has("director")) return "Escalated to the director";
   if (awaited.has("manager")) return "Waiting for the manager";

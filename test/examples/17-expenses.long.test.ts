@@ -100,8 +100,6 @@ it("pays a claim that the manager sees on a laptop and, after a restart, approve
   await press(laptop, "Reject");
   await shows(laptop, "already answered", "7-stale");
   await expect.poll(() => reload(ann, "In progress")).toContain("Waiting for the bank");
-  // The employee is not shown the payout, which may still wait for its second attempt.
-  await expect.poll(() => lines("curl")).toHaveLength(1);
 
   await restart();
   const [command = ""] = lines("curl");

@@ -12,7 +12,7 @@ interface ExpectedScriptType extends ScriptOf<typeof expense, "employee"> {}
 export const employee = {
   protocol: "expense",
   role: "employee",
-  digest: "e3106108ae0ec74b54b40a270e26bbdec2bfb30cad15d79f0d63387e224e157e",
+  digest: "032b45caa57e62d85d7d6a714cb196e04dff3fa4305e218f574a37ddda145d19",
   format: 2,
   params: z.object({
     claimant: z.string(),
@@ -111,6 +111,14 @@ export const employee = {
       given: ["Approve", "Reject", "Grant", "Deny"],
       branches: {
         Payout: [
+          // Payout: wait for finance.
+          {
+            instruction: "AwaitEvent",
+            label: "Payout",
+            from: "finance",
+            event: stepEvents.Payout,
+            within: "7d",
+          },
           // Settled: wait for provider.
           {
             instruction: "AwaitEvent",
@@ -118,14 +126,13 @@ export const employee = {
             from: "provider",
             event: stepEvents.Settled,
             within: "7d",
-            delay: "7d",
           },
           // Outcome: compute locally.
           {
             instruction: "Compute",
             label: "Outcome",
             action: ({ Settled }) => ({ isPaid: true, detail: Settled.transfer }),
-            given: ["Approve", "Reject", "Grant", "Deny", "Settled"],
+            given: ["Approve", "Reject", "Grant", "Deny", "Payout", "Settled"],
           },
         ],
         Outcome: [

@@ -13,7 +13,7 @@ interface ExpectedScriptType extends ScriptOf<typeof expense, "finance"> {}
 export const finance = {
   protocol: "expense",
   role: "finance",
-  digest: "e3106108ae0ec74b54b40a270e26bbdec2bfb30cad15d79f0d63387e224e157e",
+  digest: "032b45caa57e62d85d7d6a714cb196e04dff3fa4305e218f574a37ddda145d19",
   format: 2,
   params: z.object({
     claimant: z.string(),
@@ -119,7 +119,7 @@ export const finance = {
       given: ["Approve", "Reject", "Grant", "Deny"],
       branches: {
         Payout: [
-          // Payout: send to provider.
+          // Payout: send to everyone.
           {
             instruction: "WriteToLedger",
             label: "Payout",
@@ -140,7 +140,7 @@ export const finance = {
             instruction: "Compute",
             label: "Outcome",
             action: ({ Settled }) => ({ isPaid: true, detail: Settled.transfer }),
-            given: ["Approve", "Reject", "Grant", "Deny", "Settled"],
+            given: ["Approve", "Reject", "Grant", "Deny", "Payout", "Settled"],
           },
         ],
         Outcome: [
