@@ -15,6 +15,7 @@ import { SQLITE_FILE, openDatabase, requireFolder } from "../../hosts/relay/stor
 import type { AddCommand, CommandHost } from "../../codegen/command.ts";
 import { lookUp } from "../../codegen/files/text-file.ts";
 import { secondsOf } from "../../dsl/model/duration.ts";
+import type { Duration } from "../../dsl/model/duration.ts";
 import { ProtocolError } from "../../dsl/errors/errors.ts";
 import { fileError } from "../../dsl/errors/file-error.ts";
 import { wallClock } from "../../runtime/time/wall-clock.ts";
@@ -29,7 +30,7 @@ interface RelayFlags {
   readonly database?: string;
   readonly tlsCert?: string;
   readonly tlsKey?: string;
-  readonly retention?: number;
+  readonly retention?: number | Duration;
   readonly maxConnections?: number;
 }
 
@@ -43,9 +44,11 @@ const parseTimeWithUnit = quantityParser({ s: 1, min: 60, h: 3600, d: 86_400 }, 
  * with `parseTimeWithUnit`. That parser ignores case, so it has no unit `m`: `6M`, meant as months,
  * would delete messages after six minutes.
  */
-const parseRetention = (text: string): number => {
-  const seconds = secondsOf(text.trim());
-  return parseTimeWithUnit(seconds === undefined ? text : `${seconds}s`);
+const parseRetention = (text: string): number | Duration => {
+  const plain = secondsOf(text.trim());
+  const seconds = parseTimeWithUnit(plain === undefined ? text : `${plain}s`);
+  // Keep a unit, because the relay warns of a small number without one.
+  return Number.isSafeInteger(seconds) ? `${BigInt(seconds)}s` : seconds;
 };
 
 export const addRelay: AddCommand = (program, host) => {

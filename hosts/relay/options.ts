@@ -3,6 +3,7 @@ import type { Duration } from "../../dsl/model/duration.ts";
 import { ProtocolError } from "../../dsl/errors/errors.ts";
 import { epochsOf } from "../../runtime/time/durations.ts";
 import type { TimeSource } from "../../runtime/time/time-source.ts";
+import { warnOfRetention } from "../database/retention-unit.ts";
 
 /** Options of `startRelay`. @tier everyday */
 export interface RelayServerOptions {
@@ -45,6 +46,7 @@ export function retentionOf(
     ([option, value]) =>
       value === undefined || value === Infinity ? value : epochsOf(option, value, time),
   );
+  warnOfRetention(retention, "the relay deletes a mailbox message");
   if (current === undefined || deprecated === undefined || current === deprecated)
     return current ?? deprecated ?? 30 * 86_400;
   throw new ProtocolError({

@@ -11,10 +11,11 @@ import { versionsOf } from "../../../runtime/session/open/versions.ts";
 import { epochsOf } from "../../../runtime/time/durations.ts";
 import type { TimeSource } from "../../../runtime/time/time-source.ts";
 import { wallClock } from "../../../runtime/time/wall-clock.ts";
+import { warnOfRetention } from "../../database/retention-unit.ts";
 import { requirePositive } from "../../wire/limit.ts";
 import { inSeconds } from "../../wire/seconds.ts";
+import { DEFAULT_RETENTION_SECONDS } from "./context.ts";
 import { Origins } from "./origins.ts";
-import { DEFAULT_RETENTION_SECONDS, warnOfRetention } from "./retention-option.ts";
 import { Reporter } from "./reporter.ts";
 import { otherRoles } from "../../wire/roles.ts";
 import { askedSteps, promptedSteps } from "./asked-steps.ts";
@@ -73,7 +74,7 @@ export function contextOf(served: AnyProtocol, given: Settings): ServiceContext 
     if (others.length > 0) unsealed.warn(version, others, false);
   }
   const seconds = durationsInSeconds(settings, time);
-  warnOfRetention(settings.retention);
+  warnOfRetention(settings.retention, "serve deletes an ended session");
   const effects = new Map<AnyProtocol, boolean>();
   return {
     settings,

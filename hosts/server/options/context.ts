@@ -6,6 +6,8 @@ import type { Reporter } from "./reporter.ts";
 import type { ServeLimits, Settings } from "./serve-options.ts";
 import type { UnsealedSteps } from "./unsealed-steps.ts";
 
+export const DEFAULT_RETENTION_SECONDS: number = 30 * 86_400;
+
 export interface ServiceContext {
   readonly settings: Settings;
   /** The served protocol, including its earlier versions. */

@@ -5,7 +5,8 @@
  * used before. So does, for a day, one whose option probably has the wrong unit.
  */
 import type { TimeSource } from "../../../runtime/time/time-source.ts";
-import { DEFAULT_RETENTION_SECONDS, isLikelyDays } from "../options/retention-option.ts";
+import { isLikelyDays } from "../../database/retention-unit.ts";
+import { DEFAULT_RETENTION_SECONDS } from "../options/context.ts";
 import type { SessionTables } from "./session-tables.ts";
 
 export interface PeriodOptions {

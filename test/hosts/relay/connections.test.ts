@@ -1,7 +1,7 @@
 /** Slow, silent and refused connections, on virtual clocks. */
 import { once } from "node:events";
 import { readFileSync } from "node:fs";
-import { expect, it } from "vitest";
+import { expect, it, onTestFinished, vi } from "vitest";
 import { WebSocket } from "ws";
 import { encodeFrame } from "../../../hosts/wire/log-frames.ts";
 import { virtualClock } from "../../../runtime/index.ts";
@@ -135,6 +135,15 @@ it("keeps the default token revoked after a restart, and stores no issued token"
   const stored = readFileSync(`${folder}/relay.db`, "latin1");
   expect([stored.includes("ada"), stored.includes(token)]).toEqual([true, false]);
   expect(new URL((await relayWith({ folder })).url).pathname).toBe("/");
+});
+
+it("warns of a retention that is probably meant in days", async () => {
+  const warn = vi.spyOn(process, "emitWarning").mockReturnValue();
+  onTestFinished(() => warn.mockRestore());
+  for (const retention of ["90s", 7200, 90] as const) await relayWith({ retention });
+  expect(warn.mock.calls).toEqual([
+    [expect.stringContaining('Pass "90d"'), { code: "AURA_RETENTION_UNIT" }],
+  ]);
 });
 
 it("names the cause of a failed start, without the password", async () => {

@@ -1,6 +1,5 @@
-/** The option `retention` of `serve`: its default, and the warning for a number that is meant in days. */
+/** Warns of a `retention` option of `serve` or of a relay that is probably meant in days. */
 
-export const DEFAULT_RETENTION_SECONDS: number = 30 * 86_400;
 /** Numbers from here on are taken as seconds without doubt. In days, it is over 27 years. */
 const MAX_DAYS = 10_000;
 
@@ -9,10 +8,11 @@ export function isLikelyDays(retention: unknown): retention is number {
   return typeof retention === "number" && retention < MAX_DAYS && retention % 3600 !== 0;
 }
 
-export function warnOfRetention(retention: unknown): void {
+/** @param subject names the host and what it deletes, as in "serve deletes an ended session" */
+export function warnOfRetention(retention: unknown, subject: string): void {
   if (!isLikelyDays(retention)) return;
   process.emitWarning(
-    `serve has retention: ${retention}, so it deletes a session ${retention} seconds after its end. Pass "${retention}d" if you mean days, or "${retention}s" to keep it so.`,
+    `With retention: ${retention}, ${subject} after ${retention} seconds. Pass "${retention}d" if you mean days, or "${retention}s" to keep it so.`,
     { code: "AURA_RETENTION_UNIT" },
   );
 }
