@@ -303,15 +303,18 @@ function slotsFor(session: ServerSession, request: Request): Reply["slots"] {
     (slot) => slot.step === step || (mayChoose(request) && branchSteps(slot.step).includes(step)),
   );
   const [first] = slots;
+  const isOwn = (slot: Slot): boolean => assigneeAt(manifest, slot)?.owner === owner;
   if (context.protocol === undefined && (first === undefined || key === undefined))
     throw refusalError(takesAnswers(manifest) ? "outdated" : "ended", { protocol: where.protocol });
   if (first === undefined)
     throw all.some((slot) => branchSteps(slot.step).includes(step))
       ? refusalError("keyed", where)
-      : neverAskedError(context.served, step, askable);
-  const [own, ...more] = slots
-    .filter((slot) => assigneeAt(manifest, slot)?.owner === owner)
-    .map(({ party, role }) => ({ party, role, step }));
+      : neverAskedError(
+          context.served,
+          step,
+          owner === undefined ? askable : askable.filter(isOwn),
+        );
+  const [own, ...more] = slots.filter(isOwn).map(({ party, role }) => ({ party, role, step }));
   if (own !== undefined) return [own, ...more];
   const hasUser = assigneeAt(manifest, first) !== undefined;
   throw new ProtocolError({
@@ -330,6 +333,7 @@ function slotsFor(session: ServerSession, request: Request): Reply["slots"] {
  * Returns the error for a step for which the server's roles never open a prompt in this session.
  * The code is `InvalidState` if some version of the protocol could ask the step, and `InvalidInput`
  * otherwise, as for a misspelt name.
+ * @param asked the steps to offer instead. A user is shown only those of its own roles
  */
 function neverAskedError(served: AnyProtocol, step: string, asked: readonly Slot[]): ProtocolError {
   const scripts = versionsOf(served).flatMap((version) => Object.values(version.scripts));
@@ -338,8 +342,8 @@ function neverAskedError(served: AnyProtocol, step: string, asked: readonly Slot
     what: `no role on the server leaves ${quoted(step)} to ask in this session`,
     todo:
       steps.length === 0
-        ? "Pass ask as the step's action"
-        : `Pass the step of an open prompt. The server's roles have ${steps.join(", ")}`,
+        ? "Pass ask as the step's action, and the user of its role"
+        : `Pass the step of an open prompt, which is one of ${steps.join(", ")}`,
     where: { protocol: served.name },
   };
   return scripts.some((script) => askedSteps(script).has(step))

@@ -346,6 +346,14 @@ it("reports a payment for a step that a deployment has given a function", async 
   expect(cluster.orphans).toMatchObject([{ answer: "a" }]);
 });
 
+it("offers a user only the steps of its own roles in place of a wrong one", async () => {
+  const actions = { shop: { Bill: ask }, provider: { Paid: ask, Fee: ask } };
+  const { office } = await shop("memory", deposit, () => actions, { users: { shop: "sam" } });
+  await refused(office.service.answer("s", "Bil", "", { user: "sam" }), "InvalidInput", {
+    todo: expect.stringMatching(/one of "Bill"$/),
+  });
+});
+
 it("holds at most 100 late payments", async () => {
   const { office, undo, pay, cancel } = await shop("memory");
   await cancel();
