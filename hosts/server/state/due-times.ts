@@ -49,8 +49,9 @@ export function nextWorkTime(manifest: Manifest, terms: Terms): number {
  * Returns when a session with a stream (an unbounded loop, which has no final deadline) ends
  * because a required client, or every client, has been offline too long.
  * A client may be offline for the protocol's longest bounded wait. If it can resume, it has at least
- * the retention period, which in a room without the server counts from the last deadline. A stored stream that the server runs on a schedule has no such limit. Once every
- * client's roles have aborted, the session ends a few seconds later.
+ * the retention period, which in a room without the server counts from the last deadline. A stored
+ * stream that the server runs on a schedule has no such limit. Once every client's roles have
+ * aborted, the session ends a few seconds later.
  */
 export function streamDesertionTime(manifest: Manifest, { seconds, store }: Terms): number {
   const { stream, seats, activeAt } = manifest;
