@@ -3,9 +3,11 @@ import { build } from "esbuild";
 import type { Page } from "playwright-core";
 import { expect, onTestFinished } from "vitest";
 import { serve } from "../../hosts/server/index.ts";
+import { temporaryFolder } from "../hosts/relay/harness.ts";
 import { localServer } from "../hosts/server/http.ts";
 import { stalled } from "../hosts/server/shop.ts";
 import { browserTest as test, openBrowser } from "../browser.ts";
+import { stages } from "../contracts/payments/generated/stages.protocol.ts";
 import { checkout } from "../fixtures/protocols/checkout/generated/checkout.protocol.ts";
 
 const PATIENT = { timeout: 60_000 };
@@ -19,9 +21,19 @@ const start = () => connect(checkout, { url: location.origin, role: "customer", 
 void start().close();
 document.body.textContent = await start().result.then(({ order }) => order, (error) => error.reason ?? error.message);`;
 
-async function openShop(hasLogins = false) {
+/** At /stay, it begins a session in the same folder that may wait for over 40 days. */
+const PATIENT_CLIENT = `
+import { ask } from "./dist/hosts/client/index.js";
+import { stages } from "./test/contracts/payments/generated/stages.protocol.ts";
+if (location.pathname === "/stay") {
+  const actions = { provider: { Deposit: ask, Balance: ask } };
+  const run = connect(stages, { url: location.origin + "/stages", role: "provider", folder: "shop", actions });
+  for await (const prompt of run.prompts()) document.body.textContent = await run.stored().then(() => prompt.step);
+}${CLIENT}`;
+
+async function openShop(hasLogins = false, contents = CLIENT) {
   const { outputFiles } = await build({
-    stdin: { contents: CLIENT, resolveDir: "." },
+    stdin: { contents, resolveDir: "." },
     outdir: "/",
     bundle: true,
     splitting: true,
@@ -59,7 +71,7 @@ async function openShop(hasLogins = false) {
   const saves = async (count: number): Promise<void> => {
     await expect.poll(() => save.calls, PATIENT).toBe(count);
   };
-  return { profile, visit, save, saves };
+  return { server, profile, visit, save, saves };
 }
 
 function shown(page: Page) {
@@ -125,6 +137,23 @@ test("a session that has long been unused is removed, unless it is running", PAT
   await visit("milk");
   await saves(3);
   expect(await sessionsIn(coffee)).toBe(2);
+});
+
+test("an unused session is kept for 90 days after its last deadline", PATIENT, async () => {
+  const { server, visit, saves } = await openShop(false, PATIENT_CLIENT);
+  const options = { server, path: "/stages", role: "shop", closeTimeout: 0 } as const;
+  const service = serve(stages, { ...options, store: temporaryFolder(), authenticate: () => true });
+  onTestFinished(() => service.close());
+  const [stay, tea] = [await visit("stay"), await visit("tea")];
+  await Promise.all([shown(stay).toBe("Deposit"), saves(1)]);
+  await stay.close();
+  expect(await sessionsIn(tea, 125)).toBe(2);
+  await visit("coffee");
+  await saves(2);
+  expect(await sessionsIn(tea, 365)).toBe(3);
+  await visit("milk");
+  await saves(3);
+  expect(await sessionsIn(tea)).toBe(3);
 });
 
 test("a page without IndexedDB is told so", PATIENT, async () => {
