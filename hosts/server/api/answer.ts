@@ -84,6 +84,7 @@ const OBJECTIONS = {
     what: "the session no longer accepts answers",
     todo: "See service.result for how it has ended",
   },
+  malformed: { code: "InvalidInput", what: "the promptId or turn is invalid", todo: SHOW_PROMPTS },
   left: { what: "this member has left the session", todo: SHOW_PROMPTS },
   closed: {
     what: "the prompt is not open: it was answered, has closed, or has not opened yet",
@@ -122,20 +123,15 @@ export async function answerPrompt(
   const fields = requireOptions("answer", options, ["user", "key", "promptId", "turn"]);
   const id = requireText("session's id", given.id);
   const step = requireText("step", given.step);
-  const { key: name, turn } = fields;
+  const { key: name } = fields;
   const key = optionalText("key", Number.isSafeInteger(name) ? String(name) : name);
-  const shownId = optionalText("promptId", fields["promptId"]);
-  const promptId = shownId === undefined ? undefined : storedIdOf(shownId);
-  if (turn !== undefined && (typeof turn !== "number" || !Number.isSafeInteger(turn) || turn < 0))
-    throw invalidArgument(
-      "the option turn is invalid",
-      "Pass the number in an action's context.turn",
-    );
+  const address = addressIn(fields);
+  if (address.fault !== undefined && key === undefined) throw address.fault;
   // Hash the user's id. A user without an identity gets `""`, which matches no role. Only a call
   // without `user` may answer for a role that has no user.
   const owner = "user" in fields ? (ownershipOf(fields["user"]).owner ?? "") : undefined;
   const nonce = random(TICKET_BYTES.random);
-  const request = { step, value: mutableCopy(given.value), owner, nonce, key, promptId, turn };
+  const request = { step, value: mutableCopy(given.value), owner, nonce, key, ...address };
   // Only the first attempt may use a cached session. A later one follows a write that may have been
   // stored, so its errors say that the answer may still count.
   for (let isFirst = true; ; isFirst = false) {
@@ -150,6 +146,25 @@ export async function answerPrompt(
       .catch((error: unknown) => Promise.reject(isFirst ? error : afterWrite("answer", error)));
     if (attempt === undefined) throw unknownSession(id);
     if (await attempt.stored) return;
+  }
+}
+
+/** Reads `promptId` and `turn`. A fault is returned, because a side effect is recorded even so. */
+function addressIn({
+  promptId,
+  turn,
+}: Readonly<Record<string, unknown>>): Pick<Reply, "promptId" | "turn" | "fault"> {
+  try {
+    const shownId = optionalText("promptId", promptId);
+    if (turn === undefined || (typeof turn === "number" && Number.isSafeInteger(turn) && turn >= 0))
+      return { promptId: shownId === undefined ? undefined : storedIdOf(shownId), turn };
+    throw invalidArgument(
+      "the option turn is invalid",
+      "Pass the number in an action's context.turn",
+    );
+  } catch (fault) {
+    if (!(fault instanceof ProtocolError)) throw fault;
+    return { promptId: undefined, turn: undefined, fault };
   }
 }
 
@@ -180,10 +195,11 @@ async function tryAnswer(
   request: Request,
 ): Promise<PendingWrite | undefined> {
   const { context } = session;
-  const where = { protocol: context.served.name, step: request.step };
+  const refusal = (objection: Objection, routing?: Routing): ProtocolError =>
+    refusalError(objection, { protocol: context.served.name, step: request.step }, routing);
   const ticket = computeTicket(session, request);
   const repeat = repeatOf(session.manifest, ticket);
-  if (repeat?.objection !== undefined) throw refusalError(repeat.objection, where);
+  if (repeat?.objection !== undefined) throw refusal(repeat.objection);
   if (repeat !== undefined) return { stored: Promise.resolve(true) };
   const reply = { ...request, slots: slotsFor(session, request) };
   const at = context.time.epoch();
@@ -194,15 +210,17 @@ async function tryAnswer(
   const routing = routeReply(session.manifest, reply, context, at);
   const { objection } = routing;
   const isEffect = objection !== undefined && (await mayBeEffect(session, routing.slot, request));
-  if (objection !== undefined && !isEffect) throw refusalError(objection, where, routing);
+  if (objection !== undefined && !isEffect) throw request.fault ?? refusal(objection, routing);
   const checked = await validateAnswer(session, routing, request);
   const otherUses = otherUsesOfKey(session, request);
   const storing = session.answer({ ...reply, ...checked, ticket, at, otherUses, isEffect });
   return handledLater(
     storing.then((answered) => {
-      if (isEffect && answered?.objection) throw refusalError(answered.objection, where);
-      // Any other objection has arisen since the routing, so offer the answer again.
-      return answered !== undefined && answered.objection === undefined;
+      if (answered?.objection === undefined) return answered !== undefined;
+      // This objection has arisen since the routing, so offer the answer again.
+      if (!isEffect) return false;
+      const error = refusal(answered.objection);
+      throw answered.isMisdirected ? asRecorded(request.fault ?? error) : error;
     }),
   );
 }
@@ -402,6 +420,13 @@ async function validateAgainstSchema(
       failure ??= error;
     }
   throw failure;
+}
+
+/** Adds to the error of a misdirected answer that the server will settle it. */
+function asRecorded({ code, reason, what, todo, where }: ProtocolError): ProtocolError {
+  const fate =
+    "Do not refund this answer: unless it is sent again and counts, it goes to the step's undo or to onOrphan";
+  return new ProtocolError({ code, reason, what, todo: `${todo}. ${fate}`, where });
 }
 
 function refusalError(

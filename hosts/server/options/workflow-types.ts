@@ -222,7 +222,7 @@ export interface SessionDetails<Params, Who, Result, User> {
   readonly reports?: readonly {
     /**
      * `AfterCommit` if the session has failed after a commit point, `Outage` if a prompt ran out
-     * while no server ran, and `KeyReused` if answers to several steps had one `key`.
+     * while no server ran, and `KeyReused` if several answers had one `key`.
      */
     readonly reason: "AfterCommit" | "Outage" | "KeyReused";
     readonly at: Date;
@@ -235,8 +235,10 @@ export interface SessionDetails<Params, Who, Result, User> {
       /** The number of earlier runs whose keys are left out: beyond 100, or before version 0.5. */
       readonly omitted?: number | undefined;
     }[];
-    /** At the session's end, the `once` steps that never ran. */
+    /** At the session's end, the `once` steps that never began, or not in their loop's last iteration. */
     readonly notRun: readonly string[];
+    /** The `once` steps whose action threw after several attempts, or was still running. They go to `undo` or `onOrphan`. */
+    readonly unfinished: readonly string[];
     /** The steps whose prompts ran out while no server ran. */
     readonly expired: readonly string[];
   }[];

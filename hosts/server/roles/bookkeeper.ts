@@ -4,30 +4,38 @@
  * due. So a timer that was overdue when this process could first use the store fell into an outage.
  */
 import type { ActionCall } from "../../../runtime/session/journal/effect.ts";
-import type { Bookkeeper, UnansweredPrompt } from "../../../runtime/session/journal/shared-run.ts";
+import type {
+  Bookkeeper,
+  NotedFate,
+  UnansweredPrompt,
+} from "../../../runtime/session/journal/shared-run.ts";
 import { dueSince } from "../state/manifest.ts";
 import { withEarlierEffects, withEffectNoted, withExpired } from "../state/session-reports.ts";
 import type { RunScope } from "./run-scope.ts";
 
 export class SessionBookkeeper implements Bookkeeper {
-  /** The time of the roles' first timer, when they were last idle. */
-  firstTimer: number;
+  /**
+   * The time of the roles' first timer, when they were last idle. Absent after a stall, in which a
+   * running process wakes nothing either, and of which the operator has been told.
+   */
+  firstTimer: number | undefined;
   readonly #scope: RunScope;
 
   constructor(scope: RunScope) {
-    const { waits = [], isPaused } = scope.before;
+    const { waits = [], isPaused = false, stall } = scope.before;
+    // Only a failed resumption has `earliest`. A stall after crashes is an outage like any other.
+    const isStalled = isPaused || stall?.earliest !== undefined;
     this.#scope = scope;
-    this.firstTimer = isPaused ? Infinity : Math.min(...waits.map(({ deadline }) => deadline));
+    this.firstTimer = isStalled ? undefined : Math.min(...waits.map(({ deadline }) => deadline));
   }
 
   senderKeyOf(call: string): string | undefined {
     return this.#scope.replica.draft.inbox?.answers.find((each) => each.call === call)?.key;
   }
 
-  onFate(role: string, call: ActionCall, isKept: boolean): void {
+  onFate(role: string, call: ActionCall, fate: NotedFate): void {
     const { replica, off } = this.#scope;
-    const { step, path = step, idempotencyKey, senderKey = idempotencyKey } = call;
-    if (!off.aborted) replica.update(withEffectNoted(role, path, isKept ? senderKey : undefined));
+    if (!off.aborted) replica.update(withEffectNoted(role, call, fate));
   }
 
   onEarlier(role: string, labels: readonly string[]): void {
@@ -46,14 +54,16 @@ export class SessionBookkeeper implements Bookkeeper {
   #endOf({ idempotencyKey, date }: UnansweredPrompt): number {
     const { replica, context, before } = this.#scope;
     const { inbox, ending } = replica.draft;
+    const { firstTimer } = this;
+    if (firstTimer === undefined) return Infinity;
     const stored = inbox?.prompts.find(({ call }) => call === idempotencyKey);
     if (stored === undefined) {
       // A prompt that was never shown counts only if it would have opened before its date.
-      const due = Math.min(this.firstTimer, dueSince(before, context.time.epoch()));
+      const due = Math.min(firstTimer, dueSince(before, context.time.epoch()));
       return due < date ? date : Infinity;
     }
     // Another role's timer can close a prompt too, as in a race. A cancellation closes all of them.
-    const timer = ending === undefined ? this.firstTimer : Infinity;
+    const timer = ending === undefined ? firstTimer : Infinity;
     return Math.min(date, timer, stored.deadline ?? Infinity, stored.until ?? Infinity);
   }
 }

@@ -27,7 +27,9 @@ export function reportLeftovers(
 ): void {
   const { replica, context } = scope;
   const { effects = [], expired = [], reports = [] } = replica.draft;
-  const own = effects.filter(({ keys, omitted = 0 }) => keys.length + omitted > 0);
+  const own = effects.flatMap(({ role, step, keys, omitted }) =>
+    keys.length > 0 || omitted ? { role, step, keys, omitted } : [],
+  );
   const isAfterCommit =
     end === "failed" &&
     !reports.some(({ reason }) => reason === "AfterCommit") &&
@@ -38,6 +40,7 @@ export function reportLeftovers(
     at: context.time.epoch(),
     effects: [...own, ...clientsEffects(scope)],
     notRun: end === "running" ? [] : stepsNotRun(scope, actions),
+    unfinished: effects.flatMap(({ step, unanswered }) => (unanswered ? step : [])),
     expired,
   };
   replica.update((manifest) => withReport({ ...manifest, expired: undefined }, report));
@@ -58,7 +61,7 @@ function clientsEffects(scope: RunScope): readonly StepEffects[] {
   return [...found.values()];
 }
 
-/** Returns the `once` steps that never ran. */
+/** Returns the `once` steps that never began, or not in the last iteration of their loop. */
 function stepsNotRun(scope: RunScope, actions: unknown): readonly string[] {
   const { draft, allEvents } = scope.replica;
   const { effects = [] } = draft;
@@ -67,8 +70,12 @@ function stepsNotRun(scope: RunScope, actions: unknown): readonly string[] {
   const hasRun = ({ step, node: { label = "" } }: FoundStep): boolean =>
     effects.some((each) => each.step === step || (each.step === label && each.omitted)) ||
     (step === label && sent.has(label));
+  const skipped = effects.filter(({ loop: [name, turn] = ["", 0] }) =>
+    effects.some(({ loop }) => loop?.[0] === name && loop[1] > turn),
+  );
   const own = ownScripts(scope, actions).flatMap((script) => onceSteps(script));
   const steps = [
+    ...skipped,
     ...own.filter((each) => !hasRun(each)),
     ...clientsMessages(scope).filter(({ node: { label = "" } }) => !sent.has(label)),
   ];
@@ -77,9 +84,8 @@ function stepsNotRun(scope: RunScope, actions: unknown): readonly string[] {
 
 /** Returns the server's scripts, if possible with their actions, in which an `undo` implies `once`. */
 function ownScripts({ context, replica }: RunScope, actions: unknown): readonly Script[] {
-  const { served, protocol } = context;
-  if (protocol === undefined) return [];
-  const { scripts } = protocol;
+  // If this process lacks the session's version, the current one stands in for it.
+  const { served, protocol: { scripts } = served } = context;
   const roles = [...new Set(ownParties(replica.draft).flatMap((party) => party.roles))];
   try {
     return bindRoles(scripts, roles, actionsForVersion({ ...served, scripts }, actions));

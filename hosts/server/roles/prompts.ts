@@ -32,7 +32,7 @@ import { nowOf } from "../../../runtime/time/time-source.ts";
 import { sameValue } from "../../../runtime/value/canonical.ts";
 import { snapshotOf } from "../../../runtime/value/snapshot.ts";
 import type { Lateness } from "../../../runtime/wait/lateness.ts";
-import { leadsTo } from "../state/choices.ts";
+import { firstDateAfter, leadsTo } from "../state/choices.ts";
 import type { Inbox, Route, StoredAnswer, StoredPrompt } from "../state/manifest.ts";
 import {
   holderChange,
@@ -349,7 +349,7 @@ export class SessionPrompts {
    * check an answer.
    */
   #storePrompt(call: string, prompt: Prompt): void {
-    const { protocol, settings, nextOrder } = this.#scope.context;
+    const { protocol, settings, nextOrder, time } = this.#scope.context;
     const { role, step } = prompt;
     const request = promptRequestOf(prompt);
     const deadline = request === undefined ? prompt.deadline : deadlineOf(request);
@@ -368,6 +368,7 @@ export class SessionPrompts {
       // fit.
       form: forms.findIndex(({ writes }) => writes?.event === event),
       routes: this.#routesOf(prompt),
+      branchDate: firstDateAfter(this.#routesOf(prompt), time.epoch()),
       // Prompts give milliseconds, and the manifest stores seconds.
       deadline: deadline === undefined ? undefined : deadline / 1000,
       ...datesOf(prompt),

@@ -303,7 +303,7 @@ export class RoleRunner {
     const { time } = this.#scope.context;
     const timer = this.#firstTimer();
     if (timer < time.epoch()) return;
-    this.#bookkeeper.firstTimer = timer;
+    this.#bookkeeper.firstTimer = this.#shared.timeline.stalls.isStalled ? undefined : timer;
     reportLeftovers(this.#scope, "running");
   }
 

@@ -172,7 +172,7 @@ export class ServerSession {
    * one claims it and runs the roles before writing, so that one write stores both the answer and
    * their next steps.
    */
-  async answer(reply: CheckedReply): Promise<Pick<Answered, "objection"> | undefined> {
+  async answer(reply: CheckedReply): Promise<Omit<Answered, "manifest"> | undefined> {
     const { context } = this;
     const { replica, lease, clients, residency } = this.#driver;
     if (!this.isResident) return undefined;

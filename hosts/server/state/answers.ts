@@ -4,7 +4,7 @@
  * the inbox only when a role takes it, or it has been undone or reported.
  */
 import { answersAlong } from "./choices.ts";
-import { EMPTY_INBOX, isRefused, withAnswer, withLate, withRefusedTickets } from "./inbox.ts";
+import { EMPTY_INBOX, isRefused, withAnswer, withLate } from "./inbox.ts";
 import { withRolesWoken, withoutSpentLease } from "./lease.ts";
 import { isOverdue } from "./manifest.ts";
 import type { Inbox, Manifest, StoredAnswer } from "./manifest.ts";
@@ -36,16 +36,13 @@ export interface Answered {
   readonly manifest: Manifest;
   /** The reason to give the caller, if the reply does not count. */
   readonly objection?: Objection | undefined;
+  /** True if the reply is recorded despite the objection, and can still be corrected. */
+  readonly isMisdirected?: boolean;
 }
 
-/**
- * Returns the response to a repeat of a recorded answer, or `undefined` if the answer is new. A
- * misdirected answer counts as new, so that its sender can correct it.
- */
+/** Returns the response to a repeat of an answer, or `undefined` if the answer is new. */
 export function repeatOf(manifest: Manifest, ticket: string): Answered | undefined {
-  const { tickets, answers } = manifest.inbox ?? EMPTY_INBOX;
-  const isMisdirected = answers.some((each) => each.ticket === ticket && each.isMisdirected);
-  if (isMisdirected || !tickets.includes(ticket)) return undefined;
+  if (manifest.inbox?.tickets.includes(ticket) !== true) return undefined;
   return { manifest, objection: isRefused(manifest, ticket) ? "late" : undefined };
 }
 
@@ -69,12 +66,18 @@ export function applyAnswer(given: Manifest, reply: CheckedReply, terms: Terms):
     const manifest = recorded(withLate(inbox, answer, reply.promptId));
     return { manifest: withCallbacksDue(manifest, at), objection: "late" };
   }
+  // With any other objection the step may still be open, so the sender can correct its answer.
+  const misdirected = { ...answer, turn: turn ?? prompt?.turn, isMisdirected: true } as const;
   const next =
     objection === undefined
       ? routed(given, reply, answer, routing).reduce(withAnswer, inbox)
-      : withMisdirected(inbox, { ...answer, turn: turn ?? prompt?.turn });
+      : { ...inbox, answers: [...inbox.answers, misdirected] };
   // Wake the roles even without a prompt, because only they know whether the step is already past.
-  return { manifest: withRolesWoken(recorded(next), at), objection };
+  return {
+    manifest: withRolesWoken(recorded(next), at),
+    objection,
+    isMisdirected: objection !== undefined,
+  };
 }
 
 /** Returns the answers to store for an accepted reply. One that decides a choice answers that too. */
@@ -94,15 +97,6 @@ function routed(
 }
 
 /**
- * Records a refused answer whose step may still be open. Its sender can correct it until that step
- * is over, after which it is undone or reported, and a repeat is too late.
- */
-function withMisdirected(inbox: Inbox, answer: StoredAnswer): Inbox {
-  const next = withAnswer(inbox, { ...answer, isMisdirected: true });
-  return withRefusedTickets(next, [answer.ticket]);
-}
-
-/**
  * Removes the misdirected answers that a reply corrects: one with its key for the same step, or
  * with its key and value for another step.
  */
@@ -111,14 +105,7 @@ function withoutCorrected(inbox: Inbox, { ticket, value, otherUses }: CheckedRep
     each.isMisdirected === true &&
     (each.ticket === ticket ||
       (each.value === value && otherUses.some((use) => use.ticket === each.ticket)));
-  const corrected = new Set(inbox.answers.filter(isCorrected).map((each) => each.ticket));
-  if (corrected.size === 0) return inbox;
-  return {
-    ...inbox,
-    answers: inbox.answers.filter((each) => !corrected.has(each.ticket)),
-    tickets: inbox.tickets.filter((each) => !corrected.has(each)),
-    refused: inbox.refused?.filter((each) => !corrected.has(each)),
-  };
+  return { ...inbox, answers: inbox.answers.filter((each) => !isCorrected(each)) };
 }
 
 /**

@@ -50,10 +50,21 @@ export function leadsTo(prompt: Choice, { party, role, step }: Slot): boolean {
 }
 
 /** Returns the shortest route from a choice to a step. Nested choices can give several. */
-export function routeTo({ step: choice, routes = [] }: Choice, step: string): Route | undefined {
-  return routes
-    .filter(({ decisions }) => callPath(choice) + (decisions.at(-1)?.branch ?? "") === step)
+export function routeTo(choice: Choice, step: string): Route | undefined {
+  return (choice.routes ?? [])
+    .filter((route) => stepOfRoute(choice, route) === step)
     .toSorted((one, other) => one.decisions.length - other.decisions.length)[0];
+}
+
+/** Returns the step at which a route ends. */
+export function stepOfRoute(choice: Choice, { decisions }: Route): string {
+  return callPath(choice.step) + (decisions.at(-1)?.branch ?? "");
+}
+
+/** Returns the first date after `now` at which one of the routes closes. */
+export function firstDateAfter(routes: Choice["routes"], now: number): number | undefined {
+  const dates = (routes ?? []).flatMap(({ until = 0 }) => (until > now ? until : []));
+  return dates.length === 0 ? undefined : Math.min(...dates);
 }
 
 /**

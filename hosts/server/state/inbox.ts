@@ -110,7 +110,7 @@ export function awaitsBranchPrompt(answer: StoredAnswer): boolean {
   return isPending(answer) && answer.call === undefined;
 }
 
-/** Returns true if the answer with this ticket was recorded although it was refused. */
+/** Returns true if the answer with this ticket was refused as too late. */
 export function isRefused({ inbox }: Manifest, ticket: string): boolean {
   return inbox?.refused?.includes(ticket) === true;
 }
@@ -128,9 +128,12 @@ export function noticeItems(
   return [...openPrompts(manifest), ...inbox.answers, ...reports];
 }
 
-/** Returns when the next of those callbacks is due. */
+/** Returns when the next of those callbacks is due, or the date of a choice's branch passes. */
 export function noticeTime(manifest: Manifest): number {
-  return Math.min(...noticeItems(manifest).map(({ notice }) => notice?.at ?? Infinity));
+  return Math.min(
+    ...noticeItems(manifest).map(({ notice }) => notice?.at ?? Infinity),
+    ...openPrompts(manifest).map(({ branchDate = Infinity }) => branchDate),
+  );
 }
 
 /**
@@ -328,7 +331,12 @@ export function withUnused(inbox: Inbox, isLost: (answer: StoredAnswer) => boole
     if (inbox.answers.some(({ follows }) => follows === answer.ticket)) return [];
     return asUnused(answer, isEarly(answer) && hasAnswer(others, answer));
   });
-  return { ...inbox, answers };
+  // From now on, it is too late to correct a misdirected answer.
+  const refused = inbox.answers.flatMap((each) =>
+    each.isMisdirected && isUnused(each) ? each.ticket : [],
+  );
+  const next = { ...inbox, answers, tickets: [...inbox.tickets, ...refused] };
+  return refused.length === 0 ? next : withRefusedTickets(next, refused);
 }
 
 /**

@@ -49,8 +49,8 @@ export interface Manifest {
    * `service.history`. Absent if an earlier release wrote the manifest.
    */
   readonly stepCounts?: readonly StepCount[] | undefined;
-  /** The `once` steps of the server's roles whose fates are decided. Absent after the roles' end. */
-  readonly effects?: readonly StepEffects[] | undefined;
+  /** The `once` steps of the server's roles whose fates are noted. Absent after the roles' end. */
+  readonly effects?: readonly NotedStep[] | undefined;
   /** The steps whose prompts ran out while no server ran, until a report has them. */
   readonly expired?: readonly string[] | undefined;
   readonly reports?: readonly StoredReport[] | undefined;
@@ -239,12 +239,21 @@ export interface StepEffects {
   readonly omitted?: number | undefined;
 }
 
+/** The notes on one `once` step that has begun. */
+export interface NotedStep extends StepEffects {
+  /** The outermost loop around the step, and the last iteration in which the step began. */
+  readonly loop?: readonly [name: string, turn: number] | undefined;
+  /** The idempotency key of a call that has not answered, and so may or may not have had an effect. */
+  readonly unanswered?: string | undefined;
+}
+
 /** A report to the operator. `SessionDetails.reports` explains the fields. */
 export interface StoredReport {
   readonly reason: "AfterCommit" | "Outage" | "KeyReused";
   readonly at: number;
   readonly effects: readonly StepEffects[];
   readonly notRun: readonly string[];
+  readonly unfinished: readonly string[];
   readonly expired: readonly string[];
   /** The pending call of `onError`. */
   readonly notice?: Notice | undefined;
@@ -271,7 +280,7 @@ export interface Inbox {
   readonly tickets: readonly string[];
   /** Every slot (one step of one party's role) that has had a prompt, with its latest iteration. */
   readonly asked: readonly AskedSlot[];
-  /** The `tickets` of the answers that were recorded although they were refused. */
+  /** The `tickets` of the answers that were refused as too late. */
   readonly refused?: readonly string[] | undefined;
   /** The hashes of the latest keyed answers' values, by ticket. */
   readonly digests?: readonly (readonly [ticket: string, digest: string])[] | undefined;
@@ -312,6 +321,8 @@ export interface StoredPrompt extends Slot {
   readonly form: number;
   /** For a choice: the paths into its open branches. Version 0.3 did not store them. */
   readonly routes?: readonly Route[] | undefined;
+  /** The first of the routes' dates that no process has seen pass. */
+  readonly branchDate?: number | undefined;
   /** True if this step of this party's role has had a prompt before. */
   readonly isRepeated: boolean;
   readonly deadline?: number | undefined;
@@ -374,7 +385,8 @@ export interface StoredAnswer extends Slot, UnusedAnswer {
   readonly mayWait?: boolean | undefined;
   /**
    * Set if the answer was refused although its step may still be open, as for a wrong `promptId`.
-   * It waits like an early answer, but no prompt takes it.
+   * It waits like an early answer, but no prompt takes it. Its ticket is not in `tickets` yet, so a
+   * corrected answer is no repeat.
    */
   readonly isMisdirected?: true | undefined;
   /**

@@ -1,12 +1,13 @@
 /**
- * Detects one idempotency key at two steps of a session. The application may mean that, as with an
+ * Detects one idempotency key at two steps of a session, or at two members of a family. The application may mean that, as with an
  * order's id, so both answers count. But its route may also have passed a redelivered payment to
  * the step that is now open, so the operator is told.
  */
 import { labelled, toHex } from "../../../runtime/crypto/hash.ts";
 import { EMPTY_INBOX } from "./inbox.ts";
+import { assigneeAt } from "./manifest.ts";
 import type { Manifest, StoredAnswer } from "./manifest.ts";
-import { withReport } from "./session-reports.ts";
+import { EMPTY_REPORT, withReport } from "./session-reports.ts";
 
 /** The ticket that a key has at one step. */
 export type KeyUse = Pick<StoredAnswer, "role" | "step" | "ticket">;
@@ -16,36 +17,43 @@ const MAX_DIGESTS = 32;
 const DIGEST_BYTES = 8;
 
 /**
- * Compares a newly recorded answer with the answers that have its key at other steps. Unless their
- * values are known to differ, they may describe one payment. None of them is then undone if no
- * prompt takes it, because that could refund a payment that is kept.
+ * Compares a newly recorded answer with the others that have its key. If they may describe one
+ * payment, none of them is undone when no prompt takes it, because that could refund a payment that
+ * is kept. They may if their values are not known to differ, or one of them is misdirected.
  * @param otherUses the tickets that its key would have at the other steps
  */
 export function withKeyCompared(
   manifest: Manifest,
-  { role, step, ticket, key, value, at }: StoredAnswer,
+  answer: StoredAnswer,
   otherUses: readonly KeyUse[],
 ): Manifest {
-  if (key === undefined || otherUses.length === 0) return manifest;
+  const { role, step, ticket, key, value, at } = answer;
+  const isMember = assigneeAt(manifest, answer)?.isMember === true;
+  if (key === undefined || (otherUses.length === 0 && !isMember)) return manifest;
   const { inbox = EMPTY_INBOX } = manifest;
-  const digest = toHex(labelled("aura/web/answer-value/v1", value).subarray(0, DIGEST_BYTES));
-  const known = new Map(inbox.digests);
-  const earlier = otherUses.filter((use) => inbox.tickets.includes(use.ticket));
-  const copies = earlier.flatMap((use) =>
-    (known.get(use.ticket) ?? digest) === digest ? [use.ticket, ticket] : [],
+  const digest = toHex(labelled("aura/web/answer-value/v1", key, value).subarray(0, DIGEST_BYTES));
+  const digests = new Map(inbox.digests);
+  const stored = new Set([...inbox.tickets, ...inbox.answers.map((each) => each.ticket)]);
+  // Each member of a family has its own keys, so only an equal value shows a reuse among them.
+  const ofMembers = [...digests].flatMap(([other, each]) =>
+    isMember && each === digest && other !== ticket ? { role, step, ticket: other } : [],
   );
+  const ofSteps = otherUses.filter((use) => stored.has(use.ticket));
+  const earlier = ofSteps.length > 0 ? ofSteps : ofMembers.filter((use) => stored.has(use.ticket));
+  const copies = earlier.flatMap((use) =>
+    (digests.get(use.ticket) ?? digest) === digest ? [use.ticket, ticket] : [],
+  );
+  const involved = earlier.length === 0 ? [] : [ticket, ...earlier.map((use) => use.ticket)];
   const answers = inbox.answers.map((each): StoredAnswer => {
+    const mayBeCopy = (each.isMisdirected ? involved : copies).includes(each.ticket);
     // The `undo` of an earlier late answer may already be running.
     const isSettling = each.notice !== undefined && each.ticket !== ticket;
-    return copies.includes(each.ticket) && !isSettling ? { ...each, isReportOnly: true } : each;
+    return mayBeCopy && !isSettling ? { ...each, isReportOnly: true } : each;
   });
-  const digests = [...known.set(ticket, digest)].slice(-MAX_DIGESTS);
-  const next = { ...manifest, inbox: { ...inbox, answers, digests } };
+  const latest = [...digests.set(ticket, digest)].slice(-MAX_DIGESTS);
+  const next = { ...manifest, inbox: { ...inbox, answers, digests: latest } };
   if (earlier.length === 0) return next;
-  const effects = [...earlier, { role, step }].map((use) => ({
-    role: use.role,
-    step: use.step,
-    keys: [key],
-  }));
-  return withReport(next, { reason: "KeyReused", at, effects, notRun: [], expired: [] });
+  const uses = new Map([...earlier, answer].map((use) => [use.step, use.role]));
+  const effects = [...uses].map(([label, by]) => ({ role: by, step: label, keys: [key] }));
+  return withReport(next, { ...EMPTY_REPORT, reason: "KeyReused", at, effects });
 }

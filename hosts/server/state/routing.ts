@@ -2,6 +2,7 @@
  * Finds the prompt for a call of `service.answer`, or the reason why none can take it. A *slot* is
  * one step of one party's role.
  */
+import type { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { lacksRoutes, leadsTo, routeTo, withoutExpiredRoutes } from "./choices.ts";
 import { EMPTY_INBOX, fitsTurn, isAt, openPrompts, takesAnswers } from "./inbox.ts";
 import { assigneeAt, hasLeft } from "./manifest.ts";
@@ -24,6 +25,8 @@ export interface Reply {
   readonly promptId: string | undefined;
   /** The loop iteration for which the reply is meant, if the caller names one. */
   readonly turn: number | undefined;
+  /** Set if the caller's `promptId` or `turn` is malformed, and so is missing here. */
+  readonly fault?: ProtocolError | undefined;
 }
 
 /**
@@ -32,6 +35,7 @@ export interface Reply {
  * - `reassigned`: the role does not belong to the reply's user any more.
  * - `ended`: the session takes no more answers.
  * - `outdated`: this process lacks the session's version.
+ * - `malformed`: the reply has a `fault`.
  * - `left`: the user has left the session.
  * - `closed`: no matching prompt is open.
  * - `late`: the reply has an idempotency key, and its prompt has closed.
@@ -44,6 +48,7 @@ export type Objection =
   | "reassigned"
   | "ended"
   | "outdated"
+  | "malformed"
   | "left"
   | "closed"
   | "late"
@@ -82,7 +87,8 @@ export function routeReply(manifest: Manifest, reply: Reply, terms: Terms, now: 
     return { slot, objection: key === undefined ? "left" : "late" };
   const found = findPrompt(manifest, reply, now);
   const prompt = found.prompt && withoutExpiredRoutes(found.prompt, now);
-  const objection = terms.protocol === undefined ? "outdated" : found.objection;
+  const outdated = terms.protocol === undefined ? "outdated" : undefined;
+  const objection = reply.fault === undefined ? (outdated ?? found.objection) : "malformed";
   const { party, role } = prompt ?? slot;
   const routing = { slot: { party, role, step }, prompt, objection };
   if (objection !== undefined || prompt === undefined || prompt.step === step) return routing;

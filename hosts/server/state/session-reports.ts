@@ -2,13 +2,23 @@
  * The reports that a session owes its operator, and the notes that they are made from. A report
  * stays in the manifest for `service.list`, and has a `notice` until `onError` has had it.
  */
-import { labelOf } from "./inbox.ts";
-import type { Change, Manifest, StepEffects, StoredReport } from "./manifest.ts";
+import type { ActionCall } from "../../../runtime/session/journal/effect.ts";
+import type { NotedFate } from "../../../runtime/session/journal/shared-run.ts";
+import { firstDateAfter, stepOfRoute } from "./choices.ts";
+import { labelOf, openPrompts } from "./inbox.ts";
+import type { Change, Manifest, NotedStep, StoredReport } from "./manifest.ts";
 
 /** The number of reports that `service.list` shows for one session. */
 const MAX_REPORTS = 20;
 /** The number of keys that are kept for one step, besides one for each member of a family. */
 const MAX_KEYS = 100;
+
+export const EMPTY_REPORT: Omit<StoredReport, "reason" | "at"> = {
+  effects: [],
+  notRun: [],
+  unfinished: [],
+  expired: [],
+};
 
 /** Adds a report, unless a write that only seemed to fail has added it. */
 export function withReport(manifest: Manifest, report: Omit<StoredReport, "notice">): Manifest {
@@ -30,20 +40,24 @@ export function withReportDelivered(report: StoredReport): Change {
   });
 }
 
-/**
- * Notes that a `once` step of the server has run, until the roles have ended.
- * @param key the effect's key if it stays, or `undefined` if it is undone or becomes an orphan
- */
-export function withEffectNoted(role: string, step: string, key: string | undefined): Change {
+/** Notes that a `once` step of the server has begun, with the effect's key if it stays. */
+export function withEffectNoted(role: string, call: ActionCall, fate: NotedFate): Change {
+  const { step: label, path: step = label, idempotencyKey, senderKey = idempotencyKey } = call;
   return (manifest) => {
     const { effects = [], isDone, start } = manifest;
+    if (isDone) return manifest;
     const before = effects.find((each) => each.role === role && each.step === step);
-    const isKnown = before !== undefined && (key === undefined || before.keys.includes(key));
-    if (isDone || isKnown) return manifest;
-    const keys = [...(before?.keys ?? []), ...(key === undefined ? [] : [key])];
+    const keys = [...new Set([...(before?.keys ?? []), ...(fate === "kept" ? [senderKey] : [])])];
     const excess = Math.max(0, keys.length - MAX_KEYS - (start?.users.length ?? 0));
-    const omitted = (before?.omitted ?? 0) + excess || undefined;
-    const after: StepEffects = { role, step, keys: keys.slice(excess), omitted };
+    const other = before?.unanswered === idempotencyKey ? undefined : before?.unanswered;
+    const after: NotedStep = {
+      role,
+      step,
+      keys: keys.slice(excess),
+      omitted: (before?.omitted ?? 0) + excess || undefined,
+      loop: (before?.loop?.[1] ?? -1) > (call.loop?.[1] ?? -1) ? before?.loop : call.loop,
+      unanswered: fate === "unknown" ? idempotencyKey : other,
+    };
     const next = effects.map((each) => (each === before ? after : each));
     return { ...manifest, effects: before === undefined ? [...effects, after] : next };
   };
@@ -75,6 +89,30 @@ export function withExpired(step: string): Change {
       ? manifest
       : { ...manifest, expired: [...expired, step] };
   };
+}
+
+/**
+ * Follows the dates of open choices' branches, for which the roles have no timer. A branch is
+ * reported if its date passed while no server ran.
+ * @param since the time since which this process could take answers
+ */
+export function withBranchDatesSeen(manifest: Manifest, since: number, now: number): Manifest {
+  const { inbox, stall } = manifest;
+  const due = openPrompts(manifest).filter(({ branchDate = Infinity }) => branchDate <= now);
+  if (inbox === undefined || due.length === 0) return manifest;
+  const prompts = inbox.prompts.map((each) =>
+    due.includes(each) ? { ...each, branchDate: firstDateAfter(each.routes, now) } : each,
+  );
+  const expired = due.flatMap((prompt) =>
+    (prompt.routes ?? [])
+      .filter(({ until = Infinity }) => (prompt.branchDate ?? 0) <= until && until < since)
+      .map((route) => stepOfRoute(prompt, route)),
+  );
+  const next = { ...manifest, inbox: { ...inbox, prompts } };
+  // A stalled session is not woken for a date, even by a running process.
+  if (expired.length === 0 || stall !== undefined) return next;
+  const report = { ...EMPTY_REPORT, expired: [...new Set(expired)] };
+  return withReport(next, { ...report, reason: "Outage", at: now });
 }
 
 /**

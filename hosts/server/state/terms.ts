@@ -24,6 +24,8 @@ export interface Terms extends Venue {
   readonly store: StoreTraits;
   /** How long a lease lasts, and how long an ended session is kept. */
   readonly seconds: Readonly<Record<"lease" | "retention", number>>;
+  /** The time since which this process has been able to take answers. */
+  readonly availability: { readonly since: number };
   /** The fencing token under which this copy of the session takes the lease. */
   readonly holder: string;
   /** True if the server's roles may have a side effect. */

@@ -27,6 +27,7 @@ import { phaseOf } from "./phase.ts";
 import { nextStepTime, wakeOf, withActivity } from "./progress.ts";
 import { withOver, withReported, withRolesEnd } from "./progress.ts";
 import type { FinishedRoles, Report } from "./report.ts";
+import { withBranchDatesSeen } from "./session-reports.ts";
 import {
   withAttemptBegun,
   isStalled,
@@ -101,8 +102,9 @@ export function transition(given: Manifest, report: Report, terms: Terms, now: n
       commands: report.replica === "dirty" ? ["commit"] : [],
       wakeAt: Infinity,
     };
+  const dated = withBranchDatesSeen(given, terms.availability.since, Math.floor(now));
   const recorded = recordRolesStage(
-    applyTimeouts(given, report, terms, now),
+    applyTimeouts(dated, report, terms, now),
     report,
     Math.floor(now),
   );

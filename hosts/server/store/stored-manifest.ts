@@ -96,6 +96,23 @@ const route = v.object({
   payload: v.picklist(["asked", "empty", "computed"]),
   until: v.optional(v.number()),
 });
+const answers = v.array(
+  v.object({
+    ...slot,
+    ticket: v.string(),
+    key: text,
+    call: text,
+    follows: text,
+    value: v.string(),
+    at: v.number(),
+    reading: text,
+    mayWait: flag,
+    isMisdirected: mark,
+    isReportOnly: mark,
+    unused: v.optional(v.picklist(["late", "further", "abandoned"])),
+    notice,
+  }),
+);
 const inbox = v.object({
   serial: v.number(),
   prompts: v.array(
@@ -106,6 +123,7 @@ const inbox = v.object({
       call: v.string(),
       form: v.number(),
       routes: v.optional(v.array(route)),
+      branchDate: time,
       isRepeated: v.boolean(),
       deadline: time,
       until: time,
@@ -115,23 +133,8 @@ const inbox = v.object({
     }),
   ),
   values: names,
-  answers: v.array(
-    v.object({
-      ...slot,
-      ticket: v.string(),
-      key: text,
-      call: text,
-      follows: text,
-      value: v.string(),
-      at: v.number(),
-      reading: text,
-      mayWait: flag,
-      isMisdirected: mark,
-      isReportOnly: mark,
-      unused: v.optional(v.picklist(["late", "further", "abandoned"])),
-      notice,
-    }),
-  ),
+  answers,
+  misdirected: v.optional(answers),
   tickets: names,
   asked: v.array(
     v.object({
@@ -145,13 +148,21 @@ const inbox = v.object({
   missed: v.optional(names),
 });
 const effects = v.array(
-  v.object({ role: v.string(), step: v.string(), keys: names, omitted: v.optional(v.number()) }),
+  v.object({
+    role: v.string(),
+    step: v.string(),
+    keys: names,
+    omitted: v.optional(v.number()),
+    loop: v.optional(v.tuple([v.string(), v.number()])),
+    unanswered: text,
+  }),
 );
 const report = v.object({
   reason: v.picklist(["AfterCommit", "Outage", "KeyReused"]),
   at: v.number(),
   effects,
   notRun: names,
+  unfinished: names,
   expired: names,
   notice,
 });
@@ -242,7 +253,15 @@ const manifest = v.object({
 });
 
 export function encodeManifest(value: Manifest): Uint8Array {
-  return utf8ToBytes(JSON.stringify({ version: lowestFormatVersion(value), ...value }));
+  const stored = { ...value, inbox: value.inbox && withMisdirectedApart(value.inbox) };
+  return utf8ToBytes(JSON.stringify({ version: lowestFormatVersion(value), ...stored }));
+}
+
+/** Stores misdirected answers in a field of their own, since version 0.4 would take them as early ones. */
+function withMisdirectedApart(given: Inbox): object {
+  const misdirected = given.answers.filter((each) => each.isMisdirected);
+  if (misdirected.length === 0) return given;
+  return { ...given, answers: given.answers.filter((each) => !each.isMisdirected), misdirected };
 }
 
 /**
@@ -277,19 +296,19 @@ export function decodeManifest(bytes: Uint8Array): Manifest {
  * every iteration that is not still waiting is assumed to have consumed one, so that a second
  * answer is not undone.
  */
-function withTakenTurns(stored: v.InferOutput<typeof inbox>): Inbox {
-  const { prompts, answers, tickets } = stored;
-  const unanswered = [...prompts, ...answers.filter(isPending)];
+function withTakenTurns({ misdirected = [], ...stored }: v.InferOutput<typeof inbox>): Inbox {
+  const { prompts, answers: routed, tickets } = stored;
+  const unanswered = [...prompts, ...routed.filter(isPending)];
   const asked = stored.asked.map((each): AskedSlot => {
     // The step's last iteration that may have consumed an answer: its latest prompted one (`turn`),
     // or the one before if that still has an open prompt or a pending answer.
     const last = (each.turn ?? 0) - Number(unanswered.some(isAt(each)));
     // An answer's ticket (id) outlives it, so surplus tickets show that answers have left the
     // inbox.
-    const mayHaveTaken = last >= 0 && tickets.length > answers.length;
+    const mayHaveTaken = last >= 0 && tickets.length > routed.length;
     return { ...each, taken: each.taken ?? (mayHaveTaken ? [[0, last]] : []) };
   });
-  return { ...stored, asked };
+  return { ...stored, asked, answers: [...routed, ...misdirected] };
 }
 
 /**

@@ -50,7 +50,7 @@ import { replayOf } from "../journal/replay.ts";
 import type { Replay } from "../journal/replay.ts";
 import type { ActionCall, Site } from "../journal/effect.ts";
 import type { Notices } from "../observe/notices.ts";
-import { blockAt, countedName, pathAt, placeOf } from "../role/role-env.ts";
+import { blockAt, countedName, outerLoopAt, pathAt, placeOf } from "../role/role-env.ts";
 import type { RoleEnv } from "../role/role-env.ts";
 import { awaitBacklog } from "../role/catch-up.ts";
 import { branchWritten, contributionState } from "../role/written.ts";
@@ -270,15 +270,18 @@ export class Actions {
   }
 
   /** Describes a call for the role's table of side effects. */
-  #effectOf({ label, isCommon, action, writes }: Compute, call: string): ActionCall {
+  #effectOf({ label, isCommon, action, writes, turns }: Compute, call: string): ActionCall {
     const idempotencyKey = idempotencyKeyOf(this.#env, call, isCommon === true);
-    const path = pathAt(this.#env, label);
+    const { bookkeeper } = this.#env.hosting.shared ?? {};
     return {
       key: this.#journalKey(call),
       step: label,
-      path: path === label ? undefined : path,
       idempotencyKey,
-      senderKey: this.#env.hosting.shared?.bookkeeper?.senderKeyOf(idempotencyKey),
+      ...(bookkeeper && {
+        path: pathAt(this.#env, label),
+        loop: outerLoopAt(this.#env, turns),
+        senderKey: bookkeeper.senderKeyOf(idempotencyKey),
+      }),
       undo: Reflect.get(action, "undo"),
       secrets: writes?.isSealed === true ? secretFields(writes.event.schema) : undefined,
       blocks: blockAt(this.#env, label)?.ids,

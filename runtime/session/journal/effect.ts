@@ -16,8 +16,13 @@ export interface ActionCall {
   /** The journal key of the call's answer. */
   readonly key: string;
   readonly step: string;
-  /** In a called choreography: the step's label after those of the calls, as in `Sale.Paid`. */
+  /**
+   * The step's label after those of the calls around it, as in `Sale.Paid`. Like `loop` and
+   * `senderKey`, it is set only for a host with a `Bookkeeper`.
+   */
   readonly path?: string | undefined;
+  /** The outermost loop around the step, and its iteration. */
+  readonly loop?: readonly [name: string, turn: number] | undefined;
   readonly idempotencyKey: string;
   /** For a prompt: the idempotency key that came with its answer. */
   readonly senderKey?: string | undefined;
@@ -106,6 +111,7 @@ const blockShape = v.object({
 const entryShape = v.object({
   step: v.string(),
   path: v.optional(v.string()),
+  loop: v.optional(v.tuple([v.string(), v.number()])),
   idempotencyKey: v.string(),
   senderKey: v.optional(v.string()),
   undo: v.optional(v.string()),

@@ -25,12 +25,18 @@ export interface SharedRun {
 export interface Bookkeeper {
   /** Returns the key that came with the answer to the prompt of this call, as from a webhook. */
   senderKeyOf(idempotencyKey: string): string | undefined;
-  /** Called, perhaps again, when an action's answer is kept, or is to be undone or reported. */
-  onFate(role: string, call: ActionCall, isKept: boolean): void;
+  /** Called, perhaps again, when a side effect's fate is decided, or its role stops while it runs. */
+  onFate(role: string, call: ActionCall, fate: NotedFate): void;
   /** Called with the label of each side effect that a role's earlier runs have made final. */
   onEarlier(role: string, labels: readonly string[]): void;
   onUnanswered(prompt: UnansweredPrompt): void;
 }
+
+/**
+ * What became of a side effect. It is `reversed` if it is to be undone or reported, and `unknown`
+ * if its action has not answered.
+ */
+export type NotedFate = "kept" | "reversed" | "unknown";
 
 /** A prompt that has closed without an answer, or was already over when its role reached it. */
 export interface UnansweredPrompt {

@@ -7,13 +7,14 @@ import type { Script } from "../../../dsl/projection/script.ts";
 import type { FormatRules } from "../../compat/rules.ts";
 import type { Device } from "../../event/device.ts";
 import type { Session } from "../../event/session.ts";
-import type { InterpreterState } from "../../interpreter/instruction.ts";
+import type { InterpreterState, Turn } from "../../interpreter/instruction.ts";
 import type { Ledger } from "../../ledger/ledger.ts";
 import type { ScriptsByRole } from "../../monitor/local-types.ts";
 import type { SessionMonitor } from "../../monitor/monitor.ts";
 import type { TimeSource } from "../../time/time-source.ts";
 import type { Backlog } from "../../wait/backlog.ts";
 import type { KeepDeadline } from "../journal/deadlines.ts";
+import type { ActionCall } from "../journal/effect.ts";
 import type { Hosting } from "../journal/hosting.ts";
 import type { EffectTable } from "../journal/effect-table.ts";
 import type { RoleSecret } from "../journal/secret.ts";
@@ -123,6 +124,16 @@ export function placeOf({ script, device }: RoleEnv, step: string): ErrorPlace {
 /** Returns a step's label after those of the calls around it, as in `Sale.Paid`. */
 export function pathAt({ call }: RoleEnv, label: string): string {
   return call?.from === undefined ? label : `${pathAt(call.from.env, call.from.label)}.${label}`;
+}
+
+/**
+ * Returns the outermost loop around a step or its calls, with its iteration. It leaves out a loop
+ * whose iterations the role cannot count.
+ */
+export function outerLoopAt(env: RoleEnv, [first]: readonly Turn[]): ActionCall["loop"] {
+  const from = env.call?.from;
+  const outer = from && outerLoopAt(from.env, from.state.turns);
+  return outer ?? (first?.atMost === undefined ? undefined : [pathAt(env, first.loop), first.turn]);
 }
 
 /**

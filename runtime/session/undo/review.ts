@@ -168,10 +168,7 @@ export class EffectReview {
    * - Peers' records, or another action: it joins `waiting`, which every review revisits.
    */
   #apply(effect: Effect, fate: Fate): void {
-    const { host, options } = this.table;
-    const isDecided = fate.kind !== "wait" && fate.kind !== "doubt";
-    if (isDecided && effect.once && effect.end?.status === "answered")
-      host.hosting.shared?.bookkeeper?.onFate(options.role, effect.call, fate.kind === "keep");
+    this.#note(effect, fate);
     if (fate.kind === "undo") this.due.set(effect, fate);
     else if (fate.kind === "report") this.reporter.report(effect);
     else if (fate.kind === "keep") this.#keep(effect, fate);
@@ -179,6 +176,15 @@ export class EffectReview {
     else if (fate.on === "restart") this.table.remove(effect);
     else if (fate.on === "role") this.confirm(effect);
     else if (fate.on !== "use" && effect.end !== undefined) this.waiting.add(effect);
+  }
+
+  #note({ call, once, end }: Effect, { kind }: Fate): void {
+    const { host, options, hasStopped } = this.table;
+    const isDecided = kind !== "wait" && kind !== "doubt";
+    if (!once || !(isDecided || (hasStopped && end === undefined))) return;
+    const known = kind === "keep" ? "kept" : "reversed";
+    const fate = end?.status === "answered" ? known : "unknown";
+    host.hosting.shared?.bookkeeper?.onFate(options.role, call, fate);
   }
 
   /**

@@ -209,6 +209,24 @@ export const monthly = choreography("monthly", {
   )
   .returns("nothing");
 
+export const lessons = choreography("lessons", {
+  roles: { shop: one, provider: one },
+  session: "rec Next { Paid . Receipt . Rest . Payout . Next }",
+  within: "40d",
+})
+  .rec("Next", { until: "cancelled" }, (loop) =>
+    loop
+      .send(
+        "Paid",
+        /* @allow AURA1432 */ { by: "provider", to: "shop", schema: z.string(), once: true },
+      )
+      .broadcast("Receipt", { by: "shop", commits: true })
+      .wait("Rest", { at: "shop", epochs: "1h" })
+      .broadcast("Payout", { by: "shop", schema: z.int(), once: true, commits: true })
+      .again("Next"),
+  )
+  .returns("nothing");
+
 export const forfeit = choreography("forfeit", {
   roles: { shop: one, provider: one },
   session: "Deposit . Rest . Paid? . Close",

@@ -16,6 +16,7 @@ const TERMS: Terms = {
   protocol: expense,
   serverKey: new Uint8Array(32),
   store: { isDurable: true, isShared: true, opening: "" },
+  availability: { since: 0 },
   seconds: { lease: 9, retention: 86_400 },
   holder: "here",
   mayHaveEffects: true,

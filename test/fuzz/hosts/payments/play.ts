@@ -119,11 +119,13 @@ class Play {
         await this.#make({ kind: "pay", payment: this.#newPayment(instalment) });
   }
 
-  /** The provider declines, or chooses to pay and pays in a second step. */
+  /** The provider chooses to pay and pays in a second step, or declines, perhaps after a late payment. */
   async #decide(instalment: Instalment): Promise<void> {
     const stage = this.#stage;
     const prompt = await stage.request((service) => this.#route.open(service, instalment));
     if (prompt?.step !== choiceOf(instalment)) return;
+    if (stage.now > this.#story.due)
+      await this.#make({ kind: "pay for the prompt", payment: this.#newPayment(instalment) });
     const pays = this.#log.length % 2 === 0 && stage.now + 20 * AT_ONCE < this.#story.due;
     const branch = pays ? stepOf(instalment) : `Decline${instalment.name}`;
     this.#app.books.move = this.#log.push(`${stage.now} choose ${branch}`);
@@ -207,6 +209,11 @@ class Play {
     await stage.outage(seconds, "kill");
     // A race's prompt ends with the other block's timer.
     const timers = (entry?.waiting ?? []).map(({ deadline }) => deadline.getTime() / 1000);
+    const { due } = this.#story;
+    const dated = prompts.flatMap(({ branches = [] }) =>
+      branches.filter((b) => b.startsWith("Paid")),
+    );
+    if (due < stage.now) this.#app.reports.expired.push(...dated);
     if (!timers.some((at) => at < stage.now)) return;
     this.#app.reports.expired.push(...prompts.map(({ step }) => step));
     if (prompts.length > 0) this.#states.add("outage over a prompt");

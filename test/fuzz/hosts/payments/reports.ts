@@ -79,7 +79,10 @@ export class Reports {
       return report === undefined ? [] : ["an ending is reported that leaves nothing"];
     if (report === undefined) return [`${keys.join()} stay, and no report says so`];
     const named = keysIn(report);
-    const errs = report.notRun.includes("Payout") ? books.isPayoutFinal : !books.isPaidOut;
+    const isDue = books.payoutKeys.size === 0;
+    const errs = report.notRun.includes("Payout")
+      ? books.isPaidOut
+      : isDue || !(books.isPaidOut || report.unfinished.includes("Payout"));
     return [
       ...(reports.length > 1 ? ["the ending is reported twice"] : []),
       ...(named.toSorted().join() === keys.toSorted().join()

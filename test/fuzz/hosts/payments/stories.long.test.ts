@@ -26,7 +26,7 @@ it.for(offsets)(
     console.info(`${length} stories, of which so many have: ${JSON.stringify(counts)}`);
     expect(failed).toEqual([]);
     const expected = ["taken", "early", "repeated", "late", "further", "late after the end"];
-    const rarer = ["expired branch", "wrong prompt", "KeyReused", "Outage", "AfterCommit"];
+    const rarer = ["expired branch", "KeyReused", "Outage", "AfterCommit"];
     if (length >= 30) expect(Object.keys(counts)).toEqual(expect.arrayContaining(expected));
     if (length >= PER_TEST) expect(Object.keys(counts)).toEqual(expect.arrayContaining(rarer));
   },

@@ -216,6 +216,16 @@ describe.each(["memory", "SQLite"] as const)("a payment on %s", (store) => {
     expect([await pay("a"), settled()]).toEqual(["TooLate", { undone: ["a"], reported: [] }]);
   });
 
+  it.each([{ turn: "0" }, { turn: NaN }, { promptId: "" }])(
+    "with the malformed option %o is recorded too",
+    async (options) => {
+      const { cluster, pay, settled } = await shop(store);
+      expect(await pay("a", options)).toBe("InvalidInput");
+      await cluster.pass(PAST_DUE);
+      expect(settled()).toEqual({ undone: ["a"], reported: [] });
+    },
+  );
+
   it("with a wrong promptId is settled after one iteration of a stream", async () => {
     const actions = (Paid: object) => ({ shop: { "Bill | Waive": ask }, provider: { Paid } });
     const { cluster, pay, settled } = await shop(store, rent, actions);

@@ -5,11 +5,15 @@ import { ask } from "../../../../hosts/server/index.ts";
 import * as manifests from "../../../../hosts/server/store/stored-manifest.ts";
 import { checkout } from "../../../contracts/payments/generated/checkout.protocol.ts";
 import { forfeit } from "../../../contracts/payments/generated/forfeit.protocol.ts";
+import { lessons } from "../../../contracts/payments/generated/lessons.protocol.ts";
 import { monthly } from "../../../contracts/payments/generated/monthly.protocol.ts";
+import { offer } from "../../../contracts/payments/generated/offer.protocol.ts";
+import { pool } from "../../../contracts/payments/generated/pool.protocol.ts";
 import { resale } from "../../../contracts/payments/generated/resale.protocol.ts";
 import { stages } from "../../../contracts/payments/generated/stages.protocol.ts";
 import { term } from "../../../contracts/payments/generated/term.protocol.ts";
 import { year } from "../../../contracts/payments/generated/year.protocol.ts";
+import { survey } from "../../../contracts/dates/generated/survey.protocol.ts";
 import { testWith } from "../../../tools.ts";
 import { usePostgres } from "../cluster.ts";
 import type { AnyProtocol, StoreName } from "../cluster.ts";
@@ -191,8 +195,7 @@ describe("an ending after a commit point", () => {
     await office.cancel();
     await office.cancel();
     await office.cluster.pass(60);
-    const notRun = protocol === term ? ["Refund"] : [];
-    expect(await office.reports()).toMatchObject([{ ...leftBy(keys[0])[0], notRun }]);
+    expect(await office.reports()).toMatchObject(leftBy(keys[0]));
   });
 
   it.each([1, 2, 3].flatMap((write) => [true, false].map((isStored) => ({ write, isStored }))))(
@@ -242,6 +245,32 @@ describe("an ending after a commit point", () => {
     await office.restart();
     await office.cancel();
     expect(await office.reports()).toMatchObject([{ notRun: ["Stay", "Refund"] }]);
+  });
+
+  it.each([
+    ["is still running", () => new Promise(() => undefined), {}],
+    ["has stalled the session", down, { onFailure: "stall" }],
+  ] as const)("does not say that a refund which %s did not run", async (_, Refund, options) => {
+    const { shop, payer } = school(Refund);
+    const office = await begin("SQLite", term, { actions: { shop, payer }, ...options });
+    await office.pay("Paid", "p");
+    await office.pay("Attend", undefined, true);
+    await office.cancel();
+    await office.cluster.pass(60);
+    expect(await office.reports()).toMatchObject([{ notRun: [], unfinished: ["Refund"] }]);
+  });
+
+  it.each([
+    [["a", "b"], ["Payout"]],
+    [["a"], []],
+  ])("after the payments %j names %j as due in a loop", async (keys, notRun) => {
+    const actions = { provider: { Paid: ask }, shop: { Payout: () => 1 } };
+    const office = await begin("SQLite", lessons, { actions });
+    for (const key of keys) await office.pay("Paid", key);
+    await office.cluster.pass(1.5 * HOUR);
+    await office.restart();
+    await office.cancel();
+    expect(await office.reports()).toMatchObject([{ notRun }]);
   });
 
   it("has the last hundred keys of a stream, and counts the others", async () => {
@@ -366,6 +395,34 @@ describe("a prompt that runs out", () => {
     expect([await office.reports(), await office.service.list()]).toEqual([[], []]);
   });
 
+  it.each([
+    [6 * HOUR, 0, [{ reason: "Outage", expired: ["Paid"] }]],
+    [0, 6 * HOUR, []],
+  ])("as a branch, with %i s of outage and %i s without, gives %j", async (off, on, reports) => {
+    const actions = { provider: { "Paid | Decline": ask, Paid: ask } };
+    const office = await begin("SQLite", offer, { actions }, { params });
+    await office.cluster.pass(on);
+    await office.restart({}, offer, off);
+    await office.cluster.pass(10);
+    await office.restart({}, offer, HOUR);
+    expect(await office.reports()).toMatchObject(reports);
+  });
+
+  it.each([
+    ["a failed step", { shop: {}, bank: { Book: down }, buyer: { Rate: ask } }],
+    ["a bad deployment", down],
+  ])("during the stall of %s is no outage, although a restart ends that", async (_, broken) => {
+    const actions = { shop: {}, bank: { Book: ask }, buyer: { Rate: ask } };
+    const start = { params: { closes: params.due } };
+    const first = typeof broken === "function" ? actions : broken;
+    const office = await begin("SQLite", survey, { actions: first, onFailure: "stall" }, start);
+    await office.restart({ actions: broken });
+    await office.cluster.pass(6 * HOUR);
+    await office.restart({ actions: { ...actions, bank: { Book: () => 1 } } });
+    expect((await Promise.all([office.service.retry("s"), office.reports()]))[1]).toEqual([]);
+    expect(await office.steps()).toEqual([]);
+  });
+
   it("is not reported if its date was over before the outage", async () => {
     const start = { params: { due: new Date(60_000) } };
     const office = await begin("SQLite", forfeit, { actions: { provider } }, start);
@@ -416,6 +473,27 @@ describe.each(["memory", "SQLite"] as const)("one key for two steps on %s", (sto
     await office.cluster.pass(2 * HOUR);
     await office.pay("Balance", "k", value);
     expect([office.settled(), await office.reports()]).toMatchObject([expected, [{}]]);
+  });
+
+  it("does not undo a misdirected answer whose key then counts with another value", async () => {
+    const office = await shop();
+    const [{ promptId } = {}] = await office.service.prompts();
+    const misdirected = office.service.answer("s", "Balance", "first try", { key: "k", promptId });
+    await expect(misdirected).rejects.toThrow("Do not refund this answer");
+    await office.pay("Deposit", "k");
+    await office.cluster.pass(2 * HOUR);
+    expect(office.settled()).toEqual({ undone: [], reported: ["Balance"] });
+  });
+
+  it.each([
+    ["the same value is reported", SECRET, [{ effects: [{ step: "Paid", keys: ["k"] }] }]],
+    ["another value is not reported", "other", []],
+  ])("or two members: %s", async (_, value, reports) => {
+    const users = { payer: ["ann", "ben"] };
+    const office = await begin(store, pool, { actions: { payer: { Paid: ask } } }, { users });
+    await office.service.answer("s", "Paid", SECRET, { key: "k", user: "ann" });
+    await office.service.answer("s", "Paid", value, { key: "k", user: "ben" });
+    expect(await office.reports()).toMatchObject(reports);
   });
 
   it("does not undo an early answer whose payment then counts for another step", async () => {
