@@ -2,10 +2,9 @@
  * `service.answer`: checks a person's answer to a prompt, and stores it in the session's inbox. The
  * role takes it from there, in whichever process runs it.
  *
- * A *slot* is one step of one party's role, and a *ticket* identifies an answer so that a repeat
- * counts once. Normally an answer needs an open prompt. An answer with an idempotency key (a
- * *keyed* answer, such as a webhook's) may also be *early*, and wait for its prompt. If its step is
- * `once`, it is recorded even when it is refused (`state/answers.ts`).
+ * Normally an answer needs an open prompt. An answer with an idempotency key (a *keyed* answer,
+ * such as a webhook's) may also be *early*, and wait for its prompt. If its step is `once`, it is
+ * recorded even when it is refused (`state/answers.ts`).
  *
  * An answer may also name the first step of a branch, and so decide the choice before it. A keyed
  * answer does so only with the choice's `promptId`. The choice's prompt stores a *route* to each
@@ -14,52 +13,34 @@
  */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { ErrorPlace } from "../../../dsl/errors/errors.ts";
-import { labelled, toHex } from "../../../runtime/crypto/hash.ts";
 import { systemEntropy as random } from "../../../runtime/crypto/system-entropy.ts";
-import {
-  acceptAnswer,
-  closedBranchError,
-  requireNoValue,
-} from "../../../runtime/session/actions/check-answer.ts";
+import { acceptAnswer, requireNoValue } from "../../../runtime/session/actions/check-answer.ts";
 import type { CheckedAnswer, Expected } from "../../../runtime/session/actions/check-answer.ts";
-import { versionsOf } from "../../../runtime/session/open/versions.ts";
-import type { AnyProtocol } from "../../../runtime/session/parties/requirements.ts";
 import { drive } from "../../../runtime/task.ts";
 import { mutableCopy } from "../../../runtime/value/plain.ts";
+import { asRecorded, refusalError } from "./answer-errors.ts";
+import { computeTicket, mayBeEffect, otherUsesOfKey, slotsFor } from "./answer-slots.ts";
+import type { Request } from "./answer-slots.ts";
 import {
   afterWrite,
   requireOptions,
   invalidArgument,
   optionalText,
-  quoted,
   requireText,
   unknownSession,
 } from "./arguments.ts";
-import { versionGone } from "../state/refusals.ts";
 import { askedSteps } from "../options/asked-steps.ts";
 import type { ServerSession } from "../session/server-session.ts";
 import type { ServedSessions } from "../registry/served-sessions.ts";
-import { MAX_WAITING_ANSWERS, repeatOf } from "../state/answers.ts";
+import { repeatOf } from "../state/answers.ts";
 import type { CheckedReply } from "../state/answers.ts";
-import { branchSteps, branchesOf, lacksRoutes } from "../state/choices.ts";
-import { assigneeAt, ownParties } from "../state/manifest.ts";
+import { branchesOf, lacksRoutes } from "../state/choices.ts";
 import type { Slot, StoredPrompt } from "../state/manifest.ts";
-import { askedAt, labelOf, openPrompts, storedIdOf, takesAnswers } from "../state/inbox.ts";
+import { storedIdOf } from "../state/inbox.ts";
 import { ownershipOf } from "../state/owner.ts";
-import { firstOwnerAt } from "../state/reassignments.ts";
-import type { KeyUse } from "../state/reused-keys.ts";
-import { mayChoose, routeReply } from "../state/routing.ts";
+import { routeReply } from "../state/routing.ts";
 import type { Objection, Reply, Routing } from "../state/routing.ts";
 import { TICKET_BYTES } from "../state/tickets.ts";
-
-/** The validated arguments of `service.answer`. `Reply` documents the inherited fields. */
-interface Request extends Omit<Reply, "slots"> {
-  readonly value: unknown;
-  /**
-   * Random bytes that identify the answer (as its ticket) if the request has no idempotency key.
-   */
-  readonly nonce: Uint8Array;
-}
 
 /**
  * A pending write of the answer. `stored` resolves with false if the answer must be offered again,
@@ -68,51 +49,6 @@ interface Request extends Omit<Reply, "slots"> {
 interface PendingWrite {
   readonly stored: Promise<boolean>;
 }
-
-const SHOW_PROMPTS = "Show the user the current prompts from service.prompts";
-/**
- * The error for each reason why an answer is refused. `keyed` is for a keyed answer that would decide
- * a choice without naming its prompt.
- */
-const OBJECTIONS = {
-  reassigned: {
-    code: "NotAdmitted",
-    what: "the role has just been reassigned to another user",
-    todo: SHOW_PROMPTS,
-  },
-  ended: {
-    what: "the session no longer accepts answers",
-    todo: "See service.result for how it has ended",
-  },
-  malformed: { code: "InvalidInput", what: "the promptId or turn is invalid", todo: SHOW_PROMPTS },
-  left: { what: "this member has left the session", todo: SHOW_PROMPTS },
-  closed: {
-    what: "the prompt is not open: it was answered, has closed, or has not opened yet",
-    todo: `${SHOW_PROMPTS}. Only for a webhook that may come early, pass key without promptId, and turn in a loop: it then answers the next such prompt`,
-  },
-  late: {
-    reason: "TooLate",
-    what: "the answer is too late: its prompt was answered or has closed, or the session has ended",
-    todo: "Do not send it again. If its step is once, the answer goes to the step's undo or to onOrphan",
-  },
-  unnamed: {
-    what: "the step is asked more than once, so this answer may be meant for another prompt",
-    todo: "Put the prompt's promptId into the form or the request, and pass it with the answer",
-  },
-  full: {
-    reason: "LimitExceeded",
-    what: `${MAX_WAITING_ANSWERS} answers, or 4 MiB of them, already wait for the session's prompts, undo or onOrphan`,
-    todo: "Send this one again later",
-  },
-  unrouted: {
-    what: "an earlier release stored the choice's prompt, and its role cannot run now",
-    todo: "Answer the choice itself, or answer again when the session is not stalled",
-  },
-  keyed: {
-    what: "an answer with a key decides a choice only with the choice's promptId, and this branch has no prompt of its own to wait for",
-    todo: "Pass the promptId of the choice's prompt too, from service.prompts or onPrompt. Or answer the choice's own step, with the branch's name as the value",
-  },
-} as const satisfies Record<Exclude<Objection, "outdated" | "branchClosed"> | "keyed", unknown>;
 
 /** Validates the arguments, and offers the answer to its session until it is stored or refused. */
 export async function answerPrompt(
@@ -217,10 +153,10 @@ async function tryAnswer(
   return handledLater(
     storing.then((answered) => {
       if (answered?.objection === undefined) return answered !== undefined;
-      // This objection has arisen since the routing, so offer the answer again.
-      if (!isEffect) return false;
+      // Any objection but a full inbox has arisen since the routing, so offer the answer again.
+      if (!isEffect && answered.objection !== "full") return false;
       const error = refusal(answered.objection);
-      throw answered.isMisdirected ? asRecorded(request.fault ?? error) : error;
+      throw answered.isMisdirected === true ? asRecorded(request.fault ?? error) : error;
     }),
   );
 }
@@ -244,129 +180,6 @@ async function catchUp(session: ServerSession, { prompt, objection }: Routing): 
 function handledLater(stored: Promise<boolean>): PendingWrite {
   stored.catch(() => undefined);
   return { stored };
-}
-
-/**
- * Computes an answer's ticket, the id by which a repeat is recognised. It is random without an
- * idempotency key. A key is hashed with the step and the role's first user, so that a repeated
- * webhook counts once even after the role was reassigned.
- */
-function computeTicket({ manifest, context }: ServerSession, request: Request): string {
-  const { step, owner = "", key, nonce } = request;
-  if (key === undefined) return toHex(nonce);
-  const { protocol = context.served, askedOf } = context;
-  const { start, reassignments = [] } = manifest;
-  const assignment = [...(start?.users ?? []), ...reassignments.toReversed()].find(
-    (each) =>
-      each.owner === owner &&
-      askedOf(protocol, each.role).some((asked) => [asked, ...branchSteps(asked)].includes(step)),
-  );
-  const first = assignment === undefined ? owner : firstOwnerAt(manifest, assignment);
-  return toHex(labelled("aura/web/answer/v1", first, step, key).subarray(0, TICKET_BYTES.keyed));
-}
-
-/**
- * Returns the tickets that an answer's key has at the session's other steps. It leaves out choices,
- * which may share a key with their message, and the steps of other members, who have their own keys.
- */
-function otherUsesOfKey(session: ServerSession, request: Request): readonly KeyUse[] {
-  const isChoice = (step: string): boolean => branchSteps(step).length > 0;
-  if (request.key === undefined || isChoice(request.step)) return [];
-  const others = askableSlots(session).filter(
-    ({ step }) => step !== request.step && !isChoice(step),
-  );
-  const uses = others.flatMap(({ party, role, step }) => {
-    const { owner, isMember = false } = assigneeAt(session.manifest, { party, role }) ?? {};
-    if (isMember && owner !== request.owner) return [];
-    return { role, step, ticket: computeTicket(session, { ...request, step, owner }) };
-  });
-  return [...new Map(uses.map((use) => [use.ticket, use])).values()];
-}
-
-/**
- * Returns true if an answer may stand for a side effect, such as a payment. That takes a key, and a
- * step that has a prompt and may be marked `once`. An answer to a step without a prompt only
- * selects a branch.
- */
-async function mayBeEffect(session: ServerSession, slot: Slot, { key }: Request): Promise<boolean> {
-  const { manifest, context } = session;
-  const hasPrompt =
-    askedAt(manifest, slot) !== undefined ||
-    context.askedOf(context.protocol ?? context.served, slot.role).includes(slot.step);
-  return key !== undefined && hasPrompt && session.mayBeOnce(slot);
-}
-
-/**
- * Lists the slots that can have a prompt. If this process lacks the session's version, the current
- * one stands in for it.
- */
-function askableSlots({ manifest, context }: ServerSession): readonly Slot[] {
-  const { protocol = context.served, askedOf } = context;
-  return ownParties(manifest).flatMap(({ id: party, roles }) =>
-    roles.flatMap((role) => askedOf(protocol, role).map((step) => ({ party, role, step }))),
-  );
-}
-
-/** Returns the slots at which this user may answer the step, and throws if there are none. */
-function slotsFor(session: ServerSession, request: Request): Reply["slots"] {
-  const { manifest, context } = session;
-  const { step, owner, key } = request;
-  const where = { protocol: context.served.name, step };
-  const askable = askableSlots(session);
-  // A stored prompt may predate a deployment that gave its step a function instead of `ask`. A
-  // payment can follow even after that prompt has closed.
-  const stored = key === undefined ? openPrompts(manifest) : (manifest.inbox?.asked ?? []);
-  const all = [...askable, ...stored];
-  const slots = all.filter(
-    (slot) => slot.step === step || (mayChoose(request) && branchSteps(slot.step).includes(step)),
-  );
-  const [first] = slots;
-  const isOwn = (slot: Slot): boolean => assigneeAt(manifest, slot)?.owner === owner;
-  if (context.protocol === undefined && (first === undefined || key === undefined))
-    throw refusalError(takesAnswers(manifest) ? "outdated" : "ended", { protocol: where.protocol });
-  if (first === undefined)
-    throw all.some((slot) => branchSteps(slot.step).includes(step))
-      ? refusalError("keyed", where)
-      : neverAskedError(
-          context.served,
-          step,
-          owner === undefined ? askable : askable.filter(isOwn),
-        );
-  const [own, ...more] = slots.filter(isOwn).map(({ party, role }) => ({ party, role, step }));
-  if (own !== undefined) return [own, ...more];
-  const hasUser = assigneeAt(manifest, first) !== undefined;
-  throw new ProtocolError({
-    code: "NotAdmitted",
-    what: hasUser
-      ? `only the role's user may answer, and this is ${(owner ?? "") === "" ? "a user without a comparable id" : "another user"}`
-      : "the role has no user in this session, so no user may answer for it",
-    todo: hasUser
-      ? "Pass the user that service.start or service.reassign assigned to the role"
-      : "Name one in service.start. Or check the caller yourself, as for a webhook, and leave the option user out",
-    where: { ...where, role: first.role },
-  });
-}
-
-/**
- * Returns the error for a step for which the server's roles never open a prompt in this session.
- * The code is `InvalidState` if some version of the protocol could ask the step, and `InvalidInput`
- * otherwise, as for a misspelt name.
- * @param asked the steps to offer instead. A user is shown only those of its own roles
- */
-function neverAskedError(served: AnyProtocol, step: string, asked: readonly Slot[]): ProtocolError {
-  const scripts = versionsOf(served).flatMap((version) => Object.values(version.scripts));
-  const steps = [...new Set(asked.map((slot) => JSON.stringify(slot.step)))];
-  const fault = {
-    what: `no role on the server leaves ${quoted(step)} to ask in this session`,
-    todo:
-      steps.length === 0
-        ? "Pass ask as the step's action, and the user of its role"
-        : `Pass the step of an open prompt, which is one of ${steps.join(", ")}`,
-    where: { protocol: served.name },
-  };
-  return scripts.some((script) => askedSteps(script).has(step))
-    ? new ProtocolError({ code: "InvalidState", ...fault })
-    : new ProtocolError({ code: "InvalidInput", ...fault });
 }
 
 /**
@@ -420,23 +233,4 @@ async function validateAgainstSchema(
       failure ??= error;
     }
   throw failure;
-}
-
-/** Adds to the error of a misdirected answer that the server will settle it. */
-function asRecorded({ code, reason, what, todo, where }: ProtocolError): ProtocolError {
-  const fate =
-    "Do not refund this answer: unless it is sent again and counts, it goes to the step's undo or to onOrphan";
-  return new ProtocolError({ code, reason, what, todo: `${todo}. ${fate}`, where });
-}
-
-function refusalError(
-  name: Objection | "keyed",
-  where: ErrorPlace & { readonly protocol: string },
-  { slot, prompt }: Partial<Routing> = {},
-): ProtocolError {
-  if (name === "outdated") return new ProtocolError(versionGone(where.protocol));
-  if (name !== "branchClosed")
-    return new ProtocolError({ code: "InvalidState", ...OBJECTIONS[name], where });
-  const open = (prompt && branchesOf(prompt)) ?? [];
-  return closedBranchError(slot ? labelOf(slot) : "", open, { ...where, role: slot?.role ?? "" });
 }

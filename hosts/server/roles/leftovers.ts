@@ -28,7 +28,7 @@ export function reportLeftovers(
   const { replica, context } = scope;
   const { effects = [], expired = [], reports = [] } = replica.draft;
   const own = effects.flatMap(({ role, step, keys, omitted }) =>
-    keys.length > 0 || omitted ? { role, step, keys, omitted } : [],
+    keys.length > 0 || omitted !== undefined ? { role, step, keys, omitted } : [],
   );
   const isAfterCommit =
     end === "failed" &&
@@ -40,7 +40,7 @@ export function reportLeftovers(
     at: context.time.epoch(),
     effects: [...own, ...clientsEffects(scope)],
     notRun: end === "running" ? [] : stepsNotRun(scope, actions),
-    unfinished: effects.flatMap(({ step, unanswered }) => (unanswered ? step : [])),
+    unfinished: effects.flatMap(({ step, unanswered }) => (unanswered === undefined ? [] : step)),
     expired,
   };
   replica.update((manifest) => withReport({ ...manifest, expired: undefined }, report));
@@ -68,7 +68,9 @@ function stepsNotRun(scope: RunScope, actions: unknown): readonly string[] {
   const sent = new Set(allEvents.map(({ step }) => labelOf(step)));
   // Neither the ledger nor an effect of version 0.4 says which call a label belongs to.
   const hasRun = ({ step, node: { label = "" } }: FoundStep): boolean =>
-    effects.some((each) => each.step === step || (each.step === label && each.omitted)) ||
+    effects.some(
+      (each) => each.step === step || (each.step === label && each.omitted !== undefined),
+    ) ||
     (step === label && sent.has(label));
   const skipped = effects.filter(({ loop: [name, turn] = ["", 0] }) =>
     effects.some(({ loop }) => loop?.[0] === name && loop[1] > turn),

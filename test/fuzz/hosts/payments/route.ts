@@ -20,8 +20,8 @@ export class Route {
 
   /** Returns the open prompt that leads to the instalment's payment. */
   async open(service: WorkflowService, instalment: Instalment): Promise<ServedPrompt | undefined> {
-    const steps = [stepOf(instalment), choiceOf(instalment)];
-    const prompt = (await service.prompts()).find(({ step }) => steps.includes(step));
+    const steps = new Set([stepOf(instalment), choiceOf(instalment)]);
+    const prompt = (await service.prompts()).find(({ step }) => steps.has(step));
     if (prompt !== undefined) this.#last.set(instalment, prompt);
     return prompt;
   }

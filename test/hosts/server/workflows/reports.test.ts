@@ -1,5 +1,5 @@
 /** What the operator is told of a session's side effects: after a commit point, an outage or a reused key. */
-import { describe, expect, it, vi } from "vitest";
+import { assert, describe, expect, it, vi } from "vitest";
 import { ProtocolError } from "../../../../dsl/errors/errors.ts";
 import { ask } from "../../../../hosts/server/index.ts";
 import * as manifests from "../../../../hosts/server/store/stored-manifest.ts";
@@ -141,7 +141,7 @@ describe.each(["memory", "SQLite"] as const)("an ending after a commit point on 
     await office.pay("Autumn.Attend", undefined, true);
     await office.pay("Spring.Paid", "spring");
     await office.cancel();
-    const [{ effects = [], notRun = [] } = {}] = await office.reports();
+    const [{ effects, notRun } = assert.fail()] = await office.reports();
     expect(notRun).toEqual(["Spring.Refund"]);
     expect(effects.map(({ step }) => step).toSorted()).toEqual(
       "Autumn.Book Autumn.Paid Autumn.Refund Autumn.Seat Spring.Paid Spring.Seat".split(" "),
@@ -301,7 +301,7 @@ describe("an ending after a commit point", () => {
     await office.cluster.pass(10);
     payer.run.cancel();
     await office.cluster.pass(2 * HOUR);
-    const [{ effects = [], notRun = [] } = {}] = await office.reports();
+    const [{ effects, notRun } = assert.fail()] = await office.reports();
     expect(effects).toContainEqual({ role: "payer", step: "Paid", keys: [keys[0]] });
     expect(notRun).toEqual(["Refund"]);
   });
