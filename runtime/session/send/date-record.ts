@@ -18,6 +18,12 @@ import { isSecret } from "./computed-record.ts";
 import { writeEntries } from "./tally.ts";
 import type { Author } from "./tally.ts";
 
+/**
+ * The most values of one date that a role commits to in a session. A loop has one for each
+ * iteration, and a record for each would multiply its size. The first ones show a wrong time zone.
+ */
+const MAX_VALUES = 3;
+
 /** Notes the dates that have become computable, and commits to those of the role's own steps. */
 export function commitToDates(role: Author, { state, instruction }: Step): void {
   const { dates } = role.env.script;
@@ -36,7 +42,9 @@ export function commitToDates(role: Author, { state, instruction }: Step): void 
 function commit(role: Author, date: ComputedDate): void {
   const { script, scripts, computed, ledger, session, device } = role.env;
   const step = dateStep(date.name, date.inputs);
-  if (computed.dates.has(step) || mayRevealSecret(date, role.env)) return;
+  const earlier = [...computed.dates.values()].filter(({ name }) => name === date.name);
+  if (computed.dates.has(step) || earlier.length >= MAX_VALUES) return;
+  if (mayRevealSecret(date, role.env)) return;
   computed.dates.set(step, date);
   // Peers' monitors look for the dates of the role's script as all devices know it.
   const { nodes } = scriptFacts(scripts[script.role] ?? script);
@@ -53,8 +61,12 @@ function playsEveryRole({ session, device, backlog }: RoleEnv): boolean {
 }
 
 function mayRevealSecret({ inputs }: ComputedDate, env: RoleEnv): boolean {
-  const labels = [...Object.keys(inputs), ...Object.keys(inputs["last"] ?? {}), "params"];
-  return labels.some((label) => isSecret(label, env));
+  const read = [...Object.keys(inputs), ...Object.keys(inputs["last"] ?? {})];
+  // A record also shows that the role got these inputs, which a choice without a message may decide.
+  const choices = scriptFacts(env.script).nodes.flatMap((node) =>
+    node.instruction === "Branch" && "given" in node && read.length > 0 ? node.label : [],
+  );
+  return [...read, ...choices, "params"].some((label) => isSecret(label, env));
 }
 
 /** A date for which a peer has committed to another epoch than this role's. */

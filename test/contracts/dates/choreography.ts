@@ -1,6 +1,7 @@
 /** Contracts with dates and interrupts. */
 import * as z from "zod";
-import { choreography, many, one, type } from "../../../dsl/index.ts";
+import { choreography, everyone, many, one, type } from "../../../dsl/index.ts";
+import { secret } from "../../../runtime/schema.ts";
 
 export const dates = z.object({ checkIn: z.date(), checkOut: z.date() });
 
@@ -378,3 +379,43 @@ export const quotation = choreography("quotation", {
   })
   .broadcast("Order", { by: "shop", schema: z.int() })
   .returns("Order");
+
+export const daily = choreography("daily", {
+  roles: { lender: one, borrower: one },
+  session: "rec Plan { Due . { More . Plan | Last } }",
+  params: z.object({ days: z.int() }),
+  within: "1h",
+})
+  .rec("Plan", { atMost: 20 }, (plan) =>
+    plan
+      .wait("Due", { at: "lender", until: ({ turn }) => new Date(turn * 86_400_000) })
+      .choice("More | Last", {
+        by: "lender",
+        decide: ({ params, turn }) => (turn < params.days ? "More" : "Last"),
+        branches: {
+          More: (b) => b.send("More", { by: "lender", to: "borrower" }).again("Plan"),
+          Last: (b) => b.send("Last", { by: "lender", to: "borrower" }),
+        },
+      }),
+  )
+  .returns("nothing");
+
+/** The number of iterations is a secret, and no message shows it. */
+export const countdown = choreography("countdown", {
+  roles: { lender: one, borrower: one },
+  session: "Count . rec Plan { Due . { More . Plan | Last } } . End",
+  within: "1h",
+})
+  .send("Count", { by: "borrower", to: "lender", sealed: true, schema: secret(z.int()) })
+  .rec("Plan", { atMost: 20 }, (plan) =>
+    plan.wait("Due", { at: everyone, until: ({ turn }) => new Date(turn) }).choice("More | Last", {
+      by: everyone,
+      decide: ({ Count, turn }) => (turn < Count.reveal() ? "More" : "Last"),
+      branches: {
+        More: (b) => b.wait("More", { at: everyone, until: () => new Date(0) }).again("Plan"),
+        Last: (b) => b.wait("Last", { at: everyone, until: () => new Date(0) }),
+      },
+    }),
+  )
+  .broadcast("End", { by: "lender" })
+  .returns("nothing");

@@ -3,7 +3,10 @@ import { afterEach, describe, expect, it, vi } from "vitest";
 import type { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { Script } from "../../../dsl/projection/script.ts";
 import { ask } from "../../../index.ts";
+import * as tally from "../../../runtime/session/send/tally.ts";
 import { arrival } from "../../contracts/dates/generated/arrival.protocol.ts";
+import { countdown } from "../../contracts/dates/generated/countdown.protocol.ts";
+import { daily } from "../../contracts/dates/generated/daily.protocol.ts";
 import { deposit } from "../../contracts/dates/generated/deposit.protocol.ts";
 import { handover } from "../../contracts/dates/generated/handover.protocol.ts";
 import { instalments } from "../../contracts/dates/generated/instalments.protocol.ts";
@@ -185,4 +188,23 @@ it("a session in which the difference decides nothing completes, with a warning"
   expect(warn).toHaveBeenCalledWith(
     expect.stringContaining("invoice: the roles disagree about the date of 'Pay'"),
   );
+});
+
+describe("the records of dates", () => {
+  async function recordsOf(protocol: unknown, borrower: object, params?: object) {
+    const written = vi.spyOn(tally, "writeEntries").mockClear();
+    const world = await open("server", protocol, { lender: {}, borrower }, {}, params);
+    await world.skipTo(20 * DAY);
+    expect(world.ends).toEqual({ lender: "done", borrower: "done" });
+    return written.mock.calls.filter(([, step]) => step.startsWith("computed.until.")).length;
+  }
+
+  it("do not grow with a loop", async () => {
+    expect(await recordsOf(daily, {}, { days: 15 })).toBe(3);
+  });
+
+  it("do not show how often a secret has repeated a loop", async () => {
+    const none = await recordsOf(countdown, { Count: () => 0 });
+    expect(await recordsOf(countdown, { Count: () => 7 })).toBe(none);
+  });
 });
