@@ -88,7 +88,7 @@ function withKnownSteps(manifest: Manifest, known: UserKnowledge): Manifest {
     ...manifest,
     inbox: inbox && { ...inbox, prompts: inbox.prompts.filter((each) => known.hasSlot(each)) },
     waits: waits?.flatMap((wait) => known.waitAs(wait) ?? []),
-    running: running?.filter(({ step }) => known.hasLabel(step)),
+    running: running?.filter(({ step }) => known.hasAction(step)),
     seats: seats.map((seat) => ({ ...seat, wait: seat.wait && known.waitAs(seat.wait) })),
   };
 }
@@ -98,7 +98,7 @@ function stallForUser(
   { step, attempts, retryAt }: NonNullable<OpenSession["stalled"]>,
   known: UserKnowledge,
 ): OpenSession["stalled"] {
-  return step !== undefined && known.hasLabel(step)
+  return step !== undefined && known.hasAction(step)
     ? { step, cause: "the step has failed", attempts }
     : { cause: "the server cannot run the session for now", attempts, ...present({ retryAt }) };
 }
@@ -115,11 +115,14 @@ function errorForUser(
   const { code, reason, where } = error;
   const step = where.step !== undefined && known.hasLabel(where.step) ? where.step : undefined;
   // Only the rejecting role's own error says which message was rejected.
-  const knowsFault = (code === "Rejected" && step !== undefined) || known.hasEveryMessage;
+  const culprits = error.blamed.map(({ device }) => device);
+  const knowsCulprits = known.partiesAt(step ?? "", culprits).length === culprits.length;
+  const knowsFault =
+    (code === "Rejected" && step !== undefined && knowsCulprits) || known.hasEveryMessage;
   const isTold = TOLD_TO_ALL.has(reason) || (reason === "Rejected" && knowsFault);
   const detail = isTold ? error.detail : undefined;
   const role = step !== undefined && known.hasRole(where.role ?? "") ? where.role : undefined;
-  const missing = step === undefined ? [] : error.missing;
+  const missing = step === undefined ? [] : known.partiesAt(step, error.missing);
   const unanswered = manifest.inbox?.asked.find(
     (slot) => labelOf(slot) === step && missing.includes(slot.party) && known.hasSlot(slot),
   );

@@ -62,12 +62,41 @@ export class UserKnowledge {
     const own = all.filter(({ role }) => this.#roles.includes(role));
     const labels = new Set(own.flatMap((each) => scriptFacts(each).withCalled).map((n) => n.label));
     const writes = all.flatMap((each) => scriptFacts(each).withCalled).filter(isEventWrite);
-    return own.length > 0 && writes.every(({ label }) => labels.has(label));
+    return (
+      own.length > 0 &&
+      writes.every(({ label }) => labels.has(label) && !this.#isOfOtherMembers(label))
+    );
   }
 
-  /** Checks a step's label, without its calls. `save` belongs to no role, and follows every step. */
+  /**
+   * Checks a step's label, without its calls. It must not also be the label of a step in a call that
+   * the user does not know. `save` belongs to no role, and follows every step.
+   */
   hasLabel(label: string): boolean {
-    return label === "save" || this.#stepsAt(label).length > 0;
+    const calls = new Set(this.#stepsAt(label).map((step) => step.calls));
+    const all = Object.values(this.scripts).flatMap(knownSteps);
+    const isKnown = all.every((step) => !isLabelOf(step, label) || calls.has(step.calls));
+    return label === "save" || (calls.size > 0 && isKnown);
+  }
+
+  /** Checks the label of a running or failed action, which does not say whose it is. */
+  hasAction(label: string): boolean {
+    return this.hasLabel(label) && !this.#isOfOtherMembers(label);
+  }
+
+  /**
+   * Returns those of the parties whose part in the step the user knows. At a step of its own, that
+   * excludes the other members of its family.
+   */
+  partiesAt(label: string, parties: readonly string[]): readonly string[] {
+    const all = [...ownParties(this.#manifest), ...this.#manifest.seats];
+    return parties.filter((party) =>
+      this.#stepsAt(label).some(({ role, sender }) =>
+        sender === undefined
+          ? isPlayedBy(this.#manifest, this.#owner, { role, device: party })
+          : all.some(({ id, roles }) => id === party && roles.includes(sender)),
+      ),
+    );
   }
 
   /** Checks that a prompt is the user's own, or is for a message to one of its roles. */
@@ -96,22 +125,27 @@ export class UserKnowledge {
     return isAsked || this.#stepsAt(step).some((each) => (each.sender ?? each.role) === role);
   }
 
-  /**
-   * Returns the part of some role's wait that the user knows. At a step of its own, that excludes
-   * the other members of its family.
-   */
+  /** Returns the part of some role's wait that the user knows. */
   waitAs(wait: Wait): Wait | undefined {
-    const steps = this.#stepsAt(wait.step);
-    const parties = [...ownParties(this.#manifest), ...this.#manifest.seats];
-    const from = wait.from.filter((party) =>
-      steps.some(({ role, sender }) =>
-        sender === undefined
-          ? isPlayedBy(this.#manifest, this.#owner, { role, device: party })
-          : parties.some(({ id, roles }) => id === party && roles.includes(sender)),
-      ),
-    );
-    const isKnown = wait.from.length === 0 ? steps.length > 0 : from.length > 0;
+    const from = this.partiesAt(wait.step, wait.from);
+    const isKnown = this.hasLabel(wait.step) && (wait.from.length === 0 || from.length > 0);
     return isKnown ? { ...wait, from } : undefined;
+  }
+
+  /** Checks whether other members of the user's family perform the step too, unseen by the user. */
+  #isOfOtherMembers(label: string): boolean {
+    const { start, seats } = this.#manifest;
+    const players = [
+      ...(start?.users ?? []).map((each) => ({ ...each, roles: [each.role] })),
+      ...seats,
+    ];
+    const steps = this.#stepsAt(label);
+    return (
+      steps.every(({ sender }) => sender === undefined) &&
+      steps.some(({ role }) =>
+        players.some(({ owner, roles }) => owner !== this.#owner && roles.includes(role)),
+      )
+    );
   }
 
   #stepsAt(label: string): readonly KnownStep[] {

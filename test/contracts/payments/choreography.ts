@@ -245,3 +245,26 @@ export const forfeit = choreography("forfeit", {
   })
   .broadcast("Close", { by: "shop" })
   .returns("nothing");
+
+export const fraudCheck = choreography("fraudCheck", {
+  roles: { shop: one, risk: one },
+  session: "Review",
+  within: "1d",
+})
+  .broadcast("Review", { by: "risk", schema: z.string() })
+  .returns("nothing");
+
+/** The buyer has no part in `Check`, whose step has the label of its own. */
+export const audited = choreography("audited", {
+  roles: { shop: one, risk: one, buyer: one },
+  session: "Check . Ready . Review",
+  within: "1d",
+})
+  .call("Check", {
+    choreography: fraudCheck,
+    roles: { shop: "shop", risk: "risk" },
+    params: () => ({}),
+  })
+  .broadcast("Ready", { by: "shop" })
+  .broadcast("Review", { by: "buyer", schema: z.string() })
+  .returns("nothing");

@@ -1,10 +1,11 @@
 /** `service.list({ user })`. `test/fuzz/history/user-list.long.test.ts` has the property for random contracts. */
 import { inspect } from "node:util";
 import { expect, test } from "vitest";
-import { rejected } from "../../../../dsl/index.ts";
+import { accepted, rejected } from "../../../../dsl/index.ts";
 import { ask } from "../../../../hosts/server/index.ts";
 import { expense } from "../../../contracts/office/generated/expense.protocol.ts";
 import { paper } from "../../../contracts/office/generated/paper.protocol.ts";
+import { audited } from "../../../contracts/payments/generated/audited.protocol.ts";
 import { DAY, FINE, expenseActions, expenses, officeOf } from "./office.ts";
 
 const users = { manager: "mia", finance: "fay", provider: "pat" };
@@ -88,3 +89,44 @@ test("hides a client that sends the user nothing, and the wait for it", async ()
     waiting: [{ step: "Settled", roles: ["provider"] }],
   });
 });
+
+function down(): never {
+  throw new Error("down");
+}
+
+test.each([
+  ["is retried", { run: byMember(down), retry: { attempts: 20 } }, {}, 0],
+  ["is rejected", byMember(() => "bad"), { Note: { accept: refuseBad } }, 0],
+  ["is missing", ask, {}, 9 * DAY],
+])("hides from a member that another's message %s", async (_, Note, checks, wait) => {
+  const actions = { editor: { Verdict: ask, ...checks }, reviewer: { Note } };
+  const office = await officeOf("SQLite", paper, { actions });
+  await office.service.start({ id: "s", users: { editor: "ed", reviewer: ["ann", "ben"] } });
+  await office.cluster.pass(wait);
+  const [own, all] = [await entryOf(office, "ann"), await entryOf(office, "ed")];
+  const telling = /server-02|Sanctioned|attempt/;
+  expect(inspect(all, { depth: 9 })).toMatch(telling);
+  expect(inspect(own, { depth: 9 })).not.toMatch(telling);
+});
+
+function byMember(second: () => string) {
+  return ({ self }: { self: string }) => (self === "server-02" ? second() : "good");
+}
+
+function refuseBad(note: string) {
+  return note === "bad" ? rejected("Sanctioned") : accepted;
+}
+
+test.each(["stall", "abort"] as const)(
+  "hides a hidden call's step that has the label of the user's own, with onFailure %s",
+  async (onFailure) => {
+    const actions = { buyer: { Review: ask }, risk: { Check: { Review: down } } };
+    const office = await officeOf("SQLite", audited, { actions, onFailure });
+    await office.service.start({ id: "s", users: { buyer: "ann", risk: "rita" } });
+    const entry = await entryOf(office, "ann");
+    expect(entry?.stalled ?? entry?.error).toBeDefined();
+    expect(inspect([entry?.stalled, entry?.running, entry?.error], { depth: 9 })).not.toMatch(
+      /Review/,
+    );
+  },
+);
