@@ -71,7 +71,7 @@ function* askPerson(request: PromptRequest): Task<{ readonly value: unknown } | 
   const openPrompt = new OpenPrompt(request);
   const unregisterPrompt = env.backlog?.lateness?.addPrompt(describeForOutages(request));
   const block = blockAt(env, request.step.label);
-  let isShown = false;
+  const display = promptDisplay(request, openPrompt, progress);
   let onceAnswer: ValidAnswer | undefined;
   try {
     // If the deadline has passed but earlier timers must fire first, wait for those, so that an
@@ -90,8 +90,7 @@ function* askPerson(request: PromptRequest): Task<{ readonly value: unknown } | 
       // Show the prompt only when the role really waits, so that a step that is already over shows
       // none.
       onWaiting: (condition) => {
-        if (!isShown) progress.show(openPrompt.prompt(progress));
-        isShown = true;
+        display.show();
         watch.onWaiting(condition);
       },
     });
@@ -111,12 +110,59 @@ function* askPerson(request: PromptRequest): Task<{ readonly value: unknown } | 
     openPrompt.close(end);
     return end;
   } finally {
+    display.cancel();
     unregisterPrompt?.("withdrawn");
     if (openPrompt.valid === undefined) noteUnanswered(request);
     // If this block loses its race while a `once` answer is being journalled, still report the
     // answer as accepted. The role undoes or reports it, so the caller of `answer` must not.
     openPrompt.close(block?.isLost === true ? onceAnswer : undefined);
   }
+}
+
+/**
+ * Shows a prompt once, and only with a deadline in the future. If the deadline has passed, the
+ * overdue timers fire first, and usually end the session. If they do not, the peers still wait, and
+ * the prompt opens late. It stays hidden while the role's own timer is overdue and held back.
+ */
+function promptDisplay(
+  request: PromptRequest,
+  openPrompt: OpenPrompt,
+  progress: Progress,
+): { readonly show: () => void; readonly cancel: () => void } {
+  const { env, epochMs = 1000 } = request;
+  let isShown = false;
+  let cancelTimer: (() => void) | undefined;
+  const showIfInTime = (openedAt?: number): boolean => {
+    const prompt = openPrompt.prompt(progress, openedAt);
+    // A host that stores prompts needs each one, to deliver an answer that it stored in time.
+    isShown = storesPrompts(request) || (prompt.deadline ?? Infinity) > nowOf(env.time) * epochMs;
+    if (isShown) progress.show(prompt);
+    return isShown;
+  };
+  const showLate = (): void => void showIfInTime(lateOpening(request));
+  return {
+    show: () => {
+      if (isShown) return;
+      cancelTimer?.();
+      if (!showIfInTime()) cancelTimer = env.time.at(env.time.epoch(), showLate, "deadline");
+    },
+    cancel: () => cancelTimer?.(),
+  };
+}
+
+/**
+ * Returns the epoch from which a late prompt's deadline counts. It is journalled, so that a restart
+ * does not move that deadline unless it has passed too.
+ */
+function lateOpening(request: PromptRequest): number {
+  const { keepDeadline, time } = request.env;
+  const [slot, now] = [`opened late ${request.key}`, nowOf(time)];
+  const first = keepDeadline(slot, now);
+  return peersDeadline(request, first) > now ? first : keepDeadline(slot, now, "replace");
+}
+
+function storesPrompts({ env }: PromptRequest): boolean {
+  return env.backlog?.lateness?.openingOf !== undefined;
 }
 
 function noteUnanswered(request: PromptRequest): void {
@@ -137,8 +183,7 @@ function noteUnanswered(request: PromptRequest): void {
 function promptWatch(request: PromptRequest): PromptRequest["watch"] {
   const { watch } = request;
   const { backlog } = watch;
-  const hostStoresPrompts = backlog?.lateness?.openingOf !== undefined;
-  if (backlog === undefined || hostStoresPrompts || closingDate(request) === undefined)
+  if (backlog === undefined || storesPrompts(request) || closingDate(request) === undefined)
     return watch;
   return { ...watch, backlog: { ...backlog, isUnread: () => false, isStalled: () => false } };
 }
@@ -173,11 +218,18 @@ function describeForOutages({
  * Computes the public `deadline` of a prompt that opens at this moment, in milliseconds: the
  * earliest of the peers' timeouts and the session's expiry. Returns `undefined` if nothing limits
  * the prompt.
+ * @param openedAt as for `peersDeadline`. A host that stores prompts knows it
  */
-export function deadlineOf(request: PromptRequest): Prompt["deadline"] {
-  const { env, state, epochMs = 1000 } = request;
+export function deadlineOf(request: PromptRequest, openedAt?: number): Prompt["deadline"] {
+  const { env, state, idempotencyKey, epochMs = 1000 } = request;
+  const storedAt = env.backlog?.lateness?.openingOf?.(idempotencyKey);
+  const opening = storedAt === undefined ? openedAt : Math.min(storedAt, nowOf(env.time));
   const later = laterDeadlines(env, state, nextMessages(state));
-  const epoch = Math.min(peersDeadline(request), ...later, env.session.expires ?? Infinity);
+  const epoch = Math.min(
+    peersDeadline(request, opening),
+    ...later,
+    env.session.expires ?? Infinity,
+  );
   return epoch === Infinity ? undefined : Math.floor(epoch * epochMs);
 }
 
@@ -206,12 +258,11 @@ function closingDate({ state, watch }: PromptRequest): number | undefined {
  * stall has extended the timeouts. On a host that stores prompts, it is first computed when it is
  * read.
  */
-function deadlineGetter(request: PromptRequest): () => Prompt["deadline"] {
+function deadlineGetter(request: PromptRequest, openedAt?: number): () => Prompt["deadline"] {
   const { backlog } = request.env;
   const stalled = (): number => stalledTime(backlog?.stallPeriods?.() ?? []);
-  const current = () => ({ stalled: stalled(), deadline: deadlineOf(request) });
-  const hostStoresPrompts = backlog?.lateness?.openingOf !== undefined;
-  let known = hostStoresPrompts ? undefined : current();
+  const current = () => ({ stalled: stalled(), deadline: deadlineOf(request, openedAt) });
+  let known = storesPrompts(request) ? undefined : current();
   return () => {
     if (known?.stalled !== stalled()) known = current();
     return known.deadline;
@@ -248,12 +299,12 @@ class OpenPrompt {
   }
 
   /** Builds the public `Prompt` object that the application sees. */
-  prompt(progress: Progress): Prompt {
+  prompt(progress: Progress, openedAt?: number): Prompt {
     const { env, step, context } = this.#request;
     const { path: [role = env.script.role, ...calls] = [], params } = step.action;
     const { signal } = this.#closing;
     const given = context(() => signal);
-    const deadline = deadlineGetter(this.#request);
+    const deadline = deadlineGetter(this.#request, openedAt);
     const prompt = {
       step: [...calls, step.label].join("."),
       role,

@@ -54,6 +54,8 @@ interface SenderPosition extends Pick<PromptRequest, "env"> {
    * mark the start of the peer's wait.
    */
   readonly isAwaited: (label: string, iteration: number) => boolean;
+  /** The epoch at which the peer is taken to begin its wait, in place of the ledger's evidence. */
+  readonly begunAt?: number;
 }
 
 /**
@@ -91,8 +93,11 @@ export function nextDeadline(env: RoleEnv): number {
 /**
  * Returns the epoch at which the first peer stops waiting for a prompt's message, or `Infinity` if
  * none waits.
+ * @param openedAt an epoch at which the prompt opened although the session had outlived an
+ * estimate. That peer was offline or held back, so its wait counts from then. A date does not move,
+ * so a wait whose date had passed sets no limit.
  */
-export function peersDeadline(request: PromptRequest): number {
+export function peersDeadline(request: PromptRequest, openedAt = -Infinity): number {
   const { env, state, watch } = request;
   const labels = nextMessages(state);
   const position: SenderPosition = {
@@ -103,9 +108,14 @@ export function peersDeadline(request: PromptRequest): number {
     isAwaited: (label, iteration) =>
       labels.includes(label) && iteration >= iterationOf(state.performed, "write", label),
   };
-  const byRole = Object.values(env.scripts).map(({ role, steps }) =>
-    pathsTo(isWaitFor(labels), steps).map((path) => endOfWait(position, path, role)),
-  );
+  const byRole = Object.values(env.scripts).map(({ role, steps }) => {
+    const paths = pathsTo(isWaitFor(labels), steps);
+    const estimates = paths.map((path) => endOfWait(position, path, role));
+    if (estimates.some((end) => end > openedAt)) return estimates;
+    return paths
+      .filter(([wait]) => !("until" in wait))
+      .map((path) => endOfWait({ ...position, begunAt: openedAt }, path, role));
+  });
   // At a choice, a peer waits as long as the slowest branch allows.
   const ends = byRole.flatMap((each) => (each.length === 0 ? [] : Math.max(...each)));
   return Math.min(endOf(watch), ...ends);
@@ -209,7 +219,7 @@ export function pathsTo(
  * @param span the length of the wait in epochs, if its node alone does not give it
  */
 export function endOfWait(
-  { env, eventsIn, turn, state, isAwaited }: SenderPosition,
+  { env, eventsIn, turn, state, isAwaited, begunAt }: SenderPosition,
   [wait, before]: WaitPath,
   peer: string,
   span?: number,
@@ -242,10 +252,11 @@ export function endOfWait(
   // A member of a family (a role with several devices) writes its own contribution just before it
   // waits for the others'. That write has the wait's label, and is not an earlier message.
   const earlier = before.at(-1)?.label === wait.label ? before.slice(0, -1) : before;
-  const { start, sleeps } = lastMessageEnd(
-    { env, turn, state, peer, events: seen, lastEventEpoch, finishedNodes },
-    withoutOtherBranches(earlier, events),
-  );
+  const past = { env, turn, state, peer, events: seen, lastEventEpoch, finishedNodes };
+  const { start, sleeps } =
+    begunAt === undefined
+      ? lastMessageEnd(past, withoutOtherBranches(earlier, events))
+      : { start: begunAt, sleeps: [] };
   const timeout = totalWaitEpochs([wait], env, turn);
   const length = span ?? delay + timeout;
   const deadline = Math.max(
@@ -263,7 +274,8 @@ export function endOfWait(
   // If the peer has skipped an optional message, its start is only an estimate, because the ledger
   // does not show which outages extended the skipped wait. If this server runs the peer's wait, its
   // outage tracker has the exact deadline.
-  const outageTracker = start > lastEventEpoch ? latenessOf(timing) : undefined;
+  const outageTracker =
+    begunAt === undefined && start > lastEventEpoch ? latenessOf(timing) : undefined;
   return outageTracker?.endOfWait(session.id, wait.label ?? "") ?? endOf(timing);
 }
 

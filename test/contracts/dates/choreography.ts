@@ -419,3 +419,35 @@ export const countdown = choreography("countdown", {
   )
   .broadcast("End", { by: "lender" })
   .returns("nothing");
+
+/** Both roles sleep until a date, and the buyer then waits for the shop's prompt. */
+export const restock = choreography("restock", {
+  roles: { shop: one, buyer: one },
+  session: "Start . Closed . Offer",
+  params: closing,
+  within: "1h",
+})
+  .broadcast("Start", { by: "shop", schema: z.int(), payload: () => 0 })
+  .wait("Closed", { at: everyone, until: ({ params }) => params.closes })
+  .broadcast("Offer", { by: "shop", schema: z.int() })
+  .returns("Offer");
+
+/** A prompt that has no deadline of its own, before an optional message with a date. */
+export const review = choreography("review", {
+  roles: { shop: one, buyer: one },
+  session: "Draft . Pause . Rate? . Done",
+  params: closing,
+  within: "1h",
+})
+  .local("Draft", { at: "buyer", result: type<number>() })
+  .wait("Pause", { at: "buyer", epochs: "1m" })
+  .send("Rate", {
+    by: "buyer",
+    to: "shop",
+    schema: z.int(),
+    payload: ({ Draft }) => Draft,
+    until: ({ params }) => params.closes,
+    onTimeout: "absent",
+  })
+  .broadcast("Done", { by: "buyer", schema: z.int(), payload: ({ Draft }) => Draft })
+  .returns("Done");
