@@ -15,13 +15,20 @@ import { isBuiltIn } from "../reach/resolve.ts";
 import type { SourceChoreography } from "../read/choreography.ts";
 import { expressionOf, placeOfNode } from "../read/source.ts";
 import { isCode } from "../read/option-text.ts";
-import { sharedContext } from "../read/schema-samples.ts";
-import { TextSamples, functionOf, memberOf, samplesIn } from "../read/text-samples.ts";
-import type { Value, Values } from "../read/text-samples.ts";
+import {
+  acceptsDates,
+  coercesToDate,
+  conversionsAt,
+  sharedContext,
+} from "../read/schema-samples.ts";
+import type { Conversion } from "../read/schema-samples.ts";
+import { ANY_TEXT, TextSamples, functionOf, memberOf, samplesIn } from "../read/text-samples.ts";
+import type { Values } from "../read/text-samples.ts";
 
 const UTC_ADVICE = "Use Date.UTC, the getUTC and setUTC methods, or a text that ends in Z";
 const SCHEMA_ADVICE =
   "Pass the instant as a Date, or as a text whose schema requires a zone, such as z.iso.datetime({ offset: true }); or append Z or an offset";
+const ZONELESS = "a Date made from a text that may have no zone";
 
 /**
  * Returns a warning for each schema, `accept` or shared function that depends on the device's time
@@ -40,6 +47,7 @@ export function localTimeWarnings(
     "event" in step && step.event,
     "accept" in step && step.accept,
   ]);
+  const schemas = new Set([params, ...steps.map((step) => "event" in step && step.event)]);
   const dates = new Set(steps.filter(isDated).map(({ until }) => until));
   return [params, ...codes].filter(isCode).flatMap((code) => {
     const expression = expressionOf(code);
@@ -51,8 +59,10 @@ export function localTimeWarnings(
       return `${named(place.file)}:${place.line}:${place.column}: ${found.what} follows the device's time zone, so devices can disagree. ${advice}.`;
     };
     const parsed = dates.has(code)
-      ? findZonelessText(root, graph, sharedContext(choreography))
-      : undefined;
+      ? findZonelessText(root, graph, [sharedContext(choreography)])
+      : schemas.has(code)
+        ? findZonelessInput(root, graph)
+        : undefined;
     return (
       warning(findMatchingCause(root, graph, localTimeAt), UTC_ADVICE) ??
       warning(parsed, SCHEMA_ADVICE) ??
@@ -61,17 +71,54 @@ export function localTimeWarnings(
   });
 }
 
-/** Finds where an `until` function, or code that it reaches, parses text that may lack a zone. */
+function callsIn(root: ts.Node, graph: ModuleGraph): readonly ts.CallExpression[] {
+  const calls: ts.CallExpression[] = [];
+  findMatchingCause(root, graph, (node) => void (ts.isCallExpression(node) && calls.push(node)));
+  return calls;
+}
+
+/**
+ * Finds where a schema makes a date from text that may lack a zone, if each device parses that
+ * text. A schema that accepts its own output, as `z.coerce.date()` does alone, sends the sender's
+ * `Date`. But one stage that does not makes the whole input travel.
+ */
+function findZonelessInput(root: ts.Node, graph: ModuleGraph): Nondeterminism | undefined {
+  const calls = callsIn(root, graph);
+  const conversions = calls.flatMap((call) => conversionsAt(call, graph));
+  if (conversions.every((each) => acceptsOwnOutput(each, graph))) return undefined;
+  const unchecked = calls
+    .filter((call) => coercesToDate(call) && !conversions.some(({ stage }) => stage === call))
+    .map((stage) => ({ stage, input: [ANY_TEXT] }));
+  return [...conversions, ...unchecked]
+    .map(({ stage, input }) => {
+      if (!coercesToDate(stage)) return findZonelessText(stage, graph, input);
+      const isSafe = samplesIn(input).every(isInstant);
+      return isSafe ? undefined : { node: stage, what: ZONELESS, user: undefined };
+    })
+    .find((found) => found !== undefined);
+}
+
+/** Guesses whether a conversion can be repeated: it takes dates, or only normalises a text. */
+function acceptsOwnOutput({ input, stage }: Conversion, graph: ModuleGraph): boolean {
+  const output = new TextSamples(graph).returnedBy(stage, () => input);
+  return acceptsDates(input) || [input, output].every((each) => samplesIn(each).length > 0);
+}
+
+/**
+ * Finds where a function, or code that it reaches, parses text that may lack a zone.
+ * @param argument the values of the function's first argument
+ */
 function findZonelessText(
   root: ts.Node,
   graph: ModuleGraph,
-  context: Value,
+  argument: Values,
 ): Nondeterminism | undefined {
-  const calls: ts.CallExpression[] = [];
-  findMatchingCause(root, graph, (node) => void (ts.isCallExpression(node) && calls.push(node)));
-  const samples = new TextSamples(graph, calls);
-  const given = new Map([[functionOf(root, graph) ?? root, () => [context]]]);
+  const samples = new TextSamples(graph, callsIn(root, graph));
+  const given = new Map([
+    [functionOf(root, graph) ?? root, (index: number) => (index === 0 ? argument : [])],
+  ]);
   const parsedBy = (node: ts.Node): Values => {
+    if (node === root && node.getText() === "Date.parse") return argument;
     const [text] = dateArguments(node);
     if (text !== undefined) return samples.of(text, given);
     // `Date.parse` may also be a callback, as in `list.map(Date.parse)`.
@@ -80,9 +127,7 @@ function findZonelessText(
     return isCallback ? memberOf(samples.of(node.expression.expression, given)) : [];
   };
   return findMatchingCause(root, graph, (node) =>
-    samplesIn(parsedBy(node)).every(isInstant)
-      ? undefined
-      : "a Date made from a text that may have no zone",
+    samplesIn(parsedBy(node)).every(isInstant) ? undefined : ZONELESS,
   );
 }
 

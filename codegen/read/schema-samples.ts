@@ -45,6 +45,67 @@ const textSchemas: ReadonlyMap<string, string> = new Map([
 /** The value of a field that holds no text. It tells such a field from one that is not declared. */
 const DECLARED: Value = () => [];
 
+/** The value of a schema that accepts a `Date`. */
+const DATE: Value = () => [];
+
+/** A stage of a schema that turns its input into another value. */
+export interface Conversion {
+  readonly input: Values;
+  /** The function that converts, or a schema that makes a `Date`, such as `z.coerce.date()`. */
+  readonly stage: ts.Node;
+}
+
+/** Returns the conversions that a schema's call of `transform`, `pipe` or `codec` adds. */
+export function conversionsAt(call: ts.CallExpression, graph: ModuleGraph): readonly Conversion[] {
+  const of = (node: ts.Node): Values => valuesOf(node, graph, []);
+  const callee = unwrapped(call.expression);
+  const base = ts.isPropertyAccessExpression(callee) ? of(callee.expression) : [];
+  const [first, , options] = call.arguments;
+  const name = nameOf(call);
+  if (name === "transform" && first) return [{ input: base, stage: first }];
+  if (name === "codec" && first && options && ts.isObjectLiteralExpression(options))
+    return options.properties
+      .filter((each) => keyOf(each.name) === "decode")
+      .map((each) => ({ input: of(first), stage: valueOf(each) ?? each }));
+  if (name !== "pipe") return [];
+  return call.arguments.flatMap((argument, at) => {
+    const stage = innermostCall(argument, graph);
+    if (stage === undefined) return [];
+    const input = piped(base, call.arguments.slice(0, at), of);
+    const [convert] = nameOf(stage) === "transform" ? stage.arguments : [];
+    if (convert !== undefined) return { input, stage: convert };
+    // The first stage of `v.pipe(…)` or `z.pipe(…)` has no input.
+    return coercesToDate(stage) && input.length > 0 ? { input, stage } : [];
+  });
+}
+
+/** Checks whether `node` is a schema that passes its input to `new Date`. */
+export function coercesToDate(node: ts.Node): boolean {
+  return (
+    ts.isCallExpression(node) &&
+    /\bcoerce\s*\.date$|^(?:v\.)?toDate$/.test(node.expression.getText())
+  );
+}
+
+export function acceptsDates(input: Values): boolean {
+  return input.includes(DATE) || ANYTHING.every((each) => input.includes(each));
+}
+
+/** Returns the call with which a schema begins, such as `z.date()` in `z.date().min(…)`. */
+function innermostCall(schema: ts.Node, graph: ModuleGraph): ts.CallExpression | undefined {
+  const [declaration] = declarationsOf(unwrapped(schema), graph);
+  const node = (declaration && valueOf(declaration)) ?? unwrapped(schema);
+  if (!ts.isCallExpression(node)) return undefined;
+  const { expression } = node;
+  const isMethod = ts.isPropertyAccessExpression(expression);
+  return (isMethod ? innermostCall(expression.expression, graph) : undefined) ?? node;
+}
+
+function nameOf({ expression }: ts.CallExpression): string {
+  const callee = unwrapped(expression);
+  return keyOf(ts.isPropertyAccessExpression(callee) ? callee.name : callee) ?? "";
+}
+
 /** Returns the context of a function that all roles of a choreography evaluate. */
 export function sharedContext({ global, sessionPlace }: SourceChoreography): Value {
   // Read the header itself, because a choreography does not keep params that are a `type<T>()`.
@@ -118,12 +179,13 @@ function callValues(
   const [type] = call.typeArguments ?? [];
   const [first] = call.arguments;
   const receiver = ts.isPropertyAccessExpression(callee) ? callee.expression : undefined;
-  const name = keyOf(ts.isPropertyAccessExpression(callee) ? callee.name : callee) ?? "";
+  const name = nameOf(call);
   if (type !== undefined && /^(?:type|custom)$/.test(name)) return typeValues(type, []);
   const base = receiver === undefined ? [] : of(receiver);
   const isOfText = samplesIn(base).length > 0 || /\biso$/.test(receiver?.getText() ?? "");
   const text = name === "date" && isOfText ? DAY_TEXT : textOf(name, first, graph);
   if (text !== undefined) return [text];
+  if (name === "date") return [DATE];
   const given = (): Values => call.arguments.flatMap(of);
   const samples = new TextSamples(graph);
   if (/^(?:literal|enum|picklist)$/.test(name) && first)

@@ -120,3 +120,39 @@ it("follows the fields of a declared type", () => {
   expect(found("z.date()", PARSED, "type<Plain>()")).toEqual(warned);
   expect(found("z.date()", "({ params }) => new Date(params.ms)", "type<Plain>()")).toEqual([]);
 });
+
+const READ = "({ params }) => params.at";
+
+it.each([
+  "TEXT.transform((text) => new Date(text))",
+  "TEXT.transform(toDate).optional()",
+  "TEXT.transform(Date.parse)",
+  "TEXT.pipe(z.coerce.date())",
+  "TEXT.pipe(z.coerce.date().min(0))",
+  "TEXT.pipe(z.transform((text) => new Date(text)))",
+  "z.pipe(TEXT, z.coerce.date())",
+  "z.object({ day: TEXT }).transform(({ day }) => new Date(day))",
+  "z.codec(TEXT, z.date(), { decode: (text) => new Date(text), encode: String })",
+  "z.codec(TEXT, z.date(), { decode(text) { return new Date(text); }, encode: String })",
+])("the schema %s depends on its text", (schema) => {
+  expect(found(schema.replace("TEXT", LOCAL), READ)).toEqual(warned);
+  expect(found(schema.replace("TEXT", "z.iso.datetime({ offset: true })"), READ)).toEqual([]);
+});
+
+it.each([
+  ["v.pipe(v.string(), v.isoDateTime(), v.transform((text) => new Date(text)))", warned],
+  ["v.pipe(v.string(), v.isoDateTime(), v.toDate())", warned],
+  ["v.pipe(v.string(), v.isoTimestamp(), v.toDate())", []],
+  [`${LOCAL}.transform((text) => new Date(text + "Z"))`, []],
+  [`${LOCAL}.transform((text) => text + "Z").pipe(z.coerce.date())`, []],
+  ["z.iso.date().pipe(z.coerce.date())", []],
+  ["z.int().transform((ms) => new Date(ms))", []],
+  ["z.string().refine((text) => Date.parse(text) > 0).transform(Number)", []],
+  // These accept their own output, so the sender's Date travels.
+  ["z.coerce.date()", []],
+  ["z.union([z.date(), z.string()]).pipe(z.coerce.date())", []],
+  ["z.preprocess((text) => new Date(text), z.date())", []],
+  ["z.object({ day: z.coerce.date(), name: z.string().transform((text) => text.trim()) })", []],
+  // The other field makes the input travel.
+  ["z.object({ day: z.coerce.date(), cents: z.number().transform((n) => n * 100) })", warned],
+])("the schema %s", (schema, warnings) => expect(found(schema, READ)).toEqual(warnings));
