@@ -3,6 +3,7 @@
  * roles would. The roles bind their functions once, so they get stand-ins, which forward each call
  * to the latest result.
  */
+import type { Retry } from "../../../dsl/model/retry.ts";
 import type { Script } from "../../../dsl/projection/script.ts";
 import { scriptFacts } from "../../../runtime/interpreter/script-facts.ts";
 import type { ScriptsByRole } from "../../../runtime/monitor/local-types.ts";
@@ -24,17 +25,23 @@ interface Target {
 interface Reading {
   /** The functions by their paths, such as `"finance.Payout.undo"`. */
   readonly targets: Map<string, Target>;
+  /** The objects by their paths, such as `"finance.Payout.retry"`. */
+  readonly objects: Map<string, object>;
   /** All else that binding reads: the fields' names, the places of `ask`, and the retry options. */
   readonly shape: unknown[];
 }
 
-const PARTS = ["run", "accept", "undo", "inputs"] as const;
+/** A field's name, and the stand-in for its value. */
+type Field = readonly [string, unknown];
+
+const PARTS = ["run", "accept", "undo"] as const;
+const RETRY_OPTIONS: readonly (keyof Retry)[] = ["attempts", "delay", "maxDelay", "isFinal"];
 
 export class ForwardedActions {
   /** The actions for the roles, with a stand-in for each function. */
   readonly standIns: unknown;
   readonly #scripts: ScriptsByRole;
-  #current: Reading = { targets: new Map(), shape: [] };
+  #current: Reading = emptyReading();
   /** The paths of the functions that the roles have called, and that a replay would call again. */
   readonly #rerun = new Set<string>();
 
@@ -45,17 +52,16 @@ export class ForwardedActions {
 
   /**
    * Forwards to `actions` from now on. Returns false instead if only a replay can apply them: they
-   * have another shape, or they replace a function that a replay would call again. Such a call may
-   * set variables that the other new functions share.
+   * have another shape, or they replace a function that a replay would call again, or its `this`.
+   * Such a call may set state that the other new functions share.
    */
   replace(actions: unknown): boolean {
-    const [old, next]: [Reading, Reading] = [this.#current, { targets: new Map(), shape: [] }];
+    const [old, next] = [this.#current, emptyReading()];
     this.#copyRoles(actions, next);
     const isKept = (path: string): boolean => {
       const [before, after] = [old.targets.get(path), next.targets.get(path)];
-      // A method may keep state in its object. An object literal's function rarely does.
-      const isMethod = !Object.values(after?.holder ?? {}).includes(after?.code);
-      return before?.code === after?.code && (!isMethod || before?.holder === after?.holder);
+      if (before?.code !== after?.code) return false;
+      return before?.holder === after?.holder || !mayUseThis(after?.code);
     };
     const hasSameShape =
       old.shape.length === next.shape.length &&
@@ -70,34 +76,50 @@ export class ForwardedActions {
       const { role } = script;
       return [role, this.#copyEntries(script, fieldOf(actions, role), role, reading)] as const;
     });
-    return withFields(actions, roles, reading);
+    return this.#view(actions, roles, "", reading);
   }
 
-  /** Copies a role's entries. It goes by the script's labels, since `Object.keys` omits a class's methods. */
-  #copyEntries(script: Script, entries: unknown, at: string, reading: Reading): unknown {
+  /**
+   * Copies a role's entries. It goes by the script's labels, since `Object.keys` omits a class's methods.
+   * @param more the fields besides the steps, which the entries of a call have
+   */
+  #copyEntries(
+    script: Script,
+    entries: unknown,
+    at: string,
+    reading: Reading,
+    more: readonly Field[] = [],
+  ): unknown {
     const nodes = new Map(scriptFacts(script).nodes.map((node) => [node.label ?? "", node]));
-    const copies = [...nodes].map(([label, node]) => {
+    const copies = [...nodes].map(([label, node]): Field => {
       const [entry, path] = [fieldOf(entries, label), `${at}.${label}`];
       const isOnce = "once" in node || fieldOf(entry, "undo") !== undefined;
       const isRerun = script.rerun !== false && !isOnce;
-      const forward = (holder: unknown, name: string): readonly [string, unknown] => [
+      const forward = (holder: unknown, name: string): Field => [
         name,
         this.#standIn(holder, fieldOf(holder, name), `${path}.${name}`, {
           reading,
           isRerun: name === "accept" ? script.rerun !== false : isRerun,
         }),
       ];
-      const own =
-        node.instruction === "RunSubProtocol"
-          ? this.#copyEntries(node.script, entry, path, reading)
-          : this.#standIn(entries, entry, path, { reading, isRerun });
-      const retry = retryOf(entry);
-      const options = Object.keys(retry ?? {}).map((name) => forward(retry, name));
+      if (node.instruction === "RunSubProtocol")
+        return [
+          label,
+          this.#copyEntries(node.script, entry, path, reading, [forward(entry, "inputs")]),
+        ];
+      const own = this.#standIn(entries, entry, path, { reading, isRerun });
       const parts = PARTS.map((part) => forward(entry, part));
-      const fields = [...parts, ["retry", withFields(retry, options, reading)] as const];
-      return [label, withFields(own, fields, reading)] as const;
+      if (typeof own === "function" && own !== entry)
+        return [label, Object.assign(own, Object.fromEntries(parts))];
+      const retry = retryOf(entry);
+      // Only a function needs a stand-in. The roles read the other options when an action fails.
+      const checks = RETRY_OPTIONS.map((name) => forward(retry, name)).filter(
+        ([, option]) => typeof option === "function",
+      );
+      const policy: Field = ["retry", this.#view(retry, checks, `${path}.retry`, reading)];
+      return [label, this.#view(entry, [...parts, policy], path, reading)];
     });
-    return withFields(entries, copies, reading);
+    return this.#view(entries, [...copies, ...more], at, reading);
   }
 
   #standIn(
@@ -117,21 +139,40 @@ export class ForwardedActions {
       return target?.call(given);
     };
   }
+
+  /**
+   * Returns a view of the latest object at `path`, with stand-ins for some fields. Unlike a copy, it
+   * keeps inherited fields apart from own ones: binding reads both, but rejects only an own field
+   * that it has no use for.
+   */
+  #view(value: unknown, fields: readonly Field[], path: string, reading: Reading): unknown {
+    const isViewed = typeof value === "object" && value !== null && !isPromise(value);
+    reading.shape.push(isViewed ? Object.keys(value).join() : value);
+    if (!isViewed) return value;
+    reading.objects.set(path, value);
+    const standIns = new Map<string | symbol, unknown>(fields);
+    const latest = (): object => this.#current.objects.get(path) ?? value;
+    // The target is empty, because a proxy cannot replace the fields of a frozen one.
+    return new Proxy(
+      {},
+      {
+        get: (_, name): unknown => standIns.get(name) ?? Reflect.get(latest(), name),
+        ownKeys: () => Reflect.ownKeys(latest()),
+        getOwnPropertyDescriptor: (_, name) => {
+          const own = Reflect.getOwnPropertyDescriptor(latest(), name);
+          return own && { ...own, configurable: true };
+        },
+      },
+    );
+  }
 }
 
-/**
- * Returns a copy of an object with those fields that have a value. It keeps the other fields, so
- * that binding still rejects a misspelt one.
- */
-function withFields(
-  value: unknown,
-  fields: readonly (readonly [string, unknown])[],
-  { shape }: Reading,
-): unknown {
-  const given = Object.fromEntries(fields.filter(([, field]) => field !== undefined));
-  if (typeof value === "function") return isAsk(value) ? value : Object.assign(value, given);
-  const isCopied = typeof value === "object" && value !== null && !isPromise(value);
-  shape.push(isCopied ? Object.keys(value).join() : value);
-  if (!isCopied) return value;
-  return { ...value, ...given };
+function emptyReading(): Reading {
+  return { targets: new Map(), objects: new Map(), shape: [] };
+}
+
+/** Returns false only if a function's source shows that it cannot reach the object that holds it. */
+function mayUseThis(code: unknown): boolean {
+  const source = typeof code === "function" ? Function.prototype.toString.call(code) : "";
+  return /\b(?:this|super|eval)\b|\[native code\]/.test(source);
 }

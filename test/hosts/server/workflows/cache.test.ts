@@ -442,6 +442,82 @@ describe("a cached session that wakes calls the actions function again", () => {
     expect([await service.result("taxi"), replays()]).toEqual(["remembered", 1]);
   });
 
+  it("and replays if a shared function may have set a field of its new object", async () => {
+    function Approve(this: { note?: string }) {
+      this.note = "remembered";
+      return FINE;
+    }
+    const { service, answer, replays } = await rated(() => {
+      const manager = { Approve, note: "forgotten" };
+      const finance = { Payout: () => 30, Done: () => manager.note };
+      return { ...expenseActions(), manager, finance };
+    });
+    await answer("Settled");
+    expect([await service.result("taxi"), replays()]).toEqual(["remembered", 1]);
+  });
+
+  it("but does not replay for a shared function that ignores its object", async () => {
+    const Approve = vi.fn<() => void>();
+    const approve = () => (Approve(), FINE);
+    const { answer, replays } = await rated(() => ({
+      ...expenseActions(),
+      manager: { Approve: approve },
+    }));
+    await answer("Settled");
+    expect([Approve.mock.calls.length, replays()]).toEqual([1, 0]);
+  });
+
+  class Declines {
+    readonly #isFinal = true;
+    attempts = 3;
+    isFinal() {
+      return this.#isFinal;
+    }
+  }
+  class Patient {
+    readonly #attempts = 3;
+    get attempts() {
+      return this.#attempts;
+    }
+  }
+  it.each([
+    ["an inherited isFinal", () => new Declines(), 1],
+    ["a getter", () => new Patient(), 3],
+    ["inherited defaults", (): unknown => Object.create({ attempts: 3 }), 3],
+  ])("and follows a retry with %s", async (_, retry, calls) => {
+    const run = vi.fn<() => Promise<number>>(() => Promise.reject(new Error("declined")));
+    const { service, cluster, answer } = await rated(() => expenseActions({ run, retry: retry() }));
+    await answer("Approve");
+    await cluster.pass(20);
+    expect(run).toHaveBeenCalledTimes(calls);
+    await refused(service.result("taxi"), "ActionFailed");
+  });
+
+  class Payment {
+    run() {
+      return 30;
+    }
+    accept() {}
+    inputs() {}
+    retry() {}
+  }
+  const { finance } = expenseActions();
+  it.each([
+    ["an entry's inherited methods", () => ({ ...finance, Payout: new Payment() })],
+    [
+      "an inherited action of another role",
+      (): unknown => Object.create({ ...finance, Approve: () => FINE }),
+    ],
+  ])("and ignores %s", async (_, financeOf) => {
+    const { service, answer, replays } = await rated(() => ({
+      ...expenseActions(),
+      finance: financeOf(),
+    }));
+    await answer("Approve");
+    await answer("Settled");
+    expect([await service.result("taxi"), replays()]).toEqual(["fine tx", 0]);
+  });
+
   it.each([
     [
       "a step is no longer asked",
