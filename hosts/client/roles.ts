@@ -21,7 +21,7 @@ import { PRESETS } from "../../runtime/session/journal/hosting.ts";
 import type { ServerRule } from "../../runtime/session/journal/hosting.ts";
 import type { AnyProtocol } from "../../runtime/session/parties/requirements.ts";
 import { abortCauseOf } from "../../runtime/session/role/abort-record.ts";
-import { longestSilence } from "../../runtime/session/role/duration.ts";
+import { longestAbsence } from "../../runtime/session/role/duration.ts";
 import type { Notice } from "../../runtime/session/observe/notices.ts";
 import type { Progress } from "../../runtime/session/observe/progress.ts";
 import type { SessionRun } from "../../runtime/session/host/run.ts";
@@ -135,11 +135,14 @@ export class ClientRoles {
       stored?.roster !== undefined,
     ));
     if (stored !== undefined) {
-      const { date, span } = longestSilence({ scripts: version.scripts, session });
+      const { date, span } = longestAbsence({ scripts: version.scripts, session }, options.roles);
+      // The estimate from before a room began was made without its params.
+      stored.resetDeadline();
       stored.keepUntil(Math.max(options.time.epoch(), date) + span);
-      // A date from a step's value can be later than `longestSilence` assumes.
+      // A date from a step's value can be later than `longestAbsence` assumes.
       options.progress.watch(() => {
-        for (const { epoch } of conditionsOf(options.progress)) stored.keepUntil(epoch);
+        for (const { epoch } of conditionsOf(options.progress))
+          if (epoch < Infinity) stored.keepUntil(epoch);
       });
     }
     const versions = version === protocol ? undefined : protocol.versions;

@@ -12,6 +12,8 @@ export const DAY_MS = 86_400_000;
 const UNUSED_MS = 90 * DAY_MS;
 /** The name of the record with the whole days from the log's last write to its last deadline. */
 export const WAIT_DAYS = "wait days";
+/** The days that this record has for a session without a last deadline. */
+export const ENDLESS_DAYS = 1_000_000_000;
 
 export const recordShape: v.GenericSchema<{ name: string; value: Uint8Array }> = v.object({
   name: v.string(),
@@ -31,8 +33,8 @@ export function isAbandoned(unusedMs: number, records: () => readonly Uint8Array
   );
   const stored = values.get(WAIT_DAYS);
   const days = stored && read(v.object({ days: v.number() }), stored)?.days;
-  // Version 0.4 stored no deadline. Its session can have one only if it has begun, with a roster.
-  const unknownMs = values.has("roster") ? UNKNOWN_DATE * 1000 : 0;
+  // Version 0.4 stored no deadline. Its session can have one only if a server has admitted it.
+  const unknownMs = values.has("welcome") ? UNKNOWN_DATE * 1000 : 0;
   return unusedMs > UNUSED_MS + (days === undefined ? unknownMs : days * DAY_MS);
 }
 

@@ -32,7 +32,7 @@ import { cancelled } from "../errors.ts";
 import type { ClientOptions } from "../options.ts";
 import { readFrame, writeFrame } from "../../wire/web-frames.ts";
 import type { Frame } from "../../wire/web-frames.ts";
-import { DAY_MS, WAIT_DAYS, recordShape } from "./expiry.ts";
+import { DAY_MS, ENDLESS_DAYS, WAIT_DAYS, recordShape } from "./expiry.ts";
 import { alreadyOpen, damaged, stillUndoing } from "./log.ts";
 import type { OpenLog, SessionLog } from "./log.ts";
 
@@ -258,13 +258,18 @@ export class StoredSession {
     this.#putIfChanged(frame.type, writeFrame(frame));
   }
 
-  /** Keeps other runs from deleting the session as abandoned while it may wait for this epoch. */
+  /** Keeps other runs from deleting the session as abandoned while it may wait for this epoch, which can be infinite. */
   keepUntil(deadline: number): void {
     const { epochMs = 1000 } = this.#time;
     const days = Math.max(0, Math.round(((deadline - this.#time.epoch()) * epochMs) / DAY_MS));
-    if (days <= this.#waitDays || !Number.isSafeInteger(days)) return;
+    if (days <= this.#waitDays || Number.isNaN(days)) return;
     this.#waitDays = days;
-    this.#putIfChanged(WAIT_DAYS, encode({ days }));
+    this.#putIfChanged(WAIT_DAYS, encode({ days: Math.min(days, ENDLESS_DAYS) }));
+  }
+
+  /** Lets the next `keepUntil` replace the stored deadline, even with an earlier one. */
+  resetDeadline(): void {
+    this.#waitDays = -1;
   }
 
   keepEvent(bytes: Uint8Array): void {

@@ -4,6 +4,7 @@
  * mutable state, and an `Applicant` holds the client's keys, protocol version and `hello` frame.
  */
 import type { Notice } from "../../../runtime/session/observe/notices.ts";
+import { longestAbsence, UNKNOWN_DATE } from "../../../runtime/session/role/duration.ts";
 import { isOutdated } from "../applicant.ts";
 import type { Applicant } from "../applicant.ts";
 import { ClientRoles } from "../roles.ts";
@@ -50,6 +51,21 @@ export function beginRoles(
     observe: (notice) => notifyObserver(seat, notice),
   });
   if (stored?.roster === undefined) stored?.keepFrame(roster);
+}
+
+/**
+ * Keeps the stored session of a room that has not begun. The server does not tell the room's
+ * deadline, and can begin the session at any time until then, also while the client is offline.
+ */
+export function keepUntilRoomEnds(seat: ClientSeat, { version }: Applicant): void {
+  const {
+    stored,
+    options: { roles, time },
+  } = seat;
+  if (stored === undefined) return;
+  const session = { params: undefined, participants: {} };
+  const { date, span } = longestAbsence({ scripts: version.scripts, session }, roles);
+  stored.keepUntil(Math.max(time.epoch() + UNKNOWN_DATE, date) + span);
 }
 
 function notifyObserver(seat: ClientSeat, notice: Notice): void {

@@ -15,7 +15,7 @@ import { invalidMessage, noRooms, refused } from "../errors.ts";
 import { isValidRoster, pairRoster } from "../roster.ts";
 import { encodeParams } from "../../wire/opening.ts";
 import type { Frame } from "../../wire/web-frames.ts";
-import { beginRoles, restoreStoredSession } from "./begin.ts";
+import { beginRoles, keepUntilRoomEnds, restoreStoredSession } from "./begin.ts";
 import { close, closeRefused, handleFailure } from "./closing.ts";
 import type { ClientSeat } from "./seat.ts";
 
@@ -107,6 +107,7 @@ function onWelcome(
   seat.hasEffects = frame.hasEffects;
   seat.moveConnection({ type: "welcomed" });
   seat.roles?.reconnected(frame.have);
+  if (room !== undefined && seat.roles === undefined) keepUntilRoomEnds(seat, applicant);
   if (room === undefined && seat.roles === undefined && !seat.isEnded)
     beginRoles(
       seat,

@@ -4,7 +4,12 @@
  */
 import { UNTIL_CANCELLED } from "../../../dsl/model/stream.ts";
 import { bodiesIn, isEventWait, isEventWrite } from "../../../dsl/projection/script.ts";
-import type { ScriptBody, ScriptNode } from "../../../dsl/projection/script.ts";
+import type {
+  CallingNode,
+  Script,
+  ScriptBody,
+  ScriptNode,
+} from "../../../dsl/projection/script.ts";
 import { amountsOf } from "../../interpreter/amount.ts";
 import type { Amounts } from "../../interpreter/amount.ts";
 import { dateWithoutValues, latestDate } from "../../interpreter/dates.ts";
@@ -31,6 +36,8 @@ interface Estimate {
   readonly unknownWait: number;
   /** Returns how many iterations of a loop count, given its body and its limit. */
   readonly turns: (body: ScriptBody, atMost: number) => number;
+  /** Returns the estimate for a callee, if that differs because its roles have other names. */
+  readonly forCall?: (call: CallingNode) => Estimate;
 }
 
 const WHOLE_RUN: Estimate = { unknownWait: 0, turns: (_body, atMost) => atMost };
@@ -103,14 +110,66 @@ export interface Silence {
   readonly span: number;
 }
 
+/** A session's scripts and params, before its roles run. */
+type Planned = Pick<RoleEnv, "scripts"> & { readonly session: ScriptSession };
+
 /**
  * Bounds a session's silence from its scripts and params alone, so that a cleanup can tell a session
  * that waits from an abandoned one. A date that depends on a step's value counts as `UNKNOWN_DATE`.
  */
-export function longestSilence({
-  scripts,
-  session,
-}: Pick<RoleEnv, "scripts"> & { readonly session: ScriptSession }): Silence {
+export function longestSilence(planned: Planned): Silence {
+  const isMessage = (node: ScriptNode): boolean =>
+    isEventWait(node) || isEventWrite(node)
+      ? node.onTimeout === undefined
+      : node.instruction === "RunSubProtocol";
+  const estimate: Estimate = {
+    unknownWait: UNKNOWN_SPAN,
+    // If every iteration has a message, a silence spans at most the end of one and the start of the
+    // next.
+    turns: (body, atMost) =>
+      exitWithout(isMessage, body) === "again" && atMost < UNTIL_CANCELLED
+        ? atMost
+        : Math.min(atMost, 2),
+  };
+  return silenceOf(planned, () => estimate, UNKNOWN_DATE);
+}
+
+/**
+ * Bounds how long a session can continue without a message from the device that plays `roles`. An
+ * offline device sees none of the others' messages, so for it all that time is silence. The span is
+ * infinite if a stream can continue without the device.
+ */
+export function longestAbsence(planned: Planned, roles: readonly string[]): Silence {
+  return silenceOf(planned, (script) => absenceFrom(script, roles), Infinity);
+}
+
+/** Returns the estimate for one role's script while the device that plays `absent` is offline. */
+function absenceFrom({ role }: Script, absent: readonly string[]): Estimate {
+  // A wait for a family does not count, since its other members may answer.
+  const needsDevice = (node: ScriptNode): boolean =>
+    (isEventWrite(node) || node.instruction === "AwaitEvent") &&
+    absent.includes(isEventWrite(node) ? role : node.from) &&
+    (node.onTimeout ?? node.only ?? node.failover) === undefined;
+  return {
+    unknownWait: UNKNOWN_DATE,
+    turns: (body, atMost) => {
+      if (exitWithout(needsDevice, body) !== "again") return Math.min(atMost, 2);
+      return atMost < UNTIL_CANCELLED ? atMost : Infinity;
+    },
+    forCall: ({ script, roles }) =>
+      absenceFrom(
+        script,
+        Object.entries(roles).flatMap(([own, player]) => (absent.includes(player) ? own : [])),
+      ),
+  };
+}
+
+/** @param endless the span if a role waits for the end of a stream, which has no deadline */
+function silenceOf(
+  { scripts, session }: Planned,
+  estimateFor: (script: Script) => Estimate,
+  endless: number,
+): Silence {
   const all = Object.values(scripts);
   const dates = all.flatMap((script) => {
     const scope = { script, session, facts: {}, turns: [] };
@@ -118,34 +177,30 @@ export function longestSilence({
       dateWithoutValues(name, scope) === undefined ? Infinity : latestDate(name, scope),
     );
   });
-  const estimate: Estimate = {
-    unknownWait: UNKNOWN_SPAN,
-    // If every iteration has a message, a silence spans at most the end of one and the start of the
-    // next.
-    turns: (body, atMost) =>
-      silentExit(body) === "again" && atMost < UNTIL_CANCELLED ? atMost : Math.min(atMost, 2),
-  };
-  const waits = Math.max(0, ...all.map(({ steps }) => durationOf(steps, session, 0, estimate)));
+  const waits = Math.max(
+    0,
+    ...all.map((each) => durationOf(each.steps, session, 0, estimateFor(each))),
+  );
   return {
     date: Math.max(0, ...dates.filter(Number.isFinite)),
     span: Math.ceil(
-      // A wait for the end of a stream has no deadline.
-      (waits < UNTIL_CANCELLED - 1 ? waits : UNKNOWN_DATE) +
+      (waits < UNTIL_CANCELLED - 1 ? waits : endless) +
         (dates.includes(Infinity) ? UNKNOWN_DATE : 0),
     ),
   };
 }
 
-/** Returns how a role can leave these steps without any message: by repeating a loop, at their end, or never. */
-function silentExit(body: ScriptBody): "again" | "end" | "never" {
+/** Returns how a role can leave `body` without taking certain steps: by repeating a loop, at its end, or never. */
+function exitWithout(
+  isAvoided: (node: ScriptNode) => boolean,
+  body: ScriptBody,
+): "again" | "end" | "never" {
   for (const node of body) {
     if (node.instruction === "Again") return "again";
-    const isMessage = isEventWait(node) || isEventWrite(node);
-    if (isMessage ? node.onTimeout === undefined : node.instruction === "RunSubProtocol")
-      return "never";
+    if (isAvoided(node)) return "never";
     if (node.instruction !== "Branch" && node.instruction !== "Loop") continue;
     const bodies = node.instruction === "Loop" ? [node.steps] : Object.values(node.branches);
-    const exits = new Set(bodies.map(silentExit));
+    const exits = new Set(bodies.map((each) => exitWithout(isAvoided, each)));
     if (exits.has("again")) return "again";
     if (!exits.has("end")) return "never";
   }
@@ -188,13 +243,20 @@ function durationOf(
     RunSubProtocol: (node, total) =>
       addWait(node, total) +
       (node.script.dates === undefined ? 0 : UNKNOWN_DATE) +
-      durationOf(node.script.steps, { ...session, params: undefined }, 0, estimate),
+      durationOf(
+        node.script.steps,
+        { ...session, params: undefined },
+        0,
+        estimate.forCall?.(node) ?? estimate,
+      ),
     Loop: (node, total) => {
       const { within, atMost } = amountsAt(node);
       // Durations can vary by iteration. Take the longer of the first and the last as the estimate
       // for each.
       const ends = [0, atMost - 1].map((each) => durationOf(node.steps, session, each, estimate));
-      return total + within + estimate.turns(node.steps, atMost) * Math.max(...ends);
+      const turns = estimate.turns(node.steps, atMost);
+      // An iteration that waits only for a date has no duration here, but still takes time.
+      return turns === Infinity ? turns : total + within + turns * Math.max(...ends);
     },
     Branch: addSlowestBody,
     Fork: addSlowestBody,

@@ -1,6 +1,7 @@
 /** No cleanup removes a room, or a session in a client's folder, while it waits. */
 import fs from "node:fs";
 import { describe, expect, it, vi } from "vitest";
+import { UNTIL_CANCELLED } from "../../../dsl/model/stream.ts";
 import type { Script, ScriptNode } from "../../../dsl/projection/script.ts";
 import { StoredSession } from "../../../hosts/client/folder/session.ts";
 import * as gathering from "../../../hosts/server/state/gathering.ts";
@@ -43,13 +44,13 @@ const WAITS = [
   ["a loop of waits", stay([loop("Nights", 120, nights)]), 120],
 ] as const;
 
-async function booked(store: StoreName, protocol: typeof dated) {
-  const cluster = await Cluster.of(store, protocol, { role: [] });
+async function booked(store: StoreName, protocol: typeof dated, roles = ["guest", "host"]) {
+  const cluster = await Cluster.of(store, protocol, { role: [], roomTimeout: "365d" });
   const folders = { guest: temporaryFolder(), host: temporaryFolder() };
   const enter = () =>
-    Object.entries(folders).map(([role, folder]) =>
-      cluster.connect({ role, folder, room: "r", credential: role }),
-    );
+    Object.entries(folders)
+      .filter(([role]) => roles.includes(role))
+      .map(([role, folder]) => cluster.connect({ role, folder, room: "r", credential: role }));
   const runs = enter();
   await cluster.pass(2);
   for (const { run } of runs) await run.close();
@@ -121,6 +122,12 @@ it("a long loop of messages is abandoned after retention", async () => {
   expect([await isOpenOn(30), await isOpenOn(34)]).toEqual([true, false]);
 });
 
+/** Runs `work` with folders that store no deadline, as in version 0.4. */
+function asReleased<Result>(work: () => Promise<Result>) {
+  const released = vi.spyOn(StoredSession.prototype, "keepUntil").mockReturnValue();
+  return work().finally(() => released.mockRestore());
+}
+
 describe("a session in a folder", () => {
   it.each([
     ...WAITS,
@@ -133,9 +140,69 @@ describe("a session in a folder", () => {
     ]);
   });
 
+  /** After `Book`, the host sends an invoice every 30 days. With `reply`, the guest answers each. */
+  function subscription(atMost: number, reply?: "required" | "optional") {
+    const month = (...steps: ScriptNode[]) =>
+      loop("Months", atMost, ...steps, sleep("Month", 30 * DAY), again("Months"));
+    const paid = (node: ScriptNode) =>
+      reply
+        ? [{ ...node, ...(reply === "optional" && { onTimeout: "absent" }) } as ScriptNode]
+        : [];
+    return protocolOf({
+      guest: scriptOf(
+        "guest",
+        say("Book", "1"),
+        month(awaits("Invoice", "host"), ...paid(say("Pay", "paid"))),
+      ),
+      host: scriptOf(
+        "host",
+        awaits("Book", "guest"),
+        month(say("Invoice", "due"), ...paid(awaits("Pay", "guest"))),
+      ),
+    });
+  }
+
+  it.each([
+    ["a whole loop in which it only receives", subscription(24), 720],
+    ["a whole loop in which it need not reply", subscription(24, "optional"), 720],
+    ["two iterations of a loop that needs its reply", subscription(24, "required"), 60],
+    [
+      "two iterations of a stream that needs its reply",
+      subscription(UNTIL_CANCELLED, "required"),
+      60,
+    ],
+    ["the end of a short protocol", stay([sleep("Stay", 60)]), 0],
+  ])("is kept for 90 days after %s", async (_, protocol, day) => {
+    const { isInFolderAfter } = await booked("SQLite", protocol);
+    expect([await isInFolderAfter(day + 89), await isInFolderAfter(day + 92)]).toEqual([
+      true,
+      false,
+    ]);
+  });
+
+  it("is kept without a limit in a stream that continues without it", async () => {
+    const { isInFolderAfter } = await booked("SQLite", subscription(UNTIL_CANCELLED));
+    expect(await isInFolderAfter(50 * 365)).toBe(true);
+  });
+
+  it.each([
+    ["a short protocol", stay([sleep("Stay", DAY)]), 1],
+    ["a long loop", subscription(24), 720],
+  ])("is kept for two years more while its room for %s has not begun", async (_, protocol, day) => {
+    const { isInFolderAfter } = await booked("SQLite", protocol, ["guest"]);
+    expect([await isInFolderAfter(day + 819), await isInFolderAfter(day + 822)]).toEqual([
+      true,
+      false,
+    ]);
+  });
+
+  it("of an earlier release is kept for two years more while its room has not begun", async () => {
+    const { isInFolderAfter } = await asReleased(() => booked("SQLite", dated, ["guest"]));
+    expect([await isInFolderAfter(819), await isInFolderAfter(821)]).toEqual([true, false]);
+  });
+
   it("of an earlier release is kept for two years more", async () => {
-    const released = vi.spyOn(StoredSession.prototype, "keepUntil").mockReturnValue();
-    const { isInFolderAfter } = await booked("SQLite", dated).finally(() => released.mockRestore());
+    const { isInFolderAfter } = await asReleased(() => booked("SQLite", dated));
     expect([await isInFolderAfter(819), await isInFolderAfter(821)]).toEqual([true, false]);
   });
 });
