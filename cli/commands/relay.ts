@@ -30,7 +30,7 @@ interface RelayFlags {
   readonly database?: string;
   readonly tlsCert?: string;
   readonly tlsKey?: string;
-  readonly retention?: number | Duration;
+  readonly retention?: number;
   readonly maxConnections?: number;
 }
 
@@ -44,12 +44,15 @@ const parseTimeWithUnit = quantityParser({ s: 1, min: 60, h: 3600, d: 86_400 }, 
  * with `parseTimeWithUnit`. That parser ignores case, so it has no unit `m`: `6M`, meant as months,
  * would delete messages after six minutes.
  */
-const parseRetention = (text: string): number | Duration => {
-  const plain = secondsOf(text.trim());
-  const seconds = parseTimeWithUnit(plain === undefined ? text : `${plain}s`);
-  // Keep a unit, because the relay warns of a small number without one.
-  return Number.isSafeInteger(seconds) ? `${BigInt(seconds)}s` : seconds;
+const parseRetention = (text: string): number => {
+  const seconds = secondsOf(text.trim());
+  return parseTimeWithUnit(seconds === undefined ? text : `${seconds}s`);
 };
+
+/** Restores the flag's unit, because the relay warns of a small number without one. */
+function withUnit(seconds: number | undefined): number | Duration | undefined {
+  return seconds !== undefined && Number.isSafeInteger(seconds) ? `${BigInt(seconds)}s` : seconds;
+}
 
 export const addRelay: AddCommand = (program, host) => {
   const relay = program
@@ -73,6 +76,7 @@ export const addRelay: AddCommand = (program, host) => {
       requireFolder(flags.folder, host.cwd);
       const server = await startRelay({
         ...flags,
+        retention: withUnit(flags.retention),
         folder: resolve(host.cwd, flags.folder),
         tls: readTlsFiles(flags, host),
         onError: ({ message }) => host.error(message),
