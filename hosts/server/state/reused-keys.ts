@@ -4,7 +4,7 @@
  * the step that is now open, so the operator is told.
  */
 import { labelled, toHex } from "../../../runtime/crypto/hash.ts";
-import { EMPTY_INBOX } from "./inbox.ts";
+import { EMPTY_INBOX, askedAt } from "./inbox.ts";
 import { assigneeAt } from "./manifest.ts";
 import type { Manifest, StoredAnswer } from "./manifest.ts";
 import { EMPTY_REPORT, withReport } from "./session-reports.ts";
@@ -17,8 +17,8 @@ const MAX_DIGESTS = 32;
 const DIGEST_BYTES = 8;
 
 /**
- * Compares a newly recorded answer with the others that have its key. If they may describe one
- * payment, none of them is undone when no prompt takes it, because that could refund a payment that
+ * Compares a newly recorded answer with the others that have its key. If those of several steps may
+ * be one payment, none of them is undone when no prompt takes it, because that could refund a payment that
  * is kept. They may if their values are not known to differ, or one of them is misdirected.
  * @param otherUses the tickets that its key would have at the other steps
  */
@@ -28,22 +28,23 @@ export function withKeyCompared(
   otherUses: readonly KeyUse[],
 ): Manifest {
   const { role, step, ticket, key, value, at } = answer;
-  const isMember = assigneeAt(manifest, answer)?.isMember === true;
+  // Each member of a family has its own keys, so only an equal side effect suggests a reuse.
+  const isMember =
+    assigneeAt(manifest, answer)?.isMember === true && askedAt(manifest, answer)?.once === true;
   if (key === undefined || (otherUses.length === 0 && !isMember)) return manifest;
   const { inbox = EMPTY_INBOX } = manifest;
   const digest = toHex(labelled("aura/web/answer-value/v1", key, value).subarray(0, DIGEST_BYTES));
   const digests = new Map(inbox.digests);
   const stored = new Set([...inbox.tickets, ...inbox.answers.map((each) => each.ticket)]);
-  // Each member of a family has its own keys, so only an equal value shows a reuse among them.
   const ofMembers = [...digests].flatMap(([other, each]) =>
     isMember && each === digest && other !== ticket ? { role, step, ticket: other } : [],
   );
   const ofSteps = otherUses.filter((use) => stored.has(use.ticket));
   const earlier = ofSteps.length > 0 ? ofSteps : ofMembers.filter((use) => stored.has(use.ticket));
-  const copies = earlier.flatMap((use) =>
+  const copies = ofSteps.flatMap((use) =>
     (digests.get(use.ticket) ?? digest) === digest ? [use.ticket, ticket] : [],
   );
-  const involved = earlier.length === 0 ? [] : [ticket, ...earlier.map((use) => use.ticket)];
+  const involved = ofSteps.flatMap((use) => [use.ticket, ticket]);
   const answers = inbox.answers.map((each): StoredAnswer => {
     const mayBeCopy = (each.isMisdirected ? involved : copies).includes(each.ticket);
     // The `undo` of an earlier late answer may already be running.

@@ -490,9 +490,13 @@ describe.each(["memory", "SQLite"] as const)("one key for two steps on %s", (sto
     ["another value is not reported", "other", []],
   ])("or two members: %s", async (_, value, reports) => {
     const users = { payer: ["ann", "ben"] };
-    const office = await begin(store, pool, { actions: { payer: { Paid: ask } } }, { users });
-    await office.service.answer("s", "Paid", SECRET, { key: "k", user: "ann" });
-    await office.service.answer("s", "Paid", value, { key: "k", user: "ben" });
+    const actions = { payer: { Paid: { run: ask, undo() {} } } };
+    const office = await begin(store, pool, { actions }, { users });
+    await office.cluster.pass(2 * HOUR);
+    await Promise.all([
+      office.service.answer("s", "Paid", SECRET, { key: "k", user: "ann" }),
+      office.service.answer("s", "Paid", value, { key: "k", user: "ben" }),
+    ]);
     expect(await office.reports()).toMatchObject(reports);
   });
 
