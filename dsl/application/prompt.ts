@@ -44,8 +44,8 @@ export interface Prompt<
   readonly branches?: readonly Branch[];
   /**
    * The time at which the first peer may stop waiting, in milliseconds like `Date.now()`. A restart
-   * does not move it. It is `undefined` if no peer waits for this role's next message and the
-   * session does not expire.
+   * does not move it, unless it has passed and the session still runs. It is `undefined` if no peer
+   * waits for this role's next message and the session does not expire.
    */
   readonly deadline: number | undefined;
   /** Fires when the prompt closes: it is answered, its step or session is over, or the device closes. */
