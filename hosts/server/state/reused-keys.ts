@@ -1,7 +1,7 @@
 /**
- * Detects one idempotency key at two steps of a session, or at two members of a family. The application may mean that, as with an
- * order's id, so both answers count. But its route may also have passed a redelivered payment to
- * the step that is now open, so the operator is told.
+ * Detects one idempotency key at two steps of a session, or at two members of a family. The
+ * application may mean that, as with an order's id, so both answers count. But its route may also
+ * have passed a redelivered payment to the prompt that is now open, so the operator is told.
  */
 import { labelled, toHex } from "../../../runtime/crypto/hash.ts";
 import { EMPTY_INBOX, askedAt } from "./inbox.ts";
@@ -17,9 +17,9 @@ const MAX_DIGESTS = 32;
 const DIGEST_BYTES = 8;
 
 /**
- * Compares a newly recorded answer with the others that have its key. If those of several steps may
- * be one payment, none of them is undone when no prompt takes it, because that could refund a payment that
- * is kept. They may if their values are not known to differ, or one of them is misdirected.
+ * Compares a newly recorded answer with the others that have its key. Those of several steps may be
+ * one payment, unless their values are known to differ and they were not misdirected. Such an
+ * answer is not undone if no prompt takes it, because that could refund a payment that is kept.
  * @param otherUses the tickets that its key would have at the other steps
  */
 export function withKeyCompared(
