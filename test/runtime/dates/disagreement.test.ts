@@ -1,8 +1,10 @@
 /** Devices whose `until` gives different instants, as in different time zones. Their clock starts at `new Date(0)`. */
-import { afterEach, describe, expect, it, vi } from "vitest";
+import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
 import type { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { Script } from "../../../dsl/projection/script.ts";
 import { ask } from "../../../index.ts";
+import * as stages from "../../../runtime/session/run/stages.ts";
+import * as records from "../../../runtime/session/send/date-record.ts";
 import * as tally from "../../../runtime/session/send/tally.ts";
 import { arrival } from "../../contracts/dates/generated/arrival.protocol.ts";
 import { countdown } from "../../contracts/dates/generated/countdown.protocol.ts";
@@ -20,15 +22,15 @@ const day = (count: number): Date => new Date(count * DAY * 1000);
 const stay = { checkIn: day(30), checkOut: day(33) };
 
 /** By device: the days that it adds to every date, and whether it is of a release that commits to none. */
-const { shifts, released } = vi.hoisted(() => ({
-  shifts: new Map<string, number>(),
-  released: new Set<string>(),
-}));
+const shifts = new Map<string, number>();
+const released = new Set<string>();
 
-// A device's time zone also affects the peers' scripts, which its monitor runs.
-vi.mock(import("../../../runtime/session/run/stages.ts"), async (original) => {
-  const stages = await original();
-  const openStages: typeof stages.openStages = (options, ...rest) => {
+const { openStages } = stages;
+const { commitToDates } = records;
+
+beforeEach(() => {
+  // A device's time zone also affects the peers' scripts, which its monitor runs.
+  vi.spyOn(stages, "openStages").mockImplementation((options, ...rest) => {
     const shift = (shifts.get(options.device.id) ?? 0) * 86_400_000;
     const shifted = (script: Script): Script => {
       const dates = Object.entries(script.dates ?? {}).map(([name, date]) => [
@@ -39,16 +41,11 @@ vi.mock(import("../../../runtime/session/run/stages.ts"), async (original) => {
     };
     const all = Object.entries(options.scripts ?? {}).map(([role, each]) => [role, shifted(each)]);
     const own = { script: shifted(options.script), scripts: Object.fromEntries(all) };
-    return stages.openStages({ ...options, ...own }, ...rest);
-  };
-  return { ...stages, openStages };
-});
-
-vi.mock(import("../../../runtime/session/send/date-record.ts"), async (original) => {
-  const records = await original();
-  const commitToDates: typeof records.commitToDates = (role, step) =>
-    released.has(role.env.device.id) ? undefined : records.commitToDates(role, step);
-  return { ...records, commitToDates };
+    return openStages({ ...options, ...own }, ...rest);
+  });
+  vi.spyOn(records, "commitToDates").mockImplementation((role, step) =>
+    released.has(role.env.device.id) ? undefined : commitToDates(role, step),
+  );
 });
 
 afterEach(() => {
