@@ -162,8 +162,8 @@ export const protectionCases = [
     code: "AURA1329",
     text: polling("first ( Stop || Pay . Rest )", [
       '.parallel("Stop || Pay", { Stop: (b) => b',
-      '.broadcast("Stop", { by: "clerk", interrupts: true }),',
-      'Pay: (b) => b.broadcast("Pay", { by: "clerk" }).wait("Rest", { at: "chair", until: () => new Date(0) }) }, { first: "chair" })',
+      '.broadcast("Stop", { by: "clerk", interrupts: true /* @allow AURA1631 */ }),',
+      'Pay: (b) => b.broadcast("Pay", { by: "clerk" /* @allow AURA1631 */ }).wait("Rest", { at: "chair", until: () => new Date(0) }) }, { first: "chair" })',
     ]),
     says: "warning: poll.ts:8:12: step Stop: it can still win after the date of 'Rest', because 'Pay' can last beyond that date. Give 'Pay' the until of 'Rest', or move it before the race. (AURA1329)",
   },
