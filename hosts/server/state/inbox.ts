@@ -156,6 +156,11 @@ export function withReportsDue(manifest: Manifest): Manifest {
   return { ...manifest, inbox: { ...manifest.inbox, answers } };
 }
 
+/** Returns true if version 0.3 completed the session. Later versions store `missed` at the end. */
+export function wasCompletedBy03({ isCompleted, isDone, inbox }: Manifest): boolean {
+  return isCompleted === true && isDone && inbox !== undefined && inbox.missed === undefined;
+}
+
 /**
  * Returns true if a late answer, one that no role took and whose step got no other, has yet to be
  * undone.

@@ -389,7 +389,7 @@ it.each([
   [[], PAST_DUE, { undone: ["b"], reported: [] }],
   [["a"], PAST_DUE, { undone: [], reported: ["b"] }],
   [[], 2 * DAY, { undone: ["b"], reported: [] }],
-  [["a"], 2 * DAY, { undone: [], reported: ["b"] }],
+  [["a"], 2 * DAY, { undone: [], reported: [] }],
 ])("judges a head of version 0.3 that has taken %j, after %i s", async (keys, age, expected) => {
   const { encodeManifest } = manifests;
   const added = new Set(["taken", "once", "missed", "refused", "unused"]);
