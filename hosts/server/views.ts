@@ -214,7 +214,7 @@ export async function detailsOf(
   manifest: Manifest,
   events: () => Promise<readonly SignedEvent[]>,
 ): Promise<SessionDetails<unknown, Participants, unknown, unknown>> {
-  const { start, room, digest, overAt } = manifest;
+  const { start, room, digest, overAt, reports = [] } = manifest;
   const hex = (start ?? room)?.params;
   const sent = hex === undefined ? paramsIn(await events()) : fromWire(decodeParams(fromHex(hex)));
   const version = sent === undefined ? undefined : versionFor(served, digest);
@@ -233,8 +233,8 @@ export async function detailsOf(
   return {
     params: versions === undefined ? own : versions.paramsFor(own, sent),
     users: Object.fromEntries(users),
-    ...present({
-      reports: manifest.reports?.map(({ notice: _pending, at, ...report }) => ({
+    ...(reports.length > 0 && {
+      reports: reports.map(({ notice: _pending, at, ...report }) => ({
         ...structuredClone(report),
         at: dateOf(at),
       })),

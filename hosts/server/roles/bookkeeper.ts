@@ -16,17 +16,21 @@ import type { RunScope } from "./run-scope.ts";
 export class SessionBookkeeper implements Bookkeeper {
   /**
    * The time of the roles' first timer, when they were last idle. Absent after a stall, in which a
-   * running process wakes nothing either, and of which the operator has been told.
+   * running process wakes nothing either, and of which the operator has been told. Also absent if an
+   * earlier release last ran the roles, since its sessions expect no report of the upgrade's pause.
    */
   firstTimer: number | undefined;
   readonly #scope: RunScope;
 
   constructor(scope: RunScope) {
-    const { waits = [], isPaused = false, stall } = scope.before;
+    const { waits = [], isPaused = false, stall, reports } = scope.before;
     // Only a failed resumption has `earliest`. A stall after crashes is an outage like any other.
     const isStalled = isPaused || stall?.earliest !== undefined;
     this.#scope = scope;
-    this.firstTimer = isStalled ? undefined : Math.min(...waits.map(({ deadline }) => deadline));
+    this.firstTimer =
+      isStalled || reports === undefined
+        ? undefined
+        : Math.min(...waits.map(({ deadline }) => deadline));
   }
 
   senderKeyOf(call: string): string | undefined {

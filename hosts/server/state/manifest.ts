@@ -53,6 +53,7 @@ export interface Manifest {
   readonly effects?: readonly NotedStep[] | undefined;
   /** The steps whose prompts ran out while no server ran, until a report has them. */
   readonly expired?: readonly string[] | undefined;
+  /** Absent until this release has run the roles. */
   readonly reports?: readonly StoredReport[] | undefined;
   /** The serialized result of the server's roles, if it is kept. */
   readonly result?: string | undefined;

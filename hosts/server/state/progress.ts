@@ -114,6 +114,7 @@ export function withActivity(manifest: Manifest, roles: RolesReport, now: number
     waits,
     running,
     hasActed: hasActed(manifest, roles),
+    reports: manifest.reports ?? [],
   };
 }
 

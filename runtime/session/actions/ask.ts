@@ -9,6 +9,7 @@
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { Prompt } from "../../../dsl/application/prompt.ts";
 import { acrossCopies } from "../../../dsl/support/across-copies.ts";
+import { nodeOf } from "../../interpreter/frames.ts";
 import { drive } from "../../task.ts";
 import type { Task } from "../../task.ts";
 import { nowOf } from "../../time/time-source.ts";
@@ -166,7 +167,9 @@ function storesPrompts({ env }: PromptRequest): boolean {
 }
 
 function noteUnanswered(request: PromptRequest): void {
-  const { env, step, idempotencyKey } = request;
+  const { env, step, state, idempotencyKey } = request;
+  // An interrupt has no time of its own that could run out.
+  if ("interrupts" in (nodeOf(state.frames) ?? {})) return;
   env.hosting.shared?.bookkeeper?.onUnanswered({
     path: pathAt(env, step.label),
     idempotencyKey,

@@ -81,7 +81,6 @@ describe.each(ANY_STORE)("with a store in %s", (store, test) => {
     await expect(office.service.result("s")).rejects.toThrow("not even a refund");
     await office.cluster.pass();
     expect(office.cluster.errors.map(String)).toEqual([
-      expect.stringContaining("the time for 'Stop' ran out while no server ran"),
       expect.stringContaining("not even a refund"),
       expect.stringContaining("after a commit point. These effects stay: 'Share' by school"),
     ]);

@@ -423,6 +423,18 @@ describe("a prompt that runs out", () => {
     expect(await office.steps()).toEqual([]);
   });
 
+  it("is not reported if version 0.4 last ran its session", async () => {
+    const { encodeManifest } = manifests;
+    const old = vi
+      .spyOn(manifests, "encodeManifest")
+      .mockImplementation((manifest) => encodeManifest({ ...manifest, reports: undefined }));
+    const office = await booked();
+    await office.cluster.pass(2 * HOUR);
+    old.mockRestore();
+    await office.restart({}, forfeit, 6 * HOUR);
+    expect([await office.reports(), await office.service.list()]).toEqual([[], []]);
+  });
+
   it("is not reported if its date was over before the outage", async () => {
     const start = { params: { due: new Date(60_000) } };
     const office = await begin("SQLite", forfeit, { actions: { provider } }, start);
