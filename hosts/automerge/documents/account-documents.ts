@@ -13,6 +13,7 @@ import { documentCustody } from "../../device/home/documents/custody.ts";
 import { TOMBSTONE } from "../../device/home/documents/part.ts";
 import type { DocumentSync } from "../../device/home/documents/sync.ts";
 import type { OpenDevice } from "../../device/home/lifecycle.ts";
+import type { EditTracker } from "./edit-tracker.ts";
 import { Presence } from "./presence.ts";
 import type { EphemeralMessage, RepoPort } from "./paced-port.ts";
 import type { RepoPeer } from "./repo-peer.ts";
@@ -60,8 +61,8 @@ export class AccountDocuments {
    * Connects a `Repo` through `port`, and schedules a step of the sync loop. If sync has already
    * closed, the port is closed at once.
    */
-  attach(port: RepoPort): RepoPeer {
-    const peer = this.repos.attach(port);
+  attach(port: RepoPort, edits: EditTracker): RepoPeer {
+    const peer = this.repos.attach(port, edits);
     if (this.sync.isClosed) this.repos.close();
     this.sync.alarm.set();
     return peer;
@@ -97,9 +98,7 @@ export class AccountDocuments {
   async save(): Promise<void> {
     const { open, repos, sync } = this;
     open.requireOpen();
-    // Poll the `Repo`s however many documents they have open. Each edit restarts a `Repo`'s send
-    // timer, so waiting alone might never get its changes.
-    await repos.collect(open.closing, Infinity);
+    await repos.collect(open.closing);
     open.requireOpen();
     await sync.persist();
   }

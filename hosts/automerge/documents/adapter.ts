@@ -13,6 +13,7 @@ import type { Home } from "../../device/home/home.ts";
 import type { OpenDevice } from "../../device/home/lifecycle.ts";
 import { AccountDocuments } from "./account-documents.ts";
 import { documentId } from "../../device/home/documents/part.ts";
+import { EditTracker } from "./edit-tracker.ts";
 import { exportDocuments, importDocuments } from "./export.ts";
 import type { ImportedDocuments } from "./export.ts";
 import { ephemeralMessage } from "./presence.ts";
@@ -38,8 +39,7 @@ export interface DocumentsAdapter extends NetworkAdapterInterface {
   readonly save: () => Promise<void>;
   /**
    * Resolves once the relay has every change made so far. While the relay is unreachable, it waits.
-   * A `Repo` with more than 32 open documents is not polled, and holds back the changes of a
-   * document that is edited without pause. In that case, await `save` first.
+   *
    * @throws ProtocolError if there is an `error` of `status()` that prevents this, such as `Storage` over the quota
    */
   readonly flush: (options?: { readonly signal?: AbortSignal | undefined }) => Promise<void>;
@@ -95,6 +95,7 @@ class RepoAdapter extends EventEmitter<NetworkAdapterEvents> implements Document
   readonly #ownPeerId: PeerId;
   #repoPeerId: PeerId | undefined;
   #peer: RepoPeer | undefined;
+  readonly #edits = new EditTracker(() => this.#peer && this.#account.repos.pollSoon(this.#peer));
   /**
    * True if `disconnect` came before `connect`. A `Repo` connects its adapters a moment after it is
    * made, even if it has been shut down by then.
@@ -199,6 +200,7 @@ class RepoAdapter extends EventEmitter<NetworkAdapterEvents> implements Document
       return fields && this.#account.broadcast(peer, id, fields);
     }
     if (type !== "sync" && type !== "request") return;
+    this.#edits.watch(id);
     const decoded = decodeSync(data);
     if (decoded !== undefined) return this.#account.receive(peer, id, decoded);
     if (!this.#isUnreadableReported)
@@ -226,11 +228,13 @@ class RepoAdapter extends EventEmitter<NetworkAdapterEvents> implements Document
       broadcast: (id, message) => send(id, { ...message, type: "ephemeral" }),
       close: () => {
         this.#peer = undefined;
+        this.#edits.disconnect();
         this.emit("peer-disconnected", { peerId });
       },
     };
+    this.#edits.connect();
     this.emit("peer-candidate", { peerId, peerMetadata: { isEphemeral: true } });
-    this.#peer = this.#account.attach(port);
+    this.#peer = this.#account.attach(port, this.#edits);
   }
 
   #reportMisuse(what: string, todo: string): void {

@@ -8,10 +8,14 @@
  */
 import { joinBytes } from "../../../runtime/crypto/hash.ts";
 import { getOrMake } from "../../../runtime/get-or-make.ts";
+import { Notifier } from "../../../runtime/time/notifier.ts";
+import { waitUntil } from "../../../runtime/time/wait-until.ts";
+import type { WaitOptions } from "../../../runtime/time/wait-until.ts";
 import type { PartHistory } from "../../device/home/documents/history.ts";
 import type { DocumentLibrary } from "../../device/home/documents/library.ts";
 import { includesAll, partsUpTo } from "../../device/home/documents/part.ts";
 import type { Part } from "../../device/home/documents/part.ts";
+import type { EditTracker } from "./edit-tracker.ts";
 import type { PacedPort } from "./paced-port.ts";
 import {
   countChanges,
@@ -59,19 +63,20 @@ const STOP_ANSWERING_AT = 9;
 export class RepoPeer {
   readonly port: PacedPort;
   readonly #library: DocumentLibrary;
+  readonly #edits: EditTracker;
   readonly #sessions = new Map<string, SyncState>();
   /**
    * The epoch at which the `Repo` requested each document that it does not have, by document id.
    */
   readonly #requests = new Map<string, number>();
+  /** The ids of the documents in which the `Repo` has changes that it has been asked for. */
+  readonly #awaited = new Set<string>();
+  readonly #answers = new Notifier();
 
-  constructor(library: DocumentLibrary, port: PacedPort) {
+  constructor(library: DocumentLibrary, port: PacedPort, edits: EditTracker) {
     this.#library = library;
     this.port = port;
-  }
-
-  get documentCount(): number {
-    return this.#sessions.size;
+    this.#edits = edits;
   }
 
   /** Returns true if the `Repo` has the document open, or has requested it. */
@@ -97,6 +102,9 @@ export class RepoPeer {
     this.#requests.delete(id);
     this.#store(id, state, message);
     const history = this.#library.documents.get(id);
+    if (history?.isRemoved === true || history?.knows(message.heads) === true) {
+      if (this.#awaited.delete(id)) this.#answers.notify();
+    } else this.#awaited.add(id);
     if (history?.isRemoved === true) return;
     if (history?.knows(message.heads) === true) {
       state.heads = message.heads;
@@ -154,6 +162,30 @@ export class RepoPeer {
 
   /** Makes the `Repo` send its latest changes now, instead of after its usual delay. */
   poll(): void {
+    const edited = this.#edits.take();
+    if (edited === undefined) return this.#pollAll();
+    for (const [id, heads] of edited) {
+      const history = this.#library.documents.get(id);
+      if (history?.isRemoved === true || history?.knows(heads) === true) continue;
+      this.#awaited.add(id);
+      this.#send(id, this.#syncState(id));
+    }
+  }
+
+  /**
+   * Resolves once the `Repo` has sent the changes that it has been asked for so far. It may never
+   * do so, for example if its `shareConfig` denies access, so the deadline gives up on them.
+   */
+  async answered(deadline: WaitOptions["deadline"]): Promise<void> {
+    let ids = [...this.#awaited];
+    const isAnswered = (): boolean =>
+      (ids = ids.filter((id) => this.#awaited.has(id))).length === 0;
+    await waitUntil(isAnswered, { watch: this.#answers.watch, deadline });
+    for (const id of ids) this.#awaited.delete(id);
+  }
+
+  /** Asks about every open document. The `Repo` answers only for those that have changed. */
+  #pollAll(): void {
     for (const [id, state] of this.#sessions) {
       const isOpen = !this.#requests.has(id) && state.heads.length > 0;
       if (isOpen && this.#library.documents.get(id)?.isRemoved === false) this.#send(id, state);

@@ -9,6 +9,7 @@ import { waitUntil } from "../../../runtime/time/wait-until.ts";
 import type { OpenDevice } from "../../device/home/lifecycle.ts";
 import type { DocumentLibrary } from "../../device/home/documents/library.ts";
 import type { DocumentLog } from "../../device/home/documents/log.ts";
+import type { EditTracker } from "./edit-tracker.ts";
 import { PacedPort } from "./paced-port.ts";
 import { RepoPeer } from "./repo-peer.ts";
 import type { EphemeralMessage, RepoPort } from "./paced-port.ts";
@@ -36,16 +37,10 @@ const NEXT_UPLOAD_EPOCHS = 3;
 const CONNECT_WAIT_MS = 3000;
 /** Milliseconds to wait for a `Repo` to ask its `sharePolicy` about a new document. */
 const POLICY_WAIT_MS = 50;
-/**
- * Milliseconds to wait for a `Repo` that is not polled to send a change, which it does within 100
- * ms.
- */
-const CHANGE_WAIT_MS = 120;
-/**
- * A `Repo` with more open documents than this is polled only by `save`, since polling blocks the
- * thread and reloads evicted documents.
- */
-const MAX_POLLED = 32;
+/** Milliseconds to wait for a polled `Repo`, which may first ask its `shareConfig` or its storage. */
+const ANSWER_WAIT_MS = 3000;
+/** Milliseconds after an edit at which a `Repo` is asked for it, unless it has sent it by then. */
+const POLL_AFTER_MS = 1000;
 
 export class Repos {
   /**
@@ -62,6 +57,8 @@ export class Repos {
   readonly #heldAtStart: ReadonlySet<string>;
   /** True if the device has at some time read all that it expected from the relay. */
   #wasCurrent = false;
+  /** The function that cancels the next poll of each `Repo` with a recent edit. */
+  readonly #duePolls = new Map<RepoPeer, () => void>();
 
   constructor(open: OpenDevice, library: DocumentLibrary) {
     this.#open = open;
@@ -78,8 +75,8 @@ export class Repos {
     return this.#peers.has(peer);
   }
 
-  attach(port: RepoPort): RepoPeer {
-    const peer = new RepoPeer(this.#library, new PacedPort(port, this.#open.clock));
+  attach(port: RepoPort, edits: EditTracker): RepoPeer {
+    const peer = new RepoPeer(this.#library, new PacedPort(port, this.#open.clock), edits);
     this.#peers.add(peer);
     this.#arrivals.notify();
     return peer;
@@ -87,21 +84,30 @@ export class Repos {
 
   /** Disconnects a `Repo`, after collecting its last changes. */
   async detach(peer: RepoPeer): Promise<void> {
-    await this.#collectFrom([peer], MAX_POLLED);
-    if (this.#peers.delete(peer)) peer.port.close();
+    await this.#collectFrom([peer]);
+    this.#drop(peer);
+  }
+
+  /** Schedules a poll, so that a document is saved and sent also while it is edited without pause. */
+  pollSoon(peer: RepoPeer): void {
+    if (!this.#peers.has(peer) || this.#duePolls.has(peer)) return;
+    const poll = (): void => {
+      this.#duePolls.delete(peer);
+      peer.poll();
+    };
+    this.#duePolls.set(peer, this.#open.clock.at(this.#epochAfterMs(POLL_AFTER_MS), poll));
   }
 
   /**
    * Resolves when the changes that the `Repo`s have made so far are in the library, the device's
    * own copy of its documents.
    * @param signal ends the wait for a `Repo` that has not connected. Without one, the wait is brief.
-   * @param maxPolled a `Repo` with more open documents is not asked, but given time to send its changes
    */
-  async collect(signal?: AbortSignal, maxPolled: number = MAX_POLLED): Promise<void> {
+  async collect(signal?: AbortSignal): Promise<void> {
     const epoch = signal === undefined ? this.#epochAfterMs(CONNECT_WAIT_MS) : Infinity;
     const deadline = { time: this.#open.clock, epoch };
     await waitUntil(() => this.areConnected, { watch: this.#arrivals.watch, deadline, signal });
-    await this.#collectFrom([...this.#peers], maxPolled);
+    await this.#collectFrom([...this.#peers]);
   }
 
   /**
@@ -153,8 +159,13 @@ export class Repos {
   }
 
   close(): void {
-    for (const { port } of this.#peers) port.close();
-    this.#peers.clear();
+    for (const peer of this.#peers) this.#drop(peer);
+  }
+
+  #drop(peer: RepoPeer): void {
+    this.#duePolls.get(peer)?.();
+    this.#duePolls.delete(peer);
+    if (this.#peers.delete(peer)) peer.port.close();
   }
 
   #epochsToWaitFor(id: string, isConnected: boolean): number {
@@ -168,12 +179,15 @@ export class Repos {
     return (this.#library.documents.get(id)?.parts.length ?? 0) > 0;
   }
 
-  async #collectFrom(peers: readonly RepoPeer[], maxPolled: number): Promise<void> {
-    const polled = peers.filter(({ documentCount }) => documentCount <= maxPolled);
-    for (const peer of polled) peer.poll();
-    const end = this.#epochAfterMs(polled.length < peers.length ? CHANGE_WAIT_MS : POLICY_WAIT_MS);
-    await new Promise<void>((resolve) => this.#open.clock.at(end, resolve, "deadline"));
-    for (const { port } of peers) await port.drained();
+  async #collectFrom(peers: readonly RepoPeer[]): Promise<void> {
+    const { clock } = this.#open;
+    for (const peer of peers) peer.poll();
+    const end = this.#epochAfterMs(POLICY_WAIT_MS);
+    await new Promise<void>((resolve) => clock.at(end, resolve, "deadline"));
+    for (const peer of peers) {
+      await peer.port.drained();
+      await peer.answered({ time: clock, epoch: this.#epochAfterMs(ANSWER_WAIT_MS) });
+    }
   }
 
   #epochAfterMs(ms: number): number {

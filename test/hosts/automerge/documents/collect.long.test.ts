@@ -1,29 +1,43 @@
 /** Each edit restarts a `Repo`'s timer, so a document under constant editing is sent only when the adapter asks for it. */
+import * as Automerge from "@automerge/automerge";
+import { generateAutomergeUrl, parseAutomergeUrl } from "@automerge/automerge-repo";
+import type { DocHandle } from "@automerge/automerge-repo";
+import { EventEmitter } from "eventemitter3";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { MESSAGES_PER_TURN } from "../../../../hosts/automerge/documents/paced-port.ts";
-import { pair } from "./apps.ts";
+import * as sendingRepo from "../../../../hosts/automerge/documents/sending-repo.ts";
+import { MemoryStorage, appOn, pair } from "./apps.ts";
 import type { Note } from "./apps.ts";
 
-/** The laptop has this many documents open. The last has an edit, and the `Repo`'s timer never fires. */
-async function withUnsentEdit(count: number) {
+/** The laptop has this many documents open, and the `Repo`s' timers never fire. */
+async function withOpen(count: number) {
   const { world, laptop, phone } = await pair();
   vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
   onTestFinished(() => void vi.useRealTimers());
-  for (let at = 1; at < count; at += 1) laptop.repo.create({ at });
   const handle = laptop.repo.create<Note>({});
+  const others = Array.from({ length: count - 1 }, () => laptop.repo.create<Note>({}));
   await laptop.flush();
   await world.settle();
+  const flushAndCrash = () => world.run(laptop.network.flush().then(() => world.crash("laptop")));
+  return { world, laptop, phone, handle, others, flushAndCrash };
+}
+
+function edit(handle: DocHandle<Note>): void {
   handle.change((doc) => void (doc.a = 1));
-  return { world, laptop, phone, handle };
 }
 
 describe.each([
-  { count: 32, isSaved: false },
-  { count: 33, isSaved: true },
-])("an unsent edit among $count documents (saved first: $isSaved)", ({ count, isSaved }) => {
+  { count: 1, isRepoFound: true },
+  { count: 40, isRepoFound: true },
+  { count: 40, isRepoFound: false },
+])("an unsent edit among $count documents (Repo found: $isRepoFound)", ({ count, isRepoFound }) => {
   async function edited() {
-    const apps = await withUnsentEdit(count);
-    if (isSaved) await apps.world.run(apps.laptop.network.save());
+    if (!isRepoFound) {
+      const spy = vi.spyOn(sendingRepo, "searchForRepo").mockReturnValue(() => undefined);
+      onTestFinished(() => spy.mockRestore());
+    }
+    const apps = await withOpen(count);
+    edit(apps.handle);
     return apps;
   }
 
@@ -61,11 +75,111 @@ describe.each([
   });
 });
 
-it("save takes an unsent edit when asking for the documents needs several turns", async () => {
-  const { world, laptop, phone, handle } = await withUnsentEdit(MESSAGES_PER_TURN + 20);
-  await world.run(laptop.network.save());
-  await world.run(laptop.network.flush().then(() => world.crash("laptop")));
+it("flush takes the edits of more documents than one turn asks about", async () => {
+  const { phone, others, flushAndCrash } = await withOpen(MESSAGES_PER_TURN + 20);
+  others.forEach(edit);
+  await flushAndCrash();
+  for (const { url } of others.slice(-2)) expect(await phone.read(url)).toEqual({ a: 1 });
+});
+
+it("flush takes edits to found, reloaded, imported and merged documents, in every Repo", async () => {
+  const { world, laptop, phone, handle, others, flushAndCrash } = await withOpen(40);
+  const found = await appOn(world, "laptop").find(await phone.create({}));
+  await laptop.repo.removeFromCache(handle.documentId);
+  const reloaded = await laptop.find(handle.url);
+  const wanted = generateAutomergeUrl();
+  await expect(laptop.find(wanted)).rejects.toThrow("unavailable");
+  await world.settle();
+  const file = Automerge.save(Automerge.from({ a: 1 }));
+  const imported = laptop.repo.import(file, { docId: parseAutomergeUrl(wanted).documentId });
+  const merged = others.slice(0, 1);
+  for (const one of merged) one.merge(laptop.repo.import<Note>(file));
+  [found, reloaded].forEach(edit);
+  await flushAndCrash();
+  for (const { url } of [found, reloaded, imported, ...merged])
+    expect(await phone.read(url)).toEqual({ a: 1 });
+});
+
+it("flush takes a change without a visible effect", async () => {
+  const { phone, handle, flushAndCrash } = await withOpen(40);
+  handle.update((doc) => Automerge.emptyChange(doc, "reviewed"));
+  await flushAndCrash();
+  expect((await phone.find(handle.url)).heads()).toEqual(handle.heads());
+});
+
+it("flush takes an edit from the storage of a Repo that has evicted the document", async () => {
+  const { world, phone, flushAndCrash } = await withOpen(1);
+  const app = appOn(world, "laptop", { storage: new MemoryStorage() });
+  const handle = await app.find(await app.create({}));
+  edit(handle);
+  await app.repo.flush();
+  await app.repo.removeFromCache(handle.documentId);
+  await flushAndCrash();
   expect(await phone.read(handle.url)).toEqual({ a: 1 });
+});
+
+it("flush waits for a slow access policy, and resolves if that denies access", async () => {
+  const { world, laptop, phone, handle, flushAndCrash } = await withOpen(1);
+  laptop.repo.shareConfig.access = async () => false;
+  handle.change((doc) => void (doc.a = 0));
+  await laptop.flush();
+  laptop.repo.shareConfig.access = () => world.sleep(1).then(() => true);
+  edit(handle);
+  await flushAndCrash();
+  expect(await phone.read(handle.url)).toEqual({ a: 1 });
+});
+
+it("flush resolves while the edits continue", async () => {
+  const { phone, handle, flushAndCrash } = await withOpen(40);
+  let isEditing = true;
+  onTestFinished(() => void (isEditing = false));
+  const type = (): void => {
+    if (!isEditing) return;
+    handle.change((doc) => void (doc.rows = Number(doc.rows ?? 0) + 1));
+    setImmediate(type);
+  };
+  type();
+  await flushAndCrash();
+  isEditing = false;
+  expect((await phone.read(handle.url)).rows).toBeGreaterThanOrEqual(1);
+});
+
+it("counts and sends an edit that the Repo holds back, without a call", async () => {
+  const { world, laptop, phone, handle } = await withOpen(1);
+  world.offline("laptop");
+  edit(handle);
+  await world.until(() => laptop.network.status().unsent === 1, 2);
+  world.online("laptop");
+  await world.settle();
+  expect(await phone.read(handle.url)).toEqual({ a: 1 });
+});
+
+it("save and flush ask only about the documents that the Repo has edited", async () => {
+  const { world, laptop, phone, handle } = await withOpen(20);
+  const found = await laptop.find(await phone.create({}));
+  await phone.edit(found.url, { b: 2 });
+  await world.until(() => found.doc().b === 2);
+  const asked = new Set<unknown>();
+  laptop.network.on("message", ({ documentId }) => asked.add(documentId));
+  edit(handle);
+  await world.run(laptop.network.save());
+  await laptop.flush();
+  expect([...asked]).toEqual([handle.documentId]);
+});
+
+it("restores eventemitter3 once each Repo has sent a message or closed", async () => {
+  // Other tests' Repos may still be searched for, so this one takes its own copy of the module.
+  const { emit } = EventEmitter.prototype;
+  const path = "../../../../hosts/automerge/documents/sending-repo.ts?copy";
+  const { searchForRepo }: typeof sendingRepo = await import(path);
+  const [endFirst, endSecond] = [searchForRepo(), searchForRepo()];
+  const repo = { handles: {} };
+  const found: unknown[] = [endFirst()];
+  Object.assign(new EventEmitter(), { repo })
+    .on("message", () => found.push(endSecond()))
+    .emit("message");
+  expect(found).toEqual([undefined, repo]);
+  expect(EventEmitter.prototype.emit).toBe(emit);
 });
 
 it("flush and close do not reload a large collection that the Repo has evicted", async () => {

@@ -1,0 +1,65 @@
+/**
+ * Tracks which documents have changed in one `Repo`. Its sync messages do not show that: each edit
+ * restarts a document's send timer, so a `Repo` sends nothing of one that changes on every turn of
+ * the event loop. Nor does it send a change without a visible effect, such as a merge that loses.
+ */
+import type { DocHandle } from "@automerge/automerge-repo/slim";
+import bs58check from "bs58check";
+import { toHex } from "../../../runtime/crypto/hash.ts";
+import { searchForRepo } from "./sending-repo.ts";
+import type { RepoHandles } from "./sending-repo.ts";
+
+export class EditTracker {
+  readonly #onEdit: () => void;
+  readonly #watched = new WeakSet<DocHandle<unknown>>();
+  /** The latest heads of each changed document, in base58. A `Repo` may evict the document itself. */
+  readonly #edited = new Map<string, readonly string[]>();
+  #repo: RepoHandles | undefined;
+  #endSearch: (() => RepoHandles | undefined) | undefined;
+
+  constructor(onEdit: () => void) {
+    this.#onEdit = onEdit;
+  }
+
+  /** Call it before the `Repo` learns of the adapter's peer. */
+  connect(): void {
+    if (this.#repo === undefined) this.#endSearch ??= searchForRepo();
+  }
+
+  disconnect(): void {
+    this.#endSearch?.();
+    this.#endSearch = undefined;
+  }
+
+  /**
+   * Tracks a document from now on. Call it within the adapter's `send`, for each sync message: the
+   * message covers the earlier changes, and a reloaded document has a new handle.
+   */
+  watch(id: string): void {
+    this.#repo ??= this.#endSearch?.();
+    this.#endSearch = undefined;
+    const handles: Partial<Record<string, DocHandle<unknown>>> = this.#repo?.handles ?? {};
+    const handle = handles[id];
+    if (handle === undefined || this.#watched.has(handle)) return;
+    this.#watched.add(handle);
+    const note = (): void => {
+      if (!handle.isReady()) return;
+      this.#edited.set(id, handle.heads());
+      this.#onEdit();
+    };
+    // A handle that gets its first contents becomes ready only after this event.
+    handle.on("heads-changed", () => (handle.isReady() ? note() : Promise.resolve().then(note)));
+    handle.on("delete", () => this.#edited.delete(id));
+  }
+
+  /**
+   * Returns the documents that have changed since the last call, with their heads in hex. Returns
+   * `undefined` if the `Repo` was not found, so that any document may have changed.
+   */
+  take(): readonly (readonly [id: string, heads: readonly string[]])[] | undefined {
+    if (this.#repo === undefined) return undefined;
+    const edited = [...this.#edited];
+    this.#edited.clear();
+    return edited.map(([id, heads]) => [id, heads.map((head) => toHex(bs58check.decode(head)))]);
+  }
+}
