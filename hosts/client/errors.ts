@@ -111,6 +111,16 @@ export function paused(): ProtocolError {
   });
 }
 
+/** The error of a run whose session another page has taken over, and has since removed. */
+export function endedElsewhere(): ProtocolError {
+  return new ProtocolError({
+    code: "Aborted",
+    reason: "TakenOver",
+    what: "another page has taken this session over and ended it, or has deleted its folder",
+    todo: "Find out from the server how it ended. The same call now starts a new session",
+  });
+}
+
 /**
  * The error for a client without a folder whose login fails in mid-session. The session continues
  * on the server, and the client cannot learn its outcome.

@@ -7,6 +7,7 @@
 import { ProtocolError } from "../../dsl/errors/errors.ts";
 import { present } from "../../dsl/support/defined-fields.ts";
 import { printable } from "../../runtime/event/show.ts";
+import type { AfterWriting } from "../../runtime/platform/files.ts";
 import { backoff } from "../../runtime/time/backoff.ts";
 import type { TimeSource } from "../../runtime/time/time-source.ts";
 import { ReconnectingSocket } from "../wire/reconnecting-socket.ts";
@@ -27,6 +28,11 @@ interface ClientSocketOptions {
    * until `greet` is called.
    */
   readonly greeting: (credential: string | undefined) => Frame<"hello" | "resume"> | undefined;
+  /**
+   * Holds back a greeting, which displaces any other connection to the session, until the client's
+   * folder shows that no other page has taken the session over.
+   */
+  readonly afterWriting: AfterWriting;
   /**
    * Called when the server denies the login. Returns true if it has handled that. Otherwise the
    * socket retries for a while, so that the login can be renewed.
@@ -155,8 +161,9 @@ export class ClientSocket {
     if (this.#connection?.login === undefined) return;
     const { login, reply } = this.#connection;
     const greeting = this.#options.greeting(login.credential);
-    if (greeting !== undefined)
-      reply(writeFrame((this.greeting = { ...greeting, ...present(login) })));
+    if (greeting === undefined) return;
+    const frame = writeFrame((this.greeting = { ...greeting, ...present(login) }));
+    this.#options.afterWriting(() => reply(frame));
   }
 
   close(code?: number): void {

@@ -5,6 +5,7 @@
  */
 import type { Awaitable } from "../../dsl/model/action.ts";
 import { ProtocolError } from "../../dsl/errors/errors.ts";
+import type { Fence } from "../platform/files.ts";
 import { fits } from "../schema.ts";
 import type { Schema } from "../schema.ts";
 import { readCbor } from "../value/cbor.ts";
@@ -25,6 +26,8 @@ export interface ErasableSecrets {
    * need, such as the obsolete pages of a journal.
    */
   discard?(name: string): Awaitable<void>;
+  /** @internal Provided by a store in a browser, which another page can take over. */
+  readonly fence?: Fence | undefined;
 }
 
 /**

@@ -26,6 +26,8 @@ export interface Files {
   syncFolder(folder: string): void;
   /** @internal Present where `sync` cannot block, as in a browser. Resolves once the changes so far are durable. */
   readonly written?: () => Promise<void>;
+  /** @internal Present in a browser. */
+  readonly fence?: Fence | undefined;
   /** Renames a file, replacing any file at `to`. */
   rename(from: string, to: string): void;
   /** Creates a hard link. Returns `false`, and changes nothing, if `to` exists. */
@@ -36,6 +38,21 @@ export interface Files {
    * unlocks it.
    */
   lock(folder: string): () => void;
+}
+
+/**
+ * Keeps a page from acting on stale state after it is *superseded*: it has lost its lock, and
+ * another page has opened the storage. The promises then reject.
+ * @internal
+ */
+export interface Fence {
+  /**
+   * Returns a promise if the page is or may be superseded, as after a suspension. It resolves if
+   * the storage shows that the page is not.
+   */
+  readonly doubt: () => Promise<void> | undefined;
+  /** Asks the storage even without a doubt, as is due before a side effect that follows no write. */
+  readonly check: () => Promise<void>;
 }
 
 /** The file system without `lock`, for code that never takes a folder's lock. */
@@ -140,18 +157,18 @@ export interface DiskAccess extends LossListener {
   readonly ifOpen?: "wait" | "take-over" | undefined;
   /** Cancels the wait for the storage's lock. */
   readonly signal?: AbortSignal | undefined;
-  /** Called when another tab asks to take over the storage. */
+  /** Called at most once, when another tab asks to take over the storage, or has done so. */
   readonly onAsked?: () => void;
 }
 
 /**
- * Callbacks for the loss of a browser's database, which any tab can delete or upgrade while it is
- * open.
+ * Callbacks for the loss of a browser's database, which any tab can delete, upgrade or take over
+ * while it is open.
  */
 export interface LossListener {
   /**
-   * Called at most once, when the database is deleted or upgraded. Nothing can be written
-   * afterwards.
+   * Called at most once, when the database is deleted or upgraded, or with the reason `TakenOver`
+   * when the page is superseded. Nothing can be written afterwards.
    */
   readonly onLoss?: (error: ProtocolError) => void;
   /**

@@ -1,7 +1,14 @@
-/** Stores a device's files in IndexedDB, in a database that one tab has open at a time. */
+/**
+ * Stores files in IndexedDB, for one page at a time. A page that will write first takes a new
+ * *generation*, and each of its transactions checks that no other page has taken one since. If one
+ * has, this page is *superseded*. A generation is a random value, not a count, so that it does not
+ * repeat after the data was deleted.
+ */
 import * as v from "valibot";
 import { isBytes, isError } from "../../dsl/support/built-ins.ts";
-import type { ProtocolError } from "../../dsl/errors/errors.ts";
+import { ProtocolError } from "../../dsl/errors/errors.ts";
+import { equalBytes } from "../crypto/hash.ts";
+import { systemEntropy } from "../crypto/system-entropy.ts";
 import type { LossListener } from "./files.ts";
 import {
   PARTS,
@@ -19,16 +26,22 @@ export interface FilePart {
   readonly bytes: Uint8Array;
 }
 
+interface DatabaseOptions extends LossListener {
+  /** True if pages remove each other's files, so that an empty database need not be a deleted one. */
+  readonly isShared?: boolean;
+}
+
 type Work<Result> = (parts: IDBObjectStore) => Result;
 export type FileChange = Work<void>;
 
-const partsSchema = v.array(
-  v.strictObject({
-    path: v.string(),
-    number: v.pipe(v.number(), v.safeInteger()),
-    bytes: v.custom<Uint8Array<ArrayBuffer>>(isBytes, "not bytes"),
-  }),
-);
+const partSchema = v.strictObject({
+  path: v.string(),
+  number: v.pipe(v.number(), v.safeInteger()),
+  bytes: v.custom<Uint8Array<ArrayBuffer>>(isBytes, "not bytes"),
+});
+const partsSchema = v.array(partSchema);
+
+const GENERATION_BYTES = 16;
 
 /** The errors of a connection that the browser has closed, or whose storage process has ended. */
 const DISCONNECTED: ReadonlySet<string> = new Set([
@@ -51,48 +64,63 @@ const CLOSING_MS = 2000;
 /** Connects on first use, and again if the browser closes the connection, as iOS does in the background. */
 export class TabDatabase {
   readonly #name: string;
-  readonly #listener: LossListener;
-  readonly #path: string | undefined;
+  readonly #options: DatabaseOptions;
   #connection: IDBDatabase | undefined;
-  /**
-   * The data that existed after the latest transaction: nothing, an empty database, or file chunks
-   * (`"parts"`). If a later transaction finds less, the browser or another tab has deleted the
-   * data.
-   */
-  #lastKnownContent: "nothing" | "database" | "parts" = "nothing";
+  /** True after the first transaction. If the database is missing later, it has been deleted. */
+  #hasExisted = false;
+  /** This page's generation. It is stored as a file, which earlier releases can read. */
+  #generation: FilePart | undefined;
+  /** Set if the storage was too full for a new generation. The page may then only read. */
+  #quotaError: Error | undefined;
   /**
    * The end of the transaction queue. Transactions run one at a time, so that a retried one is not
    * overtaken.
    */
   #queueTail: Promise<unknown> = Promise.resolve();
   /**
-   * Set once the database is closed, deleted or upgraded. All further transactions fail with this
-   * error, since the caller may have released its lock.
+   * Set once the database is closed, deleted or upgraded, or the page is superseded. All further
+   * transactions fail with this error, since the caller may have released its lock.
    */
   #finalError: ProtocolError | undefined;
 
-  /**
-   * @param path limits the checks for emptiness and lost data to this file, for a caller that
-   * shares the database with others
-   */
-  constructor(name: string, listener: LossListener = {}, path?: string) {
+  constructor(name: string, options: DatabaseOptions = {}) {
     this.#name = name;
-    this.#listener = listener;
-    this.#path = path;
+    this.#options = options;
+  }
+
+  get isSuperseded(): boolean {
+    return isSuperseded(this.#finalError);
   }
 
   /** The parts of all files, in the order of their numbers. */
   async read(): Promise<readonly FilePart[]> {
-    const { result } = await this.#queue("readonly", (parts): IDBRequest<unknown[]> =>
-      parts.getAll(),
-    );
-    if (v.is(partsSchema, result)) return result;
-    throw newerDatabaseError(this.#name);
+    return this.#parsed(await this.#queue("readonly", (parts) => parts.getAll()));
   }
 
-  async isEmpty(): Promise<boolean> {
-    await this.#queue("readonly", () => undefined);
-    return this.#lastKnownContent !== "parts";
+  /** Like `read`, but takes a new generation in the same transaction, and stores it at `path`. */
+  async claim(path: string): Promise<readonly FilePart[]> {
+    const generation = { path, number: 0, bytes: systemEntropy(GENERATION_BYTES) };
+    try {
+      const all = await this.#queue("readwrite", (parts) => {
+        const reading = parts.getAll();
+        // Leave the data of a newer release untouched.
+        reading.addEventListener("success", () => {
+          if (v.is(partsSchema, reading.result)) parts.put(generation);
+        });
+        return reading;
+      });
+      this.#generation = generation;
+      return this.#parsed(all);
+    } catch (error) {
+      if (!isError(error) || error.name !== "QuotaExceededError") throw error;
+      this.#quotaError = error;
+      return this.read();
+    }
+  }
+
+  /** Resolves if this page still has the latest generation. */
+  verify(): Promise<void> {
+    return this.#queue("readonly", () => undefined);
   }
 
   /**
@@ -100,7 +128,13 @@ export class TabDatabase {
    * twice.
    */
   write(changes: readonly FileChange[]): Promise<void> {
+    if (this.#quotaError !== undefined) return Promise.reject(this.#quotaError);
     return this.#queue("readwrite", (parts) => changes.forEach((change) => change(parts)));
+  }
+
+  /** Counts this page as superseded, because another one is about to take a generation. */
+  giveWay(): void {
+    this.#lose(supersededError(this.#name));
   }
 
   /** Closes after the transactions that are queued. */
@@ -114,6 +148,11 @@ export class TabDatabase {
     });
   }
 
+  #parsed({ result }: IDBRequest<unknown[]>): readonly FilePart[] {
+    if (v.is(partsSchema, result)) return result;
+    throw newerDatabaseError(this.#name);
+  }
+
   #queue<Result>(mode: IDBTransactionMode, work: Work<Result>): Promise<Result> {
     const result = this.#queueTail.then(() => this.#attempt(mode, work));
     this.#queueTail = result.catch(() => undefined);
@@ -122,24 +161,25 @@ export class TabDatabase {
 
   /**
    * Runs a transaction, and reconnects and retries if the browser has closed the connection. Fails
-   * for good if data that existed earlier has disappeared.
+   * for good if the page's generation is gone.
    */
   async #attempt<Result>(mode: IDBTransactionMode, work: Work<Result>): Promise<Result> {
-    let expectsParts = this.#lastKnownContent === "parts";
+    const generation = this.#generation;
+    // A transaction that removes the generation may commit and still report a failure. Its retry
+    // must not mistake that removal for another page's.
+    let mayHaveRemoved = false;
     for (let failures = 0; ; failures += 1) {
       try {
         const connection = this.#connection ?? (await this.#connect());
-        const { result, first } = await transact(connection, mode, (parts) => {
-          if (expectsParts) this.#abortIfEmptied(parts);
-          const requests = { result: work(parts), first: this.#firstKey(parts) };
-          // A transaction that removes the last chunk may commit and still report a failure. Its
-          // retry must not mistake the empty store for a deletion.
-          requests.first.addEventListener("success", () => {
-            expectsParts &&= requests.first.result !== undefined;
-          });
+        const result = await transact(connection, mode, (parts) => {
+          if (generation === undefined) return work(parts);
+          this.#abortUnlessLatest(parts, generation, mayHaveRemoved);
+          const requests = work(parts);
+          const left = parts.getKey(keyOf(generation));
+          left.addEventListener("success", () => (mayHaveRemoved = left.result === undefined));
           return requests;
         });
-        this.#lastKnownContent = first.result === undefined ? "database" : "parts";
+        this.#hasExisted = true;
         return result;
       } catch (error) {
         if (this.#finalError !== undefined) throw this.#finalError;
@@ -159,42 +199,42 @@ export class TabDatabase {
 
   async #connect(): Promise<IDBDatabase> {
     if (this.#finalError !== undefined) throw this.#finalError;
-    const connection = await openConnection(this.#name, this.#lastKnownContent === "nothing");
+    const connection = await openConnection(this.#name, !this.#hasExisted);
     if (connection === undefined) throw this.#lose(deletedError(this.#name));
     // A deletion or an upgrade waits until every connection has closed, and all later openings wait behind it.
     connection.addEventListener("versionchange", ({ newVersion }) => {
       const lose = (): void =>
         void this.#lose((newVersion === null ? deletedError : newerDatabaseError)(this.#name));
-      if (this.#listener.isClosing?.() === true) afterDelay(CLOSING_MS, lose);
+      if (this.#options.isClosing?.() === true) afterDelay(CLOSING_MS, lose);
       else lose();
     });
     // Only a new connection shows whether the browser has also cleared the site's data.
-    connection.addEventListener("close", () => void this.isEmpty().catch(() => undefined));
+    connection.addEventListener("close", () => void this.verify().catch(() => undefined));
     return (this.#connection = connection);
   }
 
-  /**
-   * Aborts the transaction if the database was emptied or replaced, because a write would store the
-   * ends of files without their beginnings.
-   */
-  #abortIfEmptied(parts: IDBObjectStore): void {
-    const first = this.#firstKey(parts);
-    first.addEventListener("success", () => {
-      if (first.result !== undefined) return;
+  /** Aborts the transaction unless the database still has this generation. */
+  #abortUnlessLatest(parts: IDBObjectStore, own: FilePart, mayBeMissing: boolean): void {
+    const first = parts.getKey(IDBKeyRange.lowerBound([]));
+    const latest: IDBRequest<unknown> = parts.get(keyOf(own));
+    latest.addEventListener("success", () => {
+      const { result } = latest;
+      if (v.is(partSchema, result) ? equalBytes(result.bytes, own.bytes) : mayBeMissing) return;
       parts.transaction.abort();
-      this.#lose(deletedError(this.#name));
+      const isEmptied = first.result === undefined && this.#options.isShared !== true;
+      this.#lose((isEmptied ? deletedError : supersededError)(this.#name));
     });
   }
 
   /**
-   * Marks the database as deleted or upgraded: disconnects, notifies the listener once, and returns
+   * Marks the database as lost to this page: disconnects, notifies the listener once, and returns
    * the error for all further transactions.
    */
   #lose(error: ProtocolError): ProtocolError {
     this.#disconnect();
     if (this.#finalError !== undefined) return this.#finalError;
     this.#finalError = error;
-    this.#listener.onLoss?.(error);
+    this.#options.onLoss?.(error);
     return error;
   }
 
@@ -202,17 +242,20 @@ export class TabDatabase {
     this.#connection?.close();
     this.#connection = undefined;
   }
-
-  #firstKey(parts: IDBObjectStore): IDBRequest<IDBValidKey | undefined> {
-    return parts.getKey(
-      this.#path === undefined ? IDBKeyRange.lowerBound([]) : keyRangeOfFile(this.#path),
-    );
-  }
 }
 
 /** Returns the change that deletes all chunks of a file. */
 export function removal(path: string): FileChange {
   return (parts) => parts.delete(keyRangeOfFile(path));
+}
+
+/** Whether this is the error with which a superseded page loses its database. */
+export function isSuperseded(error: unknown): boolean {
+  return error instanceof ProtocolError && error.reason === "TakenOver";
+}
+
+function keyOf({ path, number }: FilePart): IDBValidKey {
+  return [path, number];
 }
 
 function keyRangeOfFile(path: string): IDBKeyRange {
@@ -234,6 +277,15 @@ function transact<Result>(
       transaction.abort();
       throw error;
     }
+  });
+}
+
+function supersededError(name: string): ProtocolError {
+  return new ProtocolError({
+    code: "Aborted",
+    reason: "TakenOver",
+    what: `another page has opened the browser database "${name}", so this page's state is out of date`,
+    todo: 'Continue there, or open it again with ifOpen: "wait" or "take-over"',
   });
 }
 

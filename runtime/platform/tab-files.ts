@@ -5,11 +5,13 @@
 import { concatBytes } from "@noble/hashes/utils.js";
 import { ProtocolError } from "../../dsl/errors/errors.ts";
 import { fileError } from "../../dsl/errors/file-error.ts";
-import type { Disk, DiskAccess, Files } from "./files.ts";
+import { TEMPORARY, atOnce } from "./files.ts";
+import type { Disk, DiskAccess, Fence, Files } from "./files.ts";
+import { TabClaim } from "./tab-claim.ts";
 import { afterDelay } from "./tab-connection.ts";
-import { TabDatabase, removal } from "./tab-database.ts";
+import { TabDatabase, isSuperseded, removal } from "./tab-database.ts";
 import type { FileChange, FilePart } from "./tab-database.ts";
-import { lock } from "./tab-lock.ts";
+import { TabLock } from "./tab-lock.ts";
 import { WriteBehind } from "./write-behind.ts";
 
 /** How long to wait for another tab to release the lock of a database that has been deleted. */
@@ -26,42 +28,56 @@ export async function openTab(
   onError: (error: unknown) => void,
   access: DiskAccess = {},
 ): Promise<Disk> {
-  let unlock: (() => Promise<void>) | undefined;
-  let unlocking: Promise<void> | undefined;
-  const release = async (): Promise<void> => {
-    database.close();
-    await (unlocking ??= unlock?.());
-  };
+  try {
+    return await (access.isReadOnly === true ? readTab(name) : claimTab(name, onError, access));
+  } catch (error) {
+    throw fileError("Storage", "this tab cannot store a device", error);
+  }
+}
+
+/** Takes no lock and no generation, and keeps its changes in memory. */
+async function readTab(name: string): Promise<Disk> {
+  const settle = (): Promise<void> => Promise.resolve();
+  const files = new TabFiles(await readFiles(name), () => undefined, settle);
+  return { files, afterWriting: atOnce, settle, close: settle };
+}
+
+async function claimTab(
+  name: string,
+  onError: (error: unknown) => void,
+  access: DiskAccess,
+): Promise<Disk> {
   const onLoss = (error: ProtocolError): void => {
-    void release();
+    void claim.release();
     try {
       writing.fail(error);
+      if (isSuperseded(error)) claim.ask();
     } finally {
       access.onLoss?.(error);
     }
   };
-  const database = new TabDatabase(`aura/${name}`, { ...access, onLoss });
-  const writing = new WriteBehind<FileChange>((changes) => database.write(changes), onError);
+  const lock = await lockDevice(name, access);
+  const database = new TabDatabase(databaseName(name), { ...access, onLoss });
+  const claim = new TabClaim(database, lock, access.onAsked);
+  const writing = new WriteBehind<FileChange>(
+    (changes) => database.write(changes),
+    // A superseded page is told through `onAsked`, as in any other take-over.
+    (error) => database.isSuperseded || onError(error),
+    claim,
+  );
   try {
-    if (access.isReadOnly !== true) unlock = await lockDevice(`aura/${name}`, access);
-    // A read-only tab has no lock, so `unlock` is unset and its changes stay in memory.
     const files = new TabFiles(
-      await database.read(),
-      (change) => unlock && writing.add(change),
+      withoutGeneration(name, await database.claim(generationPath(name))),
+      (change) => writing.add(change),
       () => writing.written(),
+      writing.fence,
     );
     const settle = (): Promise<void> => writing.settle();
-    const close = async (): Promise<void> => {
-      try {
-        await settle();
-      } finally {
-        await release();
-      }
-    };
+    const close = (): Promise<void> => settle().finally(() => claim.release());
     return { files, afterWriting: (send) => writing.after(send), settle, close };
   } catch (error) {
-    await release();
-    throw fileError("Storage", "this tab cannot store a device", error);
+    await claim.release();
+    throw error;
   }
 }
 
@@ -70,17 +86,39 @@ export async function openTab(
  * before failing: the database may just have been deleted, and that tab is then about to release
  * the lock.
  */
-async function lockDevice(name: string, access: DiskAccess): Promise<() => Promise<void>> {
+async function lockDevice(name: string, access: DiskAccess): Promise<TabLock> {
   try {
-    return await lock(name, access);
+    return await TabLock.take(databaseName(name), access);
   } catch (error) {
     if (!(error instanceof ProtocolError) || error.reason !== "AlreadyOpen") throw error;
-    const database = new TabDatabase(name);
+    if ((await readFiles(name)).length > 0) throw error;
     const late = new AbortController();
-    if (!(await database.isEmpty().finally(() => database.close()))) throw error;
     const cancel = afterDelay(RELEASE_MS, () => late.abort(error));
-    return lock(name, { ...access, ifOpen: "wait", signal: late.signal }).finally(cancel);
+    return TabLock.take(databaseName(name), { ifOpen: "wait", signal: late.signal }).finally(
+      cancel,
+    );
   }
+}
+
+async function readFiles(name: string): Promise<readonly FilePart[]> {
+  const database = new TabDatabase(databaseName(name));
+  return withoutGeneration(name, await database.read().finally(() => database.close()));
+}
+
+function databaseName(name: string): string {
+  return `aura/${name}`;
+}
+
+/**
+ * Version 0.4 takes no generation. But it deletes the ledger's temporary files when it opens a
+ * device, so with this path it supersedes a page too.
+ */
+function generationPath(name: string): string {
+  return `${name}/ledger/generation${TEMPORARY}`;
+}
+
+function withoutGeneration(name: string, parts: readonly FilePart[]): readonly FilePart[] {
+  return parts.filter(({ path }) => path !== generationPath(name));
 }
 
 /**
@@ -89,6 +127,7 @@ async function lockDevice(name: string, access: DiskAccess): Promise<() => Promi
  */
 class TabFiles implements Files {
   readonly written: () => Promise<void>;
+  readonly fence: Fence | undefined;
   readonly #files = new Map<string, Uint8Array[]>();
   readonly #persist: (change: FileChange) => void;
 
@@ -96,9 +135,11 @@ class TabFiles implements Files {
     parts: readonly FilePart[],
     change: (change: FileChange) => void,
     written: () => Promise<void>,
+    fence?: Fence,
   ) {
     this.#persist = change;
     this.written = written;
+    this.fence = fence;
     for (const { path, bytes } of parts) {
       const file = this.#files.get(path);
       if (file === undefined) this.#files.set(path, [bytes]);

@@ -1,10 +1,11 @@
 /**
  * A write-behind queue. Changes are applied in memory first, and then written in order. Messages
  * that depend on them are held back until they are durable, so no peer learns anything that this
- * device could forget in a crash.
+ * device could forget in a crash. They are also held back while the storage's `Fence` has a doubt.
  */
 import { ProtocolError } from "../../dsl/errors/errors.ts";
 import { fileFault, remedyOf } from "../../dsl/errors/file-error.ts";
+import type { Fence } from "./files.ts";
 
 /** An outgoing message that waits for earlier changes to become durable. */
 interface Held {
@@ -14,6 +15,9 @@ interface Held {
 }
 
 export class WriteBehind<Change> {
+  /** The storage's fence, whose promises also wait for the changes so far. */
+  readonly fence: Fence | undefined;
+  readonly #doubt: Fence["doubt"];
   readonly #write: (changes: readonly Change[]) => Promise<void>;
   readonly #onError: (error: unknown) => void;
   readonly #unwritten: Change[] = [];
@@ -32,7 +36,15 @@ export class WriteBehind<Change> {
   constructor(
     write: (changes: readonly Change[]) => Promise<void>,
     onError: (error: unknown) => void,
+    fence?: Fence,
   ) {
+    this.fence = fence && {
+      doubt: () => this.#doubt() && this.written(),
+      // A full disk fails no check, since the caller may have to report an orphan because of it.
+      check: () => this.written().then(fence.check, fence.check),
+    };
+    // The result resolves in any case, after a failed check has stopped the queue.
+    this.#doubt = () => fence?.doubt()?.catch((cause: unknown) => this.fail(cause));
     this.#write = write;
     this.#onError = onError;
   }
@@ -54,7 +66,8 @@ export class WriteBehind<Change> {
    */
   after(send: () => void): void {
     if (this.#failure !== undefined) return;
-    if (this.#durableCount === this.#addedCount && this.#held.length === 0) send();
+    const isIdle = this.#durableCount === this.#addedCount && this.#held.length === 0;
+    if (isIdle && !this.#defersSending()) send();
     else this.#held.push({ send, after: this.#addedCount });
   }
 
@@ -64,6 +77,8 @@ export class WriteBehind<Change> {
    */
   async settle(): Promise<void> {
     await this.#writing;
+    for (let doubt; this.#failure === undefined && (doubt = this.#doubt()) !== undefined;)
+      await doubt;
     if (this.#failure !== undefined) throw this.#failure;
   }
 
@@ -88,7 +103,15 @@ export class WriteBehind<Change> {
     this.#writing = undefined;
   }
 
+  /** Returns true if there is a doubt, and then sends the held messages once it is settled. */
+  #defersSending(): boolean {
+    const doubt = this.#doubt();
+    void doubt?.then(() => this.#sendHeld());
+    return doubt !== undefined;
+  }
+
   #sendHeld(): void {
+    if (this.#held.length === 0 || this.#defersSending()) return;
     for (let [next] = this.#held; next && next.after <= this.#durableCount; [next] = this.#held) {
       try {
         next.send();

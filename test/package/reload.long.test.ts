@@ -78,7 +78,7 @@ function shown(page: Page) {
   return expect.poll(() => page.innerText("body"), PATIENT);
 }
 
-/** The stored sessions. With `days`, they first become so much older. */
+/** The sessions that have records or a generation. With `days`, their records first become so much older. */
 function sessionsIn(page: Page, days = 0): Promise<number> {
   return page.evaluate(async (ms) => {
     const done = <Result>(request: IDBRequest<Result>) =>
@@ -89,9 +89,10 @@ function sessionsIn(page: Page, days = 0): Promise<number> {
     const store = database.transaction("parts", "readwrite").objectStore("parts");
     const parts: { path: string; number: number }[] = await done(store.getAll());
     await done(store.clear());
-    for (const part of parts) await done(store.put({ ...part, number: part.number - ms }));
+    for (const part of parts)
+      await done(store.put({ ...part, number: part.number && part.number - ms }));
     database.close();
-    return new Set(parts.map(({ path }) => path)).size;
+    return new Set(parts.map(({ path }) => /session-[^)]*/.exec(path)?.[0])).size;
   }, days * 86_400_000);
 }
 

@@ -20,6 +20,8 @@ export interface FolderOptions
    * The keys of stored sessions that the server has refused because they belong to another user.
    */
   readonly foreign: ReadonlySet<string>;
+  /** The key of the session to open, if the run has had one open before. */
+  readonly key?: string | undefined;
 }
 
 /**
@@ -40,6 +42,8 @@ export async function chooseStored(
   options: FolderOptions,
 ): Promise<StoredSession> {
   const { folder, protocol, room, roles, params, foreign } = options;
+  if (options.key !== undefined && !foreign.has(options.key))
+    return openStored(storage.open, options.key, options);
   const hashWithParams = (given: unknown): string =>
     sha256Hex(encode(canonicalText([protocol, room, roles, given ?? {}]))).slice(0, 32);
   const name = hashWithParams(params);

@@ -1,13 +1,14 @@
 /**
  * Stores client sessions in a browser. The records are in the folder's IndexedDB database, and each
- * session is guarded by its own Web Lock.
+ * session has its own lock and its own generation (`tab-database.ts`).
  */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { fileFault, remedyOf } from "../../../dsl/errors/file-error.ts";
 import type { LossListener } from "../../../runtime/platform/files.ts";
+import { TabClaim } from "../../../runtime/platform/tab-claim.ts";
 import { TabDatabase, removal } from "../../../runtime/platform/tab-database.ts";
 import type { FileChange, FilePart } from "../../../runtime/platform/tab-database.ts";
-import { lock } from "../../../runtime/platform/tab-lock.ts";
+import { TabLock } from "../../../runtime/platform/tab-lock.ts";
 import type { TimeSource } from "../../../runtime/time/time-source.ts";
 import { wallClock } from "../../../runtime/time/wall-clock.ts";
 import { isAbandoned } from "./expiry.ts";
@@ -26,7 +27,7 @@ export const inTab: Storage = {
     try {
       const database = new TabDatabase(databaseName(folder));
       const parts = await database.read().finally(() => database.close());
-      return [...new Set(parts.map(({ path }) => path))];
+      return [...new Set(parts.map(({ path }) => path).filter((path) => path === sessionOf(path)))];
     } catch (cause) {
       throw unusable(cause);
     }
@@ -47,13 +48,16 @@ async function openTabLog(
   const clock = wallClock({ epochMs: 1 });
   const lockTimeout = new AbortController();
   const cancelTimer = time.at(time.epoch() + RELOAD_SECONDS, () => lockTimeout.abort());
-  let unlock: (() => Promise<void>) | undefined;
-  const database = new TabDatabase(name, listener, key);
+  const database = new TabDatabase(name, { ...listener, isShared: true });
+  let claim: TabClaim | undefined;
   try {
-    unlock = await lock(`${name}/${key}`, { ifOpen: "wait", signal: lockTimeout.signal }).finally(
-      cancelTimer,
-    );
-    const parts = await database.read();
+    const lock = await TabLock.take(
+      `${name}/${key}`,
+      { ifOpen: "wait", signal: lockTimeout.signal },
+      [`${name}/${generationPath(key)}`],
+    ).finally(cancelTimer);
+    const fence = (claim = new TabClaim(database, lock, () => database.giveWay()));
+    const parts = await database.claim(generationPath(key));
     const recordsOf = (session: string): readonly Uint8Array[] =>
       parts.flatMap(({ path, bytes }) => (path === session ? [bytes] : []));
     const own = parts.filter(({ path }) => path === key);
@@ -67,28 +71,29 @@ async function openTabLog(
       };
       return (store) => store.put(part);
     };
-    for (const [path, used] of new Map(parts.map((part) => [part.path, part.number])))
+    // The parts are sorted by path, so a session's records come after its generation.
+    for (const [path, used] of new Map(parts.map((part) => [sessionOf(part.path), part.number])))
       if (path !== key && isAbandoned(clock.epoch() - used, () => recordsOf(path)))
-        await lock(`${name}/${path}`, {}).then(
-          (release) => database.write([removalIfUnused(path, used)]).then(release, release),
-          () => undefined,
-        );
+        await TabLock.take(`${name}/${path}`)
+          .then((other) =>
+            database.write([removalIfUnused(path, used)]).finally(() => other.release()),
+          )
+          .catch(() => undefined);
     return {
       records: recordsOf(key),
+      fence,
       write: (records, isReplacement) =>
         database.write([...(isReplacement ? [removal(key)] : []), ...records.map(put)]),
       close: async (isRemoved) => {
         try {
-          if (isRemoved) await database.write([removal(key)]);
+          if (isRemoved) await database.write([sessionRemoval(key)]);
         } finally {
-          database.close();
-          await unlock?.();
+          await fence.release();
         }
       },
     };
   } catch (cause) {
-    database.close();
-    await unlock?.();
+    await claim?.release();
     if (lockTimeout.signal.aborted) throw alreadyOpen("another tab or run", folder);
     throw unusable(cause);
   }
@@ -101,8 +106,25 @@ async function openTabLog(
 function removalIfUnused(path: string, last: number): FileChange {
   return (store) => {
     const later = store.getKey(IDBKeyRange.bound([path, last], [path, []], true));
-    later.addEventListener("success", () => later.result ?? removal(path)(store));
+    later.addEventListener("success", () => later.result ?? sessionRemoval(path)(store));
   };
+}
+
+function sessionRemoval(key: string): FileChange {
+  return (store) => [key, generationPath(key)].forEach((path) => removal(path)(store));
+}
+
+/**
+ * Version 0.4 takes no generation. But it takes this file for an abandoned session, and deletes it
+ * unless its own Web Lock is held. So it too supersedes a page that has lost its locks.
+ */
+function generationPath(key: string): string {
+  return `generation(${key})`;
+}
+
+/** Returns the key of the session that a file belongs to. */
+function sessionOf(path: string): string {
+  return /^generation\((.*)\)$/.exec(path)?.[1] ?? path;
 }
 
 function databaseName(folder: string): string {

@@ -1,6 +1,6 @@
 /** The storage interface for a client session's records, implemented on disk and in the browser. */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
-import type { LossListener } from "../../../runtime/platform/files.ts";
+import type { Fence, LossListener } from "../../../runtime/platform/files.ts";
 import type { TimeSource } from "../../../runtime/time/time-source.ts";
 
 /**
@@ -10,6 +10,8 @@ import type { TimeSource } from "../../../runtime/time/time-source.ts";
 export interface SessionLog {
   /** The records that the log held when it was opened. */
   readonly records: readonly Uint8Array[];
+  /** Present in a browser. */
+  readonly fence?: Fence;
   /**
    * Appends records or replaces the whole log, and resolves once the write is durable. After a
    * crash, an append leaves a prefix of its records, and a replacement leaves either the old or the
@@ -23,7 +25,7 @@ export interface SessionLog {
 /**
  * Opens and locks the log named `key` in `folder`, and removes the folder's other logs that are
  * abandoned (`expiry.ts`). In a browser, `listener` is notified if another tab
- * deletes or upgrades the database.
+ * deletes or upgrades the database, or takes the session over.
  * @throws ProtocolError with the reason `AlreadyOpen` if it is locked
  */
 export type OpenLog = (

@@ -51,7 +51,8 @@ export interface StoredSessionOptions {
   /** Called when a write fails. Nothing is written or sent afterwards. */
   readonly onError: (error: ProtocolError) => void;
   /**
-   * Called when the browser has deleted the folder's database, or a later release has upgraded it.
+   * Called when the browser has deleted the folder's database, a later release has upgraded it, or
+   * another page has taken the session over.
    */
   readonly onLoss: (error: ProtocolError) => void;
 }
@@ -163,12 +164,7 @@ export class StoredSession {
    * nothing, because a run that missed the result recomputes it from the journal. The data goes
    * when the whole session is removed.
    */
-  readonly erasable: ErasableSecrets = {
-    load: (name) => this.#values.get(name),
-    save: (name, secret) => (this.#put(name, secret), this.#writing.settle()),
-    erase: () => undefined,
-    discard: (name) => this.#delete(name),
-  };
+  readonly erasable: ErasableSecrets;
   /** True if the run has ended, but keeps the session open until its steps are undone. */
   isUndoing = false;
   readonly #log: SessionLog;
@@ -221,7 +217,15 @@ export class StoredSession {
     this.#writing = new WriteBehind(
       (records) => this.#write(records),
       (error) => onError(writeError(folder, error)),
+      log.fence,
     );
+    this.erasable = {
+      load: (name) => this.#values.get(name),
+      save: (name, secret) => (this.#put(name, secret), this.#writing.settle()),
+      erase: () => undefined,
+      discard: (name) => this.#delete(name),
+      fence: this.#writing.fence,
+    };
   }
 
   /** Stores the client's identity, and resolves once it is durable. */

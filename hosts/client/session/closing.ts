@@ -63,6 +63,20 @@ export function pause(seat: ClientSeat, error: ProtocolError): void {
 }
 
 /**
+ * Stops a seat whose stored session another page has opened. Even the roles of an ended run stop,
+ * since their `undo` functions are now that page's to call.
+ */
+export function supersede(seat: ClientSeat, error: ProtocolError): void {
+  const { stored, applicant, predecessor } = seat;
+  seat.superseded = {
+    key: stored?.key ?? predecessor?.key,
+    token: applicant?.hello.token ?? stored?.identity?.token ?? predecessor?.token,
+  };
+  seat.pausing.abort(error);
+  pause(seat, error);
+}
+
+/**
  * Closes the connection after the server's refusal, and notes whether the server reports having had
  * a side effect.
  */

@@ -39,6 +39,7 @@ export function dial(seat: ClientSeat, applicant: Applicant): void {
       time,
       credential,
       greeting: (current) => seat.applicant && greeting(seat, seat.applicant, current),
+      afterWriting: (send) => seat.afterWriting(send),
       onDenied: (refusal) => onDenied(seat, refusal),
       // An events frame, even an empty one, serves as the ping.
       ping: () => link.flush(),

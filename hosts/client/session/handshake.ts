@@ -7,18 +7,35 @@
 import { loadSuite } from "../../../runtime/crypto/hpke-load.ts";
 import { sealingKeyOf } from "../../../runtime/crypto/hpke.ts";
 import { awaitDownload, downloadError } from "../../../runtime/platform/download.ts";
+import { isSuperseded } from "../../../runtime/platform/tab-database.ts";
 import { epochsOf } from "../../../runtime/time/durations.ts";
 import { anySignal } from "../../../runtime/time/signals.ts";
+import { sameValue } from "../../../runtime/value/canonical.ts";
 import { secondAfter } from "../../wire/seconds.ts";
 import { applicantFor, isOutdated } from "../applicant.ts";
 import type { Applicant } from "../applicant.ts";
-import { cancelled, otherVersion, withResumeAdvice, slowHandshake } from "../errors.ts";
+import {
+  cancelled,
+  endedElsewhere,
+  otherVersion,
+  withResumeAdvice,
+  slowHandshake,
+} from "../errors.ts";
 import { requireNewParams } from "../options.ts";
 import { openFolder } from "../folder/open.ts";
+import type { StoredSession } from "../folder/session.ts";
 import { restoreStoredSession } from "./begin.ts";
-import { ABORT_SECONDS, FAREWELL_SECONDS, hangUp, leave, handleFailure, pause } from "./closing.ts";
+import {
+  ABORT_SECONDS,
+  FAREWELL_SECONDS,
+  hangUp,
+  leave,
+  handleFailure,
+  pause,
+  supersede,
+} from "./closing.ts";
 import { dial } from "./dial.ts";
-import type { ClientSeat } from "./seat.ts";
+import type { ClientSeat, Superseded } from "./seat.ts";
 
 interface HandshakeState {
   /** The epoch at which the handshake times out. */
@@ -153,7 +170,8 @@ async function openNextStored(
   { deadline, foreign }: HandshakeState,
 ): Promise<void> {
   const { room, roles, params, credential, time, signal } = seat.options;
-  seat.stored = await openFolder({
+  const { predecessor } = seat;
+  const stored = await openFolder({
     folder,
     protocol: seat.protocol.name,
     room,
@@ -161,13 +179,20 @@ async function openNextStored(
     params,
     credential,
     foreign,
+    key: predecessor?.key,
     time,
     deadline,
     signal: anySignal([signal, seat.pausing.signal]),
     isLeaving: () => signal.aborted || seat.isClosed || seat.isEnded,
     onError: (error) => pause(seat, withResumeAdvice(error)),
-    onLoss: (error) => pause(seat, error),
+    onLoss: (error) => (isSuperseded(error) ? supersede : pause)(seat, error),
   });
+  // A run never moves on to a second session, in which its `once` actions would run again.
+  if (predecessor !== undefined && !isSameSession(stored, predecessor)) {
+    await stored.close(stored.identity === undefined);
+    throw endedElsewhere();
+  }
+  seat.stored = stored;
   seat.welcome = seat.stored.welcome;
   seat.link.received = seat.stored.received;
   seat.hasEffects = seat.welcome?.hasEffects;
@@ -176,4 +201,8 @@ async function openNextStored(
     (seat.welcome.reauthenticates === true || seat.isOtherLogin(credential));
   seat.moveRun(needsCheck ? "openedUnchecked" : "openedOwn");
   if (seat.stored.roster === undefined) requireNewParams(seat.protocol, seat.options);
+}
+
+function isSameSession({ identity }: StoredSession, { token }: Superseded): boolean {
+  return identity !== undefined && (token === undefined || sameValue(identity.token, token));
 }

@@ -18,9 +18,19 @@ import type { Frame } from "../../wire/web-frames.ts";
 import { DIALLING, nextConnection, nextRun } from "./state.ts";
 import type { CloseCause, ConnectionEvent, ConnectionState, RunEvent, RunState } from "./state.ts";
 
+/** Identifies the stored session of a superseded seat, as far as that seat had got. */
+export interface Superseded {
+  readonly key: string | undefined;
+  readonly token: Uint8Array | undefined;
+}
+
 export class ClientSeat {
   readonly protocol: AnyProtocol;
   readonly options: ClientOptions;
+  /** Set if this seat continues the session of one that another page has superseded. */
+  readonly predecessor: Superseded | undefined;
+  /** Set once another page has opened the stored session, so that this seat's state is stale. */
+  superseded: Superseded | undefined;
   /** The acknowledged exchange of events with the server, which outlasts single connections. */
   readonly link: Link;
   /**
@@ -60,7 +70,8 @@ export class ClientSeat {
   #connection: ConnectionState = DIALLING;
   #run: RunState = "active";
 
-  constructor(protocol: AnyProtocol, options: ClientOptions) {
+  constructor(protocol: AnyProtocol, options: ClientOptions, predecessor?: Superseded) {
+    this.predecessor = predecessor;
     this.protocol = protocol;
     this.options = options;
     const backlog = new LinkBacklog(options.time, () => this.socket?.isOpen === true);

@@ -9,6 +9,7 @@ import { makeFixedReceipt } from "../../../runtime/receipt/make.ts";
 import type { AnyProtocol } from "../../../runtime/session/parties/requirements.ts";
 import type { Receipt } from "../../../runtime/receipt/receipt.ts";
 import type { RunConnection } from "../../../runtime/session/observe/progress.ts";
+import { Notifier } from "../../../runtime/time/notifier.ts";
 import { waitUntil } from "../../../runtime/time/wait-until.ts";
 import { cancelled, noStore, paused } from "../errors.ts";
 import type { ClientOptions } from "../options.ts";
@@ -41,21 +42,50 @@ export interface ClientRoster<Params = unknown, Who = Participants> {
 }
 
 export class ClientSession {
-  readonly #seat: ClientSeat;
+  /** Replaced when another page has superseded it. */
+  #seat: ClientSeat;
+  /** Notified of the changes of each seat in turn. */
+  readonly #changes = new Notifier();
+  #phase: "running" | "closing" | "over" = "running";
 
   constructor(protocol: AnyProtocol, options: ClientOptions) {
     this.#seat = new ClientSeat(protocol, options);
     const update = (): void => options.progress.connect(connectionFlags(this.#seat));
-    this.#seat.changes.watch(update);
+    this.#changes.watch(update);
     options.progress.watch(update);
+  }
+
+  /**
+   * Runs the session, and returns its result. If another page has opened the session meanwhile, it
+   * discards its outcome, and starts again from the folder as a reloaded page would.
+   */
+  async run(): Promise<unknown> {
+    for (;;) {
+      const seat = this.#seat;
+      const { protocol, options } = seat;
+      seat.changes.watch(() => this.#changes.notify());
+      const outcome = this.#runSeat(seat);
+      await outcome.catch(() => undefined);
+      if (seat.superseded === undefined || this.#phase === "closing") {
+        this.#phase = "over";
+        this.#changes.notify();
+        return seat.superseded === undefined ? outcome : Promise.reject(paused());
+      }
+      this.#seat = new ClientSeat(protocol, options, seat.superseded);
+      options.progress.forget(Object.keys(options.progress.values));
+    }
+  }
+
+  /** True once the run's outcome is decided. */
+  get #isEnded(): boolean {
+    return this.#phase === "over" || (this.#seat.isEnded && this.#seat.superseded === undefined);
   }
 
   /**
    * Connects, runs the roles and returns their result. Afterwards it disconnects, and removes the
    * stored session unless a later run can resume it.
    */
-  async run(): Promise<unknown> {
-    const seat = this.#seat;
+  async #runSeat(seat: ClientSeat): Promise<unknown> {
     try {
       await handshake(seat);
       return await play(seat);
@@ -89,6 +119,7 @@ export class ClientSession {
   pause(): boolean {
     const seat = this.#seat;
     const { folder, signal } = seat.options;
+    if (this.#phase === "running") this.#phase = "closing";
     if (folder !== undefined && !signal.aborted && !seat.isEnded) pause(seat, paused());
     return folder !== undefined;
   }
@@ -105,8 +136,8 @@ export class ClientSession {
    * Waits for the session to begin and returns its roster, or `undefined` if the run ends first.
    */
   async roster(): Promise<ClientRoster | undefined> {
+    await waitUntil(() => this.#seat.roles?.run !== undefined || this.#isEnded, this.#changes);
     const seat = this.#seat;
-    await waitUntil(() => seat.roles?.run !== undefined || seat.isEnded, seat.changes);
     if (seat.roles?.run === undefined || seat.welcome === undefined) return undefined;
     const { id, participants, params } = seat.roles.session;
     return { session: id, self: seat.welcome.client, participants, params };
@@ -117,17 +148,17 @@ export class ClientSession {
    * ends first.
    */
   async stored(): Promise<boolean> {
-    const seat = this.#seat;
-    const { progress } = seat.options;
-    const hasNoStore = (): boolean => seat.wasAdmitted && seat.welcome?.isDurable !== true;
-    const stop = progress.watch(() => seat.changes.notify());
+    const { progress } = this.#seat.options;
+    const hasNoStore = (): boolean =>
+      this.#seat.wasAdmitted && this.#seat.welcome?.isDurable !== true;
+    const stop = progress.watch(() => this.#seat.changes.notify());
     await waitUntil(
-      () => progress.connection.isStored || hasNoStore() || seat.isEnded,
-      seat.changes,
+      () => progress.connection.isStored || hasNoStore() || this.#isEnded,
+      this.#changes,
     );
     stop();
     if (hasNoStore()) throw noStore();
-    return !seat.isEnded;
+    return !this.#isEnded;
   }
 
   /**

@@ -43,7 +43,8 @@ export interface OpenHomeOptions extends HomeFolder {
   readonly signal?: AbortSignal;
   /**
    * Called when another tab takes the device over. The `Home` works until the function has finished, for up to
-   * `closeTimeout`, and then closes itself. Without it, `onError` gets the reason `TakenOver`.
+   * `closeTimeout`, and then closes itself. Without it, `onError` gets the reason `TakenOver`. If the other tab
+   * has opened the device already, as while this page was in the back/forward cache, the `Home` is closing when this is called.
    */
   readonly onTakeOver?: (() => Awaitable<void>) | undefined;
   /** Receives the reason when a connection to another device fails or is refused, such as one from a stranger. */

@@ -14,7 +14,8 @@ export function takenOver(): ProtocolError {
 
 /**
  * Calls `onTakeOver` and then closes the device. The application has `closeTimeout` to store its
- * own data, for which it may need the device.
+ * own data, for which it may need the device. If the other tab has already opened the device, as
+ * while this page was in the back/forward cache, the device is closing when `onTakeOver` runs.
  */
 export async function handOver(open: OpenDevice, close: () => Promise<void>): Promise<void> {
   const { options, clock } = open;

@@ -524,6 +524,7 @@ export class Actions {
     // an earlier `once` answer.
     if (once === true || effects.host.hasNewAnswer)
       yield* attempting(attempt, stored(effects.host.flushStorage()));
+    yield* secret.journal.awaitFence();
     // Check that the session and the step are still open. A shared computation needs no check,
     // because it cannot reach the device. A `once` action is checked a second time, because the
     // flush took time.

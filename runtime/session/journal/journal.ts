@@ -145,6 +145,20 @@ export class Journal {
       yield* stored(this.#saving);
     }
     if (!this.#isUnsynced) for (const callback of this.#afterSync.splice(0)) callback();
+    yield* this.awaitFence();
+  }
+
+  /** Waits while it is in doubt whether another page has taken the store over. Throws if one has. */
+  *awaitFence(): Task<void> {
+    for (let doubt; (doubt = this.#store.fence?.doubt()) !== undefined;) yield* stored(doubt);
+  }
+
+  /**
+   * Asks the store whether another page has taken it over, and rejects if one has. Returns
+   * `undefined` where that cannot happen.
+   */
+  checkFence(): Promise<void> | undefined {
+    return this.#store.fence?.check();
   }
 
   /**

@@ -4,6 +4,7 @@
  * `Undoer`.
  */
 import { callAuthor } from "../../interpreter/instruction.ts";
+import { stored } from "../../task.ts";
 import type { Task } from "../../task.ts";
 import { epochsIn } from "../../time/durations.ts";
 import { abortWatch } from "../../wait/aborts.ts";
@@ -95,9 +96,11 @@ export class Undoer {
     call: ActionCall,
     run: (step: UndoableStep, signal: () => AbortSignal) => unknown,
   ): Task<ActionEnd> {
-    const { effects, time } = this.role.env;
+    const { effects, secret, time } = this.role.env;
     const step = this.#steps.get(String(call.undo));
     if (step === undefined) throw new TypeError("a step without an undo was to be undone");
+    // A page that has taken the session over may have kept the step, or undone it already.
+    yield* stored(secret.journal.checkFence());
     const end = yield* awaitUserFunction((signal) => effects.follow(run(step, signal)), {
       ...this.watchAt(call.step),
       deadline: time.epoch() + epochsIn(UNDO_WITHIN, time),

@@ -1,0 +1,91 @@
+/**
+ * Tells whether a page may still act on what it has read from its database. Writes need no help,
+ * since each checks the page's generation (`tab-database.ts`). But a message or an action may have
+ * no write before it, or a write that committed before the page was suspended. So from the moment
+ * that the page is suspended or loses a lock, it is *in doubt*, until it has taken its lock again
+ * and checked its generation.
+ */
+import type { Fence } from "./files.ts";
+import type { TabDatabase } from "./tab-database.ts";
+import type { TabLock } from "./tab-lock.ts";
+
+/** The events of the HTML standard and of the Page Lifecycle API around a suspension. */
+const EVENTS: readonly string[] = ["pagehide", "freeze", "pageshow", "resume"];
+
+export class TabClaim implements Fence {
+  readonly #database: TabDatabase;
+  readonly #lock: TabLock;
+  #onAsked: (() => void) | undefined;
+  /** The latest check, until it has passed. One that has failed stays. */
+  #doubt: Promise<void> | undefined;
+  /** Present while the page is suspended, or about to be. */
+  #wake: (() => void) | undefined;
+
+  /** @param onAsked called if another tab has the lock, but no generation yet */
+  constructor(database: TabDatabase, lock: TabLock, onAsked: (() => void) | undefined) {
+    this.#database = database;
+    this.#lock = lock;
+    this.#onAsked = onAsked;
+    lock.onLost = () => this.#resume();
+    // Capture, because `freeze` and `resume` do not bubble up from the document.
+    for (const type of EVENTS) globalThis.addEventListener?.(type, this.#onEvent, true);
+    if (!lock.isHeld) this.#resume();
+  }
+
+  readonly doubt = (): Promise<void> | undefined =>
+    this.#database.isSuperseded ? this.#database.verify() : this.#doubt;
+
+  readonly check = async (): Promise<void> => {
+    this.#checkAfter(undefined);
+    for (let doubt; (doubt = this.doubt()) !== undefined; ) await doubt;
+  };
+
+  /** Calls `onAsked`, unless that was done before. */
+  ask(): void {
+    const onAsked = this.#onAsked;
+    this.#onAsked = undefined;
+    onAsked?.();
+  }
+
+  /** Closes the database, and releases the lock. */
+  release(): Promise<void> {
+    for (const type of EVENTS) globalThis.removeEventListener?.(type, this.#onEvent, true);
+    this.#wake?.();
+    this.#database.close();
+    return this.#lock.release();
+  }
+
+  readonly #onEvent = (event: Event): void => {
+    // The page is being loaded or unloaded, and not cached.
+    if ("persisted" in event && event.persisted !== true) return;
+    if (event.type === "pageshow" || event.type === "resume") this.#resume();
+    else if (this.#wake === undefined)
+      this.#checkAfter(new Promise((resolve) => (this.#wake = resolve)));
+  };
+
+  #resume(): void {
+    if (this.#wake === undefined) this.#checkAfter(undefined);
+    this.#wake?.();
+    this.#wake = undefined;
+  }
+
+  #checkAfter(resumed: Promise<void> | undefined): void {
+    const doubt = Promise.all([this.#doubt, resumed]).then(async () => {
+      await this.#confirm();
+      if (this.#doubt === doubt) this.#doubt = undefined;
+    });
+    // The database reports its loss itself, and any other failure reaches those who wait.
+    doubt.catch(() => undefined);
+    this.#doubt = doubt;
+  }
+
+  async #confirm(): Promise<void> {
+    const lock = this.#lock;
+    if (!lock.isReleased) await lock.retake();
+    if (lock.isReleased && !this.#database.isSuperseded) return;
+    // A lock that is lost during the check gets a check of its own, which may take it again.
+    const { isHeld } = lock;
+    await this.#database.verify();
+    if (!isHeld) this.ask();
+  }
+}
