@@ -70,10 +70,13 @@ export class TabClaim implements Fence {
   }
 
   #checkAfter(resumed: Promise<void> | undefined): void {
-    const doubt = Promise.all([this.#doubt, resumed]).then(async () => {
+    const earlier = this.#doubt;
+    const check = async (): Promise<void> => {
+      await Promise.all([earlier, resumed]);
       await this.#confirm();
       if (this.#doubt === doubt) this.#doubt = undefined;
-    });
+    };
+    const doubt = check();
     // The database reports its loss itself, and any other failure reaches those who wait.
     doubt.catch(() => undefined);
     this.#doubt = doubt;

@@ -285,7 +285,7 @@ function supersededError(name: string): ProtocolError {
     code: "Aborted",
     reason: "TakenOver",
     what: `another page has opened the browser database "${name}", so this page's state is out of date`,
-    todo: 'Continue there, or open it again with ifOpen: "wait" or "take-over"',
+    todo: "Continue in that page, or close it, then try again",
   });
 }
 

@@ -59,12 +59,7 @@ async function claimTab(
   const lock = await lockDevice(name, access);
   const database = new TabDatabase(databaseName(name), { ...access, onLoss });
   const claim = new TabClaim(database, lock, access.onAsked);
-  const writing = new WriteBehind<FileChange>(
-    (changes) => database.write(changes),
-    // A superseded page is told through `onAsked`, as in any other take-over.
-    (error) => database.isSuperseded || onError(error),
-    claim,
-  );
+  const writing = new WriteBehind<FileChange>((changes) => database.write(changes), onError, claim);
   try {
     const files = new TabFiles(
       withoutGeneration(name, await database.claim(generationPath(name))),

@@ -1,5 +1,6 @@
 /** Hands a device over to another tab that has asked for it. */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
+import { isSuperseded } from "../../../runtime/platform/tab-database.ts";
 import type { OpenDevice } from "./lifecycle.ts";
 import { closeTimeoutMs } from "./options.ts";
 
@@ -10,6 +11,16 @@ export function takenOver(): ProtocolError {
     what: "another tab has taken this device over",
     todo: 'Continue there, or open it again with ifOpen: "wait" or "take-over"',
   });
+}
+
+/**
+ * Wraps `onError`, so that it does not get the writes that fail because another page has opened the
+ * device. The application hears of that once, as of any other take-over.
+ */
+export function unlessSuperseded(onError: (error: unknown) => void): (error: unknown) => void {
+  const isConsequence = (error: unknown): boolean =>
+    error instanceof ProtocolError && (isSuperseded(error.cause) || isConsequence(error.cause));
+  return (error) => (isConsequence(error) ? undefined : onError(error));
 }
 
 /**
