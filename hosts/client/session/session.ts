@@ -104,11 +104,14 @@ export class ClientSession {
       seat.changes.notify();
       if (isStoredUnused) pause(seat, paused());
       void leave(seat);
-      if (seat.stored !== undefined)
+      if (seat.stored !== undefined) {
+        // The last writes may show that the seat is superseded, which pauses it.
+        await seat.stored.written();
         await seat.stored.close(
           !seat.pausing.signal.aborted && !isStoredUnused,
           seat.roles?.host.settlement,
         );
+      }
     }
   }
 

@@ -106,6 +106,7 @@ function* askPerson(request: PromptRequest): Task<{ readonly value: unknown } | 
     // holds back any timer that expired after it stored the answer.
     env.timeline.findOverdue();
     yield* env.timeline.awaitEarlierWork("step", Infinity, request.wait);
+    yield* env.secret.journal.awaitFence();
     if (request.step.once === true) onceAnswer = end;
     yield* keep(end.answer, end.stored);
     openPrompt.close(end);
