@@ -13,6 +13,7 @@ import { benchLedger } from "./ledger.ts";
 import { benchMessage } from "./message.ts";
 import { benchMonitor } from "./monitor.ts";
 import { benchNetwork } from "./network.ts";
+import { benchPage } from "./page.ts";
 import { benchRelay } from "./relay.ts";
 import { benchReplicateWith } from "./replicate-with.ts";
 import { benchSign } from "./sign.ts";
@@ -38,6 +39,7 @@ const benches: Readonly<Record<string, (print: (line: string) => void) => void |
   message: benchMessage,
   monitor: benchMonitor,
   network: benchNetwork,
+  page: benchPage,
   relay: benchRelay,
   "replicate-with": benchReplicateWith,
   serve: benchServe,

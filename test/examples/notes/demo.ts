@@ -1,17 +1,8 @@
 /** `npm run tabs`: a relay, and the notes example on this repository's build. */
-import { createRequire } from "node:module";
 import { resolve } from "node:path";
 import { createServer } from "vite";
-import type { Plugin } from "vite";
 import { startRelay } from "../../../hosts/relay/index.ts";
-
-/** The example imports the package by name, and it is not installed here. */
-const thisPackage: Plugin = {
-  name: "this-package",
-  enforce: "pre",
-  resolveId: (name) =>
-    /^aura-choreography(\/|$)/.test(name) ? createRequire(import.meta.url).resolve(name) : null,
-};
+import { thisPackage } from "./this-package.ts";
 
 const relay = await startRelay({ host: "127.0.0.1", port: 4711, folder: ".aura/relay" });
 process.env["VITE_RELAY"] = relay.url;
