@@ -6,6 +6,7 @@ import { build } from "esbuild";
 export interface SiteOptions {
   /** The file that loads the programs. A page of its own loads the first one, where not given. */
   readonly page?: string;
+  readonly splitting?: boolean;
 }
 
 export interface Site {
@@ -16,13 +17,13 @@ export interface Site {
 /** @param programs of this repository: each is there under its own name */
 export async function serve(
   programs: readonly string[],
-  { page }: SiteOptions = {},
+  { page, splitting = true }: SiteOptions = {},
 ): Promise<Site> {
   const { outputFiles } = await build({
     entryPoints: [...programs],
     outdir: "/",
     bundle: true,
-    splitting: true,
+    splitting,
     write: false,
     format: "esm",
     platform: "browser",

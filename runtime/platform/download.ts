@@ -25,6 +25,15 @@ export async function downloaded<Module>(
 }
 
 export function downloadError(purpose: Purpose, cause?: unknown): ProtocolError {
+  // A service worker may not call `import()` (HTML Standard, HostLoadImportedModule).
+  if (cause !== undefined && "ServiceWorkerGlobalScope" in globalThis)
+    return new ProtocolError({
+      code: "InvalidState",
+      reason: "DownloadFailed",
+      what: `the code for ${purpose} is in a separate chunk, which a service worker cannot import`,
+      todo: "Bundle the service worker as one file, without code splitting",
+      cause,
+    });
   // In Node the module is a file, so the failure is a missing module and not a download.
   const isMissingFile = errorCode(cause).endsWith("MODULE_NOT_FOUND");
   return new ProtocolError({
