@@ -8,6 +8,7 @@
  * so the published root never changes.
  */
 import { ProtocolError } from "../../dsl/errors/errors.ts";
+import { nextTask } from "../time/next-task.ts";
 import { joinBytes, labelled } from "./hash.ts";
 import { inclusionProof, isIncluded, merkleRoot } from "./merkle.ts";
 import { signatures } from "./signature.ts";
@@ -47,8 +48,10 @@ export interface VotingSecret {
   readonly renewals?: Uint8Array;
 }
 
-const HEIGHTS = 2 ** DEPTH;
+export const HEIGHTS = 2 ** DEPTH;
 const KEY_BYTES = 32;
+/** This many keys take about 10 ms in JavaScript. */
+const KEYS_PER_SLICE = 32;
 
 /**
  * Generates a voting secret.
@@ -57,11 +60,26 @@ const KEY_BYTES = 32;
  * @param heights the number of heights in the tree, a power of two
  */
 export function makeVotingSecret(seed: Uint8Array, from: number, heights = HEIGHTS): VotingSecret {
+  const keys = joinBytes([...publicKeysFrom(seed, heights)]);
+  return Object.freeze({ from, height: from, seed, keys });
+}
+
+/**
+ * Like {@link makeVotingSecret}, but lets a page respond meanwhile.
+ */
+export async function makeVotingSecretInSlices(
+  seed: Uint8Array,
+  from: number,
+): Promise<VotingSecret> {
   const keys: Uint8Array[] = [];
-  for (let next = seed; keys.length < heights; next = nextSeed(next)) {
-    keys.push(signatures.keyPair(signingSeed(next)).publicKey);
-  }
+  for (const key of publicKeysFrom(seed, HEIGHTS))
+    if (keys.push(key) % KEYS_PER_SLICE === 0) await nextTask();
   return Object.freeze({ from, height: from, seed, keys: joinBytes(keys) });
+}
+
+function* publicKeysFrom(seed: Uint8Array, count: number): Generator<Uint8Array> {
+  for (let at = 0, next = seed; at < count; at += 1, next = nextSeed(next))
+    yield signatures.keyPair(signingSeed(next)).publicKey;
 }
 
 /** Returns the public voting key of a secret, for the constitution. */
@@ -74,24 +92,45 @@ export function votingKeyOf(secret: VotingSecret): VotingKey {
  * Advances a voting secret to `height`, dropping the keys of earlier heights. Past the end of a
  * full-size tree it moves to the next, at most `MAX_RENEWALS` times. The caller must overwrite the
  * stored secret with the result.
+ * @param nextTree the result of {@link makeNextTree} for this secret, which saves generating that tree here
  */
-export function forgetBelow(secret: VotingSecret, height: number): VotingSecret {
-  const lastHeightOfTree = firstHeightOf(secret) + HEIGHTS - 1;
-  const isRenewable =
-    secret.keys.length === HEIGHTS * KEY_BYTES &&
-    secret.height <= lastHeightOfTree &&
-    lastHeightOfTree - secret.from < MAX_RENEWALS * HEIGHTS;
-  if (height > lastHeightOfTree && isRenewable)
-    return forgetBelow(renewTree(secret, lastHeightOfTree), height);
+export function forgetBelow(
+  secret: VotingSecret,
+  height: number,
+  nextTree?: Uint8Array,
+): VotingSecret {
+  if (needsRenewal(secret, height)) return forgetBelow(renewTree(secret, nextTree), height);
   let { seed } = secret;
   for (let at = secret.height; at < height; at += 1) seed = nextSeed(seed);
   return Object.freeze({ ...secret, seed, height: Math.max(height, secret.height) });
 }
 
+/** Whether advancing the secret to `height` moves it to its next tree. */
+export function needsRenewal(secret: VotingSecret, height: number): boolean {
+  const last = lastHeightOf(secret);
+  return (
+    height > last &&
+    secret.keys.length === HEIGHTS * KEY_BYTES &&
+    secret.height <= last &&
+    last - secret.from < MAX_RENEWALS * HEIGHTS
+  );
+}
+
+/** Generates the public keys of the secret's next tree, in slices. */
+export async function makeNextTree(secret: VotingSecret): Promise<Uint8Array> {
+  const last = lastHeightOf(secret);
+  const { seed } = forgetBelow(secret, last);
+  return (await makeVotingSecretInSlices(nextSeed(seed), last + 1)).keys;
+}
+
 /** Generates and certifies the next tree of keys, and returns the secret for its first height. */
-function renewTree(secret: VotingSecret, lastHeightOfTree: number): VotingSecret {
-  const { seed } = forgetBelow(secret, lastHeightOfTree);
-  const next = makeVotingSecret(nextSeed(seed), lastHeightOfTree + 1);
+function renewTree(secret: VotingSecret, keys: Uint8Array | undefined): VotingSecret {
+  const from = lastHeightOf(secret) + 1;
+  const { seed } = forgetBelow(secret, from - 1);
+  const next =
+    keys === undefined
+      ? makeVotingSecret(nextSeed(seed), from)
+      : { from, height: from, seed: nextSeed(seed), keys };
   const { root } = votingKeyOf(next);
   const renewals = joinBytes([
     secret.renewals ?? votingKeyOf(secret).root,
@@ -114,6 +153,10 @@ function certificatesOf({ renewals }: VotingSecret): readonly Uint8Array[] {
  */
 function firstHeightOf(secret: VotingSecret): number {
   return secret.from + (certificatesOf(secret).length / CERTIFICATE) * HEIGHTS;
+}
+
+function lastHeightOf(secret: VotingSecret): number {
+  return firstHeightOf(secret) + HEIGHTS - 1;
 }
 
 function renewalMessage(root: Uint8Array): Uint8Array {

@@ -333,6 +333,11 @@ export class AccountKeeper {
   async #evaluate(): Promise<void> {
     this.#isScheduled = false;
     const { ledger, device, time } = this.#options;
+    const renewal = this.#memory.prepareRenewal(ledger.state.constitution.height + 1);
+    if (renewal !== undefined) {
+      await renewal;
+      if (this.#closing.signal.aborted) return;
+    }
     const on = ledger.state.constitution;
     // Erase the key for this height too if the ledger shows that the device has used it, to vote or
     // to remove a lost device. A restored backup may still hold that key.

@@ -8,9 +8,18 @@
 import type { Awaitable } from "../../dsl/model/action.ts";
 import { ProtocolError } from "../../dsl/errors/errors.ts";
 import type { DeviceMember } from "../event/device.ts";
-import { forgetBelow, makeVotingSecret, votingKeyOf } from "../crypto/voting-key.ts";
+import { portableSignatures, signatures } from "../crypto/signature.ts";
+import {
+  HEIGHTS,
+  forgetBelow,
+  makeNextTree,
+  makeVotingSecret,
+  makeVotingSecretInSlices,
+  needsRenewal,
+  votingKeyOf,
+} from "../crypto/voting-key.ts";
 import type { VotingKey, VotingSecret } from "../crypto/voting-key.ts";
-import { fromHex, toHex } from "../crypto/hash.ts";
+import { equalBytes, fromHex, toHex } from "../crypto/hash.ts";
 import { encode } from "../value/cbor.ts";
 import { publicSide } from "../event/device.ts";
 import type { Device } from "../event/device.ts";
@@ -21,6 +30,11 @@ import { bytes, list, number, optional, record, text } from "../schema.ts";
 const VOTING_KEY_ENTRY = "voting-key";
 const LAST_VOTE_ENTRY = "last-vote";
 const ABANDONED_ENTRY = "abandoned-ends";
+/**
+ * Whether a tree of keys is generated in slices. Native Ed25519 is fast enough without, so a
+ * simulation in Node never waits for a real task.
+ */
+const IS_SLICED = signatures === portableSignatures;
 const endsSchema = record<{
   readonly version: number;
   readonly hashes: readonly string[];
@@ -62,7 +76,9 @@ export async function makeVotingKey(
   { erasable, random }: Pick<Device, "erasable" | "random">,
   from: number,
 ): Promise<VotingKey> {
-  const secret = makeVotingSecret(random(32), from);
+  const secret = IS_SLICED
+    ? await makeVotingSecretInSlices(random(32), from)
+    : makeVotingSecret(random(32), from);
   await keepSecret(erasable, secret);
   return votingKeyOf(secret);
 }
@@ -115,6 +131,8 @@ export function keepSecret(erasable: ErasableSecrets, secret: VotingSecret): Awa
  */
 export class VotingMemory {
   readonly #secrets: ErasableSecrets;
+  /** The public keys of the tree that follows the tree `after`. */
+  #nextTree: { readonly after: Uint8Array; readonly keys: Uint8Array } | undefined;
 
   constructor(secrets: ErasableSecrets) {
     this.#secrets = secrets;
@@ -162,12 +180,32 @@ export class VotingMemory {
   }
 
   /**
+   * Generates the key's next tree in slices, if advancing to `height` will need it. A vote cannot
+   * pause for that, because no other event of this device may come between its signing and its
+   * append. Stores nothing, and returns `undefined` if there is nothing to wait for.
+   */
+  prepareRenewal(height: number): Promise<void> | undefined {
+    return IS_SLICED && height >= HEIGHTS ? this.#makeNextTree(height) : undefined;
+  }
+
+  async #makeNextTree(height: number): Promise<void> {
+    const secret = (await this.load())?.secret;
+    if (secret && needsRenewal(secret, height) && this.#treeAfter(secret) === undefined)
+      this.#nextTree = { after: secret.keys, keys: await makeNextTree(secret) };
+  }
+
+  #treeAfter({ keys }: VotingSecret): Uint8Array | undefined {
+    const next = this.#nextTree;
+    return next !== undefined && equalBytes(next.after, keys) ? next.keys : undefined;
+  }
+
+  /**
    * Erases the voting keys for all heights below this one. Returns the stored secret afterwards.
    */
   async forgetBelow(height: number): Promise<StoredVotingKey | undefined> {
     const before = await this.load();
     if (before === undefined || before.secret.height >= height) return before;
-    const secret = forgetBelow(before.secret, height);
+    const secret = forgetBelow(before.secret, height, this.#treeAfter(before.secret));
     await keepSecret(this.#secrets, secret);
     return { secret };
   }
@@ -188,7 +226,7 @@ export class VotingMemory {
     }
     await this.#secrets.save(
       VOTING_KEY_ENTRY,
-      encode({ secret: forgetBelow(secret, height + 1), vote }),
+      encode({ secret: forgetBelow(secret, height + 1, this.#treeAfter(secret)), vote }),
     );
   }
 }

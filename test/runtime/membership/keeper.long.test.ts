@@ -1,5 +1,6 @@
 /** Devices that keep their account: they grow, remove one another, disagree, and lose each other. */
-import { expect, test } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
+import { VotingMemory } from "../../../runtime/membership/voting-memory.ts";
 import { encodeRoster, readRoster } from "../../../runtime/account/roster-encoding.ts";
 import { virtualClock } from "../../../runtime/index.ts";
 import {
@@ -253,4 +254,21 @@ test("the witness of a loss does not vote while the reporter can still sign", as
   lossCancellations.write(as(alice), { report });
   await quiet(phones);
   expect(votes()).toEqual([1, 1]);
+});
+
+test("a keeper votes only once its key's next tree is ready", async () => {
+  const [alice, bob] = await accountOf("alice", "bob");
+  await quiet([alice, bob]);
+  let finish = (): void => undefined;
+  const renewal = new Promise<void>((resolve) => (finish = resolve));
+  const prepare = vi.spyOn(VotingMemory.prototype, "prepareRenewal").mockReturnValue(renewal);
+  const erase = vi.spyOn(VotingMemory.prototype, "forgetBelow");
+  onTestFinished(() => void vi.restoreAllMocks());
+  const removal = alice.keeper.change({ remove: ["bob"] });
+  const nextHeight = bob.ledger.state.constitution.height + 1;
+  await expect.poll(() => prepare.mock.calls).toEqual([[nextHeight], [nextHeight]]);
+  expect(erase).not.toHaveBeenCalled();
+  finish();
+  await removal;
+  expect(alice.members).toEqual(["alice"]);
 });
