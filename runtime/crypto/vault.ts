@@ -9,6 +9,7 @@ import { scrypt } from "@noble/hashes/scrypt.js";
 import type { RandomBytes } from "../../dsl/model/action.ts";
 import { ProtocolError } from "../../dsl/errors/errors.ts";
 import { concatBytes, equalBytes, lengthPrefixed, utf8ToBytes } from "./hash.ts";
+import { slicedScrypt } from "./sliced-scrypt.ts";
 import { nodeModule } from "../platform/node-module.ts";
 import { newerFormat } from "../format.ts";
 
@@ -27,6 +28,13 @@ const HEADER = concatBytes(utf8ToBytes("AURV"), Uint8Array.of(1));
 const COST = { N: 1 << 17, r: 8, p: 1 };
 /** The memory limit for scrypt. OpenSSL's default of 32 MiB is too low for these parameters. */
 const COST_MEMORY_BYTES = 2 * 128 * COST.N * COST.r;
+const SCRYPT = { ...COST, maxmem: COST_MEMORY_BYTES };
+
+/** The key that a passphrase gives with this salt. */
+export interface StretchedKey {
+  readonly salt: Uint8Array;
+  readonly key: Uint8Array;
+}
 
 /**
  * Encrypts with XChaCha20-Poly1305, whose 24-byte nonce is long enough to be chosen at random
@@ -94,6 +102,35 @@ export function refuseNewerSealed(subject: string, sealed: Uint8Array): void {
  * @throws ProtocolError `InvalidInput` for an empty passphrase or a short salt
  */
 export function passphraseKey(passphrase: string, salt: Uint8Array): Uint8Array {
+  const secret = secretOf(passphrase, salt);
+  const native = nodeModule("node:crypto");
+  return native === undefined
+    ? scrypt(secret, salt, { ...SCRYPT, dkLen: KEY_BYTES })
+    : new Uint8Array(native.scryptSync(secret, salt, KEY_BYTES, SCRYPT));
+}
+
+/**
+ * Derives the same key as {@link passphraseKey} without blocking: in Node's thread pool, or else in
+ * slices.
+ * @param signal ends a derivation in slices, with its reason
+ */
+export async function passphraseKeyAsync(
+  passphrase: string,
+  salt: Uint8Array,
+  signal?: AbortSignal,
+): Promise<Uint8Array> {
+  const secret = secretOf(passphrase, salt);
+  const native = nodeModule("node:crypto");
+  if (native === undefined)
+    return slicedScrypt(secret, salt, { ...SCRYPT, dkLen: KEY_BYTES }, signal);
+  return new Promise((resolve, reject) => {
+    native.scrypt(secret, salt, KEY_BYTES, SCRYPT, (error, key) =>
+      error === null ? resolve(new Uint8Array(key)) : reject(error),
+    );
+  });
+}
+
+function secretOf(passphrase: string, salt: Uint8Array): Uint8Array {
   if (passphrase === "" || salt.length < MIN_SALT_BYTES) {
     throw new ProtocolError({
       code: "InvalidInput",
@@ -101,13 +138,7 @@ export function passphraseKey(passphrase: string, salt: Uint8Array): Uint8Array 
       todo: `pass a passphrase that is not empty and ${MIN_SALT_BYTES} random bytes or more`,
     });
   }
-  const secret = utf8ToBytes(passphrase.normalize("NFKC"));
-  const native = nodeModule("node:crypto");
-  return native === undefined
-    ? scrypt(secret, salt, { ...COST, dkLen: KEY_BYTES, maxmem: COST_MEMORY_BYTES })
-    : new Uint8Array(
-        native.scryptSync(secret, salt, KEY_BYTES, { ...COST, maxmem: COST_MEMORY_BYTES }),
-      );
+  return utf8ToBytes(passphrase.normalize("NFKC"));
 }
 
 function requireKey(key: Uint8Array): void {

@@ -6,7 +6,7 @@
 import type { RandomBytes } from "../../../dsl/model/action.ts";
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { equalBytes, joinBytes, sha256, utf8ToBytes } from "../../../runtime/crypto/hash.ts";
-import { passphraseKey, sealAtRest } from "../../../runtime/crypto/vault.ts";
+import { sealAtRest } from "../../../runtime/crypto/vault.ts";
 import { newerFormat } from "../../../runtime/format.ts";
 import { boolean, bytes, fits, integer, list, record, text } from "../../../runtime/schema.ts";
 import type { Schema } from "../../../runtime/schema.ts";
@@ -25,6 +25,9 @@ export interface ExportedDocument {
    */
   readonly detached: readonly Part[];
 }
+
+/** Derives the key of the caller's passphrase for a salt. */
+export type KeyForSalt = (salt: Uint8Array) => Promise<Uint8Array>;
 
 const MAGIC: Uint8Array = utf8ToBytes("AURADOCS");
 /**
@@ -56,27 +59,27 @@ const contents: Schema<readonly ExportedDocument[]> = list(
   record<ExportedDocument>({ id: documentId, parts, detached: parts }),
 );
 
-/** Encodes the documents as an export file, which is encrypted if there is a `passphrase`. */
-export function writeExport(
+/** Encodes the documents as an export file, which is encrypted if there is a `keyFor`. */
+export async function writeExport(
   documents: readonly ExportedDocument[],
-  passphrase: string | undefined,
+  keyFor: KeyForSalt | undefined,
   random: RandomBytes,
-): Uint8Array<ArrayBuffer> {
+): Promise<Uint8Array<ArrayBuffer>> {
   const plain = encode(documents);
-  if (passphrase === undefined) return withChecksum(Uint8Array.of(...MAGIC, VERSION, PLAIN), plain);
+  if (keyFor === undefined) return withChecksum(Uint8Array.of(...MAGIC, VERSION, PLAIN), plain);
   const salt = random(SALT_BYTES);
   const header = joinBytes([MAGIC, Uint8Array.of(VERSION, ENCRYPTED), salt]);
-  return withChecksum(header, sealAtRest(plain, passphraseKey(passphrase, salt), header, random));
+  return withChecksum(header, sealAtRest(plain, await keyFor(salt), header, random));
 }
 
 /**
  * Verifies, decrypts and decodes an export file.
  * @throws ProtocolError `InvalidInput`, or `Outdated` if a newer release wrote the file
  */
-export function readExport(
+export async function readExport(
   file: Uint8Array,
-  passphrase: string | undefined,
-): readonly ExportedDocument[] {
+  keyFor: KeyForSalt | undefined,
+): Promise<readonly ExportedDocument[]> {
   if (!equalBytes(file.subarray(0, MAGIC.length), MAGIC))
     throw invalid("is not an export of documents", "Pass the bytes that export returned");
   const [version = 0, protection] = file.subarray(MAGIC.length, HEADER_BYTES);
@@ -87,14 +90,14 @@ export function readExport(
   if (protection !== PLAIN && protection !== ENCRYPTED) throw damaged();
   // Refuse an unencrypted file if the caller passed a passphrase. Anyone can write such a file, and
   // the caller would take it as authenticated.
-  if (protection === PLAIN && passphrase !== undefined)
+  if (protection === PLAIN && keyFor !== undefined)
     throw invalid(
       "has no passphrase",
       "If you expect that, import it without one",
       "WrongPassphrase",
     );
   const documents = tryDecoding(
-    protection === PLAIN ? checked.subarray(HEADER_BYTES) : decrypt(checked, passphrase),
+    protection === PLAIN ? checked.subarray(HEADER_BYTES) : await decrypt(checked, keyFor),
   );
   if (fits(contents, documents)) return documents;
   throw damaged();
@@ -113,12 +116,14 @@ function withChecksum(header: Uint8Array, body: Uint8Array): Uint8Array<ArrayBuf
   return file;
 }
 
-function decrypt(file: Uint8Array, passphrase: string | undefined): Uint8Array {
+async function decrypt(given: Uint8Array, keyFor: KeyForSalt | undefined): Promise<Uint8Array> {
+  // Copy the bytes, since the caller may reuse its buffer while the key is being derived.
+  const file = new Uint8Array(given);
   const todo = "Pass the `passphrase` that it was exported with";
-  if (passphrase === undefined) throw invalid("needs a passphrase", todo, "WrongPassphrase");
+  if (keyFor === undefined) throw invalid("needs a passphrase", todo, "WrongPassphrase");
   const header = file.subarray(0, HEADER_BYTES + SALT_BYTES);
   if (header.length === file.length) throw damaged();
-  const key = passphraseKey(passphrase, header.subarray(HEADER_BYTES));
+  const key = await keyFor(header.subarray(HEADER_BYTES));
   const plain = tryOpening(file.subarray(header.length), key, header);
   if (plain === undefined) throw invalid("has another passphrase", todo, "WrongPassphrase");
   return plain;

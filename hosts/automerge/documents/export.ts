@@ -8,9 +8,10 @@ import { isArrayBuffer } from "../../../dsl/support/built-ins.ts";
 import type { DocumentLibrary } from "../../device/home/documents/library.ts";
 import { partsUpTo } from "../../device/home/documents/part.ts";
 import type { OpenDevice } from "../../device/home/lifecycle.ts";
+import { stretch } from "../../device/home/passphrase.ts";
 import type { AccountDocuments } from "./account-documents.ts";
 import { readExport, writeExport } from "./export-file.ts";
-import type { ExportedDocument } from "./export-file.ts";
+import type { ExportedDocument, KeyForSalt } from "./export-file.ts";
 
 /** The result of `documents(home).import`. Both lists are in ascending order. @tier advanced */
 export interface ImportedDocuments {
@@ -29,14 +30,14 @@ export async function exportDocuments(
   options: unknown,
 ): Promise<Uint8Array<ArrayBuffer>> {
   const { open, sync } = account;
-  const passphrase = passphraseIn(open, options);
+  const keyFor = keyOf(open, passphraseIn(open, options));
   await catchUp(account);
   const documents = [...sync.library.documents]
     .filter(
       ([, { isRemoved, parts, detached }]) => !isRemoved && parts.length + detached.length > 0,
     )
     .map(([id, { parts, detached }]) => ({ id, parts, detached }));
-  return writeExport(documents, passphrase, open.device.random);
+  return writeExport(documents, keyFor, open.device.random);
 }
 
 /**
@@ -50,7 +51,7 @@ export async function importDocuments(
 ): Promise<ImportedDocuments> {
   const { open, repos, sync } = account;
   const { library } = sync;
-  const documents = readExport(bytesIn(open, file), passphraseIn(open, options));
+  const documents = await readExport(bytesIn(open, file), keyOf(open, passphraseIn(open, options)));
   await catchUp(account);
   for (const document of documents) mergeIntoLibrary(library, document);
   // Have a `Repo` open each document with detached parts, since those are uploaded only after it
@@ -110,6 +111,11 @@ function mergeIntoLibrary(
     library.add({ id, part: { ...part, isWhole } }, "repo");
   }
   for (const part of detached) library.add({ id, part: { ...part, isWhole: false } }, "relay");
+}
+
+function keyOf({ options }: OpenDevice, passphrase: string | undefined): KeyForSalt | undefined {
+  if (passphrase === undefined) return undefined;
+  return async (salt) => (await stretch(options, passphrase, salt)).key;
 }
 
 /**

@@ -7,6 +7,7 @@ import { isBytes } from "../../../dsl/support/built-ins.ts";
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { toHex, utf8ToBytes } from "../../../runtime/crypto/hash.ts";
 import { openAtRest, sealAtRest } from "../../../runtime/crypto/vault.ts";
+import type { StretchedKey } from "../../../runtime/crypto/vault.ts";
 import { RecordFile } from "../../../runtime/ledger/store/record-file.ts";
 import { nodeFileAccess } from "../../../runtime/platform/node/index.ts";
 import { decode, encode } from "../../../runtime/value/cbor.ts";
@@ -165,16 +166,22 @@ export class KeyStore {
    * @param passphrase `null` keeps the new key in `vault.key`
    */
   setPassphrase(passphrase: string | null): void {
-    if (passphrase !== null && (typeof passphrase !== "string" || passphrase === ""))
-      throw new ProtocolError({
-        code: "InvalidInput",
-        what: "the new passphrase is empty",
-        todo: "Pass a passphrase, or null to remove it",
-      });
+    requireNewPassphrase(passphrase);
+    this.changeKey(passphrase, undefined);
+  }
+
+  /**
+   * Like `setPassphrase`, for a valid passphrase whose key may have been derived beforehand.
+   * @internal
+   */
+  changeKey(passphrase: string | null, stretched: StretchedKey | undefined): void {
     const files = this.#files;
     const { folder, random } = this.#options;
     const before = this.#vaultKey();
-    const { key, record } = newVaultKey(passphrase ?? undefined, random);
+    const { key, record } = newVaultKey(
+      passphrase === null ? {} : { passphrase, stretched },
+      random,
+    );
     const reseal = (file: string): [string, Uint8Array] => {
       const name = file.slice(0, -SEALED.length);
       const plain = decryptFile(name, files.read(`${folder}/${file}`), before);
@@ -327,6 +334,16 @@ export class KeyStore {
       }
     });
   }
+}
+
+/** @throws ProtocolError `InvalidInput` unless it is `null` or some text */
+export function requireNewPassphrase(passphrase: string | null): void {
+  if (passphrase !== null && (typeof passphrase !== "string" || passphrase === ""))
+    throw new ProtocolError({
+      code: "InvalidInput",
+      what: "the new passphrase is empty",
+      todo: "Pass a passphrase, or null to remove it",
+    });
 }
 
 /**

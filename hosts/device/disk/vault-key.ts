@@ -7,8 +7,9 @@ import * as v from "valibot";
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { RandomBytes } from "../../../dsl/model/action.ts";
 import { isBytes } from "../../../dsl/support/built-ins.ts";
-import { toHex } from "../../../runtime/crypto/hash.ts";
+import { equalBytes, toHex } from "../../../runtime/crypto/hash.ts";
 import { openAtRest, passphraseKey, sealAtRest } from "../../../runtime/crypto/vault.ts";
+import type { StretchedKey } from "../../../runtime/crypto/vault.ts";
 import { encode, readCbor } from "../../../runtime/value/cbor.ts";
 import { TEMPORARY, createWhole, writeWhole } from "../../../runtime/platform/files.ts";
 import type { FileAccess } from "../../../runtime/platform/files.ts";
@@ -19,9 +20,18 @@ export interface VaultOptions {
   readonly passphrase?: string;
   /** A cryptographically secure source of random bytes. */
   readonly random: RandomBytes;
+  /**
+   * The passphrase's key, derived beforehand. A new key file gets its salt.
+   * @internal
+   */
+  readonly stretched?: StretchedKey | undefined;
 }
 
-const FILE = "vault.key";
+type Protection = Pick<VaultOptions, "passphrase" | "stretched">;
+
+export const SALT_BYTES = 16;
+
+export const KEY_FILE = "vault.key";
 /**
  * The new key file during a change of key. While it exists, the change is committed and the staged
  * files are being moved into place.
@@ -40,7 +50,7 @@ const shape = v.strictObject({
   /** An empty plaintext encrypted under the key, used to detect a wrong key or passphrase. */
   check: bytes,
 });
-type KeyFile = v.InferOutput<typeof shape>;
+export type KeyFile = v.InferOutput<typeof shape>;
 
 const checkAad = new TextEncoder().encode("aura/vault/check/v1");
 const limits = Object.freeze({ maxBytes: 1024, maxDepth: 2 });
@@ -55,7 +65,7 @@ export function vaultKey(files: FileAccess, options: VaultOptions): Uint8Array {
   // Look for secrets before looking for the key file. A concurrent process writes the key file
   // first, so this order cannot mistake it for missing.
   const hasSecrets = files.list(folder).some((name) => name.endsWith(SEALED));
-  if (!files.list(folder).includes(FILE)) {
+  if (!files.list(folder).includes(KEY_FILE)) {
     const old = format0Key(files, folder, passphrase);
     if (old !== undefined) return old;
     if (hasSecrets)
@@ -64,27 +74,25 @@ export function vaultKey(files: FileAccess, options: VaultOptions): Uint8Array {
     createWhole(
       files,
       folder,
-      FILE,
-      newVaultKey(passphrase, random).record,
+      KEY_FILE,
+      newVaultKey(options, random).record,
       `.${toHex(random(8))}`,
     );
     files.syncFolder(`${folder}/..`);
   }
-  const reading = readCbor(files.read(`${folder}/${FILE}`), limits);
-  if (!reading.ok || !v.is(shape, reading.value)) {
-    throw keyFileError(options, "is damaged", "Restore it from a backup");
-  }
-  return checkedKey(reading.value, options);
+  const record = parseKeyFile(files.read(`${folder}/${KEY_FILE}`));
+  if (record === undefined) throw keyFileError(options, "is damaged", "Restore it from a backup");
+  return checkedKey(record, options);
 }
 
 /** Generates a new encryption key and the contents of its key file. */
 export function newVaultKey(
-  passphrase: string | undefined,
+  protection: Protection,
   random: RandomBytes,
 ): { readonly key: Uint8Array; readonly record: Uint8Array } {
-  const by = passphrase === undefined ? "machine" : "passphrase";
-  const value = random(by === "machine" ? 32 : 16);
-  const key = encryptionKey({ by, value }, passphrase);
+  const by = protection.passphrase === undefined ? "machine" : "passphrase";
+  const value = by === "machine" ? random(32) : (protection.stretched?.salt ?? random(SALT_BYTES));
+  const key = encryptionKey({ by, value }, protection);
   return {
     key,
     record: encode({ by, value, check: sealAtRest(new Uint8Array(), key, checkAad, random) }),
@@ -130,14 +138,37 @@ export function finishKeyChange(files: FileAccess, folder: string): void {
   };
   for (const name of files.list(folder))
     if (name.endsWith(`${SEALED}${STAGED}`)) move(name, name.slice(0, -STAGED.length));
-  move(NEXT_FILE, FILE);
+  move(NEXT_FILE, KEY_FILE);
 }
 
 export function isPassphraseProtected(files: FileAccess, folder: string): boolean {
-  const name = [NEXT_FILE, FILE].find((each) => files.list(folder).includes(each));
-  const reading =
-    name === undefined ? undefined : readCbor(files.read(`${folder}/${name}`), limits);
-  return reading?.ok === true && v.is(shape, reading.value) && reading.value.by === "passphrase";
+  return passphraseSalt(files, folder) !== undefined;
+}
+
+/** Returns the salt of the store's passphrase, or `undefined` if it has none. */
+export function passphraseSalt(files: FileAccess, folder: string): Uint8Array | undefined {
+  const name = [NEXT_FILE, KEY_FILE].find((each) => files.list(folder).includes(each));
+  return name === undefined ? undefined : saltIn(parseKeyFile(files.read(`${folder}/${name}`)));
+}
+
+export function saltIn(record: KeyFile | undefined): Uint8Array | undefined {
+  return record?.by === "passphrase" ? record.value : undefined;
+}
+
+/** Returns `undefined` for a damaged key file. */
+export function parseKeyFile(contents: Uint8Array): KeyFile | undefined {
+  const reading = readCbor(contents, limits);
+  return reading.ok && v.is(shape, reading.value) ? reading.value : undefined;
+}
+
+/** Whether the key file has this passphrase, or has none and none is given. */
+export function opensKeyFile(record: KeyFile | undefined, options: VaultOptions): boolean {
+  try {
+    return record !== undefined && checkedKey(record, options).length > 0;
+  } catch (error) {
+    if (error instanceof ProtocolError && error.reason === "WrongPassphrase") return false;
+    throw error;
+  }
 }
 
 /**
@@ -158,7 +189,7 @@ function checkedKey(record: KeyFile, options: VaultOptions): Uint8Array {
       "WrongPassphrase",
     );
   }
-  const key = encryptionKey(record, passphrase);
+  const key = encryptionKey(record, options);
   try {
     openAtRest(record.check, key, checkAad);
     return key;
@@ -175,8 +206,13 @@ function checkedKey(record: KeyFile, options: VaultOptions): Uint8Array {
   }
 }
 
-function encryptionKey({ by, value }: Pick<KeyFile, "by" | "value">, passphrase = ""): Uint8Array {
-  return by === "machine" ? value : passphraseKey(passphrase, value);
+function encryptionKey(
+  { by, value }: Pick<KeyFile, "by" | "value">,
+  { passphrase = "", stretched }: Protection,
+): Uint8Array {
+  if (by === "machine") return value;
+  const isStretched = stretched !== undefined && equalBytes(stretched.salt, value);
+  return isStretched ? stretched.key : passphraseKey(passphrase, value);
 }
 
 function keyFileError(
@@ -185,5 +221,10 @@ function keyFileError(
   todo: string,
   reason?: "WrongPassphrase",
 ): ProtocolError {
-  return new ProtocolError({ code: "Storage", reason, what: `${folder}/${FILE} ${what}`, todo });
+  return new ProtocolError({
+    code: "Storage",
+    reason,
+    what: `${folder}/${KEY_FILE} ${what}`,
+    todo,
+  });
 }

@@ -9,8 +9,8 @@ import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { flushMicrotasks } from "../../../runtime/task.ts";
 import { Notifier } from "../../../runtime/time/notifier.ts";
 import { waitUntil } from "../../../runtime/time/wait-until.ts";
-import type { HomeFolder } from "./folder.ts";
 import { PLATFORM, platformOf } from "./platform.ts";
+import type { PlatformOptions } from "./platform.ts";
 
 /** The handle of a call that has passed the mutex. Call `end` to release it. */
 export interface MutexGuard {
@@ -57,7 +57,7 @@ let waitCounter = 0;
  * @throws ProtocolError `Aborted` if the signal fires
  */
 export async function acquireFolderMutex(
-  options: HomeFolder,
+  options: PlatformOptions & { readonly folder: string },
   { grace = GRACE_MS, signal }: MutexWaitOptions,
 ): Promise<MutexGuard> {
   const { folder } = options;

@@ -4,14 +4,20 @@
  */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { present } from "../../../dsl/support/defined-fields.ts";
+import type { StretchedKey } from "../../../runtime/crypto/vault.ts";
 import { encodeRoster, readRoster } from "../../../runtime/index.ts";
 import type { AccountRoster } from "../../../runtime/index.ts";
 import type { Files } from "../../../runtime/platform/files.ts";
 import { bytes, fits, integer, optional, record, text } from "../../../runtime/schema.ts";
 import { refuseMissingRecords } from "../disk/damage.ts";
 import { KeyStore } from "../disk/key-store.ts";
+import type { KeyStoreOptions } from "../disk/key-store.ts";
+import { withStorageErrors } from "../disk/storage.ts";
+import { passphraseSalt } from "../disk/vault-key.ts";
 import { channelSecretFields } from "../transport/place.ts";
 import type { AccountPlace } from "../network/relay.ts";
+import { stretch } from "./passphrase.ts";
+import type { StretchOptions } from "./passphrase.ts";
 import { platformOf } from "./platform.ts";
 import type { PlatformOptions } from "./platform.ts";
 import { FORMAT, refuseNewer, versionOf } from "../../../runtime/format.ts";
@@ -98,13 +104,32 @@ export function upgradeAccount(store: KeyStore, folder: string): void {
   saveAccount(store, account.id, account);
 }
 
-export function openKeyStore(home: HomeFolder, files: Files): KeyStore {
+/** Returns the options of the folder's key store. Without `stretched`, a passphrase blocks its first use. */
+export function keyStoreOptions(home: HomeFolder, stretched?: StretchedKey): KeyStoreOptions {
   const { folder, passphrase } = home;
-  const protection = passphrase === undefined ? {} : { passphrase };
-  return new KeyStore(
-    { folder: `${folder}/keys`, random: platformOf(home).random, ...protection },
-    files,
+  const protection = passphrase === undefined ? {} : { passphrase, stretched };
+  return { folder: `${folder}/keys`, random: platformOf(home).random, ...protection };
+}
+
+export function openKeyStore(home: HomeFolder, files: Files, stretched?: StretchedKey): KeyStore {
+  return new KeyStore(keyStoreOptions(home, stretched), files);
+}
+
+/**
+ * Derives the key for the folder's account from `home.passphrase`, which the key store then checks.
+ * Returns `undefined` if there is no account, or if it or the caller has no passphrase.
+ */
+export async function stretchForAccount(
+  home: HomeFolder,
+  files: Files,
+  options: StretchOptions,
+): Promise<StretchedKey | undefined> {
+  const { folder, passphrase } = home;
+  if (passphrase === undefined || !hasAccountRecord(openKeyStore(home, files))) return undefined;
+  const salt = withStorageErrors(`${folder} cannot be read`, () =>
+    passphraseSalt(files, `${folder}/keys`),
   );
+  return salt && stretch(home, passphrase, salt, options);
 }
 
 export function hasAccountRecord(store: KeyStore): boolean {

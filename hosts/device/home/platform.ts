@@ -4,6 +4,7 @@
  */
 import type { RandomBytes } from "../../../dsl/model/action.ts";
 import { systemEntropy } from "../../../runtime/crypto/system-entropy.ts";
+import { passphraseKeyAsync } from "../../../runtime/crypto/vault.ts";
 import { nodeDisk, untilUnlocked } from "../../../runtime/platform/node-files.ts";
 import { nodeModule } from "../../../runtime/platform/node-module.ts";
 import type { Disk, DiskAccess } from "../../../runtime/platform/files.ts";
@@ -22,6 +23,11 @@ export interface Platform extends Pick<RelayAccess, "connect"> {
   readonly clock: TimeSource;
   /** Returns the time at which a file's inode last changed (its ctime). Empty in a browser. */
   readonly changeTime: (path: string) => string;
+  /**
+   * Derives a passphrase's key without blocking. A simulation omits it and blocks, since its clock
+   * would run on meanwhile.
+   */
+  readonly deriveKey?: typeof passphraseKeyAsync;
   /** Overrides how inodes are read. Returns `undefined` for a missing file. */
   readonly inode?: (path: string) => Inode | undefined;
 }
@@ -46,7 +52,15 @@ export interface PlatformOptions extends Pick<RelayAccess, "relayAdapter"> {
 
 export function platformOf(options: PlatformOptions): Platform {
   const clock = wallClock({ epochMs: 1 });
-  return options[PLATFORM] ?? { openDisk, random: systemEntropy, clock, changeTime };
+  return (
+    options[PLATFORM] ?? {
+      openDisk,
+      random: systemEntropy,
+      clock,
+      changeTime,
+      deriveKey: passphraseKeyAsync,
+    }
+  );
 }
 
 /**

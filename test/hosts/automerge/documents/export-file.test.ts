@@ -8,6 +8,7 @@ import { readExport, writeExport } from "../../../../hosts/automerge/documents/e
 import type { ExportedDocument } from "../../../../hosts/automerge/documents/export-file.ts";
 import { TOMBSTONE } from "../../../../hosts/device/home/documents/part.ts";
 import { seededEntropy } from "../../../../runtime/crypto/entropy.ts";
+import { passphraseKeyAsync } from "../../../../runtime/crypto/vault.ts";
 import fixture from "../../../compat/fixtures/export-1.json" with { type: "json" };
 
 const { passphrase } = fixture;
@@ -19,6 +20,9 @@ const random = seededEntropy(1, "export");
 const parse: (body: Uint8Array) => readonly ExportedDocument[] = decode;
 const checksummed = (bytes: Uint8Array) =>
   Buffer.concat([bytes, createHash("sha256").update(bytes).digest()]);
+
+const keyOf = (text: string | undefined) =>
+  text === undefined ? undefined : (salt: Uint8Array) => passphraseKeyAsync(text, salt);
 
 function load(documents: readonly ExportedDocument[]) {
   return Object.fromEntries(
@@ -32,17 +36,19 @@ function load(documents: readonly ExportedDocument[]) {
   );
 }
 
-it("the stored files are read", () => {
-  expect(load(readExport(plain, undefined))).toEqual(fixture.documents);
-  expect(load(readExport(encrypted, passphrase.normalize("NFD")))).toEqual(fixture.documents);
-});
-
-it("a file can be read as the manual says, without this package", () => {
-  const documents = readExport(plain, undefined);
-  expect(load(parse(writeExport(documents, undefined, random).subarray(10, -32)))).toEqual(
+it("the stored files are read", async () => {
+  expect(load(await readExport(plain, undefined))).toEqual(fixture.documents);
+  expect(load(await readExport(encrypted, keyOf(passphrase.normalize("NFD"))))).toEqual(
     fixture.documents,
   );
-  const file = writeExport(documents, passphrase, random);
+});
+
+it("a file can be read as the manual says, without this package", async () => {
+  const documents = await readExport(plain, undefined);
+  expect(load(parse((await writeExport(documents, undefined, random)).subarray(10, -32)))).toEqual(
+    fixture.documents,
+  );
+  const file = await writeExport(documents, keyOf(passphrase), random);
   const key = scryptSync(passphrase, file.subarray(10, 26), 32, { N: 2 ** 17, maxmem: 2 ** 28 });
   const aad = Buffer.concat([Buffer.from("\0\0\0\x05AURV\x01\0\0\0\x1a"), file.subarray(0, 26)]);
   const body = xchacha20poly1305(key, file.subarray(31, 55), aad).decrypt(file.subarray(55, -32));
@@ -52,16 +58,16 @@ it("a file can be read as the manual says, without this package", () => {
 it.each([
   ["plain", plain, undefined],
   ["encrypted", encrypted, passphrase],
-])("every truncation and flipped byte is noticed: %s", (_, file, given) => {
+])("every truncation and flipped byte is noticed: %s", async (_, file, given) => {
   for (const [at, byte] of file.entries()) {
     const what = at < 8 ? "not an export" : "truncated or damaged";
-    expect(() => readExport(file.subarray(0, at), given)).toThrow(what);
-    expect(() => readExport(file.with(at, byte ^ 1), given)).toThrow(what);
+    await expect(readExport(file.subarray(0, at), keyOf(given))).rejects.toThrow(what);
+    await expect(readExport(file.with(at, byte ^ 1), keyOf(given))).rejects.toThrow(what);
   }
 });
 
-it("a newer version is not called damaged", () => {
-  expect(() => readExport(plain.with(8, 2), undefined)).toThrow(
+it("a newer version is not called damaged", async () => {
+  await expect(readExport(plain.with(8, 2), undefined)).rejects.toThrow(
     expect.objectContaining({ code: "Outdated" }),
   );
 });
@@ -70,9 +76,9 @@ it.each([
   ["needs a passphrase", encrypted, undefined],
   ["has another passphrase", encrypted, "hunter2"],
   ["has no passphrase", plain, "hunter2"],
-])("the error says that the file %s", (what, file, given) => {
+])("the error says that the file %s", async (what, file, given) => {
   const message = expect.not.stringContaining("hunter2");
-  expect(() => readExport(file, given)).toThrow(
+  await expect(readExport(file, keyOf(given))).rejects.toThrow(
     expect.objectContaining({ reason: "WrongPassphrase", what: `the file ${what}`, message }),
   );
 });
@@ -83,14 +89,14 @@ it.each([
   ["half a body", checksummed(plain.subarray(0, 99)), undefined],
   [
     "a bad id",
-    writeExport([{ id: "__proto__", parts: [], detached: [] }], undefined, random),
+    await writeExport([{ id: "__proto__", parts: [], detached: [] }], undefined, random),
     undefined,
   ],
   [
     "a removal",
-    writeExport([{ id: "abcdefgh", parts: [TOMBSTONE], detached: [] }], undefined, random),
+    await writeExport([{ id: "abcdefgh", parts: [TOMBSTONE], detached: [] }], undefined, random),
     undefined,
   ],
-])("a file with a valid checksum and %s is refused", (_, file, given) => {
-  expect(() => readExport(file, given)).toThrow("truncated or damaged");
+])("a file with a valid checksum and %s is refused", async (_, file, given) => {
+  await expect(readExport(file, keyOf(given))).rejects.toThrow("truncated or damaged");
 });

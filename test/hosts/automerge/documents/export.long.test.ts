@@ -3,6 +3,7 @@ import * as Automerge from "@automerge/automerge";
 import { parseAutomergeUrl } from "@automerge/automerge-repo";
 import { describe, expect, it } from "vitest";
 import { readExport, writeExport } from "../../../../hosts/automerge/documents/export-file.ts";
+import { passphraseKeyAsync } from "../../../../runtime/crypto/vault.ts";
 import type { ExportedDocument } from "../../../../hosts/automerge/documents/export-file.ts";
 import { documents } from "../../../../hosts/automerge/index.ts";
 import fixture from "../../../compat/fixtures/export-1.json" with { type: "json" };
@@ -119,7 +120,7 @@ describe("an export", () => {
     await (await logOf(world, "laptop")).post({ parts });
     await world.pass(10);
     const file = await exportOn(world, "laptop");
-    expect(readExport(file, undefined)[0]?.detached).toHaveLength(1);
+    expect((await readExport(file, undefined))[0]?.detached).toHaveLength(1);
     expect(await contentsOf(file)).toEqual({ [url]: { a: 1, b: 1 } });
   });
 });
@@ -202,11 +203,12 @@ describe("export and import", () => {
       parts,
       detached: [],
     }));
-    const [file, network] = [fileOf(all), documents(world.home("laptop"))];
+    const [file, network] = [await fileOf(all), documents(world.home("laptop"))];
     expect(file.length).toBeGreaterThan((count / 30) * 1e6);
     expect((await importOn(world, "laptop", file)).imported).toHaveLength(count);
     const again = await world.run(network.export({ passphrase: "horse" }));
-    expect(Buffer.compare(fileOf(readExport(again, "horse")), file)).toBe(0);
+    const read = await readExport(again, (salt) => passphraseKeyAsync("horse", salt));
+    expect(Buffer.compare(await fileOf(read), file)).toBe(0);
   }, 120_000);
 });
 
@@ -279,7 +281,7 @@ describe("an import", () => {
     const parts = documentOf({ b: 2 }).batch.parts.map(({ part }) => ({ ...part, base }));
     await world.close("laptop");
     const network = documents(await world.open("laptop"));
-    await importOn(world, "laptop", fileOf([{ id: url.slice(10), parts, detached: [] }]));
+    await importOn(world, "laptop", await fileOf([{ id: url.slice(10), parts, detached: [] }]));
     await world.run(network.flush());
     expect(await readByNewDevice(world, "laptop", url)).toEqual({ a: 1, b: 2 });
   });
