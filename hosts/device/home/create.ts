@@ -15,14 +15,10 @@ import { readInvitationCode } from "../network/invitation-code.ts";
 import { join } from "../network/invitation.ts";
 import { readAddress } from "../transport/pasted.ts";
 import { CHANNEL_KEY_BYTES } from "../transport/place.ts";
+import { isUnused, withAttempt } from "./set-up.ts";
+import type { Attempt } from "./set-up.ts";
 import { downloadEncryption, downloadRelayClient } from "./downloads.ts";
-import {
-  hasAccountRecord,
-  readAccount,
-  requireEmpty,
-  saveAccount,
-  openKeyStore,
-} from "./folder.ts";
+import { hasAccountRecord, readAccount, requireEmpty, openKeyStore } from "./folder.ts";
 import type { HomeFolder } from "./folder.ts";
 import { defaultTime } from "./options.ts";
 import { isBrowser, platformOf, relayAccess } from "./platform.ts";
@@ -44,12 +40,18 @@ export async function createAccount(home: HomeFolder, id: string, relay?: string
     withDisk(home, async (disk, store) => {
       requireEmpty(store, home);
       refuseMissingRecords(store, home.folder);
-      const device = await newDevice(home, id, disk, store);
-      const roster = accountRoster([await makeMember(device, 0)]);
-      const place =
-        url === undefined ? undefined : { url, roomKey: device.random(CHANNEL_KEY_BYTES), left: 0 };
-      saveAccount(store, id, { roster, place });
-      stampFolder(home, disk.files);
+      await withAttempt(home, disk.files, async (attempt) => {
+        // Another process may have set the folder up while the key was being derived.
+        requireEmpty(store, home);
+        const device = await newDevice(home, id, disk, attempt.store);
+        const roster = accountRoster([await makeMember(device, 0)]);
+        const place =
+          url === undefined
+            ? undefined
+            : { url, roomKey: device.random(CHANNEL_KEY_BYTES), left: 0 };
+        attempt.succeed(id, { roster, place });
+        stampFolder(home, disk.files);
+      });
     }),
   );
 }
@@ -64,7 +66,7 @@ export interface JoiningFolder extends HomeFolder {
 
 /**
  * Joins an account with a code from `Home.invite` or `Home.recover`. After a failed join or recovery, the same folder
- * can try again.
+ * can try again. After a failed join, it may use another passphrase, or none.
  *
  * @throws ProtocolError `InvalidInput` for an invalid name or code; `NotAdmitted` if the account refuses the device, or
  *   the code is used, withdrawn or expired; `Timeout` if the inviting device is offline; `InvalidState` if the folder
@@ -89,12 +91,13 @@ export function hasAccount(home: HomeFolder): Promise<boolean> {
   return withReadOnlyDisk(home, async (_, store) => hasAccountRecord(store));
 }
 
-/** Whether `Home.open` needs a passphrase for this folder. @tier everyday */
+/** Whether `Home.open` needs a passphrase for this folder. A failed join sets none. @tier everyday */
 export function needsPassphrase(home: HomeFolder): Promise<boolean> {
   return withReadOnlyDisk(
     home,
     async ({ files }, store) =>
       store.has("device") &&
+      !isUnused(home, files) &&
       withStorageErrors(`${home.folder} cannot be read`, () =>
         isPassphraseProtected(files, `${home.folder}/keys`),
       ),
@@ -112,24 +115,40 @@ async function joinWithCode(
   // handshake nor uses up the invitation code.
   await downloadEncryption(home.signal);
   await downloadRelayClient(home, home.signal);
-  await withDisk(home, async (disk, store) => {
-    const recoveringAccountId = accountOfUnfinishedRecovery(home, id, store);
-    if (recoveringAccountId === undefined) requireEmpty(store, home);
-    else disk.files.makeFolder(`${home.folder}/ledger`);
-    const unlock =
-      recoveringAccountId === undefined ? undefined : disk.files.lock(`${home.folder}/ledger`);
-    try {
-      const device = await newDevice(home, id, disk, store);
-      home.onFingerprint?.(keyFingerprint(publicSide(device)));
-      const joined = await join(code, device, time, relayAccess(home, disk), home.signal);
-      if (joined.roster.account !== recoveringAccountId) requireEmpty(store, home);
-      saveAccount(store, id, joined);
-      if (joined.dataKeys !== undefined) await saveHandover(device, joined.dataKeys);
-      stampFolder(home, disk.files);
-    } finally {
-      unlock?.();
-    }
-  });
+  await withDisk(home, (disk) =>
+    withAttempt(
+      home,
+      disk.files,
+      (attempt) => joinOnDisk(home, id, code, time, disk, attempt),
+      home.signal,
+    ),
+  );
+}
+
+async function joinOnDisk(
+  home: JoiningFolder,
+  id: string,
+  code: string,
+  time: TimeSource,
+  disk: Disk,
+  { store, succeed }: Attempt,
+): Promise<void> {
+  const recoveringAccountId = accountOfUnfinishedRecovery(home, id, store);
+  if (recoveringAccountId === undefined) requireEmpty(store, home);
+  else disk.files.makeFolder(`${home.folder}/ledger`);
+  const unlock =
+    recoveringAccountId === undefined ? undefined : disk.files.lock(`${home.folder}/ledger`);
+  try {
+    const device = await newDevice(home, id, disk, store);
+    home.onFingerprint?.(keyFingerprint(publicSide(device)));
+    const joined = await join(code, device, time, relayAccess(home, disk), home.signal);
+    if (joined.roster.account !== recoveringAccountId) requireEmpty(store, home);
+    succeed(id, joined);
+    if (joined.dataKeys !== undefined) await saveHandover(device, joined.dataKeys);
+    stampFolder(home, disk.files);
+  } finally {
+    unlock?.();
+  }
 }
 
 /**

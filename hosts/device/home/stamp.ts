@@ -33,6 +33,11 @@ export function isCopy(home: HomeFolder, files: Files): boolean {
   });
 }
 
+/** Whether the folder has been stamped, as it is from the moment that it gets an account. */
+export function isStamped(folder: string, files: Files): boolean {
+  return files.list(folder).some((name) => name === MARKER || name === STAMP);
+}
+
 /**
  * Marks the folder as the device's latest state. The marker gets new contents each time, so that
  * tools like rsync, which skip unchanged files, restore it too.

@@ -1,0 +1,94 @@
+/**
+ * Prepares the key store for one call of `createAccount` or `joinAccount`. A folder that has never
+ * had an account accepts any passphrase, or none: see `disk/attempts.ts`.
+ */
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
+import type { Files } from "../../../runtime/platform/files.ts";
+import {
+  eraseOtherAttempts,
+  hasUnreadableAttempt,
+  holdsOnlyAttempt,
+  saltOfAttempts,
+  selectAttempt,
+} from "../disk/attempts.ts";
+import { KeyStore } from "../disk/key-store.ts";
+import { withStorageErrors } from "../disk/storage.ts";
+import { SALT_BYTES } from "../disk/vault-key.ts";
+import { hasAccountRecord, keyStoreOptions, openKeyStore, saveAccount } from "./folder.ts";
+import type { AccountRecord, HomeFolder } from "./folder.ts";
+import { stretch } from "./passphrase.ts";
+import { isStamped } from "./stamp.ts";
+
+export interface Attempt {
+  readonly store: KeyStore;
+  /** Stores the account record, and erases the keys of the other attempts. */
+  readonly succeed: (id: string, account: AccountRecord) => void;
+}
+
+/** Whether the folder has never had an account. It may hold the keys of a failed attempt to get one. */
+export function isUnused(home: HomeFolder, files: Files): boolean {
+  const { folder } = home;
+  return (
+    !hasAccountRecord(openKeyStore(home, files)) &&
+    withStorageErrors(
+      `${folder} cannot be read`,
+      () => !isStamped(folder, files) && holdsOnlyAttempt(files, `${folder}/keys`),
+    )
+  );
+}
+
+/** Runs `work` with the keys of the earlier attempt that had this passphrase, if there was one. */
+export async function withAttempt(
+  home: HomeFolder,
+  files: Files,
+  work: (attempt: Attempt) => Promise<void>,
+  signal?: AbortSignal,
+): Promise<void> {
+  const { passphrase } = home;
+  const { folder, random } = keyStoreOptions(home);
+  const onDisk = <T>(use: () => T): T => withStorageErrors(`${folder} cannot be set up`, use);
+  // The first use of a key store refuses a newer format, and finishes an interrupted change of key.
+  hasAccountRecord(openKeyStore(home, files));
+  const salt = (): Uint8Array => onDisk(() => saltOfAttempts(files, folder)) ?? random(SALT_BYTES);
+  const stretched =
+    passphrase === undefined ? undefined : await stretch(home, passphrase, salt(), { signal });
+  const options = keyStoreOptions(home, stretched);
+  const succeed: Attempt["succeed"] = (id, account) => {
+    // A new `KeyStore` checks the key file again, which a call without the lock cannot rely on.
+    const store = new KeyStore(options, files);
+    onDisk(() => eraseOtherAttempts(files, folder));
+    saveAccount(store, id, account);
+  };
+  const unlock = isUnused(home, files) ? tryLock(files, `${home.folder}/set-up`) : undefined;
+  try {
+    if (unlock !== undefined && onDisk(() => selectAttempt(files, options)))
+      new KeyStore({ folder, random }, files).changeKey(passphrase ?? null, stretched);
+    await work({ store: new KeyStore(options, files), succeed });
+  } catch (error) {
+    const isDeclined = error instanceof ProtocolError && error.reason === "Declined";
+    if (!isDeclined || !onDisk(() => hasUnreadableAttempt(files, options))) throw error;
+    const { what, todo } = error;
+    throw new ProtocolError({
+      code: "NotAdmitted",
+      reason: "Declined",
+      what,
+      todo: `${todo}. If the account has admitted an earlier attempt in this folder, join with that attempt's name and passphrase`,
+      cause: error,
+    });
+  } finally {
+    unlock?.();
+  }
+}
+
+/**
+ * Takes the lock that keeps one attempt from replacing the keys of another that is still running.
+ * Without the lock, an attempt can only use the keys that it finds.
+ */
+function tryLock(files: Files, folder: string): (() => void) | undefined {
+  try {
+    files.makeFolder(folder);
+    return files.lock(folder);
+  } catch {
+    return undefined;
+  }
+}
