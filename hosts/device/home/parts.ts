@@ -7,6 +7,7 @@
  */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { present } from "../../../dsl/support/defined-fields.ts";
+import type { StretchedKey } from "../../../runtime/crypto/vault.ts";
 import type { Channel, Device, MemoryLedger } from "../../../runtime/index.ts";
 import type { Disk, DiskAccess } from "../../../runtime/platform/files.ts";
 import { openFolder } from "../../../runtime/ledger/store/open.ts";
@@ -21,18 +22,27 @@ import { positionStore } from "../disk/positions.ts";
 import { mayHaveStarted } from "../disk/storage.ts";
 import { openDataChannel } from "../network/data-channel.ts";
 import type { Signals } from "../network/data-channel.ts";
-import { listenForDevices } from "../network/listen.ts";
+import { cannotListen, listenForDevices } from "../network/listen.ts";
 import { dialDevice } from "../network/web-socket.ts";
 import { readAddress } from "../transport/pasted.ts";
 import { CHANNEL_KEY_BYTES } from "../transport/place.ts";
 import { DeviceNetwork } from "../network/network.ts";
 import { connectRelay } from "../network/relay.ts";
 import type { RelayConnection } from "../network/relay.ts";
-import { readAccount, saveAccount, openKeyStore, upgradeAccount } from "./folder.ts";
+import { isUnused } from "./set-up.ts";
+import { downloadRelayClient } from "./downloads.ts";
+import { throwIfCancelled } from "./folder-mutex.ts";
+import {
+  readAccount,
+  saveAccount,
+  openKeyStore,
+  stretchForAccount,
+  upgradeAccount,
+} from "./folder.ts";
 import type { AccountRecord } from "./folder.ts";
 import type { HomeOptions } from "./options.ts";
 import { closeTimeoutMs } from "./options.ts";
-import { platformOf, relayAccess } from "./platform.ts";
+import { isBrowser, platformOf, relayAccess } from "./platform.ts";
 import {
   enableLedgerEncryption,
   encryptsLedger,
@@ -114,17 +124,60 @@ export async function openStorage(
   closers: Closers,
   listener: DiskListener,
 ): Promise<Storage> {
-  const { folder, onError, ifOpen, signal } = options;
+  const { folder, onError, ifOpen } = options;
+  const signal = ifOpen === undefined ? undefined : options.signal;
   checkPolicy(options);
-  // These two calls only validate their options, before any file is touched.
+  // These three calls only validate their options, before any file is touched.
   retentionOf(options);
   closeTimeoutMs(options);
-  const { openDisk, random } = platformOf(options);
+  options.time.epoch();
   const url = options.relay === undefined ? undefined : readAddress(options.relay, options);
-  const disk = await openDisk(folder, onError, { ifOpen, signal, ...listener });
+  const earlier = ifOpen === "take-over" && isBrowser() ? await rehearse(options) : undefined;
+  throwIfCancelled(signal);
+  const disk = await platformOf(options).openDisk(folder, onError, { ifOpen, signal, ...listener });
   closers.unshift(disk.close);
+  const stretched = await stretchForAccount(options, disk.files, { earlier, signal });
+  return loadStorage(options, { disk, stretched, url }, closers);
+}
+
+/**
+ * Opens a copy of the device in memory, so that an opening that would fail does so before another
+ * tab is asked to close. Returns the passphrase's key, which then need not be derived again.
+ */
+async function rehearse(options: HomeOptions): Promise<StretchedKey | undefined> {
+  const { folder, signal } = options;
+  if (options.listen) throw cannotListen();
+  const onError = (): void => undefined;
+  const disk = await platformOf(options).openDisk(folder, onError, { isReadOnly: true });
+  const closers: Closers = [disk.close];
+  try {
+    // No tab has such a folder open, but one may be joining, and the opening then waits for that.
+    if (isUnused(options, disk.files)) return undefined;
+    const stretched = await stretchForAccount(options, disk.files, { signal });
+    const { saved } = loadStorage({ ...options, onError }, { disk, stretched }, closers);
+    if ((options.relay ?? saved().place) !== undefined) await downloadRelayClient(options, signal);
+    return stretched;
+  } finally {
+    await closeAll(closers);
+  }
+}
+
+/** An open disk, with the key of its passphrase and the validated `relay` option. */
+interface Opening {
+  readonly disk: Disk;
+  readonly stretched: StretchedKey | undefined;
+  readonly url?: string | undefined;
+}
+
+function loadStorage(
+  options: HomeOptions,
+  { disk, stretched, url }: Opening,
+  closers: Closers,
+): Storage {
+  const { folder, onError } = options;
+  const { random } = platformOf(options);
   const { files } = disk;
-  const store = openKeyStore(options, files);
+  const store = openKeyStore(options, files, stretched);
   let account = readAccount(store, folder);
   const { id, roster } = account;
   const device = keptDevice(store, id, random);

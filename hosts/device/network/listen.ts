@@ -1,5 +1,6 @@
 /** Accepts direct WebSocket connections from other devices. This works only in Node. */
 import WebSocket from "isomorphic-ws";
+import type { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { nodeModule } from "../../../runtime/platform/node-module.ts";
 import type { Channel } from "../../../runtime/ledger/sync/channel.ts";
 import { bareHost, listenRemedy, webSocketUrl } from "../../wire/address.ts";
@@ -15,6 +16,10 @@ export interface Listening {
   readonly close: () => void;
 }
 
+export function cannotListen(): ProtocolError {
+  return unreachable("cannot listen in a browser", undefined);
+}
+
 /**
  * Starts a WebSocket server for connections from other devices.
  * @param found receives a channel for each connection, whose peer is not authenticated yet
@@ -25,7 +30,7 @@ export async function listenForDevices(
   found: (channel: Channel) => void,
 ): Promise<Listening> {
   const http = nodeModule("node:http")?.createServer(({ socket }) => socket.destroy());
-  if (http === undefined) throw unreachable("cannot listen in a browser", host);
+  if (http === undefined) throw cannotListen();
   // Limit connections at the HTTP server, so that those that never upgrade to WebSocket count too.
   http.maxConnections = MAX_CONNECTIONS;
   http.timeout = OPEN_WITHIN_MS;
