@@ -259,6 +259,7 @@ export class KeyStore {
       },
       save,
       erase: (name) => this.erase(name),
+      fence: this.#files.fence,
     };
   }
 
