@@ -9,7 +9,8 @@ import { commitmentTo, ownContribution, ownPolynomial } from "../polynomial.ts";
 
 /**
  * Commits to this member's polynomial. Without a commitment, a member that saw the others'
- * polynomials first could bias the key.
+ * polynomials first could try many of its own. With one, it can only abort the session to get
+ * another key.
  */
 export async function commit(context: GenesisContext): Promise<CommitGenesis> {
   const { session, self, participants } = context;
