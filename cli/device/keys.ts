@@ -150,7 +150,8 @@ export function linkCommands({ home, print }: CommandContext): Commands {
       run: async ({ signal }) => {
         const links = await home.links({ signal });
         if (links.length === 0) print("No linked accounts.");
-        for (const { peer } of links) print(`  ${peer}`);
+        for (const { peer, publicKey } of links)
+          print(`  ${peer}, ${publicKey ? `key ${toBase64Url(publicKey)}` : "key not recorded"}`);
       },
     },
   };

@@ -32,7 +32,7 @@ export interface LinkRequest {
 
 /** A request to help link with another account, as passed to `policy.link`. @tier advanced */
 export interface Linking {
-  /** Hex id of the other account. */
+  /** Hex id that the other account gave in its offer. It proves nothing: decide by `groupKey`. */
   readonly peer: string;
   /**
    * The Ed25519 key that signed the other account's offer. The policy must decide whether it really is that account's.

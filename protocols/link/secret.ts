@@ -5,8 +5,13 @@ import type { LinkSide } from "./offer.ts";
 
 /** A secret shared with another account. @tier advanced */
 export interface Link {
-  /** Hex id of the other account. */
+  /** Hex id that the other account gave in its offer. It proves nothing: identify a link by `publicKey`. */
   readonly peer: string;
+  /**
+   * The other account's signing key, as passed to `Home.link`. Absent if version 0.4 or earlier made
+   * the link, or if the application ran the protocol itself.
+   */
+  readonly publicKey?: Uint8Array;
   /** The linked accounts' shared secret: 32 bytes, the same on both sides. */
   readonly secret: Uint8Array;
   /** 16 bytes to show to the other side, as proof that this account has the secret. */

@@ -64,7 +64,7 @@ it("encrypts, counts, links, issues tickets and sets a passphrase", async () => 
     for (const key of ["sig", "link"]) await user.answers(`share 1 ${key}`, /can use/);
   await ann.answers("offer", /then: link/);
   await ann.answers((await ben.answers("offer", /then: link/)).replace(/.*then: /, ""), /^Linked/);
-  await ann.answers("links", /^ +[0-9a-f]{64}$/);
+  await ann.answers("links", /^ +[0-9a-f]{64}, key [\w-]{43}$/);
   await ann.answers("replace sig", /new sig key/);
   await ann.answers("passphrase\nsesame\nsesam", /passphrases differ/);
   await ann.answers("passphrase\nsesame\nsesame", /passphrase is set/);

@@ -22,7 +22,7 @@ import { equalBytes, toHex } from "../../../../runtime/crypto/hash.ts";
 import { encode, readCbor } from "../../../../runtime/value/cbor.ts";
 import { EVENT_LIMITS } from "../../../../runtime/event/envelope.ts";
 import type { Note } from "../../../../runtime/ledger/notes.ts";
-import { bytes, fits, record, text } from "../../../../runtime/schema.ts";
+import { bytes, fits, optional, record, text } from "../../../../runtime/schema.ts";
 import { deadlineOf } from "../../../../runtime/time/durations.ts";
 import { Call, unixClock, voterIds, warnOfUnit } from "../calls.ts";
 import type { ApprovalOptions, CallOptions } from "../calls.ts";
@@ -69,6 +69,7 @@ const MAX_SERIAL_GAP = 2 ** 20;
 
 const storedLink = record<Link>({
   peer: text(),
+  publicKey: optional(bytes(32)),
   secret: bytes(32),
   shown: bytes(16),
   expected: bytes(16),
@@ -159,18 +160,23 @@ export class Links {
     const link = await call.retryIfStale(() =>
       this.#coordinate(call, { ephemeral, offer, groupKey: offers.publicKey }, options),
     );
-    writeRecord(this.#context, "StoredLink", {
-      serial: this.#nextSerial(),
-      ciphertext: await this.#encryption.encrypt(encode({ ...link })),
-    });
+    const bound = { ...link, publicKey: Uint8Array.from(offers.publicKey) };
+    // Releases up to 0.4 skip a record with `publicKey`, so they get a second one without it.
+    const ciphertexts = [
+      await this.#encryption.encrypt(encode(bound)),
+      await this.#encryption.encrypt(encode({ ...link })),
+    ];
+    const serial = this.#nextSerial();
+    for (const ciphertext of ciphertexts)
+      writeRecord(this.#context, "StoredLink", { serial, ciphertext });
     await device.erasable.erase(secretName(own));
-    return link;
+    return bound;
   }
 
-  /** Returns the latest link (shared secret) with each other account. */
+  /** Returns the latest link (shared secret) with each other account's signing key. */
   async all(options: CallOptions = {}): Promise<readonly Link[]> {
     new Call(readOnly(this.#context), "reading links", options).requireVoter();
-    const links = new Map<string, Link>();
+    const links: Link[] = [];
     for (const { payload, author } of this.#stored()) {
       const isByVoter = voterIds(this.#context).includes(author);
       const plaintext = await this.#encryption
@@ -185,10 +191,9 @@ export class Links {
           return new Uint8Array();
         });
       const reading = readCbor(plaintext, EVENT_LIMITS);
-      if (reading.ok && fits(storedLink, reading.value))
-        links.set(reading.value.peer, reading.value);
+      if (reading.ok && fits(storedLink, reading.value)) links.push(reading.value);
     }
-    return [...links.values()];
+    return latestOf(links);
   }
 
   /**
@@ -206,12 +211,15 @@ export class Links {
   /**
    * Returns the records of the stored links (secrets shared with other accounts), oldest first.
    * They include the copies that survived a recovery, if a device or enough guardians vouch for
-   * them.
+   * them. Links that two devices made at once have one serial, and are ordered alike everywhere.
    */
   #stored(): readonly Note<SecretRecords["StoredLink"]>[] {
     return this.#context.recoverySet
       .trusted(secretNotes.StoredLink)
-      .toSorted((a, b) => a.payload.serial - b.payload.serial);
+      .toSorted(
+        ({ payload: a }, { payload: b }) =>
+          a.serial - b.serial || (toHex(a.ciphertext) < toHex(b.ciphertext) ? -1 : 1),
+      );
   }
 
   /** Runs the session in which a threshold of this account's devices compute the link's secret. */
@@ -240,6 +248,19 @@ export class Links {
     }).result;
     return made;
   }
+}
+
+/**
+ * Keeps the last link with each signing key. An offer can name any account, so `peer` identifies
+ * only the links that have no key.
+ */
+function latestOf(links: readonly Link[]): readonly Link[] {
+  const bound = new Set(links.flatMap(({ publicKey, secret }) => (publicKey ? toHex(secret) : [])));
+  const latest = new Map<string, Link>();
+  for (const link of links)
+    if (link.publicKey !== undefined) latest.set(`key ${toHex(link.publicKey)}`, link);
+    else if (!bound.has(toHex(link.secret))) latest.set(`account ${link.peer}`, link);
+  return [...latest.values()];
 }
 
 /**
