@@ -194,6 +194,14 @@ export function sentParams({ origin }: Pick<Session, "origin">): unknown {
   return openedBy(origin)?.params;
 }
 
+/** Returns the nonce of a top-level session, or `undefined` for a nested one. */
+export function nonceOf(origin: SessionOrigin): Uint8Array | undefined {
+  const reading = origin.kind === "opened" ? readCbor(origin.bytes, limits) : undefined;
+  return reading?.ok === true && v.is(originShapes.opened, reading.value)
+    ? reading.value.nonce
+    : undefined;
+}
+
 /** Decodes and hashes an origin. The result is `undefined` if its bytes make no session. */
 export function readOrigin(origin: SessionOrigin): OpenedSession | undefined {
   const reading = readCbor(origin.bytes, limits);

@@ -211,13 +211,17 @@ export class ContactOutbox {
     this.request(true);
   }
 
+  /** Call it for a request that is known to come from the receiver. */
+  noteReceiverAsks(): void {
+    this.#receiverCanAsk = true;
+  }
+
   /**
    * Answers the receiver's request by retransmitting the events that it lacks, given that it has
    * `has` of this device's events.
    */
   answer(has: number): void {
     const { events, device } = this.#options;
-    this.#receiverCanAsk = true;
     this.#retransmit(
       positionsLacking(events.slice(0, this.#sentCount), device.id, has, this.#options.dropped?.()),
     );

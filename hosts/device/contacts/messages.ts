@@ -20,6 +20,7 @@ import type { SignedEvent } from "../../../runtime/event/envelope.ts";
 import { VERSION, binary, readAs } from "../../wire/encoding.ts";
 import { readEvents } from "../../wire/ledger.ts";
 import { parseCard } from "./card.ts";
+import type { Card } from "./card.ts";
 
 /**
  * The starter's signed description of a session with contacts: its id, the parties' cards and its
@@ -70,6 +71,18 @@ export interface EventRequest {
   readonly aborted?: boolean | undefined;
 }
 
+/** A request as its receiver reads it. */
+export interface ReceivedRequest extends EventRequest {
+  /** The card of the party that `by` names. */
+  readonly from: Card;
+  /**
+   * True if no other party can have made the request. All parties have the session's key, and
+   * releases up to 0.4 do not sign requests.
+   */
+  readonly isAuthentic: boolean;
+}
+
+const REQUEST_LABEL = "aura/party/request/v1";
 const LABEL = "aura/party/charter/v1";
 export const TAG: RegExp = /^[0-9a-f]{64}$/;
 export const charterShape: v.GenericSchema<Charter> = v.strictObject({
@@ -89,6 +102,7 @@ const requestShape = v.object({
   has: v.number(),
   sent: v.optional(v.number()),
   aborted: v.optional(v.boolean()),
+  signature: v.optional(binary(64)),
 });
 
 /**
@@ -135,7 +149,12 @@ export async function writeMessage(
  */
 export function writeRequest(charter: Charter, request: EventRequest, sender: Device): Uint8Array {
   const message = messageFields(charter, [], sender);
-  return encode({ ...message, request: encrypt(charter, request, sender) });
+  const signature = signatures.sign(sender.signing.secretKey, signedRequest(charter, request));
+  return encode({ ...message, request: encrypt(charter, { ...request, signature }, sender) });
+}
+
+function signedRequest({ session }: Charter, { by, has, sent, aborted }: EventRequest): Uint8Array {
+  return labelled(REQUEST_LABEL, encode([session, by, has, sent ?? null, aborted ?? null]));
 }
 
 function messageFields(charter: Charter, events: readonly Uint8Array[], sender: Device) {
@@ -201,7 +220,30 @@ export function eventsIn({ tag, events }: Message, { key }: Charter): readonly S
   }
 }
 
-export function requestIn({ tag, request }: Message, { key }: Charter): EventRequest | undefined {
+/**
+ * Decrypts a message's request. Returns `undefined` unless it names one of `others`, the session's
+ * parties without this device.
+ */
+export function requestIn(
+  message: Message,
+  charter: Charter,
+  others: readonly Card[],
+): ReceivedRequest | undefined {
+  const request = decryptRequest(message, charter);
+  const from = others.find(({ id }) => id === request?.by);
+  if (request === undefined || from === undefined) return undefined;
+  const { signature } = request;
+  const isAuthentic =
+    others.length === 1 ||
+    (signature !== undefined &&
+      signatures.verify(from.key, signedRequest(charter, request), signature));
+  return { ...request, from, isAuthentic };
+}
+
+function decryptRequest(
+  { tag, request }: Message,
+  { key }: Charter,
+): v.InferOutput<typeof requestShape> | undefined {
   try {
     return request && readAs(requestShape, openAtRest(request, key, utf8ToBytes(tag)), "a request");
   } catch {

@@ -17,7 +17,7 @@ import type { Card } from "./card.ts";
 import { ARCHIVE_AFTER_SECONDS } from "./context.ts";
 import type { ContactsContext } from "./context.ts";
 import { ContactOutbox } from "./contact-outbox.ts";
-import type { EventRequest } from "./messages.ts";
+import type { ReceivedRequest } from "./messages.ts";
 import { abortPositions, unbrokenCount } from "./retransmission.ts";
 import { lastDue } from "./routing.ts";
 import type { StoredPartyLedger } from "./stored-party-ledger.ts";
@@ -159,12 +159,14 @@ export class OpenSession {
 
   /**
    * Handles a party's request: sends the events that it lacks, and requests those that this device
-   * lacks.
+   * lacks. Only an authentic one can end repetitions, or a third party could keep the invitation or
+   * an abort from that party.
    */
-  answer(to: Card, { has, sent = 0, aborted }: EventRequest): void {
+  answer({ from: to, isAuthentic, has, sent = 0, aborted }: ReceivedRequest): void {
     const outbox = this.#outboxes.get(to);
+    if (isAuthentic) outbox?.noteReceiverAsks();
     outbox?.answer(has);
-    if (aborted === true) {
+    if (isAuthentic && aborted === true) {
       this.#abortConfirmed.set(to, true);
       this.update();
     }

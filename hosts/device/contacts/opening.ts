@@ -30,6 +30,7 @@ import { redacted } from "../../../runtime/value/loggable.ts";
 import { CARD_PREFIX, parseCard } from "./card.ts";
 import type { Card } from "./card.ts";
 import { partyDevice } from "./identity.ts";
+import { drawNonce } from "./session-nonce.ts";
 
 interface SessionOptions {
   readonly participants: Participants;
@@ -100,7 +101,7 @@ export function buildOpening(
     script: { ...scripts[0], protocol: protocol.name, digest: protocol.digest },
     params: openingParams(protocol, params),
     participants: Object.fromEntries(playersByRole),
-    nonce: device.random(16),
+    nonce: drawNonce(self),
     ...present({
       pace,
       // Sessions with contacts count seconds, whatever the length of the account's epochs.

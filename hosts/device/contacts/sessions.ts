@@ -11,6 +11,7 @@ import { charterIn, eventsIn, readMessage, requestIn } from "./messages.ts";
 import type { Message } from "./messages.ts";
 import type { KeptMessages } from "./kept-messages.ts";
 import { OpenSession } from "./open-session.ts";
+import { mayHaveStarted } from "./session-nonce.ts";
 import { StoredPartyLedger } from "./stored-party-ledger.ts";
 
 interface SessionsOptions extends ContactsContext {
@@ -182,12 +183,13 @@ export class Sessions {
    */
   #answerRequest(message: Message, stored: StoredPartyLedger): void {
     const { id: self } = this.#options.device;
-    const request = requestIn(message, stored.charter);
-    const to = stored.cards.find(({ id }) => id === request?.by && id !== self);
-    if (request === undefined || to === undefined) return;
+    const others = stored.cards.filter(({ id }) => id !== self);
+    const request = requestIn(message, stored.charter, others);
+    if (request === undefined) return;
+    const { from: to } = request;
     const session = this.open.get(stored.tag);
     if (session === undefined) this.#lateAnswers.send(stored, to, request.has, message.bytes);
-    else session.answer(to, request);
+    else session.answer(request);
     const asksAboutAbort = request.aborted === true && request.sent !== undefined;
     if (asksAboutAbort && stored.isAborted && stored.hasTakenPart)
       this.#lateAnswers.confirm(stored, to);
@@ -211,7 +213,9 @@ export class Sessions {
     const events = eventsIn(message, charter);
     const [opening] = events;
     // The first event must belong to this session and come from its starter, whose card is first.
-    if (opening?.session !== charter.session || opening.author !== stored.cards[0]?.id) return;
+    const [starter] = stored.cards;
+    if (opening?.session !== charter.session || opening.author !== starter?.id) return;
+    if (!mayHaveStarted(starter.key, opening)) return;
     if (
       !stored.cards.some(
         ({ id, key }) => id === device.id && equalBytes(key, device.signing.publicKey),
