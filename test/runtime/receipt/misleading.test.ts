@@ -3,7 +3,7 @@ import { expect, it } from "vitest";
 import { constitutionOf, plainConstitution } from "../../../runtime/account/constitution.ts";
 import { SessionOpened, openedStep } from "../../../runtime/event/record.ts";
 import { openSession } from "../../../runtime/origin/new-session.ts";
-import { checkReceipt, publicSide } from "../../../runtime/index.ts";
+import { accountRoster, checkReceipt, publicSide } from "../../../runtime/index.ts";
 import type { AccountRoster, SignedEvent } from "../../../runtime/index.ts";
 import { receiptOf } from "../../../runtime/receipt/receipt.ts";
 import { valueInWords } from "../../../runtime/receipt/words.ts";
@@ -49,6 +49,14 @@ it("a device that a stranger has made up is named, and the receipt is not proved
   expect(doubts.join()).toMatch(/anybody could have signed as carol/);
   expect(unproved).toEqual(["carol"]);
   expect(checked([sessionOf("alice").opened], forged).unproved).toEqual([]);
+});
+
+it("a roster cannot claim the id of another account", () => {
+  const { opened, approval } = sessionOf("alice");
+  const own = accountRoster([publicSide(makeDevice("alice")), publicSide(makeDevice("carol"))]);
+  expect(() => checked([opened, approval("alice")], { ...own, account: roster.account })).toThrow(
+    /invalid receipt/,
+  );
 });
 
 it("the approval of a device that was not asked does not pass for one", () => {
