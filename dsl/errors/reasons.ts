@@ -38,6 +38,7 @@ export const REASONS = [
   "CompletedElsewhere",
   "DownloadFailed",
   "Unverified",
+  "Unreadable",
   "Stalled",
   "UnknownSession",
   "TooLate",

@@ -4,7 +4,7 @@
  * types.
  */
 
-export { documents } from "./documents/adapter.ts";
+export { dismissUnreadable, documents } from "./documents/adapter.ts";
 export type { DocumentsAdapter } from "./documents/adapter.ts";
 export { encryptedStorage } from "./documents/encrypted-storage.ts";
 export type { ImportedDocuments } from "./documents/export.ts";

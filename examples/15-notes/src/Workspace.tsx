@@ -7,6 +7,7 @@ import type { Device } from "./device/device.ts";
 import { Backup } from "./notes/Backup.tsx";
 import { Notes } from "./notes/Notes.tsx";
 import { SyncState } from "./notes/SyncState.tsx";
+import { Unreadable } from "./notes/Unreadable.tsx";
 import { Unverified } from "./notes/Unverified.tsx";
 
 export function Workspace({ device, status }: { device: Device; status: HomeStatus }): ReactNode {
@@ -25,6 +26,7 @@ export function Workspace({ device, status }: { device: Device; status: HomeStat
         <SyncState notebook={notebook} isOnline={status.relay === "connected"} />
       </header>
       <Unverified notebook={notebook} />
+      <Unreadable device={device} />
       {/* Both stay mounted, so that an open invitation survives a look at the notes. */}
       <main className="notes" hidden={page !== "Notes"}>
         <Notes notebook={notebook} />

@@ -12,6 +12,7 @@ import { fits } from "../../../runtime/schema.ts";
 import type { Home } from "../../device/home/home.ts";
 import type { OpenDevice } from "../../device/home/lifecycle.ts";
 import { AccountDocuments } from "./account-documents.ts";
+import { documentCustody } from "../../device/home/documents/custody.ts";
 import { documentId } from "../../device/home/documents/part.ts";
 import { EditTracker } from "./edit-tracker.ts";
 import { exportDocuments, importDocuments } from "./export.ts";
@@ -87,6 +88,19 @@ export function documents(home: Home): DocumentsAdapter {
   const account = documentsByDevice.get(open) ?? new AccountDocuments(open);
   documentsByDevice.set(open, account);
   return new RepoAdapter(account);
+}
+
+/**
+ * Ends the documents' error with the reason `Unreadable`, for the whole account. Call it once the user has
+ * imported the missing documents, or accepts their loss. It deletes nothing, and does nothing without that error.
+ *
+ * @throws ProtocolError as {@link documents} does
+ * @tier advanced
+ */
+export function dismissUnreadable(home: Home): void {
+  const open = requireHome(home, "dismissUnreadable");
+  open.requireOpen();
+  documentCustody(open).start().unreadable.dismiss();
 }
 
 class RepoAdapter extends EventEmitter<NetworkAdapterEvents> implements DocumentsAdapter {

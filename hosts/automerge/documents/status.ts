@@ -10,7 +10,7 @@ export interface DocumentsStatus {
   readonly urls: readonly AutomergeUrl[];
   /**
    * Whether the device had read all that the relay holds when it was last connected. False until
-   * its first complete read.
+   * its first complete read, and while it lacks the key to some of that.
    */
   readonly isCurrent: boolean;
   /** The number of documents with changes that the relay does not have. */

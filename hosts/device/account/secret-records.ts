@@ -65,6 +65,14 @@ export interface SecretRecords {
    */
   readonly RetiredLog: { readonly id: string };
   /**
+   * The author has found this data key's log empty, and promises a `UsedLog` before it posts there.
+   * It is written while a recovery would not obtain the key.
+   */
+  readonly UnusedLog: { readonly id: string };
+  readonly UsedLog: { readonly id: string };
+  /** The user has accepted that the documents in this data key's log are lost with the key. */
+  readonly AbandonedLog: { readonly id: string };
+  /**
    * Records that the account has left a relay whose documents were not all copied, so that devices
    * can fetch them later. `sealed` is the relay's encrypted URL, `leftAt` the epoch of the move,
    * and `removed` the members that had been removed by then.
@@ -100,6 +108,9 @@ const schemas: { readonly [Type in keyof SecretRecords]: Schema<SecretRecords[Ty
   DecryptionShare: record({ subject: text(), to: deviceId, sealed }),
   StoredLink: record({ serial: integer({ min: 0 }), ciphertext: sealed }),
   RetiredLog: record({ id }),
+  UnusedLog: record({ id }),
+  UsedLog: record({ id }),
+  AbandonedLog: record({ id }),
   UncopiedRelay: record({ id, sealed, leftAt: integer(), removed: list(deviceId) }),
   FetchedRelay: record({ id }),
 };
@@ -121,6 +132,9 @@ export const secretNotes: {
   DecryptionShare: secretNoteType("DecryptionShare"),
   StoredLink: secretNoteType("StoredLink"),
   RetiredLog: secretNoteType("RetiredLog"),
+  UnusedLog: secretNoteType("UnusedLog"),
+  UsedLog: secretNoteType("UsedLog"),
+  AbandonedLog: secretNoteType("AbandonedLog"),
   UncopiedRelay: secretNoteType("UncopiedRelay"),
   FetchedRelay: secretNoteType("FetchedRelay"),
 };

@@ -43,7 +43,8 @@ export class Device {
 
 function onError(error: unknown): void {
   const reason = error instanceof ProtocolError ? error.reason : undefined;
-  // Only log these two errors, because the workspace already displays them while they last.
-  if (reason === "Disconnected" || reason === "Unverified") console.warn(error);
+  // Only log these errors, because the workspace already displays them while they last.
+  if (reason === "Disconnected" || reason === "Unverified" || reason === "Unreadable")
+    console.warn(error);
   else report(error);
 }

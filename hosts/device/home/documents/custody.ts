@@ -212,7 +212,11 @@ export class DocumentCustody {
     if (hasUnsent && !isUnsentTooLong) sync.alarm.set(this.#showAt);
     const isFormerRelaySilent =
       former.isUnanswered && (sync.editors !== undefined || library.documents.size > 0);
+    // The entry for a previous relay already names the key's holders.
+    const awaitsKey =
+      keys.holders.length > 0 && !keys.isAwaited && uncopiedRelays(this.#open).length === 0;
     const isShown =
+      (awaitsKey && obstacles.mayRead) ||
       isAtRisk ||
       isFormerRelaySilent ||
       sync.hasSkipped ||

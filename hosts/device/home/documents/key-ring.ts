@@ -14,6 +14,7 @@ import { partsOf } from "../../account/device.ts";
 import { SECRETS_SESSION, readRecords } from "../../account/secret-records.ts";
 import type { DataKey } from "../../account/secrets/data-keys.ts";
 import type { OpenDevice } from "../lifecycle.ts";
+import { mayHoldDocuments } from "./log-use.ts";
 
 /**
  * Epochs to wait for a data key that the ledger mentions and this device lacks, before continuing
@@ -30,6 +31,11 @@ export class KeyRing {
   currentIds: readonly string[] = [];
   /** The ids of the devices that have a data key which this device lacks. */
   holders: readonly string[] = [];
+  /**
+   * The ids of the missing data keys that no device of the account is known to have, and whose logs
+   * may hold documents. An escrow may still open them, until `isComplete`.
+   */
+  lostIds: readonly string[] = [];
   readonly close: () => void;
   readonly #open: OpenDevice;
   readonly #wake: (epoch?: number) => void;
@@ -144,12 +150,16 @@ export class KeyRing {
         .map(({ id, author }) => ({ id, to: author })),
       ...readRecords(context, "WrappedDataKey").filter(({ to }) => voters.includes(to)),
     ].filter(({ id }) => !held.has(id));
-    const escrowed = await openableEscrows(
-      context,
-      readRecords(context, "EscrowedDataKey").filter(({ id }) => !held.has(id)),
-    );
+    const escrows = readRecords(context, "EscrowedDataKey").filter(({ id }) => !held.has(id));
+    const escrowed = await openableEscrows(context, escrows);
     if (load !== this.#loads) return;
     this.#announcedCount = announced.length;
+    this.lostIds = [...new Set([...announced, ...escrows].map(({ id }) => id))].filter(
+      (id) =>
+        !held.has(id) &&
+        heldByOthers.every((one) => one.id !== id) &&
+        mayHoldDocuments(context, id),
+    );
     // After a recovery, an escrowed data key can be opened only once its threshold key has been
     // reshared, which can take days.
     const awaitsResharing = ledger.state.constitution.keys.some(

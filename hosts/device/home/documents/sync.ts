@@ -25,6 +25,7 @@ import { DocumentLibrary } from "./library.ts";
 import type { DocumentLog } from "./log.ts";
 import { DocumentLogs } from "./logs.ts";
 import { Obstacles } from "./obstacles.ts";
+import { UnreadableLogs } from "./unreadable.ts";
 import { UnverifiedChanges } from "./unverified.ts";
 import type { Ask } from "./unverified.ts";
 import { Uploader } from "./uploader.ts";
@@ -68,6 +69,7 @@ export class DocumentSync {
   /** The readers of the documents at the relays that the account has left. */
   readonly former: FormerLogs;
   readonly uploader: Uploader;
+  readonly unreadable: UnreadableLogs;
   /**
    * Detects the conditions under which this device cannot sync at all, such as its removal or a
    * relay without logs.
@@ -110,6 +112,7 @@ export class DocumentSync {
     this.obstacles = new Obstacles(open, logs);
     this.uploader = new Uploader({ open, library, logs, wake, reconcile });
     this.#unverified = new UnverifiedChanges(open, library, wake);
+    this.unreadable = new UnreadableLogs(open, this.keys, wake);
     if (library.wasDamaged) open.options.onError(damagedJournalError(open, journal.path));
     open.watch(() => wake());
     // Run at once when the relay confirms that no events are unread. That confirmation permits
@@ -134,7 +137,8 @@ export class DocumentSync {
 
   /** True if the library had all the account's documents when the device was last connected. */
   get isCurrent(): boolean {
-    const hasEverything = this.keys.isComplete && !this.hasSkipped;
+    const hasEverything =
+      this.keys.isComplete && this.keys.lostIds.length === 0 && !this.hasSkipped;
     return (
       this.hasRead && hasEverything && (this.former.error ?? this.obstacles.error) === undefined
     );
@@ -149,7 +153,13 @@ export class DocumentSync {
 
   /** The most serious error that currently affects syncing, for the account's status. */
   get error(): ProtocolError | undefined {
-    return this.lastingError ?? this.uploader.error ?? this.#unverified.error ?? this.former.error;
+    return (
+      this.lastingError ??
+      this.uploader.error ??
+      this.#unverified.error ??
+      this.former.error ??
+      this.unreadable.error
+    );
   }
 
   /**
@@ -261,6 +271,7 @@ export class DocumentSync {
     else logs.close();
     if (obstacles.mayRead && logs.knowsMembers) keys.generateInterimIfOverdue();
     this.#unverified.update(this.#logsToVerify, this.editors?.ask);
+    this.unreadable.update(logs.knowsMembers || library.documents.size > 0);
     library.compact();
     this.#save();
     const isSent = (): boolean =>

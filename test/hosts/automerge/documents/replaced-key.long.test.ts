@@ -23,8 +23,9 @@ it("the old shares recover the earlier changes, and the new device waits for no 
   await world.open("bob");
   await recoverOn(world, "phone", "new");
   const app = appOn(world, "new");
-  await world.until(() => app.network.status().isCurrent, 5);
+  await world.run(app.network.export(), 5);
   expect([await app.read(url), app.network.status().urls.length]).toEqual([{ a: 1 }, 13]);
+  expect(app.network.status().isCurrent).toBe(false);
 });
 
 it.each([false, true])(

@@ -1,0 +1,110 @@
+/** Documents under a data key that was lost with the account's devices. */
+import { expect, it, onTestFinished, vi } from "vitest";
+import { dismissUnreadable } from "../../../../hosts/automerge/index.ts";
+import * as logUse from "../../../../hosts/device/home/documents/log-use.ts";
+import { DAY, World } from "../../device/world/world.ts";
+import { appOn, guarded, joinWithoutKeys, pendingOn, recoverOn, reopen } from "./apps.ts";
+
+const UNREADABLE = { isCurrent: false, error: { code: "InvalidState", reason: "Unreadable" } };
+const CURRENT = { isCurrent: true, error: undefined };
+
+/** The phone replaces its key while bob is closed, may write a document, and is lost at once. */
+async function recovered({ writes = true, days = 0 } = {}) {
+  const { world, app: phone, url: early } = await guarded();
+  await world.close("bob");
+  await world.run(world.home("phone").replaceKey("dkd"));
+  await world.pass(60);
+  const late = writes ? phone.repo.create({ late: true }).url : early;
+  await world.run(phone.network.flush().then(() => world.crash("phone")));
+  await world.pass(days * DAY);
+  await world.open("bob");
+  await recoverOn(world, "phone", "new");
+  const app = appOn(world, "new");
+  await world.pass(10);
+  return { world, app, early, late };
+}
+
+it.each([0, 40])(
+  "both statuses say so after %i days, and the other documents keep working",
+  async (days) => {
+    const { world, app, early, late } = await recovered({ days });
+    expect(app.network.status()).toMatchObject({ ...UNREADABLE, urls: [early] });
+    const { error } = app.network.status();
+    expect(await pendingOn(world, "new")).toMatchObject([{ error: error?.message }]);
+    await app.type(early, 1);
+    await world.run(app.network.save(), 1);
+    await world.run(app.network.export(), 1);
+    await expect(world.run(app.repo.find(late), 5)).rejects.toThrow("unavailable");
+    expect(world.device("new").errors).toEqual([error]);
+  },
+);
+
+it("survives a restart, also offline and without a Repo", async () => {
+  const { world } = await recovered();
+  await world.close("new");
+  world.offline("new");
+  await world.open("new");
+  await world.pass(10);
+  expect(await pendingOn(world, "new")).toMatchObject([
+    { error: expect.stringContaining("dismissUnreadable") },
+  ]);
+  expect(appOn(world, "new").network.status().isCurrent).toBe(false);
+});
+
+it("the advice brings the documents back from the lost phone, and ends the report everywhere", async () => {
+  const { world, app, late } = await recovered();
+  await world.add("new", "tablet");
+  const tablet = appOn(world, "tablet");
+  await world.pass(60);
+  expect(tablet.network.status()).toMatchObject(UNREADABLE);
+  const phone = await reopen(world, "phone");
+  await world.run(app.network.import(await world.run(phone.network.export())));
+  dismissUnreadable(world.home("new"));
+  await world.settle();
+  expect(await tablet.read(late)).toEqual({ late: true });
+  await world.close("new");
+  const again = await reopen(world, "new");
+  await world.pass(60);
+  for (const { network } of [tablet, again]) expect(network.status()).toMatchObject(CURRENT);
+  expect(await pendingOn(world, "new")).toEqual([]);
+});
+
+it("is not reported if nothing was sent under the lost key", async () => {
+  const { world, app } = await recovered({ writes: false });
+  await world.pass(60);
+  expect(app.network.status()).toMatchObject(CURRENT);
+  expect(world.device("new").errors).toEqual([]);
+});
+
+it("is reported if the lost phone ran a release that does not record a log's use", async () => {
+  const spy = vi.spyOn(logUse, "noteIfUnused").mockReturnValue();
+  onTestFinished(() => spy.mockRestore());
+  expect((await recovered()).app.network.status()).toMatchObject(UNREADABLE);
+});
+
+it("never appears on a device that joins after an ordinary recovery", async () => {
+  const { world } = await guarded();
+  await recoverOn(world, "phone", "new");
+  appOn(world, "new");
+  await world.add("new", "tablet");
+  const { network } = appOn(world, "tablet");
+  await world.until(() => network.status().isCurrent, 5);
+  await world.pass(60);
+  expect(world.errors).toEqual([]);
+});
+
+it("home.status names the device that has a missing key, until that has sent it", async () => {
+  const world = new World();
+  await world.account(["laptop", "phone"]);
+  const url = await appOn(world, "laptop").create({ a: 1 });
+  const { code } = await world.run(world.home("laptop").invite());
+  await world.run(joinWithoutKeys(world, "tablet", code));
+  await world.close("laptop", "phone");
+  const app = await reopen(world, "tablet");
+  await world.pass(60);
+  expect(app.network.status().isCurrent).toBe(false);
+  expect(await pendingOn(world, "tablet")).toMatchObject([{ waitingFor: ["laptop", "phone"] }]);
+  await world.open("phone");
+  await world.pass(60);
+  expect([await app.read(url), await pendingOn(world, "tablet")]).toEqual([{ a: 1 }, []]);
+});
