@@ -39,7 +39,8 @@ import { recoveryCooldown, missingRecoveryPolicyHint } from "../policy.ts";
 import { RecoveryCompletion } from "./complete-recovery.ts";
 import type { Attempt } from "../recovery-log.ts";
 import { RecoveryOutcomes } from "../recovery/outcome.ts";
-import { cooldownStart, remainingGuardians } from "../recovery/progress.ts";
+import { enterCooldown, noteRequest } from "../recovery/cooldown.ts";
+import { remainingGuardians } from "../recovery/progress.ts";
 import { confirmRecovery } from "../recovery/release.ts";
 import { abortedBy, authorsOf } from "../session-log.ts";
 import { guardiansOf, idsOf } from "../sharing.ts";
@@ -224,10 +225,16 @@ export class Recoveries {
     }
     const inputs = await this.inputs(await shares.of(session.params.packageHash), () => session.id);
     if (signal.aborted) return;
+    // A session that version 0.4 or earlier began has no such record, and a late one would repeat
+    // the cooldown.
+    if (roles.includes("seeker") && invitation.resumed !== true)
+      noteRequest(this.#context, attempt);
     // An owner's device can veto only during its own cooldown, so that cooldown starts when the
     // device sees the approvals, and not when they were written.
-    const cooldownStartedAt = (): number | undefined =>
-      roles.includes("owner") ? undefined : cooldownStart(this.#context, attempt);
+    const cooldownStartedAt = (): number | undefined => {
+      const start = enterCooldown(this.#context, attempt);
+      return roles.includes("owner") ? undefined : start;
+    };
     const run = agent.join(invitation, {
       inputs,
       untilExpiry: true,

@@ -19,7 +19,8 @@ import type { KeyContext } from "../key-change/context.ts";
 import type { NewRecovery } from "../options.ts";
 import type { Attempt } from "../recovery-log.ts";
 import { beforeAdmission } from "../recovery/admission.ts";
-import { awaitedIn, cooldownStart, remainingGuardians } from "../recovery/progress.ts";
+import { enterCooldown } from "../recovery/cooldown.ts";
+import { awaitedIn, remainingGuardians } from "../recovery/progress.ts";
 import { retiresReplacedKeys } from "../secret-records.ts";
 import { guardiansOf, withoutFormer } from "../sharing.ts";
 import { hasApproved } from "../../../../protocols/recovery/account.ts";
@@ -121,7 +122,7 @@ export class Sponsor {
       inputs,
       expires,
       untilExpiry: true,
-      sleepsSince: () => cooldownStart(this.#context, attempt),
+      sleepsSince: () => enterCooldown(this.#context, attempt),
       ...present({ signal }),
     });
     id = run.session.id;

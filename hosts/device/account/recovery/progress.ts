@@ -1,44 +1,15 @@
 /**
  * Computes the progress of an open recovery session (an *attempt*) for `status()`: its refusals,
- * the members that it is waiting for, and its *cooldown*, the time in which the owner's devices can
- * veto.
+ * the members that it is waiting for, and the end of its cooldown.
  */
 import { abortReasons, hasApproved } from "../../../../protocols/recovery/account.ts";
 import { membersOf } from "../../../../runtime/event/session.ts";
-import type { Ledger, SignedEvent } from "../../../../runtime/index.ts";
+import type { Ledger } from "../../../../runtime/index.ts";
 import { readAbort } from "../../../../runtime/session/role/abort-record.ts";
 import type { KeyContext } from "../key-change/context.ts";
 import type { Attempt } from "../recovery-log.ts";
 import { abortedBy } from "../session-log.ts";
-
-/** The step of the recovery protocol in which each guardian approves. */
-const APPROVAL = "CollectGuardianApproval";
-
-/** Returns one approval event for each guardian that has approved, oldest first. */
-function approvalsOf(ledger: Ledger, { id, participants }: Attempt): readonly SignedEvent[] {
-  return membersOf(participants, "guardian")
-    .filter((guardian) => hasApproved(ledger, id, guardian))
-    .flatMap(
-      (guardian) => ledger.events({ session: id, step: APPROVAL, authors: [guardian] })[0] ?? [],
-    )
-    .toSorted((a, b) => a.epoch - b.epoch);
-}
-
-/**
- * Returns the epoch at which the cooldown starts: just after the approval that reached the
- * threshold. Taking it from the ledger lets the cooldown run while this device is closed. On a
- * guardian it never precedes that guardian's own approval, or another guardian could backdate its
- * approval and shorten the owner's time to veto.
- */
-export function cooldownStart(
-  { ledger, device }: KeyContext,
-  attempt: Attempt,
-): number | undefined {
-  const approvals = approvalsOf(ledger, attempt);
-  const decisive = approvals[attempt.params.threshold - 1];
-  const own = approvals.find(({ author }) => author === device.id);
-  return decisive && Math.max(decisive.epoch, own?.epoch ?? 0) + 1;
-}
+import { cooldownStart } from "./cooldown.ts";
 
 export function cooldownEnd(context: KeyContext, attempt: Attempt): number | undefined {
   const start = cooldownStart(context, attempt);
@@ -63,10 +34,12 @@ export function awaitedIn(context: KeyContext, attempt: Attempt): readonly strin
         .resharingsOf(attempt)
         .every(({ id: session }) => ledger.events({ session, step, authors: [id] }).length === 0),
     );
-  if (withoutStep("Propose", [leader]).length > 0)
-    return time.epoch() < (cooldownEnd(context, attempt) ?? 0) ? [] : [leader];
   const seekers = membersOf(participants, "seeker");
   const dealt = recoveries.dealersOf(attempt);
+  // The leader may propose early, by its own clock, while the new devices still wait.
+  const hasBegun = dealt.length > 0 || withoutStep("Join", seekers).length === 0;
+  if (!hasBegun && time.epoch() < (cooldownEnd(context, attempt) ?? 0)) return [];
+  if (withoutStep("Propose", [leader]).length > 0) return [leader];
   const dealers =
     dealt.length < params.threshold ? withoutStep("DistributeSubShare", approvers) : [];
   // A member that has not admitted the new devices cannot see their events, so it also lists the
