@@ -1,6 +1,6 @@
 /** Programs that some tests need. Without one its tests are skipped, or fail under `REQUIRE_TOOLS=1`. */
 import { spawnSync } from "node:child_process";
-import { existsSync, mkdtempSync, rmSync, statSync } from "node:fs";
+import { existsSync, mkdtempSync, readdirSync, rmSync, statSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { delimiter, join } from "node:path";
 import { TestRunner, test } from "vitest";
@@ -16,6 +16,14 @@ declare module "vitest" {
 export function findProgram(...names: readonly string[]): string | undefined {
   const folders = [...(process.env["PATH"] ?? "").split(delimiter), "/usr/sbin"];
   return names.flatMap((name) => folders.map((folder) => join(folder, name))).find(existsSync);
+}
+
+/** WebKitGTK's browser, which Debian installs beside the library of its architecture. */
+function findMiniBrowser(): string | undefined {
+  const architectures = existsSync("/usr/lib") ? readdirSync("/usr/lib") : [];
+  return ["webkit2gtk-4.1", "webkitgtk-6.0"]
+    .flatMap((api) => architectures.map((each) => join("/usr/lib", each, api, "MiniBrowser")))
+    .find(existsSync);
 }
 
 function mayMount(): boolean {
@@ -35,6 +43,8 @@ export const tools = {
     process.env["CHROMIUM"] ??
     findProgram("chromium-headless-shell", "chromium", "chromium-browser", "google-chrome"),
   Firefox: process.env["FIREFOX"] ?? findProgram("firefox-esr", "firefox"),
+  WebKit: process.env["WEBKIT"] ?? findMiniBrowser(),
+  Xvfb: findProgram("Xvfb"),
   "Node 24": process.env["NODE_24"],
   PostgreSQL: postgresBin,
   PgBouncer: findProgram("pgbouncer"),

@@ -17,7 +17,7 @@ import { startRelay } from "../../hosts/relay/index.ts";
 import { browserTest, openBrowser } from "../browser.ts";
 import { freePort } from "../hosts/database/pgbouncer.ts";
 import { testWith } from "../tools.ts";
-import { reportsInFirefox } from "./firefox.ts";
+import { firefox, reportsIn, webKit } from "./browsers.ts";
 import { run, start } from "./processes.ts";
 import type { Started } from "./processes.ts";
 import { createProjects } from "./projects.ts";
@@ -172,8 +172,12 @@ it("Jest", async () => {
   expect(JSON.parse(report)).toMatchObject({ numPassedTests: 3 });
 });
 
-testWith("Firefox")("Firefox", async () => {
-  const relay = await startRelay({ host: "127.0.0.1", port: 0, folder: join(scratch, "relay") });
+async function expectPageToRun(browser: typeof firefox): Promise<void> {
+  const relay = await startRelay({
+    host: "127.0.0.1",
+    port: 0,
+    folder: mkdtempSync(join(scratch, "relay-")),
+  });
   onTestFinished(() => relay.close());
   await startServer();
   await run(
@@ -185,13 +189,17 @@ testWith("Firefox")("Firefox", async () => {
     "--format=esm",
     "--outdir=site",
   );
-  expect(await reportsInFirefox(join(plain, "site"), relay.url)).toEqual([
+  expect(await reportsIn(browser, join(plain, "site"), `#${relay.url}`)).toEqual([
     { order: 1 },
     { isResumed: true },
     { order: 2 },
     { valid: true },
   ]);
-});
+}
+
+testWith("Firefox")("Firefox", () => expectPageToRun(firefox));
+
+testWith("WebKit", "Xvfb")("WebKit", () => expectPageToRun(webKit));
 
 it("a bundled server with a store, beside libsql alone", async () => {
   const [source, image] = [join(plain, "server.ts"), join(scratch, "image")];

@@ -25,6 +25,7 @@ export function run(cwd: string, program: string, ...args: readonly string[]): P
 }
 
 export interface Started {
+  readonly output: () => string;
   readonly prints: (text: string) => Promise<void>;
   readonly kill: () => Promise<void>;
 }
@@ -46,6 +47,7 @@ export function start(cwd: string, program: string, ...args: readonly string[]):
   });
   return {
     kill,
+    output: () => output,
     prints: async (text) => {
       await expect.poll(() => output, { timeout: 60_000 }).toContain(text);
     },
