@@ -28,7 +28,7 @@ export class TabClaim implements Fence {
     this.#onAsked = onAsked;
     lock.onLost = () => this.#resume();
     // Capture, because `freeze` and `resume` do not bubble up from the document.
-    for (const type of EVENTS) globalThis.addEventListener?.(type, this.#onEvent, true);
+    for (const type of EVENTS) globalThis.addEventListener(type, this.#onEvent, true);
     if (!lock.isHeld) this.#resume();
   }
 
@@ -37,7 +37,7 @@ export class TabClaim implements Fence {
 
   readonly check = async (): Promise<void> => {
     this.#checkAfter(undefined);
-    for (let doubt; (doubt = this.doubt()) !== undefined; ) await doubt;
+    for (let doubt; (doubt = this.doubt()) !== undefined;) await doubt;
   };
 
   /** Calls `onAsked`, unless that was done before. */
@@ -49,7 +49,7 @@ export class TabClaim implements Fence {
 
   /** Closes the database, and releases the lock. */
   release(): Promise<void> {
-    for (const type of EVENTS) globalThis.removeEventListener?.(type, this.#onEvent, true);
+    for (const type of EVENTS) globalThis.removeEventListener(type, this.#onEvent, true);
     this.#wake?.();
     this.#database.close();
     return this.#lock.release();

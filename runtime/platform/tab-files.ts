@@ -68,7 +68,13 @@ async function claimTab(
       writing.fence,
     );
     const settle = (): Promise<void> => writing.settle();
-    const close = (): Promise<void> => settle().finally(() => claim.release());
+    const close = async (): Promise<void> => {
+      try {
+        await settle();
+      } finally {
+        await claim.release();
+      }
+    };
     return { files, afterWriting: (send) => writing.after(send), settle, close };
   } catch (error) {
     await claim.release();

@@ -90,12 +90,15 @@ export class TabLock {
         });
       };
       const onFailure = (error: unknown): void => {
-        if (unlock !== undefined) {
-          if (this.#held.get(key) === unlock && this.#held.delete(key)) this.onLost();
+        if (unlock === undefined) {
           // WebKit also aborts the waiting requests of a page that enters the back/forward cache.
-        } else if (isError(error) && error.name === "AbortError" && !options.signal?.aborted)
-          resolve(this.#request(key, options));
-        else reject(error);
+          const isAborted = isError(error) && error.name === "AbortError";
+          if (isAborted && options.signal?.aborted !== true) resolve(this.#request(key, options));
+          else reject(error);
+        } else if (this.#held.get(key) === unlock) {
+          this.#held.delete(key);
+          this.onLost();
+        }
       };
       const ended: Promise<void> = navigator.locks
         .request(key, options, onGranted)

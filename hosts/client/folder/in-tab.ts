@@ -74,11 +74,13 @@ async function openTabLog(
     // The parts are sorted by path, so a session's records come after its generation.
     for (const [path, used] of new Map(parts.map((part) => [sessionOf(part.path), part.number])))
       if (path !== key && isAbandoned(clock.epoch() - used, () => recordsOf(path)))
-        await TabLock.take(`${name}/${path}`)
-          .then((other) =>
-            database.write([removalIfUnused(path, used)]).finally(() => other.release()),
-          )
-          .catch(() => undefined);
+        await TabLock.take(`${name}/${path}`).then(
+          async (other) => {
+            await database.write([removalIfUnused(path, used)]).catch(() => undefined);
+            return other.release();
+          },
+          () => undefined,
+        );
     return {
       records: recordsOf(key),
       fence,
