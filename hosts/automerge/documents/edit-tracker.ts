@@ -48,7 +48,9 @@ export class EditTracker {
       this.#onEdit();
     };
     // A handle that gets its first contents becomes ready only after this event.
-    handle.on("heads-changed", () => (handle.isReady() ? note() : Promise.resolve().then(note)));
+    handle.on("heads-changed", () =>
+      handle.isReady() ? note() : void Promise.resolve().then(note),
+    );
     handle.on("delete", () => this.#edited.delete(id));
   }
 

@@ -11,7 +11,7 @@ export type RepoHandles = Pick<Repo, "handles">;
 
 const { prototype } = EventEmitter;
 const searches = new Set<object>();
-const original = prototype.emit;
+const original = Reflect.get(prototype, "emit");
 let sender: RepoHandles | undefined;
 
 function notingEmit(this: object, ...args: Parameters<typeof original>): boolean {

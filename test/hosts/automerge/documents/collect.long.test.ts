@@ -169,7 +169,7 @@ it("save and flush ask only about the documents that the Repo has edited", async
 
 it("restores eventemitter3 once each Repo has sent a message or closed", async () => {
   // Other tests' Repos may still be searched for, so this one takes its own copy of the module.
-  const { emit } = EventEmitter.prototype;
+  const emit = Reflect.get(EventEmitter.prototype, "emit");
   const path = "../../../../hosts/automerge/documents/sending-repo.ts?copy";
   const { searchForRepo }: typeof sendingRepo = await import(path);
   const [endFirst, endSecond] = [searchForRepo(), searchForRepo()];
@@ -179,7 +179,7 @@ it("restores eventemitter3 once each Repo has sent a message or closed", async (
     .on("message", () => found.push(endSecond()))
     .emit("message");
   expect(found).toEqual([undefined, repo]);
-  expect(EventEmitter.prototype.emit).toBe(emit);
+  expect(Reflect.get(EventEmitter.prototype, "emit")).toBe(emit);
 });
 
 it("flush and close do not reload a large collection that the Repo has evicted", async () => {
