@@ -62,7 +62,7 @@ import { closeAll } from "./parts.ts";
 import type { DiskListener } from "./parts.ts";
 import { Starts } from "./starts.ts";
 import { StatusStore } from "./status-store.ts";
-import { handOver, takenOver } from "./take-over.ts";
+import { handOver, takenOver, unlessSuperseded } from "./take-over.ts";
 import { throwIfCancelled, acquireFolderMutex } from "./folder-mutex.ts";
 import type { MutexGuard } from "./folder-mutex.ts";
 import type { HomeChange, HomeStatus } from "./status.ts";
@@ -97,10 +97,10 @@ export class Home {
   readonly #status: StatusStore;
   readonly #folderLock: MutexGuard;
   /**
-   * True if the browser has deleted the folder. That was reported to `onError`, so `close` does not
-   * throw for it.
+   * True if the browser has deleted the folder, or another page has opened it. That was reported, so
+   * `close` does not throw for it.
    */
-  #isFolderDeleted = false;
+  #isFolderLost = false;
   #closing: Shutdown | undefined;
 
   private constructor(open: OpenDevice, folderLock: MutexGuard) {
@@ -163,11 +163,15 @@ export class Home {
       onTakeOverRequest = () => void handOver(open, () => opened.close()).catch(options.onError);
       folderLock.setInUse(true);
       return opened;
-    } catch (error) {
-      await (home?.close() ?? folderLock.end());
+    } catch (thrown) {
+      // Once the folder is lost, any other failure is a consequence of that.
+      await (home?.close().catch((error: unknown) => folderLoss ?? Promise.reject(error)) ??
+        folderLock.end());
       throwIfCancelled(signal);
+      const error = folderLoss ?? thrown;
       // Another tab has interrupted the opening, so wait for the folder again.
-      if (error === takeOverError && options.ifOpen === "wait") return Home.open(options);
+      const isTakenOver = error instanceof ProtocolError && error.reason === "TakenOver";
+      if (isTakenOver && options.ifOpen === "wait") return Home.open(options);
       throw error;
     }
   }
@@ -496,7 +500,7 @@ export class Home {
       () => open.close(),
       this.#folderLock.end,
     ]).catch((error: unknown) => {
-      if (!this.#isFolderDeleted) throw error;
+      if (!this.#isFolderLost) throw error;
     });
     // Set `#closing` before `beginClosing`, whose abort signal can make a handler call `close`
     // again.
@@ -511,11 +515,11 @@ export class Home {
   }
 
   /**
-   * Closes after the browser has deleted the folder. It releases the folder at once, since this
+   * Closes after the folder was deleted or taken over. It releases the folder at once, since this
    * device cannot write any more.
    */
   #closeAfterLoss(): void {
-    this.#isFolderDeleted = true;
+    this.#isFolderLost = true;
     this.#folderLock.end();
     void this.close();
   }
@@ -550,10 +554,11 @@ function checkedSignal({ ifOpen, signal }: OpenHomeOptions): AbortSignal | undef
  */
 async function openWhenFree(options: OpenHomeOptions, listener: DiskListener): Promise<OpenDevice> {
   const { ifOpen } = options;
+  const onError = unlessSuperseded(options.onError);
   for (;;) {
     try {
       return await OpenDevice.open(
-        { ...options, time: options.time ?? defaultTime() },
+        { ...options, onError, time: options.time ?? defaultTime() },
         listener,
         checkedSignal(options),
       );
