@@ -470,7 +470,7 @@ export class Home {
   async setPassphrase(passphrase: string | null): Promise<void> {
     const { setPassphrase, disk } = this.#open.storage;
     this.#open.requireOpen();
-    setPassphrase(passphrase);
+    await setPassphrase(passphrase);
     await disk.settle();
   }
 

@@ -17,9 +17,11 @@ import { BurnFolder } from "../disk/burn-folder.ts";
 import { reportDamage, reportMissingKeys, reportMissingLedger } from "../disk/damage.ts";
 import { FormerRelayList } from "../disk/former-relays.ts";
 import { keptDevice } from "../disk/kept-device.ts";
+import { requireNewPassphrase } from "../disk/key-store.ts";
 import type { KeyStore } from "../disk/key-store.ts";
 import { positionStore } from "../disk/positions.ts";
 import { mayHaveStarted } from "../disk/storage.ts";
+import { SALT_BYTES } from "../disk/vault-key.ts";
 import { openDataChannel } from "../network/data-channel.ts";
 import type { Signals } from "../network/data-channel.ts";
 import { cannotListen, listenForDevices } from "../network/listen.ts";
@@ -42,6 +44,7 @@ import {
 import type { AccountRecord } from "./folder.ts";
 import type { HomeOptions } from "./options.ts";
 import { closeTimeoutMs } from "./options.ts";
+import { stretch } from "./passphrase.ts";
 import { isBrowser, platformOf, relayAccess } from "./platform.ts";
 import {
   enableLedgerEncryption,
@@ -94,8 +97,9 @@ export interface Storage {
   readonly switches: FormerRelayList;
   /**
    * Encrypts the key store and ledger under a new passphrase, or removes the passphrase for `null`.
+   * Changes take effect in the order of the calls, and closing waits for them.
    */
-  readonly setPassphrase: (passphrase: string | null) => void;
+  readonly setPassphrase: (passphrase: string | null) => Promise<void>;
   /**
    * Returns the stored account record: the device's id, its roster, and its `place` (relay URL and
    * channel key).
@@ -211,8 +215,13 @@ function loadStorage(
     account = { ...account, ...change };
   };
   const switches = new FormerRelayList(store, onError, "relay-switches");
-  const setPassphrase = (passphrase: string | null): void =>
-    changePassphrase(options, store, rekey, passphrase);
+  let lastChange: Promise<unknown> = Promise.resolve();
+  const setPassphrase = (passphrase: string | null): Promise<void> => {
+    const change = lastChange.then(() => changePassphrase(options, store, rekey, passphrase));
+    lastChange = change.catch(() => undefined);
+    return change;
+  };
+  closers.unshift(() => lastChange);
   // `incarnation` counts the openings of this ledger, so 1 means that it was just created.
   const isWhole = report.lost === 0 && report.incarnation > 1;
   const saved = (): AccountRecord => account;
@@ -226,17 +235,20 @@ function loadStorage(
   return { ...parts, setPassphrase, isWhole, saved, save };
 }
 
-function changePassphrase(
+async function changePassphrase(
   options: HomeOptions,
   store: KeyStore,
   rekey: ReturnType<typeof openFolder>["rekey"],
   passphrase: string | null,
-): void {
+): Promise<void> {
   const { folder } = options;
   const { random } = platformOf(options);
-  if ((passphrase ?? "") !== "") enableLedgerEncryption(store);
+  requireNewPassphrase(passphrase);
+  const stretched =
+    passphrase === null ? undefined : await stretch(options, passphrase, random(SALT_BYTES));
+  if (passphrase !== null) enableLedgerEncryption(store);
   retireLedgerKeys(store);
-  store.setPassphrase(passphrase);
+  store.changeKey(passphrase, stretched);
   try {
     rekey(ledgerKeys(store, random, passphrase !== null));
   } catch (error) {

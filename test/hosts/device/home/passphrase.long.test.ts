@@ -1,5 +1,8 @@
-import { expect, it } from "vitest";
-import { KeyStore, createAccount, needsPassphrase } from "../../../../hosts/device/index.ts";
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { expect, it, onTestFinished } from "vitest";
+import { Home, KeyStore, createAccount, needsPassphrase } from "../../../../hosts/device/index.ts";
 import { seededEntropy } from "../../../../runtime/crypto/entropy.ts";
 import { Chance } from "../../../../runtime/simulator/world/chance.ts";
 import { SimulatedDisk } from "../../../../runtime/simulator/world/disk.ts";
@@ -58,3 +61,18 @@ it.each(["power", "error"] as const)(
     expect(failures).toBeLessThan(160);
   },
 );
+
+it("applies changes of passphrase in the order of the calls, and finishes them before it closes", async () => {
+  const folder = mkdtempSync(join(tmpdir(), "passphrase-"));
+  onTestFinished(() => rmSync(folder, { recursive: true }));
+  const options = { folder, onError: (error: unknown) => expect.unreachable(String(error)) };
+  await createAccount(options, "laptop");
+  const home = await Home.open(options);
+  const changes = [home.setPassphrase("first"), home.setPassphrase(null)];
+  await Promise.all(changes);
+  expect(await needsPassphrase(options)).toBe(false);
+  const last = home.setPassphrase("last");
+  await home.close();
+  await (await Home.open({ ...options, passphrase: "last" })).close();
+  await expect(last).resolves.toBeUndefined();
+});

@@ -110,8 +110,9 @@ it("timers fire while a voting key is generated and renewed, which gives the sam
 
 it("each call with a passphrase derives one key, in slices", async () => {
   const [first, second] = await openInFirst();
-  expect(await derivations(first)).toEqual({ all: 2, sliced: 2 });
-  expect(await open(second, { passphrase, ifOpen: "take-over" })).toBe("done");
+  await first.evaluate(() => unlocking.home.setPassphrase("another"));
+  expect(await derivations(first)).toEqual({ all: 3, sliced: 3 });
+  expect(await open(second, { passphrase: "another", ifOpen: "take-over" })).toBe("done");
   expect(await derivations(second)).toEqual({ all: 1, sliced: 1 });
   expect(await encrypt(first)).toBe("Closed");
 });
