@@ -55,15 +55,15 @@ export function declinedLine(
   return `You have declined only this guardian's part: the others may still complete the recovery. For ${ownId} to take part, ${sponsor} must type recover again.`;
 }
 
-/**
- * Returns a notice if a committed recovery has removed this device. The member list cannot show
- * that: a removed device never adopts the new membership, so its own ledger still lists it.
- */
-export function removedLine(ownId: string, { recoveries }: HomeStatus): string | undefined {
+/** Returns a notice if this device was removed from the account. */
+export function removedLine(ownId: string, status: HomeStatus): string | undefined {
+  const { standing, recoveries } = status;
+  if (standing !== "removed") return undefined;
   const recovery = recoveries.find(
     ({ state, remove }) => state === "committed" && remove.includes(ownId),
   );
-  if (recovery === undefined) return undefined;
+  if (recovery === undefined)
+    return "This device was removed from the account. To use it, join again from a new folder under a new name.";
   return `This device was removed from the account by a recovery to ${recovery.add.join(", ")}. If you asked for that, join again from a new folder under a new name. If not, contact the guardians.`;
 }
 

@@ -15,7 +15,7 @@ export function statusCommands({ home, print }: CommandContext): Commands {
       run: async () => {
         const status = await home.status();
         const removed = removedLine(home.id, status);
-        if (removed !== undefined) print(`${removed} The status below is from before the removal.`);
+        if (removed !== undefined) print(`${removed} The status below is the last that it knows.`);
         for (const line of statusLines(status)) print(line);
       },
     },

@@ -76,7 +76,7 @@ export async function importDocuments(
 async function catchUp({ open, repos, sync }: AccountDocuments): Promise<void> {
   open.requireOpen();
   // A guardian is a member that only holds recovery shares, and does not sync documents.
-  if (open.ledger.state.member(open.device.id)?.kind === "guardian")
+  if (open.membership === "guardian")
     throw open.error(
       "InvalidState",
       "a guardian has no documents",

@@ -6,14 +6,14 @@ import type { Awaitable } from "../../../dsl/model/action.ts";
 import { ProtocolError } from "../../../dsl/index.ts";
 import type { ProtocolErrorCode, ProtocolErrorReason } from "../../../dsl/errors/errors.ts";
 import { unlessAborted } from "../../../protocols/approval.ts";
-import { anySignal } from "../../../runtime/time/signals.ts";
+import { anySignal, isSignal } from "../../../runtime/time/signals.ts";
 import type { TimeSource } from "../../../runtime/time/time-source.ts";
 import { wallClock } from "../../../runtime/time/wall-clock.ts";
 import { waitUntil } from "../../../runtime/time/wait-until.ts";
 import type { AccountContext } from "./context.ts";
-import { AWAIT_RECOVERY } from "./keys.ts";
 import type { DeviceChoice } from "./options.ts";
-import { unlessRemoved } from "./own-removal.ts";
+import { VOTER, closedError, requireStanding, whileMember } from "./refusal.ts";
+import type { Standing } from "./standing.ts";
 import { isSameSet } from "./sharing.ts";
 import { warnOnce } from "../../../runtime/warning.ts";
 
@@ -70,15 +70,26 @@ export function warnOfUnit(method: string, until: unknown): void {
  * retries.
  */
 export class Call {
-  /** Fires when the caller cancels and, within `retryIfStale`, when this device is removed. */
+  /** Fires when the caller cancels and, within `retryIfStale`, when this device is removed or closes. */
   signal: AbortSignal;
   readonly #context: AccountContext;
   readonly #name: string;
+  readonly #allowed: readonly Standing[];
 
-  /** @param name the subject of error messages, for example "signing" */
-  constructor(context: AccountContext, name: string, { signal }: CallOptions = {}) {
+  /**
+   * @param name the subject of error messages, for example "signing"
+   * @param allowed the standings in which the device may make this call
+   */
+  constructor(
+    context: AccountContext,
+    name: string,
+    { signal }: CallOptions = {},
+    allowed: readonly Standing[] = VOTER,
+  ) {
     this.#context = context;
     this.#name = name;
+    this.#allowed = allowed;
+    requireStanding(context, name, allowed);
     this.signal = signal ?? new AbortController().signal;
     this.#requireActive();
   }
@@ -112,30 +123,14 @@ export class Call {
   }
 
   /**
-   * Checks that this device has a vote in the account.
-   * @throws ProtocolError `InvalidState` on a guardian, a removed device, or one whose recovery is not complete
-   */
-  requireVoter(): void {
-    const { ledger, device } = this.#context;
-    if (voterIds(this.#context).includes(device.id)) return;
-    const kind = ledger.state.member(device.id)?.kind ?? "removed";
-    const state = { guardian: "is a guardian", device: "has no vote yet", removed: "was removed" };
-    const todo =
-      kind === "device"
-        ? AWAIT_RECOVERY
-        : `Use one of the account's devices: ${voterIds(this.#context).join(", ")}`;
-    throw this.error("InvalidState", `is not possible here: ${device.id} ${state[kind]}`, todo);
-  }
-
-  /**
    * Waits up to `epochs` for the condition, checking after each ledger event and each epoch.
    * Returns false on timeout.
    * @param waitingFor the members that `status().pending` names meanwhile
    */
   async waitFor(
     condition: () => Awaitable<boolean>,
-    epochs: number = PEER_WAIT,
-    waitingFor: () => readonly string[] = () => [],
+    epochs: number,
+    waitingFor: () => readonly string[],
   ): Promise<boolean> {
     const { ledger, time, reconciler, signal: closing } = this.#context;
     let removeFromPending: (() => void) | undefined;
@@ -187,15 +182,17 @@ export class Call {
    * of date, as is common just after connecting. For example, the session may have named a
    * membership or a key's holders that have since changed. Stops if this device is removed.
    */
-  retryIfStale<Result>(attempt: () => Promise<Result>): Promise<Result> {
-    return unlessRemoved(this.#context, this.#name, this.signal, (signal) => {
-      this.signal = signal;
+  async retryIfStale<Result>(attempt: () => Promise<Result>): Promise<Result> {
+    // The call may have waited in a queue since it was made.
+    requireStanding(this.#context, this.#name, this.#allowed);
+    return whileMember(this.#context, this.#name, this.signal, (signal) => {
+      this.signal = isSignal(signal) ? anySignal([signal, this.#context.callsEnded]) : signal;
       return this.#repeat(attempt);
     });
   }
 
   async #repeat<Result>(attempt: () => Promise<Result>): Promise<Result> {
-    const { ledger, signal: closing } = this.#context;
+    const { ledger, signal: closing, callsEnded } = this.#context;
     for (let attempts = 1; ; attempts += 1) {
       const { hash } = ledger.state.constitution;
       try {
@@ -207,7 +204,7 @@ export class Call {
         const { code, reason } = error;
         // The device closed mid-session. The caller is gone after a restart, so the call fails
         // instead of resuming.
-        if (reason === "Paused") throw this.#closed();
+        if (reason === "Paused" || callsEnded.aborted) throw closedError(this.#context, this.#name);
         const isPeerOutdated = code === "Aborted" && reason === "Outdated";
         const isStale =
           hash !== ledger.state.constitution.hash || reason === "StaleKey" || isPeerOutdated;
@@ -221,17 +218,9 @@ export class Call {
   #requireActive(): void {
     const suspension = this.#context.suspension();
     if (suspension !== undefined) throw suspension;
-    if (this.#context.signal.aborted) throw this.#closed();
+    if (this.#context.signal.aborted) throw closedError(this.#context, this.#name);
     if (this.signal.aborted)
       throw this.aborted("Cancelled", "was cancelled", "Call it again if it is still needed");
-  }
-
-  #closed(): ProtocolError {
-    return this.aborted(
-      "Closed",
-      "stopped because the device was closed",
-      "Try again on the open device",
-    );
   }
 }
 
@@ -241,6 +230,11 @@ export class Call {
  */
 export function voterIds({ ledger }: Pick<AccountContext, "ledger">): readonly string[] {
   return ledger.state.constitution.voters.map(({ id }) => id);
+}
+
+/** Returns the ids of the voters other than this device. */
+export function otherVoters(context: Pick<AccountContext, "ledger" | "device">): readonly string[] {
+  return voterIds(context).filter((id) => id !== context.device.id);
 }
 
 /** Distinguishes a list of device ids from an options object, for the calls that accept either. */

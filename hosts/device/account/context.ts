@@ -14,6 +14,8 @@ import { anySignal } from "../../../runtime/time/signals.ts";
 import type { AccountKeys } from "./keys.ts";
 import type { AccountDeviceOptions } from "./options.ts";
 import type { Reconciler } from "./reconcile.ts";
+import { membershipOf } from "./standing.ts";
+import type { OwnRecords } from "./standing.ts";
 
 /**
  * Describes this device's own removal to the `beforeLeaving` hook, just before the device proposes
@@ -28,7 +30,8 @@ export interface Leaving {
   readonly signal: AbortSignal | undefined;
 }
 
-export interface AccountContext extends AccountDeviceOptions {
+export interface AccountContext
+  extends AccountDeviceOptions, Omit<OwnRecords, "ledger" | "device"> {
   readonly agent: DeviceAgent;
   /** Casts this device's votes on membership changes, locks and counters. */
   readonly keeper: AccountKeeper;
@@ -38,10 +41,15 @@ export interface AccountContext extends AccountDeviceOptions {
   readonly keys: AccountKeys;
   /** Runs background work that is derived from the ledger, such as resharing after a removal. */
   readonly reconciler: Reconciler;
+  /**
+   * Fires just before a `Home` closes, while it can still write. A call that does not resume after
+   * a restart then withdraws its request, so that no user is asked about it.
+   */
+  readonly callsEnded: AbortSignal;
   /** Callbacks that components constructed later fill in, mostly `Home`. */
   readonly hooks: {
-    /** Returns true if a committed recovery has removed this device. */
-    isReplaced?: () => boolean;
+    /** Supplies `missedChange`, which only the relay's announcements reveal. */
+    missedChange?: () => ProtocolError | undefined;
     /** Uploads the documents that only this device has, before the device is removed. */
     beforeLeaving?: ((leaving: Leaving) => Promise<void>) | undefined;
     /**
@@ -54,14 +62,9 @@ export interface AccountContext extends AccountDeviceOptions {
      * loading.
      */
     isRelayUnread?: () => boolean;
+    /** Returns true if this device's event with this hash has yet to reach the relay. */
+    isUnsent?: (hash: string) => boolean;
   };
-  /** Fires when the device closes. */
-  readonly signal: AbortSignal;
-  /**
-   * Returns an error while this device is *suspended*: restored from a backup, and read-only until
-   * it has caught up. The error says what the device is waiting for.
-   */
-  readonly suspension: () => ProtocolError | undefined;
 }
 
 /**
@@ -84,14 +87,23 @@ export function onlineMembers({ ledger, device, connected }: AccountContext): re
     .filter((id) => id === device.id || (peers?.includes(id) ?? true));
 }
 
-/** Handles each invitation to the protocol until the device closes, including sessions interrupted by a restart. */
+/**
+ * Handles each invitation to the protocol until the device closes, including sessions interrupted
+ * by a restart.
+ * @param ifRemoved a removed device normally helps nobody, and asks its user nothing
+ */
 export function respondTo<Params, Who extends Participants, Inputs, Result>(
-  { agent, signal, onError }: AccountContext,
+  context: AccountContext,
   protocol: Protocol<Params, Who, Inputs, Result>,
   respond: (invitation: Invitation<Params, Who, Inputs, Result>) => Promise<void>,
+  ifRemoved: "ignore" | "respond" = "ignore",
 ): void {
+  const { agent, signal, onError } = context;
   answerInvitations(agent, protocol, {
-    answer: respond,
+    answer: (invitation) =>
+      ifRemoved === "ignore" && membershipOf(context) === "removed"
+        ? undefined
+        : respond(invitation),
     onError: (error) => signal.aborted || onError(error),
     // A derived signal avoids Node's listener-leak warning on the shared one.
     signal: anySignal([signal]),

@@ -21,9 +21,11 @@ import type {
   PresenceTicket,
   Proposal,
 } from "../../../runtime/index.ts";
+import { flushMicrotasks } from "../../../runtime/task.ts";
 
 import { AccountKeys } from "./keys.ts";
 import type { ApprovalOptions, CallOptions } from "./calls.ts";
+import type { AccountContext } from "./context.ts";
 import { Counters } from "./operations/count.ts";
 import type { CountOptions } from "./operations/count.ts";
 import { Derivations } from "./operations/derive.ts";
@@ -56,9 +58,11 @@ import type {
   Sharing,
   SignedStatement,
 } from "./options.ts";
-import { unlessRemoved } from "./own-removal.ts";
 import { checkPolicy } from "./policy.ts";
 import { Reconciler } from "./reconcile.ts";
+import { requireStanding, whileMember } from "./refusal.ts";
+import { membershipOf } from "./standing.ts";
+import type { Membership, OwnRecords, Standing } from "./standing.ts";
 import type { DataKeys } from "./secrets/data-keys.ts";
 import { statusOf } from "./status.ts";
 import type { AccountStatus } from "./status.ts";
@@ -79,6 +83,9 @@ type Parts = KeyContext & {
   /** Encrypts the data keys to each device, and rotates them. */
   readonly rewrap: Rewrap;
 };
+
+/** A guardian that is left behind may still recover, since thieves may have made the change. */
+const GUARDIAN: readonly Standing[] = ["guardian", "left-behind"];
 
 const internalsByDevice = new WeakMap<AccountDevice, Parts>();
 
@@ -109,6 +116,7 @@ export class AccountDevice {
   /** Starts and cancels a recovery, on a guardian. */
   readonly #sponsor: Sponsor;
   readonly #closing = new AbortController();
+  readonly #endingCalls = new AbortController();
   readonly #signing: Signing;
   readonly #derivations: Derivations;
   readonly #encryption: Encryption;
@@ -140,16 +148,26 @@ export class AccountDevice {
     const keeper = new AccountKeeper({ device, ledger, time, approve, onError });
     signal.addEventListener("abort", () => keeper.close(), { once: true });
     const suspension = (): ProtocolError | undefined => this.#suspension;
-    const reconciler = new Reconciler({ ledger, time, signal, suspension, onError });
-    const parts = { agent, keeper, shares, keys, reconciler, signal, suspension, hooks: {} };
-    const context = { ...options, ...parts };
+    const hooks: AccountContext["hooks"] = {};
+    const own: OwnRecords = {
+      ledger,
+      device,
+      signal,
+      suspension,
+      replacement: () => this.#context.recoveries.removing(device.id),
+      missedChange: () => hooks.missedChange?.(),
+    };
+    const membership = (): Membership => membershipOf(own);
+    const reconciler = new Reconciler({ ledger, time, signal, suspension, membership, onError });
+    const parts = { agent, keeper, shares, keys, reconciler, hooks };
+    const context = { ...own, ...options, ...parts, signal, callsEnded: this.#endingCalls.signal };
+    this.#context = keyContext(context);
     this.agent = agent;
     this.keeper = keeper;
     this.shares = shares;
 
     this.#locks = new Locks(context);
     this.#locks.respond();
-    this.#context = keyContext(context);
     const rewrap = new Rewrap(this.#context);
     this.#rewrap = rewrap;
     rewrap.start();
@@ -164,7 +182,7 @@ export class AccountDevice {
     this.#tickets = new Tickets(context);
     this.#tickets.respond();
 
-    if (ledger.state.member(device.id) !== undefined) {
+    if (membership() !== "removed") {
       agent.offerSealingKey().catch((error: unknown) => {
         if (!signal.aborted) onError(error);
       });
@@ -187,12 +205,12 @@ export class AccountDevice {
    * the pending work.
    */
   status(): Promise<AccountStatus> {
-    return statusOf(this.#context, this.#recoveries, this.#rewrap, this.#keyChanges.entrusting);
+    return statusOf(this.#context, this.#rewrap, this.#keyChanges.entrusting);
   }
 
   /** Waits until the keys that a former member held have been reshared. */
   async reshared({ signal }: Pick<KeyChangeOptions, "signal"> = {}): Promise<void> {
-    await unlessRemoved(this.#context, "resharing", signal, (stop) =>
+    await whileMember(this.#context, "resharing", signal, (stop) =>
       this.#keyChanges.removals.reshared(stop),
     );
     await this.#rewrap.settle();
@@ -203,7 +221,7 @@ export class AccountDevice {
    * guardians kept, and the lost devices' tickets (from `issueTicket`) are refused.
    */
   recovered({ signal }: Pick<KeyChangeOptions, "signal"> = {}): Promise<void> {
-    return unlessRemoved(this.#context, "the recovery", signal, (stop) =>
+    return whileMember(this.#context, "the recovery", signal, (stop) =>
       this.#recoveries.completion.completed(stop),
     );
   }
@@ -297,7 +315,6 @@ export class AccountDevice {
    * @throws ProtocolError `Aborted` if another device holds the lock or wins it, or too few devices answer
    */
   async lock(operation: string, options: OwnLockOptions = {}): Promise<OwnLock> {
-    this.#recoveries.outcomes.requireNotReplaced("take a lock");
     return this.#locks.lock(operation, options);
   }
 
@@ -328,6 +345,7 @@ export class AccountDevice {
    * @throws ProtocolError `Aborted` if too few guardians approve, or one of the owner's devices vetoes
    */
   async recover(recovery: NewRecovery): Promise<void> {
+    requireStanding(this.#context, "a recovery", GUARDIAN);
     return this.#sponsor.recover(recovery);
   }
 
@@ -345,6 +363,7 @@ export class AccountDevice {
    * @throws ProtocolError `InvalidState` if it has no usable share, or the other guardians support another recovery
    */
   async requireRecovering(): Promise<void> {
+    requireStanding(this.#context, "a recovery", GUARDIAN);
     await this.#sponsor.requireSponsoring();
   }
 
@@ -386,7 +405,6 @@ export class AccountDevice {
 
   /** Takes the next value of a named counter, or a range of values. A quorum of devices must be online. */
   async count(name: string, options?: CountOptions): Promise<CountedValues> {
-    this.#recoveries.outcomes.requireNotReplaced("count");
     return this.#counters.count(name, options);
   }
 
@@ -425,7 +443,7 @@ export class AccountDevice {
    * `sessionEpoch` counter. A quorum of devices must be online.
    */
   async revokeTickets(options?: CallOptions): Promise<void> {
-    return unlessRemoved(this.#context, "revoking tickets", options?.signal, (signal) =>
+    return whileMember(this.#context, "revoking tickets", options?.signal, (signal) =>
       this.#tickets.revoke({ signal }),
     );
   }
@@ -438,6 +456,15 @@ export class AccountDevice {
   suspend(reason: ProtocolError): void {
     this.#suspension = reason;
     this.#closing.abort(reason);
+  }
+
+  /**
+   * Fires `callsEnded`, and yields so that the calls can write their aborts before `close`.
+   * @internal
+   */
+  async endCalls(): Promise<void> {
+    this.#endingCalls.abort("the device was closed");
+    await flushMicrotasks();
   }
 
   /** Stops taking part in sessions and votes. Unfinished sessions resume when the device is opened again. */

@@ -14,10 +14,6 @@ import { accountSays } from "../../../runtime/index.ts";
 import type { GroupKey, Ledger, TimeSource } from "../../../runtime/index.ts";
 import { anySignal } from "../../../runtime/time/signals.ts";
 
-/** Advice in errors on a new device that a recovery has admitted but not yet given a vote. */
-export const AWAIT_RECOVERY =
-  "Wait for its recovery, which status().recoveries shows. If that has failed, have a guardian call recover again";
-
 /** Epochs to wait for a constitution that other devices may already have adopted. */
 const ADOPTION_WAIT = 10;
 
@@ -150,11 +146,8 @@ export class AccountKeys {
     this.require(keyset);
     const share = await this.usable(keyset);
     if (share !== undefined) return share;
-    const member = this.#options.ledger.state.member(this.#options.device);
     const todo =
-      member?.kind === "device" && member.votingKey === undefined
-        ? AWAIT_RECOVERY
-        : "Call reshare on a device that has a share, and list this one in members. If none has, have a guardian call recover, or call replaceKey if the guardians have no shares of it either";
+      "Call reshare on a device that has a share, and list this one in members. If none has, have a guardian call recover, or call replaceKey if the guardians have no shares of it either";
     throw this.stateError(`this device has no share of the account's ${keyset} key`, todo);
   }
 

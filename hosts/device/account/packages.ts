@@ -129,7 +129,7 @@ export class Packages {
     });
     onClose(signal, stop);
     reconciler.add({ kind: "record", due: () => this.#dueRecords() });
-    reconciler.add({ kind: "erase", due: () => this.#dueErasures() });
+    reconciler.add({ kind: "erase", on: "all", due: () => this.#dueErasures() });
   }
 
   /**
@@ -387,7 +387,6 @@ export class Packages {
    */
   async #dueRecords(): Promise<readonly DueWork[]> {
     const { ledger, device, shares } = this.#context;
-    if (ledger.state.member(device.id) === undefined) return [];
     const work: DueWork[] = [];
     const add = (hash: Uint8Array, write: () => unknown): void =>
       void work.push({ subject: toHex(hash), waitingFor: [], run: async () => write() });

@@ -10,9 +10,11 @@ import { present } from "../../../dsl/support/defined-fields.ts";
 import { openedStep, recordStep } from "../../../runtime/event/record.ts";
 import { FORMAT_SESSION } from "../../../runtime/ledger/format-support.ts";
 import type { Ledger, TimeSource } from "../../../runtime/index.ts";
+import { lossReports } from "../../../runtime/membership/loss.ts";
 import { backoff } from "../../../runtime/time/backoff.ts";
 import { Notifier } from "../../../runtime/time/notifier.ts";
 import { waitUntil } from "../../../runtime/time/wait-until.ts";
+import type { Membership } from "./standing.ts";
 
 /** Follow-up work that is not done yet, or a call that is waiting. @tier advanced */
 export interface PendingWork {
@@ -40,6 +42,8 @@ export interface DueWork extends Pick<PendingWork, "subject" | "waitingFor"> {
 /** One kind of background work, as registered with `Reconciler.add`. */
 export interface FollowUp {
   readonly kind: string;
+  /** The devices that do this work, by their membership. By default, all but a removed one. */
+  readonly on?: readonly Membership[] | "all";
   /** Derives the work from the ledger and the device's storage. Called often: it must be cheap and change nothing. */
   readonly due: () => Awaitable<readonly DueWork[]>;
   /**
@@ -55,6 +59,7 @@ interface ReconcilerOptions {
   readonly signal: AbortSignal;
   /** Returns the error for waits to fail with while a restored device is read-only. */
   readonly suspension: () => ProtocolError | undefined;
+  readonly membership: () => Membership;
   readonly onError: (error: unknown) => void;
 }
 
@@ -106,6 +111,7 @@ export class Reconciler {
       if (
         session === ledger.account ||
         session === FORMAT_SESSION ||
+        session === lossReports.session ||
         step === openedStep ||
         recordStep(step) !== undefined
       )
@@ -202,12 +208,24 @@ export class Reconciler {
       const error = obstacle?.message ?? this.#attempts.get(id)?.error;
       return { kind, subject, waitingFor, ...present({ error }) };
     });
-    return [...due, ...[...this.#shown].map((describe) => describe())];
+    return [...due, ...this.shown()];
+  }
+
+  /** Lists the waits added with `show`. */
+  shown(): readonly PendingWork[] {
+    return [...this.#shown].map((describe) => describe());
+  }
+
+  #ownFollowUps(): readonly FollowUp[] {
+    const membership = this.#options.membership();
+    return this.#followUps.filter(({ on }) =>
+      on === undefined ? membership !== "removed" : on === "all" || on.includes(membership),
+    );
   }
 
   async #due(): Promise<ReadonlyMap<string, DueWork & { readonly kind: string }>> {
     const all = new Map<string, DueWork & { readonly kind: string }>();
-    for (const { kind, due } of this.#followUps) {
+    for (const { kind, due } of this.#ownFollowUps()) {
       try {
         for (const work of await due()) all.set(`${kind} ${work.subject}`, { ...work, kind });
       } catch (error) {
@@ -240,7 +258,7 @@ export class Reconciler {
     for (const [id, { isRunning }] of this.#attempts) {
       if (!isRunning && !due.has(id)) this.#attempts.delete(id);
     }
-    const timed = this.#followUps.flatMap(({ dueAt }) => dueAt?.() ?? []);
+    const timed = this.#ownFollowUps().flatMap(({ dueAt }) => dueAt?.() ?? []);
     let next = Math.min(...timed.filter((epoch) => epoch > time.epoch()));
     for (const [id, { run }] of due) {
       const attempts = this.#attempts.get(id) ?? { count: 0, isRunning: false, retryAt: 0 };

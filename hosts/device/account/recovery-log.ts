@@ -21,6 +21,7 @@ import { recoveryParams } from "../../../protocols/recovery/context.ts";
 import { proposeResharing } from "../../../protocols/resharing/events.ts";
 
 import { membersOf } from "../../../runtime/event/session.ts";
+import { equalBytes } from "../../../runtime/crypto/hash.ts";
 import { show } from "../../../runtime/event/show.ts";
 import { changedByHand, codeOf } from "../../../runtime/index.ts";
 import type { AccountRoster, Constitution } from "../../../runtime/index.ts";
@@ -31,7 +32,7 @@ import type { Sharing } from "./options.ts";
 import type { Packages } from "./packages.ts";
 import { SessionLog, authorsOf } from "./session-log.ts";
 import type { LoggedSession } from "./session-log.ts";
-import { idsOf, isSameSharing } from "./sharing.ts";
+import { guardiansOf, idsOf, isSameSharing } from "./sharing.ts";
 
 export type Attempt = LoggedSession<RecoveryParams>;
 
@@ -97,6 +98,36 @@ export class RecoveryLog {
         (child) => authorsOf(ledger, child, "proposer", "Finalize").length > 0,
       ) && this.dealersOf(attempt).length >= attempt.params.threshold
     );
+  }
+
+  /**
+   * Returns true if the recovery is committed, and its dealers include a threshold of the current
+   * guardians who hold the key.
+   */
+  isAuthentic(attempt: Attempt): boolean {
+    if (!this.isCommitted(attempt)) return false;
+    const shared = this.#packages.ofGuardians(this.keysetOf(attempt) ?? "");
+    if (shared === undefined) return false;
+    // The guardians may have been given new shares since the recovery attempt. Those that dealt in
+    // it must then also meet the new threshold.
+    const { packageHash } = attempt.params;
+    if (!equalBytes(shared.hash, packageHash) && !this.#packages.hasNewerPackage(packageHash))
+      return false;
+    const guardians = guardiansOf(this.#context.ledger);
+    const dealers = this.dealersOf(attempt).filter(
+      (id) => shared.members.includes(id) && guardians.includes(id),
+    );
+    return dealers.length >= shared.threshold;
+  }
+
+  /** Returns the request of the authentic recovery that removes this device, if there is one. */
+  removing(device: string): RecoveryRequest | undefined {
+    const attempt = this.sessions
+      .all()
+      .find(
+        (one) => one.params.remove.some((each) => each.device === device) && this.isAuthentic(one),
+      );
+    return attempt && this.request(attempt);
   }
 
   /**

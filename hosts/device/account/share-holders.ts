@@ -1,20 +1,40 @@
 /** Gets this device's share of a threshold key for an operation such as `sign` or `derive`. */
 import type { KeyShare } from "../../../protocols/index.ts";
+import { otherVoters } from "./calls.ts";
 import type { Call } from "./calls.ts";
 import { readOnly } from "./context.ts";
 import type { AccountContext } from "./context.ts";
+import { VOTER, whenAlone } from "./refusal.ts";
+import { membershipOf } from "./standing.ts";
+import type { Standing } from "./standing.ts";
 
 /** Epochs to wait for the votes on a key package that this device has just helped to make. */
 const ADOPTION_WAIT = 10;
 
+interface KeyUse {
+  readonly context: AccountContext;
+  /** The standings in which this device may use the key. */
+  readonly allowed: readonly Standing[];
+}
+
 /**
- * Returns the context for using a key. A device is suspended, and may not write to the ledger,
- * while it catches up after a restore. It can still use a key whose threshold is 1, which needs no
- * ledger event, so it then gets a read-only context.
+ * Returns the terms for using a key. A key whose threshold is 1 needs no other device and no ledger
+ * event, so even a restored device that is catching up can use it, with a read-only context.
  */
-export async function contextFor(context: AccountContext, keyset: string): Promise<AccountContext> {
-  const share = context.suspension() && (await context.keys.currentShare(keyset));
-  return share?.publicPackage.threshold === 1 ? readOnly(context) : context;
+export async function termsFor(context: AccountContext, keyset: string): Promise<KeyUse> {
+  const share = await context.keys.currentShare(keyset);
+  if (share?.publicPackage.threshold === 1)
+    return { context: readOnly(context), allowed: whenAlone(context) };
+  return { context, allowed: [...VOTER, ...(await ifAboutToVote(context))] };
+}
+
+/**
+ * Returns `awaiting-recovery` as a further allowed standing once the guardians have handed this new
+ * device a share. It gets its vote moments later, so a call can wait for that.
+ */
+export async function ifAboutToVote(context: AccountContext): Promise<readonly Standing[]> {
+  const isAwaiting = membershipOf(context) === "awaiting-recovery";
+  return isAwaiting && (await context.shares.all()).length > 0 ? ["awaiting-recovery"] : [];
 }
 
 /**
@@ -23,15 +43,13 @@ export async function contextFor(context: AccountContext, keyset: string): Promi
  * votes.
  */
 export async function ownShare(
-  { keys, shares, ledger, device }: AccountContext,
+  context: AccountContext,
   call: Call,
   keyset: string,
 ): Promise<KeyShare> {
-  // `requireVoter` throws the matching error on a guardian or a removed device. A guardian's share
-  // is for recovery only.
-  if (ledger.state.member(device.id)?.kind !== "device") call.requireVoter();
+  const { keys, shares } = context;
   const hasNoPendingShare = async (): Promise<boolean> =>
     (await keys.currentShare(keyset)) !== undefined || (await shares.latest(keyset)) === undefined;
-  await call.waitFor(hasNoPendingShare, ADOPTION_WAIT);
+  await call.waitFor(hasNoPendingShare, ADOPTION_WAIT, () => otherVoters(context));
   return keys.requireShare(keyset);
 }

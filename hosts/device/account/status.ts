@@ -19,6 +19,8 @@ import { pendingProposals, pendingSessions } from "./pending-calls.ts";
 import type { Entrusting } from "./operations/entrust.ts";
 import { voterIds } from "./calls.ts";
 import { separatedSince } from "./recovery-set/relay-switches.ts";
+import { membershipOf, standingOf } from "./standing.ts";
+import type { Standing } from "./standing.ts";
 
 /** The state of one threshold key. `members` are the holders that still belong to the account. @tier advanced */
 export interface KeyStatus extends Sharing {
@@ -84,6 +86,12 @@ export interface RecoveryStatus {
 
 /** The state of the account's keys, guardians and pending work, as far as this device knows. @tier advanced */
 export interface AccountStatus {
+  /**
+   * Where this device stands, which decides the calls that it can make. It is a `voter` in normal
+   * use. The new device of a recovery is `awaiting-recovery`, a restored backup is `restoring`
+   * until it has caught up, and a member that has missed a manual override is `left-behind`.
+   */
+  readonly standing: Standing;
   /** The account's threshold keys. */
   readonly keys: readonly KeyStatus[];
   /**
@@ -101,16 +109,15 @@ export interface AccountStatus {
 
 export async function statusOf(
   context: KeyContext,
-  recoveries: Recoveries,
   rewrap: Rewrap,
   entrusting: Entrusting,
 ): Promise<AccountStatus> {
-  const { ledger, reconciler, device, recoverySet } = context;
+  const { ledger, reconciler, recoverySet } = context;
   const keys = await Promise.all(
     ledger.state.constitution.keys.map(({ keyset }) => keyStatus(context, keyset)),
   );
-  const isMember = ledger.state.member(device.id) !== undefined;
-  const attempts = recoveryStatus(context, recoveries);
+  const isMember = membershipOf(context) !== "removed";
+  const attempts = recoveryStatus(context);
   const pending = isMember
     ? [
         ...(await reconciler.pending()),
@@ -132,6 +139,7 @@ export async function statusOf(
   // the one that this device has.
   const guardiansShareMembership = attempts.every(({ state }) => state !== "committed");
   const recoverable =
+    isMember &&
     guardiansShareMembership &&
     voterIds(context).every((id) => separatedSince(context, id) === undefined) &&
     entrusted.length > 0 &&
@@ -141,7 +149,14 @@ export async function statusOf(
     id,
     ...present({ behindSince: recoverySet.behindSince(id) ?? entrusting.neededSince(id) }),
   }));
-  return { keys, recoverable, guardians, recoveries: attempts, pending };
+  return {
+    standing: standingOf(context),
+    keys,
+    recoverable,
+    guardians,
+    recoveries: attempts,
+    pending,
+  };
 }
 
 function lostKeyWork({ keyset }: KeyStatus): PendingWork {
@@ -171,7 +186,7 @@ async function keyStatus(context: KeyContext, keyset: string): Promise<KeyStatus
   };
 }
 
-function recoveryStatus(context: KeyContext, recoveries: Recoveries): readonly RecoveryStatus[] {
+function recoveryStatus(context: KeyContext): readonly RecoveryStatus[] {
   const { recoveries: log, ledger, time } = context;
   return log.chronological().map((attempt) => {
     const { sponsor, add, remove } = log.request(attempt);

@@ -33,7 +33,8 @@ export async function upgradedVoters(
   const isUpgraded = (id: string): boolean => formatOf(ledger, id) >= 2;
   const online = (): string[] => voters.filter((id) => onlineMembers(context).includes(id));
   await findOnline(context, call, voters, needed, "Aborted");
-  if (!(await call.waitFor(() => online().filter(isUpgraded).length >= needed, 10)))
+  const outdated = (): string[] => voters.filter((id) => !isUpgraded(id));
+  if (!(await call.waitFor(() => online().filter(isUpgraded).length >= needed, 10, outdated)))
     requireFormat(ledger, online(), 2, feature, { device: device.id });
   return voters.filter(isUpgraded);
 }

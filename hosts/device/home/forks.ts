@@ -6,8 +6,13 @@
  */
 import { isPayloadOf } from "../../../runtime/account/events.ts";
 import type { AccountRoster, Constitution, MemoryLedger } from "../../../runtime/index.ts";
+import { REJOIN } from "../account/refusal.ts";
+import { idsOf } from "../account/sharing.ts";
 import type { OpenDevice } from "./lifecycle.ts";
 import { successorIn } from "../../../runtime/account/successor.ts";
+
+const BY_HAND =
+  "with changedByHand (in aura device: override) on the device of this account that is most up to date";
 
 /** Evidence that two different constitutions were voted for at the same height. */
 export interface AccountFork {
@@ -73,7 +78,9 @@ export function requireAdoptable(open: OpenDevice, roster: AccountRoster): void 
   throw open.error(
     "InvalidInput",
     `this roster ${fault}`,
-    "Make it with changedByHand (in aura device: override) on the device of this account that is most up to date",
+    open.standing === "removed" || !idsOf(roster.constitution.members).includes(open.device.id)
+      ? `If this device was removed, ${REJOIN}. Otherwise make the roster ${BY_HAND}`
+      : `Make it ${BY_HAND}`,
   );
 }
 

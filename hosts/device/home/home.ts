@@ -155,7 +155,7 @@ export class Home {
       const opened = (home = new Home(open, folderLock));
       documentCustody(open).watch();
       open.reporting(() => opened.#contacts.resume());
-      await open.ready().then(() => open.untilPublished(), options.onError);
+      await open.untilRestored();
       await opened.#status.refresh().catch(() => undefined);
       throwIfCancelled(signal);
       if (folderLoss !== undefined) throw folderLoss;
@@ -253,8 +253,11 @@ export class Home {
     starting: NoInfer<Starting<GivenParams<Params, Input>, Who, Inputs, Result, Actions>>,
   ): PromptingRun<Result, PromptsIn<Actions>, ValuesIn<Actions>, HistoryIn<Actions>> {
     this.#open.requireOpen();
-    this.#open.requireWritable();
-    if (hasContacts(starting.participants)) return this.#contacts.start(protocol, starting);
+    if (hasContacts(starting.participants)) {
+      this.#open.requireWritable();
+      return this.#contacts.start(protocol, starting);
+    }
+    this.#starts.requireStanding(starting.participants);
     const { agent } = this.account;
     this.#open.beforeNextAppend = this.#starts.requireSpace;
     try {
@@ -324,7 +327,7 @@ export class Home {
    * recovery, that ends it for all.
    */
   async cancelRecovery(): Promise<void> {
-    return this.#callWhenReady(this.#open.ready(), (account) => account.cancelRecovery());
+    return this.#callWhenReady((account) => account.cancelRecovery());
   }
 
   /**
@@ -344,19 +347,17 @@ export class Home {
 
   /** Generates a key that `threshold` of the members use together. `derive` uses `dkd`, and `sign` uses `sig`. */
   async makeKey(keyset: string, sharing: NewKey): Promise<void> {
-    return this.#callWhenReady(this.#open.ready(), (account) => account.makeKey(keyset, sharing));
+    return this.#callWhenReady((account) => account.makeKey(keyset, sharing));
   }
 
   /** Replaces a key, as after a theft. `derive` returns different keys afterwards. */
   async replaceKey(keyset: string, sharing: SlowSharing = {}): Promise<void> {
-    return this.#callWhenReady(this.#open.ready(), (account) =>
-      account.replaceKey(keyset, sharing),
-    );
+    return this.#callWhenReady((account) => account.replaceKey(keyset, sharing));
   }
 
   /** Refreshes a key's shares, and changes its members or threshold. The key stays the same. */
   async reshare(keyset: string, sharing: SlowSharing = {}): Promise<void> {
-    return this.#callWhenReady(this.#open.ready(), (account) => account.reshare(keyset, sharing));
+    return this.#callWhenReady((account) => account.reshare(keyset, sharing));
   }
 
   /**
@@ -366,7 +367,7 @@ export class Home {
    * @throws ProtocolError `Storage` if those changes exceed the quota
    */
   async removeDevice(id: string, options?: RemovalOptions): Promise<void> {
-    return this.#callWhenReady(this.#open.ready(), (account) => account.removeDevice(id, options));
+    return this.#callWhenReady((account) => account.removeDevice(id, options));
   }
 
   /** Gives guardians shares of keys, so that `threshold` of them can recover the account. */
@@ -374,23 +375,19 @@ export class Home {
     keysets: string | readonly string[],
     guardians: Sharing & KeyChangeOptions,
   ): Promise<void> {
-    return this.#callWhenReady(this.#open.ready(), (account) =>
-      account.entrust(keysets, guardians),
-    );
+    return this.#callWhenReady((account) => account.entrust(keysets, guardians));
   }
 
   /** Derives an application key from the `dkd` key. Every device that helps learns it. */
   async derive(request: DkdRequest, options?: DeriveOptions): Promise<DerivedKey> {
-    return this.#callWhenReady(this.#open.readyToRead(), (account) =>
-      account.derive(request, options),
-    );
+    const account = await this.#open.readyToRead();
+    return this.#open.mayComplete(account.derive(request, options));
   }
 
   /** Signs a statement with the `sig` key. `verifyStatement` checks the result. */
   async sign(statement: NewStatement, options?: SignOptions): Promise<SignedStatement> {
-    return this.#callWhenReady(this.#open.readyToRead(), (account) =>
-      account.sign(statement, options),
-    );
+    const account = await this.#open.readyToRead();
+    return this.#open.mayComplete(account.sign(statement, options));
   }
 
   /** Encrypts for all present, future and recovered devices. Works offline. */
@@ -408,16 +405,14 @@ export class Home {
 
   /** Takes a named lock that one device holds at a time. */
   async lock(operation: string, options?: OwnLockOptions): Promise<OwnLock> {
-    return this.#callWhenReady(this.#open.readyAfterReading(), (account) =>
-      account.lock(operation, options),
-    );
+    const account = await this.#open.readyAfterReading();
+    return this.#open.mayComplete(account.lock(operation, options));
   }
 
   /** Takes the next value of a named counter, or a range of values. */
   async count(name: string, options?: CountOptions): Promise<CountedValues> {
-    return this.#callWhenReady(this.#open.readyAfterReading(), (account) =>
-      account.count(name, options),
-    );
+    const account = await this.#open.readyAfterReading();
+    return this.#open.mayComplete(account.count(name, options));
   }
 
   /**
@@ -425,12 +420,12 @@ export class Home {
    * ask their `policy.sign`, with the purpose `link`.
    */
   async offerLink(options?: LinkOfferOptions): Promise<OfferedLink> {
-    return this.#callWhenReady(this.#open.ready(), (account) => account.offerLink(options));
+    return this.#callWhenReady((account) => account.offerLink(options));
   }
 
   /** Computes the secret shared with another account, from both accounts' offers. */
   async link(offers: LinkOffers, options?: ApprovalOptions): Promise<Link> {
-    return this.#callWhenReady(this.#open.ready(), (account) => account.link(offers, options));
+    return this.#callWhenReady((account) => account.link(offers, options));
   }
 
   /** Returns the latest link with each other account. */
@@ -440,7 +435,7 @@ export class Home {
 
   /** Issues a bearer token that shows this device's presence to any member. */
   async issueTicket(options?: TicketOptions): Promise<Uint8Array> {
-    return this.#callWhenReady(this.#open.ready(), (account) => account.issueTicket(options));
+    return this.#callWhenReady((account) => account.issueTicket(options));
   }
 
   /**
@@ -455,7 +450,7 @@ export class Home {
 
   /** Invalidates all of the account's presence tickets, so that `checkTicket` rejects them. */
   async revokeTickets(options?: CallOptions): Promise<void> {
-    return this.#callWhenReady(this.#open.ready(), (account) => account.revokeTickets(options));
+    return this.#callWhenReady((account) => account.revokeTickets(options));
   }
 
   /** Returns the signed record of a session, which anyone can verify with `checkReceipt`. */
@@ -495,6 +490,7 @@ export class Home {
     const hosts = () => [this.account.agent.host.settlement, ...this.#contacts.settlements];
     const closed = closeAll([
       () => closeHosts(hosts, ms, [open.time, open.clock]),
+      () => this.account.endCalls(),
       () => this.#starts.retry(),
       () => this.#invitations.close(),
       () => open.close(),
@@ -511,6 +507,7 @@ export class Home {
     });
     this.#folderLock.setInUse(false);
     open.beginClosing();
+    this.#status.close();
     return this.#closing.wait();
   }
 
@@ -524,12 +521,9 @@ export class Home {
     void this.close();
   }
 
-  /** Runs an account operation once `ready` resolves, and waits until its writes are on disk. */
-  async #callWhenReady<T>(
-    ready: Promise<AccountDevice>,
-    call: (account: AccountDevice) => Promise<T>,
-  ): Promise<T> {
-    return this.#open.mayComplete(call(await ready));
+  /** Runs an account operation once the device is ready, and waits until its writes are on disk. */
+  async #callWhenReady<T>(call: (account: AccountDevice) => Promise<T>): Promise<T> {
+    return this.#open.mayComplete(call(await this.#open.ready()));
   }
 }
 

@@ -21,7 +21,6 @@ import { askPolicy } from "../account/policy.ts";
 import { invite } from "../network/invitation.ts";
 import type { DeviceInvitation, InviteContext } from "../network/invitation.ts";
 import { devicesAhead, leftBehindError } from "./left-behind.ts";
-import { CATCH_UP_WAIT } from "./lifecycle.ts";
 import type { OpenDevice } from "./lifecycle.ts";
 import { DAY } from "./options.ts";
 import { relayAccess } from "./platform.ts";
@@ -49,6 +48,11 @@ export class DeviceInvitations {
 
   constructor(open: OpenDevice) {
     this.#open = open;
+    // Nobody can join through a removed device, so do not keep a joiner waiting.
+    open.watch(() => {
+      if (this.#invitations.size > 0 && open.standing === "removed")
+        this.close().catch(open.options.onError);
+    });
   }
 
   /**
@@ -63,18 +67,15 @@ export class DeviceInvitations {
         "the kind of member is invalid",
         'Pass "device" or "guardian", then the options',
       );
-    if (open.ledger.state.member(open.device.id)?.kind !== "device")
-      throw open.error(
-        "InvalidState",
-        "a guardian or a removed device cannot invite",
-        "Invite from one of the account's devices; a guardian uses recover",
-      );
+    await open.ready();
+    open.require("inviting");
     return this.#createInvitation(options, async ({ id, signingKey, votingKey }, pending) => {
       const card = { id, signingKey };
       const member = kind === "guardian" ? { ...card, kind } : { ...card, kind, votingKey };
       await this.#approve(member, pending);
       for (;;) {
         const { keeper, constitution } = await open.ready();
+        open.require("inviting");
         try {
           return await open.mayComplete(keeper.change({ add: [member] }, pending));
         } catch (error) {
@@ -140,7 +141,12 @@ export class DeviceInvitations {
       }
     });
     const recover = async (): Promise<void> => {
-      const pending = { kind: "recovery", subject: "a new device must join", waitingFor: [] };
+      const pending = {
+        kind: "recovery",
+        subject: "a new device must join",
+        waitingFor: [],
+        error: "Waiting for the owner to pass the code to joinAccount",
+      };
       await invitation.joined.finally(partsOf(open.account).reconciler.show(() => pending));
       const { signal } = options;
       const remove = lost ?? ledger.state.constitution.voters.map(({ id }) => id);
@@ -155,7 +161,9 @@ export class DeviceInvitations {
 
   /** Withdraws every invitation that this device has made. */
   async close(): Promise<void> {
-    await Promise.all([...this.#invitations].map(({ withdraw }) => withdraw()));
+    const all = [...this.#invitations];
+    this.#invitations.clear();
+    await Promise.all(all.map(({ withdraw }) => withdraw()));
   }
 
   /**
@@ -227,7 +235,6 @@ export class DeviceInvitations {
   ): Promise<DeviceInvitation> {
     const open = this.#open;
     const epochs = epochsOf("lifetime", lifetime, open.time);
-    await open.ready();
     const { device, ledger, time, relay, options, storage } = open;
     if (relay === undefined)
       throw open.error(
@@ -271,7 +278,7 @@ async function dataKeysFor(open: OpenDevice, id: string): Promise<Uint8Array | u
  */
 async function requireRelayRead(open: OpenDevice): Promise<void> {
   const hasRead = (): boolean => !["disconnected", "loading"].includes(open.relay?.state() ?? "");
-  if (await open.until(hasRead, CATCH_UP_WAIT)) return;
+  if (await open.untilRead(hasRead)) return;
   open.requireOpen();
   throw open.error(
     "Timeout",

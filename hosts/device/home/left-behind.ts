@@ -16,7 +16,8 @@ import type { ChannelNotice } from "../network/channel/notice.ts";
 import type { OpenDevice } from "./lifecycle.ts";
 import { guardiansOf } from "../account/sharing.ts";
 import { isUnheardSinceRestore } from "../account/recovery-set/lost-history.ts";
-import { voterIds } from "../account/calls.ts";
+import { NOT_ADOPTED } from "../account/recovery/outcome.ts";
+import { otherVoters, voterIds } from "../account/calls.ts";
 
 /**
  * Epochs to wait for the votes or proof of a member's removal, after the resulting key rotation is
@@ -58,7 +59,7 @@ export function leftBehindError(open: OpenDevice, ahead: readonly string[]): Pro
  * the relay channel's latest key.
  */
 export function pendingMembership(open: OpenDevice): readonly PendingWork[] {
-  const error = missedChangeError(open);
+  const error = open.missedChange?.();
   if (error === undefined) return pendingChannelKey(open);
   return [
     { kind: "membership", subject: "roster", waitingFor: error.missing, error: error.message },
@@ -82,52 +83,57 @@ function pendingChannelKey(open: OpenDevice): readonly PendingWork[] {
   // The new device of a recovery gets the key from a guardian, and any other member from a voter.
   const waitingFor = isNewcomer(open.ledger, open.device.id)
     ? guardiansOf(open.ledger)
-    : voterIds(open).filter((id) => id !== open.device.id);
+    : otherVoters(open);
   const error =
     "If the account has moved, pass the new URL as `relay` to Home.open (aura device open --relay)";
   return [{ kind: "channel-key", subject: "relay", waitingFor, error }];
 }
 
-/**
- * Starts watching for a missed change. If one persists, the device looks for its proof in the
- * latest channel, and a restored device also reports it to `onError`.
- */
+/** Lets the device's standing show a missed change, and looks for that change's proof. */
 export function watchMembership(open: OpenDevice): void {
-  const isStuck = (): boolean =>
+  open.missedChange = () => missedChangeError(open) ?? divergedError(open);
+  open.reconciler.add({
+    kind: "membership",
+    due: () => {
+      const { hash } = open.ledger.state.constitution;
+      const run = (): Promise<void> => searchForProof(open, hash);
+      return isStuck(open) ? [{ subject: hash, waitingFor: [], run }] : [];
+    },
+  });
+}
+
+function isStuck(open: OpenDevice): boolean {
+  return (
     missedChangeError(open) !== undefined ||
-    (seesNoOtherVoter(open) && unadoptedAnnouncement(open) !== undefined && cannotCatchUp(open));
-  whenConditionPersists(open, PROOF_WAIT, isStuck, () => open.relay?.accountChannel.readAhead());
-  // Report to `onError` on a restored device, whose user may have adopted the change once already
-  // and does not expect to do so again.
-  const mustReport = (): boolean => open.wasRestored && missedChangeError(open) !== undefined;
-  whenConditionPersists(open, PROOF_WAIT + ANSWER_WAIT, mustReport, () =>
-    open.options.onError(missedChangeError(open)),
+    (seesNoOtherVoter(open) && unadoptedAnnouncement(open) !== undefined && cannotCatchUp(open))
   );
 }
 
 /**
- * Calls `act` if the condition holds and still holds `epochs` later, at most once for each
- * constitution.
+ * Reads the latest channel if the device stays stuck at the constitution `hash`. The search then
+ * lasts for as long as that constitution, so that it starts and is reported only once.
  */
-function whenConditionPersists(
-  open: OpenDevice,
-  epochs: number,
-  holds: () => boolean,
-  act: () => void,
-): void {
-  let timer: { readonly hash: string; readonly cancel: () => void } | undefined;
-  open.watch(() => {
-    const { hash } = open.ledger.state.constitution;
-    if (timer?.hash === hash && !open.isClosed) return;
-    timer?.cancel();
-    timer = undefined;
-    if (open.isClosed || !holds()) return;
-    const cancel = open.time.at(open.time.epoch() + epochs, () => {
-      if (holds()) act();
-      else timer = undefined;
-    });
-    timer = { hash, cancel };
-  });
+async function searchForProof(open: OpenDevice, hash: string): Promise<void> {
+  const { reconciler, ledger, time } = open;
+  const hasMovedOn = (): boolean => ledger.state.constitution.hash !== hash;
+  const movesOnWithin = (epochs: number): Promise<boolean> =>
+    reconciler.until(hasMovedOn, { deadline: time.epoch() + epochs });
+  if ((await movesOnWithin(PROOF_WAIT)) || !isStuck(open)) return;
+  open.relay?.accountChannel.readAhead();
+  await movesOnWithin(ANSWER_WAIT);
+  // The user of a restored device may have adopted the change once already, and does not expect to
+  // do so again.
+  const mustReport = (): boolean => open.wasRestored && missedChangeError(open) !== undefined;
+  await reconciler.until(() => hasMovedOn() || mustReport());
+  if (!hasMovedOn()) open.options.onError(missedChangeError(open));
+  await movesOnWithin(Infinity);
+}
+
+/** Returns an error if this device cannot adopt a recovery, because its own membership has changed. */
+function divergedError(open: OpenDevice): ProtocolError | undefined {
+  if (partsOf(open.account).outcomes.unfollowedRemoval() !== "diverged") return undefined;
+  const [what, remedy] = NOT_ADOPTED.diverged;
+  return open.error("InvalidState", what, `If you asked for the recovery, ${remedy}`);
 }
 
 /**
@@ -175,7 +181,7 @@ function missedChangeError(open: OpenDevice): ProtocolError | undefined {
 
 /** Returns true if the account has other voters and none of them is connected. */
 function seesNoOtherVoter(open: OpenDevice): boolean {
-  const others = voterIds(open).filter((id) => id !== open.device.id);
+  const others = otherVoters(open);
   return others.length > 0 && others.every((id) => !open.network.connected.includes(id));
 }
 

@@ -5,7 +5,9 @@
  * records a marker file's change time, which no copy preserves, and so reveals a restore.
  */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
+import { present } from "../../../dsl/support/defined-fields.ts";
 import type { AccountRoster, SignedEvent, TimeSource } from "../../../runtime/index.ts";
+import { formatOf } from "../../../runtime/ledger/format-support.ts";
 import { endorsements } from "../../../runtime/membership/endorsement.ts";
 import { VotingMemory } from "../../../runtime/membership/voting-memory.ts";
 import { whenWritten } from "../../../runtime/platform/files.ts";
@@ -15,9 +17,14 @@ import { drive } from "../../../runtime/task.ts";
 import { Notifier } from "../../../runtime/time/notifier.ts";
 import { waitUntil } from "../../../runtime/time/wait-until.ts";
 import type { NegotiatedClient } from "../../wire/log-client.ts";
-import { voterIds } from "../account/calls.ts";
+import { PEER_WAIT, otherVoters, voterIds } from "../account/calls.ts";
 import type { AccountContext } from "../account/context.ts";
 import { AccountDevice, partsOf } from "../account/device.ts";
+import { Reconciler } from "../account/reconcile.ts";
+import type { PendingWork } from "../account/reconcile.ts";
+import { requireStanding } from "../account/refusal.ts";
+import { membershipOf, standingOf } from "../account/standing.ts";
+import type { Membership, Standing } from "../account/standing.ts";
 import { afterRestoring } from "../account/recovery-set/lost-history.ts";
 import { guardiansOf } from "../account/sharing.ts";
 import { mayHaveStarted } from "../disk/storage.ts";
@@ -36,9 +43,18 @@ import { isCopy, stampFolder, voidStamp } from "./stamp.ts";
 import type { ProtocolErrorReason } from "../../../dsl/errors/errors.ts";
 
 /** Epochs that a call waits for a restored device to catch up. */
-export const CATCH_UP_WAIT = 20;
+const CATCH_UP_WAIT = 20;
 /** Epochs after opening in which the first connection to the relay is expected. */
 const CONNECT_WAIT = 3;
+/** Epochs that a call on a restored device waits for a new connection to the relay. */
+const RECONNECT_WAIT = 2;
+/** The pending entry of a call that waits for the relay, and for no member. */
+const READING_RELAY: PendingWork = {
+  kind: "call",
+  subject: "reading the account's events",
+  waitingFor: [],
+  error: "Waiting for the relay",
+};
 
 /** Maps each `Home` to its internals, for the `aura-choreography/automerge` entry point. */
 export const openDevices: WeakMap<object, OpenDevice> = new WeakMap();
@@ -77,6 +93,13 @@ export class OpenDevice {
   beforeNextAppend: (() => void) | undefined;
   /** Uploads this device's unsent documents before it is removed. See `AccountContext.hooks`. */
   beforeLeaving: AccountContext["hooks"]["beforeLeaving"];
+  /** Finds a change of members that this device has missed. See `OwnRecords.missedChange`. */
+  missedChange: AccountContext["hooks"]["missedChange"];
+  /**
+   * Runs the background work, and lists the waits, that must go on while a restored device catches
+   * up. The account's own reconciler is stopped meanwhile.
+   */
+  readonly reconciler: Reconciler;
   /** Notifies when the account's follow-up work may have changed. */
   readonly activity: Notifier = new Notifier();
   /** Notifies of each ledger event, and each step of a session on this device. */
@@ -125,6 +148,16 @@ export class OpenDevice {
       stampFolder(options, files);
     }
     this.account = this.#startAccount();
+    this.reconciler = new Reconciler({
+      ledger: this.ledger,
+      time: this.time,
+      signal: this.closing,
+      suspension: () => undefined,
+      membership: () => this.membership,
+      onError: options.onError,
+    });
+    this.watch(() => this.reconciler.wake());
+    this.reconciler.watch(() => this.activity.notify());
     closers.unshift(this.ledger.subscribe(() => this.notify(), { session: this.ledger.account }));
     closers.unshift(this.ledger.subscribe(() => this.steps.notify()));
   }
@@ -188,6 +221,15 @@ export class OpenDevice {
     this.#closing.abort();
   }
 
+  /** The account outlives the start of closing, for the side effects that are still running. */
+  get standing(): Standing {
+    return this.closing.aborted ? "closed" : standingOf(partsOf(this.account));
+  }
+
+  get membership(): Membership {
+    return membershipOf(partsOf(this.account));
+  }
+
   /** Calls back after account events, and when the roster, the connections or a field of this object changed. */
   watch(listener: () => void): () => void {
     this.#listeners.add(listener);
@@ -226,23 +268,45 @@ export class OpenDevice {
     return condition();
   }
 
+  /** Like `until`, for a call. `status().pending` has the described entry for as long as it waits. */
+  async callUntil(
+    condition: () => boolean,
+    epochs: number,
+    describe: () => PendingWork,
+    signal?: AbortSignal,
+  ): Promise<boolean> {
+    if (condition()) return true;
+    return this.until(condition, epochs, signal).finally(this.reconciler.show(describe));
+  }
+
   /**
-   * Returns the account once the device may write. Throws if it is closed, or a restored device
-   * does not catch up in time.
+   * Returns the account for a call, which then checks the device's standing. A restored device may
+   * catch up at any moment, so this first waits for that, unless the relay is unreachable.
    */
   async ready(): Promise<AccountDevice> {
-    await this.until(() => this.catchUp === undefined, CATCH_UP_WAIT);
+    const isWritable = (): boolean => this.standing !== "restoring";
+    const isConnected = (): boolean => this.relay?.isConnected() === true;
+    if (!isWritable() && !isConnected()) {
+      this.relay?.revive();
+      await this.untilRead(isConnected, RECONNECT_WAIT);
+    }
+    if (isConnected())
+      await this.callUntil(isWritable, CATCH_UP_WAIT, () => ({
+        kind: "call",
+        subject: "catching up",
+        waitingFor: this.catchUp?.need === "another-device" ? otherVoters(this) : [],
+        ...present({ error: this.catchUp?.error().message }),
+      }));
     this.requireOpen();
-    this.requireWritable();
     return this.account;
   }
 
   /**
-   * Returns the account for a call that may need no write. It waits while a restored device is
-   * reading its missed events, but does not throw if the device stays read-only.
+   * Like `ready`, for a call that may need no write. It waits only while a restored device is
+   * reading its missed events.
    */
   async readyToRead(): Promise<AccountDevice> {
-    await this.until(() => this.catchUp?.need !== "events", CATCH_UP_WAIT);
+    await this.untilRead(() => this.catchUp?.need !== "events" || this.standing !== "restoring");
     this.requireOpen();
     return this.account;
   }
@@ -255,19 +319,41 @@ export class OpenDevice {
   async readyAfterReading(): Promise<AccountDevice> {
     const state = (): ChannelState | undefined => this.relay?.state();
     const connecting = this.#openedAt + CONNECT_WAIT - this.time.epoch();
-    if (connecting > 0) await this.until(() => state() !== "disconnected", connecting);
-    await this.until(() => state() !== "loading", CATCH_UP_WAIT);
+    if (connecting > 0) await this.untilRead(() => state() !== "disconnected", connecting);
+    await this.untilRead(() => state() !== "loading");
     return this.ready();
   }
 
+  /** Like `callUntil`, for a condition that only the relay can bring about. */
+  untilRead(condition: () => boolean, epochs: number = CATCH_UP_WAIT): Promise<boolean> {
+    return this.callUntil(condition, epochs, () => READING_RELAY);
+  }
+
   /**
-   * After a restore, waits briefly until the relay has the events that the device wrote when it
-   * caught up.
+   * Gives these members time to advertise format 2, as one that has just joined does only when it
+   * first connects.
+   * @param subject the call's name in `status().pending`
    */
-  async untilPublished(): Promise<void> {
+  async untilUpgraded(
+    subject: string,
+    ids: readonly string[],
+    signal: AbortSignal | undefined,
+  ): Promise<void> {
+    const outdated = (): string[] => ids.filter((id) => formatOf(this.ledger, id) < 2);
+    const describe = (): PendingWork => ({ kind: "call", subject, waitingFor: outdated() });
+    await this.callUntil(() => outdated().length === 0, PEER_WAIT, describe, signal);
+  }
+
+  /**
+   * Gives a restored device time to catch up when it opens, and then waits briefly until the relay
+   * has the events that it wrote. Tells `onError` if the device stays read-only.
+   */
+  async untilRestored(): Promise<void> {
+    if (!(await this.until(() => this.standing !== "restoring", CATCH_UP_WAIT)))
+      return this.reporting(() => this.requireWritable());
     const { storedSets } = this.relay?.accountChannel ?? {};
-    if (!this.wasRestored || storedSets === undefined) return;
-    await this.until(() => storedSets.isComplete, CONNECT_WAIT);
+    if (this.wasRestored && storedSets !== undefined)
+      await this.until(() => storedSets.isComplete, CONNECT_WAIT);
   }
 
   /**
@@ -286,15 +372,24 @@ export class OpenDevice {
     }
   }
 
-  requireOpen(): void {
-    if (this.closing.aborted)
+  requireOpen(todo: string = "Open it again with Home.open"): void {
+    if (this.standing === "closed")
       throw new ProtocolError({
         code: "InvalidState",
         reason: "Closed",
         what: "this device is closed",
-        todo: "Open it again with Home.open",
+        todo,
         where: { device: this.device.id },
       });
+  }
+
+  /**
+   * Throws unless the device has one of the `allowed` standings, by default that of a voter.
+   * @param name the subject of the error message, for example "inviting"
+   */
+  require(name: string, allowed?: readonly Standing[]): void {
+    this.requireOpen();
+    requireStanding(partsOf(this.account), name, allowed);
   }
 
   requireWritable(): void {
@@ -392,8 +487,7 @@ export class OpenDevice {
    * receives an event that it did not sign itself.
    */
   async #publishSealingKey(): Promise<void> {
-    if (this.catchUp !== undefined || this.ledger.state.member(this.device.id) === undefined)
-      return;
+    if (this.catchUp !== undefined || this.membership === "removed") return;
     await drive(offerNext(this));
   }
 
@@ -425,6 +519,9 @@ export class OpenDevice {
     partsOf(account).hooks.isRelayUnread = () =>
       this.storage.saved().place !== undefined &&
       ["disconnected", "loading"].includes(this.relay?.state() ?? "loading");
+    partsOf(account).hooks.isUnsent = (hash) =>
+      this.relay?.accountChannel.mailboxes.isUnsent(hash) === true;
+    partsOf(account).hooks.missedChange = () => this.missedChange?.();
     partsOf(account).dataKeys.onAdd = () => this.notify();
     partsOf(account).hooks.beforeLeaving = async (leaving) => this.beforeLeaving?.(leaving);
     partsOf(account).hooks.unrecordedSwitch = () => unrecordedSwitch(storage);

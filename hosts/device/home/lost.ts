@@ -5,12 +5,9 @@
  * rules.
  */
 import { amendConstitution } from "../../../runtime/account/amendment.ts";
+import type { AccountRoster } from "../../../runtime/account/authority.ts";
 import type { Constitution } from "../../../runtime/account/constitution.ts";
-import {
-  FORMAT_SESSION,
-  requireFormat,
-  supportsFormat,
-} from "../../../runtime/ledger/format-support.ts";
+import { FORMAT_SESSION, requireFormat } from "../../../runtime/ledger/format-support.ts";
 import {
   lossCancellations,
   lossNotices,
@@ -22,10 +19,14 @@ import {
 import type { Loss } from "../../../runtime/membership/loss.ts";
 import { proposalOf } from "../../../runtime/membership/proceedings.ts";
 import { reasonsFor, refusalReasons } from "../../../runtime/membership/proposal-notes.ts";
-import { PEER_WAIT } from "../account/calls.ts";
+import { anySignal } from "../../../runtime/time/signals.ts";
 import type { CallOptions } from "../account/calls.ts";
 import { askPolicy, recoveryCooldown } from "../account/policy.ts";
 import type { PendingWork } from "../account/reconcile.ts";
+import { closedError, whileMember } from "../account/refusal.ts";
+import { removalOf } from "../account/standing.ts";
+import type { Standing } from "../account/standing.ts";
+import { devicesAhead } from "./left-behind.ts";
 import type { OpenDevice } from "./lifecycle.ts";
 import { DAY } from "./options.ts";
 import { OVERRIDE } from "../account/advice.ts";
@@ -55,6 +56,13 @@ export interface LostOptions extends CallOptions {
  */
 const REPORT_LIFETIME = 14 * DAY;
 
+/** A confirmed loss's roster, and the epoch from which this member adopts it. */
+interface Adoption {
+  readonly report: string;
+  readonly roster: AccountRoster;
+  readonly at: number;
+}
+
 export class Losses {
   readonly #open: OpenDevice;
   /**
@@ -71,13 +79,25 @@ export class Losses {
   readonly #calls = new Set<{ readonly id: string }>();
   /** True once this device has reported that it was itself removed as lost. */
   #hasWarned = false;
-  #cancelTimer = (): void => undefined;
 
   constructor(open: OpenDevice) {
     this.#open = open;
     for (const session of [lossReports.session, FORMAT_SESSION])
       open.ledger.subscribe(() => open.notify(), { session });
     open.watch(() => this.#advanceReports());
+    const adoptions = (): readonly Adoption[] => this.#adoptions();
+    open.reconciler.add({
+      kind: "removal",
+      due: () =>
+        adoptions()
+          .filter(({ at }) => at <= open.time.epoch())
+          .map(({ report, roster }) => ({
+            subject: report,
+            waitingFor: [],
+            run: () => open.adopt(roster),
+          })),
+      dueAt: () => adoptions().map(({ at }) => at),
+    });
     open.notify();
   }
 
@@ -112,6 +132,7 @@ export class Losses {
     const open = this.#open;
     const { state } = open.ledger;
     await open.ready();
+    this.#requireStanding(id);
     const known = [...state.constitution.members, ...state.constitution.former];
     if (id === open.device.id || known.every((one) => one.id !== id)) {
       const others = state.constitution.members
@@ -123,16 +144,36 @@ export class Losses {
         `Name one of the other members: ${others.join(", ") || "there are none"}`,
       );
     }
-    if (abandonKeys !== true && state.member(open.device.id)?.kind === "device")
-      await this.#requireSpareShares(id);
+    if (abandonKeys !== true && open.membership === "voter") await this.#requireSpareShares(id);
     const call = { id };
     this.#calls.add(call);
     try {
-      while (state.member(id) !== undefined) await this.#removeOnce(id, signal);
+      await whileMember(partsOf(open.account), `removing ${id}`, signal, async (stop) => {
+        while (state.member(id) !== undefined) await this.#removeOnce(id, stop);
+      });
     } finally {
       this.#calls.delete(call);
     }
-    if (state.member(open.device.id)?.kind === "device") await open.account.reshared({ signal });
+    if (open.membership === "voter") await open.account.reshared({ signal });
+  }
+
+  /**
+   * A guardian can only follow a loss that is confirmed. A device that is left behind can still
+   * report the device that has announced the change, which may be a thief's.
+   */
+  #requireStanding(id: string): void {
+    const open = this.#open;
+    const isSettled =
+      open.ledger.state.member(id) === undefined || this.#confirmedRoster(id) !== undefined;
+    const allowed: Standing[] = isSettled ? ["voter", "guardian", "left-behind"] : ["voter"];
+    if (devicesAhead(open).includes(id)) allowed.push("left-behind");
+    open.require("reporting a loss", allowed);
+  }
+
+  #confirmedRoster(id: string): AccountRoster | undefined {
+    return lossesIn(this.#open.ledger).find(
+      ({ lost, outcome }) => lost === id && outcome !== undefined,
+    )?.outcome;
   }
 
   /**
@@ -156,11 +197,10 @@ export class Losses {
   #advanceReports(): void {
     const open = this.#open;
     const losses = open.isClosed ? [] : lossesIn(open.ledger);
-    this.#cancelTimer();
     for (const [report, question] of this.#witnessQuestions)
       if (!losses.some((loss) => loss.report === report && this.#isPending(loss))) question.abort();
     const decided = losses.find(({ outcome }) => outcome !== undefined);
-    if (decided !== undefined) return this.#adoptConfirmedLoss(decided);
+    if (decided !== undefined) return this.#noteConfirmedLoss(decided);
     if (open.catchUp !== undefined) return;
     for (const loss of losses) {
       const { report, reporter, witness, witnessed, isWithdrawn } = loss;
@@ -238,16 +278,16 @@ export class Losses {
   }
 
   /**
-   * Acts on a loss that both survivors have signed. They adopt it at once, a guardian does so after
-   * its cooldown, and the removed device reports an error.
+   * Acts on a loss that both survivors have signed. The removed device reports an error, and a
+   * guardian starts its cooldown by noting on the ledger that it has seen the confirmation.
    */
-  #adoptConfirmedLoss(loss: Loss): void {
+  #noteConfirmedLoss(loss: Loss): void {
     const open = this.#open;
-    const { device, time, options } = open;
-    const { report, reporter, witness, lost, outcome } = loss;
-    if (outcome === undefined) return;
-    if (lost === device.id) {
-      if (this.#hasWarned || outcome.constitution.members.some(({ id }) => id === lost)) return;
+    const { report, reporter, witness } = loss;
+    if (open.membership === "guardian" || open.membership === "awaiting-recovery") {
+      if (open.catchUp === undefined && this.#followsAt(loss) === undefined)
+        lossNotices.write(open, { report });
+    } else if (removalOf(partsOf(open.account))?.by === "loss" && !this.#hasWarned) {
       this.#hasWarned = true;
       throw open.error(
         "NotAdmitted",
@@ -255,12 +295,15 @@ export class Losses {
         "Join again under a new name. If they were stolen, have a guardian start a recovery at once",
       );
     }
-    const adoptAt = [reporter, witness].includes(device.id) ? 0 : this.#followsAt(loss);
-    // A guardian starts its cooldown by noting on the ledger that it has seen the confirmation.
-    if (adoptAt === undefined) {
-      if (open.catchUp === undefined) lossNotices.write(open, { report });
-    } else if (adoptAt > time.epoch()) this.#cancelTimer = time.at(adoptAt, () => open.notify());
-    else open.adopt(outcome).catch(options.onError);
+  }
+
+  /** Returns the first confirmed loss. The survivors adopt it at once, and a guardian after its cooldown. */
+  #adoptions(): readonly Adoption[] {
+    const { ledger, device } = this.#open;
+    const loss = lossesIn(ledger).find(({ outcome }) => outcome !== undefined);
+    if (loss?.outcome === undefined) return [];
+    const at = [loss.reporter, loss.witness].includes(device.id) ? 0 : this.#followsAt(loss);
+    return at === undefined ? [] : [{ report: loss.report, roster: loss.outcome, at }];
   }
 
   /**
@@ -322,27 +365,16 @@ export class Losses {
    * Makes one attempt to remove the device. Returns once the constitution has changed, which may be
    * through an unrelated change.
    */
-  async #removeOnce(id: string, signal: AbortSignal | undefined): Promise<void> {
+  async #removeOnce(id: string, signal: AbortSignal): Promise<void> {
     const open = this.#open;
     const account = await open.ready();
+    this.#requireStanding(id);
     const { voters, quorum, hash } = account.constitution;
     const survivors = voters.map((one) => one.id).filter((one) => one !== id);
-    const confirmed = this.#pendingOrConfirmed().find(
-      ({ lost, outcome }) => lost === id && outcome !== undefined,
-    )?.outcome;
+    const confirmed = this.#confirmedRoster(id);
     if (confirmed !== undefined) return open.adopt(confirmed);
-    if (!survivors.includes(open.device.id))
-      throw open.error(
-        "InvalidState",
-        "only a device with a vote can report a loss",
-        "Report it on one of the account's devices; a guardian uses recover",
-      );
     this.#requireSurvivors(id);
-    if (survivors.length >= quorum)
-      return void (await account.keeper.change(
-        { remove: [id] },
-        { signal, expires: open.time.epoch() + REPORT_LIFETIME },
-      ));
+    if (survivors.length >= quorum) return this.#propose(id, signal);
     if (survivors.length < 2)
       throw open.error(
         "InvalidState",
@@ -350,7 +382,7 @@ export class Losses {
         this.#withRecoveryAdvice(OVERRIDE, [id]),
       );
     // Loss reports need ledger format 2, so give the other survivor time to advertise it.
-    await open.until(() => supportsFormat(open.ledger, survivors, 2), PEER_WAIT, signal);
+    await open.untilUpgraded(`removing ${id}`, survivors, signal);
     open.requireOpen();
     requireFormat(open.ledger, survivors, 2, "removing a lost device");
     if (account.constitution.hash === hash)
@@ -359,6 +391,18 @@ export class Losses {
         survivors.filter((one) => one !== open.device.id),
         signal,
       );
+  }
+
+  /** Proposes the removal to a quorum. A restart would withdraw the proposal, so closing does too. */
+  async #propose(id: string, signal: AbortSignal): Promise<void> {
+    const context = partsOf(this.#open.account);
+    const { keeper, callsEnded, time } = context;
+    const expires = time.epoch() + REPORT_LIFETIME;
+    await keeper
+      .change({ remove: [id] }, { signal: anySignal([signal, callsEnded]), expires })
+      .catch((error: unknown) => {
+        throw callsEnded.aborted ? closedError(context, `removing ${id}`) : error;
+      });
   }
 
   /**
@@ -402,7 +446,7 @@ export class Losses {
       signal,
     );
     if (hasConstitutionChanged() || reports().some(({ outcome }) => outcome !== undefined)) return;
-    open.requireOpen();
+    open.requireOpen(`Open it again with Home.open: the removal of ${id} then continues`);
     const loss = lossesIn(ledger).find((each) => each.report === report);
     for (const each of reports()) lossCancellations.write(open, { report: each.report });
     const other = others.join(", ");

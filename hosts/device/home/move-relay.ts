@@ -3,10 +3,13 @@
  * relays, and waits until this device has followed.
  */
 import { equalBytes } from "../../../runtime/crypto/hash.ts";
-import { requireFormat, supportsFormat } from "../../../runtime/ledger/format-support.ts";
+import { requireFormat } from "../../../runtime/ledger/format-support.ts";
 import type { NegotiatedClient } from "../../wire/log-client.ts";
-import { PEER_WAIT } from "../account/calls.ts";
+import { voterIds } from "../account/calls.ts";
 import { partsOf } from "../account/device.ts";
+import type { PendingWork } from "../account/reconcile.ts";
+import { whileMember } from "../account/refusal.ts";
+import { idsOf } from "../account/sharing.ts";
 import type { RelayConnection } from "../network/account-relay.ts";
 import { readAddress } from "../transport/pasted.ts";
 import { copyLogs } from "./documents/copy.ts";
@@ -18,6 +21,7 @@ import { moveNotes } from "../account/recovery-set/recovery-set.ts";
 
 /** The timeout of each step of a move to another relay, in epochs. */
 const STEP_WAIT = 60;
+const NAME = "moving the relay";
 
 export async function moveRelay(
   open: OpenDevice,
@@ -26,42 +30,41 @@ export async function moveRelay(
 ): Promise<void> {
   const url = readAddress(address, open.options);
   await open.ready();
+  open.require(NAME);
   const { ledger, device, relay } = open;
-  const { voters, members } = ledger.state.constitution;
-  if (!voters.some(({ id }) => id === device.id))
-    throw open.error(
-      "InvalidState",
-      "a guardian or a removed device cannot move the account",
-      "Call moveRelay on one of the account's devices",
-    );
   if (relay === undefined)
     throw open.error(
       "InvalidState",
       "this account has no relay to move from",
       "Pass `relay` to Home.open (aura device open --relay) to give it one",
     );
-  const move = new RelayMove(open, relay, signal);
-  const hide = partsOf(open.account).reconciler.show(() => ({
-    kind: "call",
-    subject: "moving the relay",
-    waitingFor: [],
-  }));
-  try {
-    const ids = members.map(({ id }) => id);
-    // Wait before checking formats, since a device that has just joined advertises its format only
-    // when it first connects.
-    await open.until(() => supportsFormat(ledger, ids, 2), PEER_WAIT, signal);
-    await move.prepare();
-    requireFormat(ledger, ids, 2, "moving the relay", { device: device.id });
-    await move.copyDocuments(url);
-    await move.to(url);
-    await documentCustody(open).send(signal);
-  } finally {
-    hide();
-  }
+  await whileMember(partsOf(open.account), NAME, signal, async (stop) => {
+    const ids = idsOf(ledger.state.constitution.members);
+    await open.untilUpgraded(NAME, ids, stop);
+    const move = new RelayMove(open, relay, stop);
+    const hide = open.reconciler.show(() => ({ kind: "call", subject: NAME, ...move.awaited() }));
+    try {
+      await move.prepare();
+      requireFormat(ledger, ids, 2, NAME, { device: device.id });
+      await move.copyDocuments(url);
+      await move.to(url);
+      await move.sendDocuments();
+    } finally {
+      hide();
+    }
+  });
+}
+
+/** The members that a step of the move waits for, or else the relay, in words. */
+type Awaited = Pick<PendingWork, "waitingFor" | "error">;
+
+function relayAwaited(label: "current" | "new"): Awaited {
+  return { waitingFor: [], error: `Waiting for the ${label} relay` };
 }
 
 class RelayMove {
+  /** Describes the current step's wait. */
+  awaited = (): Awaited => relayAwaited("current");
   readonly #open: OpenDevice;
   readonly #relay: RelayConnection;
   readonly #signal: AbortSignal | undefined;
@@ -84,6 +87,11 @@ class RelayMove {
     );
     const isRotated = (): boolean =>
       this.#relay.place().left >= this.#open.ledger.state.constitution.former.length;
+    // Any voter rotates the key, after a delay that depends on its rank.
+    this.awaited = () => ({
+      waitingFor: voterIds(this.#open),
+      error: "Waiting for the relay channel's new key, after the removal of a member",
+    });
     await this.#wait(
       isRotated,
       "a removed device still knows the relay channel's key",
@@ -100,7 +108,10 @@ class RelayMove {
     const open = this.#open;
     const from = this.#relay.place().url;
     if (url === from || this.#relay.client.logs?.() === undefined) return;
-    const keys = await availableKeys(open, this.#signal);
+    const keys = await availableKeys(open, this.#signal, (senders) => {
+      this.awaited = () => ({ waitingFor: senders() });
+    });
+    this.awaited = () => relayAwaited("new");
     const isCopied = await this.#withConnections([from, url], async (source, target, errors) => {
       const old = source.logs?.();
       const next = target.logs?.();
@@ -150,6 +161,7 @@ class RelayMove {
       // They follow the announcement, so that they cannot use up the quota that it needs.
       accountChannel.board.postMembership();
     }
+    this.awaited = () => relayAwaited("new");
     // Stop waiting if the documents have filled the new relay's quota. That is reported to
     // `onError`, and the device keeps trying.
     const isFull = (): boolean => relay.accountChannel.storedSets.isRefused;
@@ -173,6 +185,16 @@ class RelayMove {
     );
   }
 
+  /** Sends this device's unsent changes to the new relay. */
+  sendDocuments(): Promise<void> {
+    const custody = documentCustody(this.#open);
+    this.awaited = () => {
+      const waitingFor = custody.keySenders;
+      return waitingFor.length > 0 ? { waitingFor } : relayAwaited("new");
+    };
+    return custody.send(this.#signal);
+  }
+
   #hasReadRelay(): boolean {
     return !["disconnected", "loading"].includes(this.#relay.accountChannel.state);
   }
@@ -185,8 +207,9 @@ class RelayMove {
     url: string,
     channel: string,
     message: Uint8Array,
-    relayLabel: string,
+    relayLabel: "current" | "new",
   ): Promise<void> {
+    this.awaited = () => relayAwaited(relayLabel);
     const seen: Uint8Array[] = [];
     const isStored = (): boolean => seen.some((each) => equalBytes(each, message));
     await this.#withConnections([url, url], async (writer, reader, errors) => {

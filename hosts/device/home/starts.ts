@@ -5,6 +5,7 @@
  */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { fileFault } from "../../../dsl/errors/file-error.ts";
+import { isObject } from "../../../dsl/support/built-ins.ts";
 import { openedStep } from "../../../runtime/event/record.ts";
 import { rolesPlayedBy } from "../../../runtime/event/session.ts";
 import type { DeviceAgent, PromptingRun } from "../../../runtime/index.ts";
@@ -12,6 +13,9 @@ import type { ScriptsByRole } from "../../../runtime/monitor/local-types.ts";
 import { whenWritten } from "../../../runtime/platform/files.ts";
 import { writeLateAbort } from "../../../runtime/session/finish/late-abort.ts";
 import { loggable } from "../../../runtime/value/loggable.ts";
+import { partsOf } from "../account/device.ts";
+import { whenAlone } from "../account/refusal.ts";
+import { guardiansOf } from "../account/sharing.ts";
 import { mayHaveStarted, requireSpace } from "../disk/storage.ts";
 import { inSeconds } from "../../wire/seconds.ts";
 import type { OpenDevice } from "./lifecycle.ts";
@@ -44,6 +48,23 @@ export class Starts {
 
   constructor(open: OpenDevice) {
     this.#open = open;
+  }
+
+  /** Throws if this device's standing rules out a session with these members of its account. */
+  requireStanding(participants: unknown): void {
+    const open = this.#open;
+    const others = (isObject(participants) ? Object.values(participants).flat() : []).filter(
+      (id) => id !== open.device.id,
+    );
+    // Of all members, only the guardians know the new device of a recovery.
+    const guardians: readonly unknown[] = guardiansOf(open.ledger);
+    const newcomer = others.every((id) => guardians.includes(id));
+    open.require(
+      "a session",
+      others.length === 0
+        ? whenAlone(partsOf(open.account))
+        : ["voter", "guardian", ...(newcomer ? (["awaiting-recovery"] as const) : [])],
+    );
   }
 
   /** Throws if the disk is full. Call it just before a session's first write. */

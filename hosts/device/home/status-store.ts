@@ -74,6 +74,7 @@ export class StatusStore {
     this.#open = open;
     this.#losses = losses;
     const emptyStatus = {
+      standing: open.standing,
       keys: [],
       recoverable: false,
       guardians: [],
@@ -136,6 +137,13 @@ export class StatusStore {
     // (`Reconciler`) reports the same one.
     this.#running = next.catch(() => undefined);
     return (this.#next = next);
+  }
+
+  /** Publishes the last status, which differs from the one before in its standing. */
+  close(): void {
+    const status: HomeStatus = { ...this.#current.value, standing: "closed" };
+    this.#publish(status, "");
+    this.#deliver();
   }
 
   async #compute(): Promise<HomeStatus> {

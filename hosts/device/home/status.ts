@@ -64,13 +64,18 @@ export function statusOf(open: OpenDevice, losses: Losses, status: AccountStatus
   // A member that has missed a change of membership cannot know what the guardians hold, so it must
   // not report `recoverable`.
   const knowsLatestMembership =
-    membership.length === 0 &&
-    ledger.state.member(device.id) !== undefined &&
-    losses.status().every(({ confirmed }) => !confirmed);
+    membership.length === 0 && losses.status().every(({ confirmed }) => !confirmed);
+  const { standing } = open;
+  const more = [...losses.pending(), ...membership, ...documents.pending];
   return {
     ...status,
+    standing,
     recoverable: status.recoverable && knowsLatestMembership && !documents.isAtRisk,
-    pending: [...status.pending, ...losses.pending(), ...membership, ...documents.pending],
+    pending: [
+      ...status.pending,
+      ...open.reconciler.shown(),
+      ...(standing === "removed" ? [] : more),
+    ],
     members: members.map(({ id, kind }) => ({
       id,
       kind,

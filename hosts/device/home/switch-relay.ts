@@ -61,14 +61,13 @@ async function announce(open: OpenDevice): Promise<void> {
   await open.readyAfterReading().catch(() => undefined);
   const unnotified = [...storage.switches.all];
   const step = (): void => {
-    const kind = ledger.state.member(device.id)?.kind;
-    if (open.closing.aborted || open.catchUp !== undefined || kind === undefined) return;
+    if (["closed", "restoring", "removed"].includes(open.standing)) return;
     recordSwitches(open);
     for (const former of unnotified.splice(0))
       notifyFormerRelay(open, former, new RelayChannel(roomKey, device.random)).catch(
         () => undefined,
       );
-    if (kind !== "guardian") return;
+    if (open.membership !== "guardian") return;
     if (voterIds(open).some((id) => heardFrom.has(id) || network.connected.includes(id)))
       for (const epoch of switchesNotYetAt(ledger, device.id, "met"))
         switchNotes.write(open, { epoch, stage: "met" });
@@ -89,7 +88,7 @@ function recordSwitches(open: OpenDevice): void {
     // Also write a move note, which belongs to the records that guardians acknowledge for a
     // recovery. A guardian can get it only through the new relay, so its acknowledgement shows that
     // it knows that relay.
-    if (ledger.state.member(device.id)?.kind === "device") moveNotes.write(open, { epoch });
+    if (open.membership !== "guardian") moveNotes.write(open, { epoch });
     switchNotes.write(open, { epoch, stage: "arrived" });
   }
 }

@@ -67,12 +67,11 @@ export function startRetention(context: AccountContext): void {
   const expiry = new Expiry(context, ledger.history);
   const choose = async (): Promise<unknown> => retentionNotes.write(context, { epochs });
   const due = (): readonly DueWork[] => {
-    if (!voterIds(context).includes(device.id)) return [];
     if (publishedRetention(ledger, device.id) !== epochs)
       return [{ subject: "choice", waitingFor: [], run: choose }];
     return epochs === 0 ? [] : expiry.due();
   };
-  reconciler.add({ kind: "retention", due });
+  reconciler.add({ kind: "retention", on: ["voter"], due });
   onClose(
     signal,
     ledger.subscribe(

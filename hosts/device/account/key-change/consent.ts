@@ -38,7 +38,7 @@ export class Consent {
   constructor(context: KeyContext) {
     this.#context = context;
     this.#question = new PlanQuestion(context);
-    context.reconciler.add({ kind: "consent", due: () => this.#dueAnswers() });
+    context.reconciler.add({ kind: "consent", on: ["voter"], due: () => this.#dueAnswers() });
   }
 
   /**
@@ -280,7 +280,6 @@ export class Consent {
    */
   #dueAnswers(): readonly DueWork[] {
     const { ledger, device } = this.#context;
-    if (ledger.state.member(device.id)?.kind !== "device") return [];
     return this.#openPlans()
       .filter(
         (plan) =>

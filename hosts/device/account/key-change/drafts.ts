@@ -25,13 +25,7 @@ export function plannedKey({ keys }: KeyContext, keyset: string, sharing: Sharin
  * ledger, unless it is there already. Version 0.1 did not, so right after an upgrade a key's
  * holders would be unknown.
  */
-export async function recordOwnPackages({
-  ledger,
-  keys,
-  packages,
-  device,
-}: KeyContext): Promise<void> {
-  if (ledger.state.member(device.id) === undefined) return;
+export async function recordOwnPackages({ ledger, keys, packages }: KeyContext): Promise<void> {
   for (const { keyset } of ledger.state.constitution.keys) {
     const share = await keys.currentShare(keyset);
     if (share !== undefined) packages.record(share.publicPackage);

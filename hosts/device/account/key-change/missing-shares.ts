@@ -40,7 +40,6 @@ export function lacksShare({ ledger, keys }: KeyContext, keyset: string, id: str
  */
 export async function dueShareReports(context: KeyContext): Promise<readonly DueWork[]> {
   const { ledger, device, packages, shares } = context;
-  if (ledger.state.member(device.id) === undefined) return [];
   const work: DueWork[] = [];
   for (const { keyset, packageHash } of ledger.state.constitution.keys) {
     if (packages.find(packageHash)?.members.includes(device.id) !== true) continue;

@@ -18,7 +18,8 @@ import { quotedReason } from "../../../../runtime/membership/proposal-notes.ts";
 import { requirePace } from "../../../../runtime/session/open/arguments.ts";
 import { onlineMembers } from "../context.ts";
 import type { KeyChangeOptions } from "../options.ts";
-import { unlessRemoved } from "../own-removal.ts";
+import { whileMember } from "../refusal.ts";
+import { membershipOf } from "../standing.ts";
 import { idsOf, requireSharing } from "../sharing.ts";
 import { isOutdated } from "../../../../protocols/key-change/checks.ts";
 import { ROUND_TRIP, WEEK, generatesKey, isUpgraded, takesLock } from "./context.ts";
@@ -85,7 +86,7 @@ export class PlanRunner {
   async tryPlan(draft: Draft | undefined, options: ProposalOptions): Promise<boolean> {
     if (draft === undefined) return true;
     const params = this.#buildPlan(draft, options);
-    return unlessRemoved(this.#context, describePlan(params), options.signal, (signal) =>
+    return whileMember(this.#context, describePlan(params), options.signal, (signal) =>
       this.#run(params, { ...options, signal }),
     );
   }
@@ -115,13 +116,8 @@ export class PlanRunner {
    */
   #buildPlan(draft: Draft, options: ProposalOptions): KeyPlan {
     const { devices: listed, pace = 1, automatic = false, asksLeaver = false } = options;
-    const { ledger, time, device, keys } = this.#context;
+    const { ledger, time, device } = this.#context;
     const { height, devices } = ledger.state.constitution;
-    if (ledger.state.member(device.id)?.kind !== "device")
-      throw keys.stateError(
-        "only a device of the account can change its keys or members",
-        "Call this on one of the account's devices",
-      );
     requirePace(keyChangeProtocol, pace);
     const deadline =
       time.epoch() + Math.max(automatic ? AUTOMATIC_WAIT : WEEK, 2 * ROUND_TRIP * pace);
@@ -332,8 +328,8 @@ export class PlanRunner {
    * others then reshare them. Any other plan must be done.
    */
   #hasLeft(plan: KeyPlan): boolean {
-    const { ledger, device } = this.#context;
-    const isGone = plan.remove.includes(device.id) && ledger.state.member(device.id) === undefined;
+    const { device } = this.#context;
+    const isGone = plan.remove.includes(device.id) && membershipOf(this.#context) === "removed";
     return isGone && (plan.operation === "remove" || this.#isDone(plan));
   }
 

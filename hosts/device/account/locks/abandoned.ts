@@ -14,17 +14,20 @@ import type { AccountKeeper } from "../../../../runtime/index.ts";
 import { recordsIn } from "../../../../runtime/ledger/role-records.ts";
 import { fits } from "../../../../runtime/schema.ts";
 import { recentSessions } from "../../../../runtime/ledger/live.ts";
+import type { AccountContext } from "../context.ts";
+import { membershipOf } from "../standing.ts";
 
 export class AbandonedLocks {
+  readonly #context: AccountContext;
   readonly #keeper: AccountKeeper;
   readonly #device: string;
   /** Ids of the lock sessions whose tokens have all been released. */
   readonly #fullyReleased = new Set<string>();
 
-  /** @param device this device's id */
-  constructor(keeper: AccountKeeper, device: string) {
-    this.#keeper = keeper;
-    this.#device = device;
+  constructor(context: AccountContext) {
+    this.#context = context;
+    this.#keeper = context.keeper;
+    this.#device = context.device.id;
   }
 
   /**
@@ -56,7 +59,7 @@ export class AbandonedLocks {
    */
   #sweep(isStarting: boolean): void {
     const { ledger } = this.#keeper;
-    if (ledger.state.member(this.#device)?.kind !== "device") return;
+    if (membershipOf(this.#context) !== "voter") return;
     for (const state of recentSessions(ledger)) {
       const { id, protocol, participants } = state;
       const isOwn = protocol === takeLockProtocol.name && participants["holder"] === this.#device;

@@ -5,6 +5,7 @@ import { ProtocolError } from "../../../../dsl/index.ts";
 import { latestGrant } from "../../../../protocols/locking/rules.ts";
 import type { AccountContext } from "../context.ts";
 import type { OwnLock } from "../options.ts";
+import { membershipOf } from "../standing.ts";
 
 /**
  * A granted lock: its name (`operation`), its fencing token, and the epoch at which its lease ends.
@@ -30,8 +31,8 @@ export class OwnLocks {
 
   constructor(context: AccountContext) {
     this.#context = context;
-    const { ledger, signal } = context;
-    const stop = ledger.subscribe(() => this.#detectLostLocks(), { session: ledger.account });
+    const { reconciler, signal } = context;
+    const stop = reconciler.watch(() => signal.aborted || this.#detectLostLocks());
     signal.addEventListener(
       "abort",
       () => {
@@ -100,6 +101,6 @@ export class OwnLocks {
   }
 }
 
-function isMember({ ledger, device }: AccountContext): boolean {
-  return ledger.state.member(device.id) !== undefined;
+function isMember(context: AccountContext): boolean {
+  return membershipOf(context) !== "removed";
 }

@@ -55,7 +55,7 @@ export class Locks {
       if (isOwn) agent.decline(invitation, "the call that started this session has ended");
       else agent.join(invitation, { inputs: { keeper } });
     });
-    new AbandonedLocks(keeper, device.id).watch(signal, onError);
+    new AbandonedLocks(context).watch(signal, onError);
   }
 
   async lock(operation: string, options: OwnLockOptions): Promise<OwnLock> {
@@ -65,7 +65,6 @@ export class Locks {
     const lease = epochsOf("lease", given, context.time, { min: MIN_LEASE, max: MAX_LEASE });
     const devices = devicesIn(options);
     return call.retryIfStale(async () => {
-      call.requireVoter();
       const { constitution } = context.ledger.state;
       const needed = (options.majority === true ? byMajority : byQuorum)(constitution);
       const voters = this.#votersIn(devices, needed);

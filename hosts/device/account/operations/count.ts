@@ -86,7 +86,6 @@ export class Counters {
   async #take(call: Call, name: string, range: CountParams["range"]): Promise<CountedValues> {
     const context = this.#context;
     const { agent, keeper, device, ledger } = context;
-    call.requireVoter();
     const { quorum } = ledger.state.constitution;
     const voter = await upgradedVoters(context, call, {
       feature: "counting",

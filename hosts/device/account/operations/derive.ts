@@ -13,7 +13,8 @@ import type { AccountContext } from "../context.ts";
 import { helpersFor } from "../helpers.ts";
 import type { DeviceChoice } from "../options.ts";
 import { askPolicy } from "../policy.ts";
-import { contextFor, ownShare } from "../share-holders.ts";
+import { ownShare, termsFor } from "../share-holders.ts";
+import { membershipOf } from "../standing.ts";
 
 /** Options of `Home.derive`. @tier everyday */
 export interface DeriveOptions extends ApprovalOptions, DeviceChoice {
@@ -32,7 +33,10 @@ export class Derivations {
       signal,
       agent,
       approve: (...asked) => askPolicy(policy, "derive", ...asked),
-      key: (about) => (about === undefined ? keys.currentShare("dkd") : keys.shareOf(about)),
+      key: (about) => {
+        if (about === undefined) return keys.currentShare("dkd");
+        return membershipOf(context) === "removed" ? undefined : keys.shareOf(about);
+      },
     });
   }
 
@@ -40,11 +44,11 @@ export class Derivations {
     request: DkdRequest,
     given: readonly string[] | DeriveOptions = {},
   ): Promise<DerivedKey> {
-    const context = await contextFor(this.#context, "dkd");
+    const { context, allowed } = await termsFor(this.#context, "dkd");
     const options: DeriveOptions = isDeviceList(given) ? { devices: given } : given;
     const devices = devicesIn(options);
     const { pace } = options;
-    const call = new Call(context, "key derivation", options);
+    const call = new Call(context, "key derivation", options, allowed);
     if (typeof request.application !== "string" || typeof request.context !== "string")
       throw call.error(
         "InvalidInput",
@@ -56,7 +60,7 @@ export class Derivations {
       const helpers =
         devices ?? (await helpersFor(context, call, await ownShare(context, call, "dkd"), pace));
       const session = { signal: call.signal, ...present({ pace }) };
-      // `contextFor` returns another context only on a read-only restored device whose key has a
+      // `termsFor` returns another context only on a read-only restored device whose key has a
       // threshold of 1.
       return context === this.#context
         ? this.#deriver.derive(request, helpers, session)

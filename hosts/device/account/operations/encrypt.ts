@@ -16,11 +16,13 @@ import {
 import { hkdf } from "../../../../runtime/crypto/kdf.ts";
 import { openAtRest, sealAtRest } from "../../../../runtime/crypto/vault.ts";
 import { refuseNewer } from "../../../../runtime/format.ts";
-import { Call } from "../calls.ts";
+import { Call, otherVoters } from "../calls.ts";
 import type { CallOptions } from "../calls.ts";
 import { readOnly } from "../context.ts";
 import type { AccountContext } from "../context.ts";
+import { VOTER, WITH_DATA_KEYS, requireStanding } from "../refusal.ts";
 import { KEY_ID_BYTES } from "../secrets/data-keys.ts";
+import { ifAboutToVote } from "../share-holders.ts";
 import type { Rewrap } from "./rewrap.ts";
 
 /** Options of `Home.encrypt` and `Home.decrypt`. @tier everyday */
@@ -56,8 +58,7 @@ export class Encryption {
   }
 
   async encrypt(plaintext: Uint8Array, options: EncryptionOptions = {}): Promise<Uint8Array> {
-    const call = new Call(readOnly(this.#context), "encryption", options);
-    call.requireVoter();
+    const call = new Call(readOnly(this.#context), "encryption", options, WITH_DATA_KEYS);
     if (!isBytes(plaintext))
       throw call.error("InvalidInput", "takes a Uint8Array", "Encode text with TextEncoder first");
     const { id, key } = await this.#rewrap.currentKey();
@@ -70,7 +71,8 @@ export class Encryption {
   }
 
   async decrypt(ciphertext: Uint8Array, options: EncryptionOptions = {}): Promise<Uint8Array> {
-    const call = new Call(readOnly(this.#context), "decryption", options);
+    const allowed = [...WITH_DATA_KEYS, ...(await ifAboutToVote(this.#context))];
+    const call = new Call(readOnly(this.#context), "decryption", options, allowed);
     const todo = "Pass the unchanged bytes that encrypt returned, with the same context";
     if (!hasHeader(ciphertext))
       throw call.error("InvalidInput", "failed: the input is not a ciphertext", todo);
@@ -100,10 +102,18 @@ export class Encryption {
    */
   async #keyFor(call: Call, id: string): Promise<Uint8Array> {
     const hasKey = async (): Promise<boolean> => (await this.#rewrap.find(id)) !== undefined;
-    await call.waitFor(hasKey, KEY_WAIT, () => this.#rewrap.holdersOf(id));
+    const senders = (): readonly string[] => {
+      const known = this.#rewrap.holdersOf(id);
+      return known.length > 0 ? known : otherVoters(this.#context);
+    };
+    if (!(await hasKey())) {
+      // Only a voter is sent keys.
+      const allowed = [...VOTER, ...(await ifAboutToVote(this.#context))];
+      requireStanding(readOnly(this.#context), "decryption with a missing key", allowed);
+      await call.waitFor(hasKey, KEY_WAIT, senders);
+    }
     const found = await this.#rewrap.find(id);
     if (found !== undefined) return found.key;
-    call.requireVoter();
     const holders = this.#rewrap.holdersOf(id);
     if (holders.length > 0) {
       const todo = `Bring this device and one of ${holders.join(", ")} online`;

@@ -23,7 +23,9 @@ import type {
   Sharing,
   SlowSharing,
 } from "../options.ts";
+import { requireStanding } from "../refusal.ts";
 import { idsOf, requireMembers } from "../sharing.ts";
+import { membershipOf } from "../standing.ts";
 import { DeviceDealing, sourceShare } from "./device-dealing.ts";
 import { Entrusting } from "./entrust.ts";
 import { GuardianDealing } from "./guardian-dealing.ts";
@@ -78,7 +80,10 @@ export class KeyChanges {
     return this.#propose(draft, sharing, thresholdChosenTest(keyset, sharing), devices);
   }
 
-  removeDevice(id: string, given: readonly string[] | RemovalOptions = {}): Promise<void> {
+  async removeDevice(id: string, given: readonly string[] | RemovalOptions = {}): Promise<void> {
+    const { former } = this.#context.ledger.state.constitution;
+    // A repeated call succeeds even on the device that it has removed.
+    if (idsOf(former).includes(id) && membershipOf(this.#context) !== "voter") return;
     const options: RemovalOptions = isDeviceList(given) ? { devices: given } : given;
     const isThresholdChosen = (): boolean => options.threshold !== undefined;
     return this.#propose(
@@ -119,7 +124,11 @@ export class KeyChanges {
     const options = { signal, pace, devices: listed ?? devicesIn(given) };
     const { ledger, device } = this.#context;
     let changedKeys: Draft["keys"] = [];
+    const requireVoter = (): void => requireStanding(this.#context, "a change of keys or members");
+    requireVoter();
     await this.#proposer.propose(async () => {
+      // The call may have waited in the queue.
+      requireVoter();
       await recordOwnPackages(this.#context);
       let drafted = await draft();
       // A device that removes itself first runs its hook. The account can change meanwhile, so the
@@ -139,7 +148,7 @@ export class KeyChanges {
         remove: drafted.remove.filter((id) => ledger.state.member(id) !== undefined),
       };
     }, options);
-    if (ledger.state.member(device.id) === undefined) return;
+    if (membershipOf(this.#context) === "removed") return;
     for (const { keyset } of changedKeys)
       if (isThresholdChosen(keyset)) recordChosenThreshold(this.#context, keyset);
     await this.entrusting.settle();

@@ -44,6 +44,7 @@ import { remainingGuardians } from "../recovery/progress.ts";
 import { confirmRecovery } from "../recovery/release.ts";
 import { abortedBy, authorsOf } from "../session-log.ts";
 import { guardiansOf, idsOf } from "../sharing.ts";
+import { removalOf } from "../standing.ts";
 import type { Resharings } from "./reshare.ts";
 import type { Rewrap } from "./rewrap.ts";
 import { SponsorAdmission } from "../recovery/admission.ts";
@@ -70,7 +71,8 @@ export class Recoveries {
     this.admission = new SponsorAdmission(context);
     this.outcomes = new RecoveryOutcomes(context);
     this.completion = new RecoveryCompletion(context, resharings, rewrap);
-    respondTo(context, recoveryProtocol, (invitation) => this.#respond(invitation));
+    // A device that thieves have removed as lost can still veto a recovery, or survive it.
+    respondTo(context, recoveryProtocol, (invitation) => this.#respond(invitation), "respond");
   }
 
   /**
@@ -207,7 +209,7 @@ export class Recoveries {
    * it. A committed attempt is joined only to finish steps that this device had begun.
    */
   async #respond(invitation: RecoveryInvitation): Promise<void> {
-    const { agent, recoveries, reconciler, shares, ledger, device, signal } = this.#context;
+    const { agent, recoveries, reconciler, shares, device, signal } = this.#context;
     const { session, roles } = invitation;
     const attempt = recoveries.sessions.get(session.id);
     // `recoveries` omits a session that its sponsor did not open. Decline it, which on an owner's
@@ -248,7 +250,7 @@ export class Recoveries {
     const isSurvivor =
       roles.includes("owner") && session.params.remove.every((one) => one.device !== device.id);
     const isWanted = await this.#ask(invitation, attempt, isSurvivor);
-    if (isWanted === false && ledger.state.member(device.id) !== undefined)
+    if (isWanted === false && removalOf(this.#context)?.by !== "vote")
       run.cancel(
         `the user of ${device.id} rejected the recovery${missingRecoveryPolicyHint(this.#context)}`,
       );

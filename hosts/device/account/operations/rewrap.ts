@@ -6,7 +6,7 @@
  */
 import { oneByOne } from "../../../../runtime/event/one-by-one.ts";
 import { anySignal } from "../../../../runtime/time/signals.ts";
-import { Call, voterIds } from "../calls.ts";
+import { voterIds } from "../calls.ts";
 import { onlineMembers } from "../context.ts";
 import type { KeyContext } from "../key-change/context.ts";
 import type { DueWork } from "../reconcile.ts";
@@ -21,6 +21,8 @@ import {
   retiresReplacedKeys,
   writeRecord,
 } from "../secret-records.ts";
+import { requireStanding } from "../refusal.ts";
+import { membershipOf } from "../standing.ts";
 import { guardiansOf } from "../sharing.ts";
 
 /**
@@ -55,7 +57,7 @@ export class Rewrap {
 
   start(): void {
     const { reconciler, ledger, signal } = this.#context;
-    reconciler.add({ kind: "rewrap", due: () => this.#due() });
+    reconciler.add({ kind: "rewrap", on: ["voter"], due: () => this.#due() });
     const stop = ledger.subscribe(() => reconciler.wake(), { session: SECRETS_SESSION });
     anySignal([signal]).addEventListener("abort", stop, { once: true });
   }
@@ -72,10 +74,15 @@ export class Rewrap {
    * Returns the data key to encrypt with, generating one if needed. A key is wrapped for the other
    * devices and escrowed before it is used. A new device that has not read the relay yet may have
    * missed the account's key. It generates an `interim` key, which the other devices store but move
-   * no documents to.
+   * no documents to. A removed device can share no new key, so it keeps to its latest.
    */
   async currentKey(): Promise<DataKey> {
     return this.#serialized(async () => {
+      if (membershipOf(this.#context) === "removed") {
+        const latest = (await this.keys.current()) ?? (await this.keys.all()).at(-1);
+        if (latest !== undefined) return latest;
+        requireStanding(this.#context, "encryption without a data key");
+      }
       await this.#runPendingSteps();
       if (this.#context.suspension() === undefined && (await this.#needsRotation()))
         return this.#generate("regular");
@@ -89,8 +96,8 @@ export class Rewrap {
    */
   async settle(): Promise<void> {
     const context = this.#context;
-    const { reconciler, recoverySet, ledger, device, time } = context;
-    if (guardiansOf(ledger).length === 0 || ledger.state.member(device.id) === undefined) return;
+    const { reconciler, recoverySet, ledger, time } = context;
+    if (guardiansOf(ledger).length === 0 || membershipOf(context) === "removed") return;
     const isSettled = async (): Promise<boolean> =>
       this.keys.currentIds().length > 0 && (await this.isEscrowed()) && recoverySet.isDelivered();
     await reconciler.until(isSettled, { deadline: time.epoch() + SETTLE_WAIT });
@@ -115,7 +122,6 @@ export class Rewrap {
 
   async #due(): Promise<readonly DueWork[]> {
     const voters = voterIds(this.#context);
-    if (!voters.includes(this.#context.device.id)) return [];
     const work: DueWork[] = [];
     const add = (name: string, task: () => Promise<void>): void => {
       const run = (): Promise<number> => task().then(() => (this.#round += 1));
@@ -166,7 +172,8 @@ export class Rewrap {
     const isNewDevice = (await this.keys.all()).length === 0 && voterIds(this.#context).length > 1;
     const delay = firstOnline === this.#context.device.id && !isNewDevice ? 0 : ROTATION_DELAY;
     const isRotated = (): boolean => this.keys.currentIds().length > 0;
-    if (!(await new Call(this.#context, "key rotation").waitFor(isRotated, delay)))
+    const { reconciler, time } = this.#context;
+    if (!(await reconciler.until(isRotated, { deadline: time.epoch() + delay })))
       await this.currentKey();
   }
 
@@ -183,7 +190,7 @@ export class Rewrap {
   async #nextStep(): Promise<Step | undefined> {
     const context = this.#context;
     const keys = await this.keys.all();
-    if (context.signal.aborted || !voterIds(context).includes(context.device.id)) return undefined;
+    if (context.signal.aborted || membershipOf(context) !== "voter") return undefined;
     if (!retiresReplacedKeys(context, context.device.id))
       return () => writeRecord(context, "RetiresReplacedKeys", {});
     if (!recipientKeys(context).has(context.device.id)) return () => publishRecipientKey(context);

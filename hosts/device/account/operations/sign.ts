@@ -35,7 +35,7 @@ import { remainingHolders } from "../helpers.ts";
 import type { DeviceChoice, NewStatement, SignedStatement } from "../options.ts";
 import { askPolicy } from "../policy.ts";
 import { recipientKeys } from "../secrets/recipients.ts";
-import { contextFor, ownShare } from "../share-holders.ts";
+import { ownShare, termsFor } from "../share-holders.ts";
 import type { Encryption } from "./encrypt.ts";
 
 /** Options of `Home.sign`. @tier everyday */
@@ -116,7 +116,8 @@ export class Signing {
   ): Promise<SignedStatement> {
     const options: SignOptions = isDeviceList(given) ? { devices: given } : given;
     const devices = devicesIn(options);
-    const call = new Call(await contextFor(this.#context, "sig"), "signing", options);
+    const { context, allowed } = await termsFor(this.#context, "sig");
+    const call = new Call(context, "signing", options, allowed);
     const until = deadlineOf("until", expiry, unixClock());
     if (typeof until !== "number")
       throw call.error(
@@ -199,9 +200,9 @@ export class Signing {
     const upgraded = asked.filter((id) => id === context.device.id || recipients.has(id));
     if (upgraded.length === asked.length) return asked;
     if (upgraded.length < threshold) return undefined;
-    const areEnough = (): boolean =>
-      upgraded.filter((id) => onlineMembers(context).includes(id)).length >= threshold;
-    return (await call.waitFor(areEnough, 3)) ? upgraded : undefined;
+    const offline = (): string[] => upgraded.filter((id) => !onlineMembers(context).includes(id));
+    const areEnough = (): boolean => upgraded.length - offline().length >= threshold;
+    return (await call.waitFor(areEnough, 3, offline)) ? upgraded : undefined;
   }
 
   async #unseal(ciphertext: Uint8Array): Promise<UnsealedStatement | undefined> {

@@ -42,14 +42,9 @@ export class Sponsor {
    * the most recently replaced, which can decrypt the most of the account's data keys.
    */
   async #shareToRecover(): Promise<KeyShare> {
-    const { ledger, packages, shares, keys, device } = this.#context;
+    const { ledger, packages, shares, keys } = this.#context;
     const keysets = ledger.state.constitution.keys.map(({ keyset }) => keyset);
     if (keysets.length === 0) keys.require("dkd");
-    if (!guardiansOf(ledger).includes(device.id))
-      throw keys.stateError(
-        "only a guardian can start a recovery",
-        "Call recover on a guardian's device",
-      );
     let what = "this guardian has no share of any of the account's keys";
     const ageOf = (keyset: string): number => {
       const recorded = packages.ofGuardians(keyset);

@@ -11,10 +11,11 @@ import type { PresenceTicket } from "../../../../runtime/index.ts";
 import { factEvent, factsIn } from "../../../../runtime/membership/propose.ts";
 import { requireAdmitted } from "../../../../runtime/membership/cast-vote.ts";
 import { epochsOf } from "../../../../runtime/time/durations.ts";
-import { Call, PEER_WAIT, voterIds } from "../calls.ts";
+import { Call, PEER_WAIT, otherVoters, voterIds } from "../calls.ts";
 import type { CallOptions } from "../calls.ts";
 import type { AccountContext } from "../context.ts";
 import { noQuorumError } from "../helpers.ts";
+import { MEMBER, requireStanding } from "../refusal.ts";
 import { upgradedVoters } from "../voting.ts";
 
 /** Options of `Home.issueTicket`. @tier everyday */
@@ -63,8 +64,7 @@ export class Tickets {
   async issue(options: TicketOptions = {}): Promise<Uint8Array> {
     const { ledger, device, time } = this.#context;
     const { lifetime = 3600 } = options;
-    const call = new Call(this.#context, "issuing a ticket", options);
-    call.requireVoter();
+    const call = new Call(this.#context, "issuing a ticket", options, ["voter", "left-behind"]);
     const expires = time.epoch() + epochsOf("lifetime", lifetime, time);
     const ticket = concatBytes(Uint8Array.of(VERSION), device.random(32));
     const issued = factsIn(ledger, "CachePresenceTicket", device.id);
@@ -89,7 +89,10 @@ export class Tickets {
    */
   async check(ticket: Uint8Array, options: CallOptions = {}): Promise<PresenceTicket> {
     const { ledger, time } = this.#context;
-    const call = new Call(this.#context, "the ticket", options);
+    // A removed device no longer hears of revocations.
+    const allowed = [...MEMBER, "left-behind"] as const;
+    requireStanding(this.#context, "checking a ticket", allowed);
+    const call = new Call(this.#context, "the ticket", options, allowed);
     if (!isBytes(ticket))
       throw call.error(
         "InvalidInput",
@@ -103,6 +106,7 @@ export class Tickets {
     await call.waitFor(
       () => (find()?.payload.sessionEpoch ?? Infinity) <= ledger.state.sessionEpoch,
       DIGEST_WAIT,
+      () => otherVoters(this.#context),
     );
     const refuse = (cause: string): never => {
       throw call.error(
@@ -130,7 +134,6 @@ export class Tickets {
     const { state } = context.ledger;
     const feature = "revoking tickets";
     const call = new Call(context, feature, options);
-    call.requireVoter();
     const needed = state.constitution.quorum;
     await upgradedVoters(context, call, { feature, voters: voterIds(context), needed });
     const to = state.sessionEpoch + 1;

@@ -105,7 +105,6 @@ export function startHighMarks(context: AccountContext): void {
     ledger.subscribe(() => reconciler.wake(), { session: skipNotes.session }),
   );
   const due = (): readonly DueWork[] => {
-    if (!voterIds(context).includes(device.id)) return [];
     // Keep a counter or lock only if both its highest vote and its last issued value are far above
     // its floor, the bound that new values must exceed. One device's vote alone issues nothing.
     for (const [step, value] of unchecked)
@@ -120,7 +119,7 @@ export function startHighMarks(context: AccountContext): void {
     const subject = [...unchecked.values()].join() || `restore ${restoreNotes.read(ledger).length}`;
     return [{ subject, waitingFor: [], run }];
   };
-  reconciler.add({ kind: "high-marks", due });
+  reconciler.add({ kind: "high-marks", on: ["voter"], due });
 }
 
 /**

@@ -15,7 +15,6 @@
 import { ProtocolError } from "../../../../dsl/index.ts";
 import { memberNumber } from "../../../../protocols/shared-key.ts";
 import { endorse, endorsements } from "../../../../runtime/membership/endorsement.ts";
-import { equalBytes } from "../../../../runtime/crypto/hash.ts";
 import { membersOf, rolesPlayedBy } from "../../../../runtime/event/session.ts";
 import { changedBack } from "../../../../runtime/index.ts";
 import type { AccountRoster, Constitution } from "../../../../runtime/index.ts";
@@ -25,6 +24,7 @@ import { onClose } from "../context.ts";
 import type { KeyContext } from "../key-change/context.ts";
 import type { DueWork } from "../reconcile.ts";
 import { beforeAdopting } from "../recovery-set/lost-history.ts";
+import { REJOIN } from "../refusal.ts";
 import { abortedBy, authorsOf } from "../session-log.ts";
 import { guardiansOf, idsOf, isSameSet } from "../sharing.ts";
 import type { Attempt } from "../recovery-log.ts";
@@ -33,14 +33,13 @@ import { confirmRecovery } from "./release.ts";
 /** Epochs to let a committed session write its end records before the roster changes. */
 const WIND_DOWN_EPOCHS = 3;
 
-const REJOIN = "join again from a new folder under a new name";
 const DIVERGED =
   "this device cannot adopt the recovery, because its membership has changed since the recovery began";
 /**
  * For each reason why a member does not adopt a recovery, the error's consequence and remedy. A
  * diverged device is still a voter, so it must be removed before it can rejoin.
  */
-const NOT_ADOPTED = {
+export const NOT_ADOPTED = {
   removed: ["this device was removed from it", REJOIN],
   refused: [
     "this device has not agreed, and no longer belongs to the same account",
@@ -62,8 +61,7 @@ export class RecoveryOutcomes {
 
   constructor(context: KeyContext) {
     this.#context = context;
-    const { ledger, reconciler, signal, hooks } = context;
-    hooks.isReplaced = () => this.#recoveryThatRemovedThisDevice() !== undefined;
+    const { ledger, reconciler, signal } = context;
     onClose(
       signal,
       ledger.subscribe(() => reconciler.wake(), { session: endorsements.session }),
@@ -75,6 +73,8 @@ export class RecoveryOutcomes {
     });
     reconciler.add({
       kind: "recovery",
+      // A removed device reports the recovery, or gets its membership back through it.
+      on: "all",
       due: () => this.#due((attempt) => this.#nextStep(attempt)),
     });
   }
@@ -111,36 +111,17 @@ export class RecoveryOutcomes {
   }
 
   /**
-   * Returns true if the recovery is committed, and its dealers include a threshold of the current
-   * guardians who hold the key.
-   */
-  isAuthentic(attempt: Attempt): boolean {
-    const { recoveries, packages, ledger } = this.#context;
-    if (!recoveries.isCommitted(attempt)) return false;
-    const shared = packages.ofGuardians(recoveries.keysetOf(attempt) ?? "");
-    if (shared === undefined) return false;
-    // The guardians may have been given new shares since the recovery attempt. Those that dealt in
-    // it must then also meet the new threshold.
-    const { packageHash } = attempt.params;
-    if (!equalBytes(shared.hash, packageHash) && !packages.hasNewerPackage(packageHash))
-      return false;
-    const dealers = recoveries
-      .dealersOf(attempt)
-      .filter((id) => shared.members.includes(id) && guardiansOf(ledger).includes(id));
-    return dealers.length >= shared.threshold;
-  }
-
-  /**
    * Returns true if there is a committed recovery that this device has not adopted, and that it can
    * either adopt or report. It can do neither if it has missed an earlier change, such as a manual
    * override.
    */
   hasUnadopted(): boolean {
-    const { recoveries } = this.#context;
+    const { recoveries, device } = this.#context;
     const canAdoptOrReport = (attempt: Attempt): boolean =>
       this.#baseIfJustAdmitted(attempt) !== undefined ||
-      attempt.id === this.#recoveryThatRemovedThisDevice()?.id ||
-      (this.isAuthentic(attempt) && this.#knownBase(attempt) !== undefined);
+      (recoveries.isAuthentic(attempt) &&
+        (recoveries.request(attempt).remove.includes(device.id) ||
+          this.#knownBase(attempt) !== undefined));
     return recoveries.sessions
       .all()
       .some(
@@ -165,38 +146,10 @@ export class RecoveryOutcomes {
         (one) =>
           this.#outcomes.get(one.id) !== "refused" &&
           one.params.remove.some(({ device }) => ledger.state.member(device) !== undefined) &&
-          this.isAuthentic(one) &&
+          recoveries.isAuthentic(one) &&
           this.#endorsedBase(one) !== undefined,
       );
     return attempt && (this.#outcomes.get(attempt.id) === "diverged" ? "diverged" : "pending");
-  }
-
-  /**
-   * Throws if a recovery has removed this device. A removed device keeps its old constitution,
-   * under which it could issue the same counter values and lock tokens as the new devices.
-   */
-  requireNotReplaced(action: string): void {
-    const { recoveries, device } = this.#context;
-    const attempt = this.#recoveryThatRemovedThisDevice();
-    if (attempt === undefined) return;
-    const { add } = recoveries.request(attempt);
-    throw new ProtocolError({
-      code: "InvalidState",
-      what: `this device cannot ${action}, because a recovery to ${add.join(", ")} has removed it`,
-      todo: "Use one of the account's devices, or join again from a new folder under a new name",
-      where: { device: device.id },
-    });
-  }
-
-  /** Returns the committed recovery that has removed this device, if any. */
-  #recoveryThatRemovedThisDevice(): Attempt | undefined {
-    const { recoveries, device } = this.#context;
-    return recoveries.sessions
-      .all()
-      .find(
-        (one) =>
-          one.params.remove.some((each) => each.device === device.id) && this.isAuthentic(one),
-      );
   }
 
   /**
@@ -236,7 +189,7 @@ export class RecoveryOutcomes {
     const admissionBase = this.#baseIfJustAdmitted(attempt);
     if (admissionBase !== undefined && this.#hasTakenPart(attempt))
       return () => this.#adopt(attempt, admissionBase);
-    if (!this.isAuthentic(attempt)) return undefined;
+    if (!recoveries.isAuthentic(attempt)) return undefined;
     if (remove.some((one) => one.device === device.id))
       return async () => this.#reportNotAdopted(attempt, "removed");
     const base = this.#knownBase(attempt);
@@ -398,8 +351,7 @@ export class RecoveryOutcomes {
   #dueOpening(attempt: Attempt): DueWork["run"] {
     const { recoveries, ledger, device } = this.#context;
     const known = ["guardian", "owner"].flatMap((role) => membersOf(attempt.participants, role));
-    if (!known.includes(device.id) || ledger.state.member(device.id) === undefined)
-      return undefined;
+    if (!known.includes(device.id)) return undefined;
     const session = recoveries
       .resharingsOf(attempt)
       .find(

@@ -75,6 +75,11 @@ export class DocumentCustody {
     };
   }
 
+  /** The members on which the data keys that syncing lacks depend. */
+  get keySenders(): readonly string[] {
+    return this.#sync?.keys.senders ?? [];
+  }
+
   /**
    * Starts posting fences (the markers that shut removed devices out of the document logs), and
    * starts syncing as soon as there is something to sync. Call it once, when the device opens.
@@ -83,8 +88,7 @@ export class DocumentCustody {
     const open = this.#open;
     const { disk } = open.storage;
     const startIfRelaysToRead = (): void => {
-      if (this.#sync !== undefined || open.isClosed || !voterIds(open).includes(open.device.id))
-        return;
+      if (this.#sync !== undefined || open.isClosed || open.membership !== "voter") return;
       if (relaysToRead(open).length > 0) this.#tryStarting();
     };
     postFences(open);

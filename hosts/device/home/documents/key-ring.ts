@@ -86,6 +86,16 @@ export class KeyRing {
   }
 
   /**
+   * The members on which the missing data keys depend: the devices that have them, or else the
+   * holders and guardians that can open their escrows.
+   */
+  get senders(): readonly string[] {
+    const { ledger, device } = this.#open;
+    if (this.isComplete || this.holders.length > 0) return this.holders;
+    return ledger.state.constitution.members.map(({ id }) => id).filter((id) => id !== device.id);
+  }
+
+  /**
    * True while the device should wait for a data key: the ledger has announced one since the last
    * load, or one has been missing for less than `MISSING_KEY_WAIT_EPOCHS`. In the second case,
    * reading this schedules a wake-up for the end of the wait.
@@ -199,10 +209,14 @@ async function openableEscrows(
   return escrows.filter((one) => keys.some(({ groupKey }) => equalBytes(groupKey, one.groupKey)));
 }
 
-/** Returns the device's data keys, after waiting a while for those that are still expected. */
+/**
+ * Returns the device's data keys, after waiting a while for those that are still expected.
+ * @param onWait receives a function that names the members on which the missing keys depend
+ */
 export async function availableKeys(
   open: OpenDevice,
   signal: AbortSignal | undefined,
+  onWait: (senders: () => readonly string[]) => void,
 ): Promise<Pick<KeyRing, "all" | "isComplete">> {
   const changes = new Notifier();
   const { time } = open;
@@ -210,6 +224,7 @@ export async function availableKeys(
   const ring = new KeyRing(open, (epoch) => epoch ?? changes.notify());
   const deadline = { time, epoch: time.epoch() + MISSING_KEY_WAIT_EPOCHS + 1 };
   const mayStopWaiting = (): boolean => ring.isComplete || open.isClosed;
+  onWait(() => ring.senders);
   await waitUntil(mayStopWaiting, { watch: changes.watch, deadline, signal });
   ring.close();
   return { all: ring.all, isComplete: ring.isComplete };

@@ -4,10 +4,7 @@
  */
 import type { ProtocolError } from "../../../../dsl/errors/errors.ts";
 import { getOrMake } from "../../../../runtime/get-or-make.ts";
-import type { Constitution } from "../../../../runtime/index.ts";
-import { lossesIn } from "../../../../runtime/membership/loss.ts";
 import { partsOf } from "../../account/device.ts";
-import { devicesAhead } from "../left-behind.ts";
 import type { OpenDevice } from "../lifecycle.ts";
 import type { DocumentLogs } from "./logs.ts";
 
@@ -45,13 +42,10 @@ export class Obstacles {
    * once.
    */
   readonly #errors = new Map<ObstacleKind, ProtocolError>();
-  #isRemoved: boolean;
 
   constructor(open: OpenDevice, logs: DocumentLogs) {
     this.#open = open;
     this.#logs = logs;
-    this.#isRemoved = isRemoved(open);
-    open.watch(() => void (this.#isRemoved = isRemoved(open)));
   }
 
   /**
@@ -59,7 +53,7 @@ export class Obstacles {
    * been removed.
    */
   get isDevice(): boolean {
-    return !this.#isRemoved && this.#certainObstacle() !== "guardian";
+    return !["removed", "guardian"].includes(this.#open.membership);
   }
 
   /**
@@ -88,36 +82,17 @@ export class Obstacles {
    * device keeps reading, since the events that explain it may still arrive.
    */
   #suspectedObstacle(): ObstacleKind | undefined {
-    if (partsOf(this.#open.account).outcomes.unfollowedRemoval() === "diverged") return "diverged";
-    if (devicesAhead(this.#open).length > 0) return "leftBehind";
+    if (this.#open.standing === "left-behind") {
+      const isDiverged = partsOf(this.#open.account).outcomes.unfollowedRemoval() === "diverged";
+      return isDiverged ? "diverged" : "leftBehind";
+    }
     return this.#logs.current?.shutsOutDevice === true ? "removed" : undefined;
   }
 
   #certainObstacle(): ObstacleKind | undefined {
-    const { ledger, device, relay } = this.#open;
-    if (this.#isRemoved) return "removed";
-    if (ledger.state.member(device.id)?.kind === "guardian") return "guardian";
+    const { membership, relay } = this.#open;
+    if (membership === "removed" || membership === "guardian") return membership;
     if (relay === undefined) return "noRelay";
     return relay.client.logs?.() === undefined ? "noLogs" : undefined;
   }
-}
-
-/**
- * Returns true if this device has been removed. Loss reports and recoveries are checked too, since
- * a device never adopts one that removes it.
- */
-function isRemoved({ ledger, device, account }: OpenDevice): boolean {
-  const { recoveries } = partsOf(account);
-  const isFormer = ({ former }: Constitution): boolean => former.some(({ id }) => id === device.id);
-  return (
-    isFormer(ledger.state.constitution) ||
-    lossesIn(ledger).some(
-      ({ outcome }) => outcome !== undefined && isFormer(outcome.constitution),
-    ) ||
-    recoveries.sessions
-      .all()
-      .some(
-        (one) => recoveries.request(one).remove.includes(device.id) && recoveries.isCommitted(one),
-      )
-  );
 }

@@ -1,0 +1,151 @@
+/** Refuses the calls that this device's standing rules out, with advice for that standing. */
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
+import { anySignal, isSignal } from "../../../runtime/time/signals.ts";
+import { onlineMembers } from "./context.ts";
+import type { AccountContext } from "./context.ts";
+import { guardiansOf, idsOf } from "./sharing.ts";
+import { membershipOf, removalOf, standingOf } from "./standing.ts";
+import type { Standing } from "./standing.ts";
+
+/** The standings for a call that needs the help or the votes of other devices. */
+export const VOTER: readonly Standing[] = ["voter"];
+/** The standings of a member that is up to date. */
+export const MEMBER: readonly Standing[] = ["voter", "guardian", "awaiting-recovery"];
+/** The standings for a call that needs only this device's data keys. */
+export const WITH_DATA_KEYS: readonly Standing[] = ["voter", "left-behind", "removed"];
+
+const AWAIT_RECOVERY =
+  "Wait for its recovery, which status().recoveries shows. If that has failed, have a guardian call recover again";
+export const REJOIN = "join again from a new folder under a new name";
+
+/**
+ * Returns the standings for a call that involves no other member, such as signing with a threshold
+ * of 1. A device that a vote has removed cannot write even to its own ledger.
+ */
+export function whenAlone(context: AccountContext): readonly Standing[] {
+  const removed = removalOf(context)?.by === "vote" ? [] : (["removed"] as const);
+  return [...MEMBER, "left-behind", ...removed];
+}
+
+/**
+ * Throws unless the device has one of the `allowed` standings. A device that is left behind must
+ * have an allowed membership too.
+ * @param name the subject of the error message, for example "signing"
+ */
+export function requireStanding(
+  context: AccountContext,
+  name: string,
+  allowed: readonly Standing[] = VOTER,
+): void {
+  const standing = standingOf(context);
+  if (standing === "closed") throw closedError(context, name);
+  const refusal = standing === "restoring" ? undefined : refusalOf(context, name, allowed);
+  if (refusal !== undefined) throw refusal;
+  const suspension = context.suspension();
+  if (suspension === undefined) return;
+  // A backup that has missed a change of members cannot catch up without following it.
+  const { what, where } = suspension;
+  const todo = context.missedChange()?.todo;
+  throw todo === undefined ? suspension : new ProtocolError({ code: "Storage", what, todo, where });
+}
+
+export function closedError({ device }: AccountContext, name: string): ProtocolError {
+  return new ProtocolError({
+    code: "Aborted",
+    reason: "Closed",
+    what: `${name} stopped because the device was closed`,
+    todo: "Try again on the open device",
+    where: { device: device.id },
+  });
+}
+
+/**
+ * Runs the work with a signal that also fires if this device is removed meanwhile, since the other
+ * members then stop answering it. A device that is left behind may yet catch up, so its work goes
+ * on. But if that work then lacks answers, the error gives the real cause.
+ * @throws ProtocolError `InvalidState` if the work fails for either reason
+ */
+export async function whileMember<Result>(
+  context: AccountContext,
+  name: string,
+  signal: AbortSignal | undefined,
+  work: (signal: AbortSignal) => Promise<Result>,
+): Promise<Result> {
+  const removal = new AbortController();
+  const isRemoved = (): boolean => membershipOf(context) === "removed";
+  // A call that has started on a removed device needs no other member.
+  const stop = isRemoved()
+    ? undefined
+    : context.reconciler.watch(() => isRemoved() && removal.abort());
+  const given = signal ?? removal.signal;
+  try {
+    // A polyfilled `AbortSignal` cannot be combined with another, so it is passed on unchanged.
+    return await work(isSignal(given) ? anySignal([given, removal.signal]) : given);
+  } catch (cause) {
+    const lacksAnswers =
+      cause instanceof ProtocolError && (cause.code === "Timeout" || cause.reason === "NoQuorum");
+    const isExplained = removal.signal.aborted || lacksAnswers;
+    throw (isExplained ? refusalOf(context, name, MEMBER, cause) : undefined) ?? cause;
+  } finally {
+    stop?.();
+  }
+}
+
+/** @param cause the failure of a call that had begun */
+function refusalOf(
+  context: AccountContext,
+  name: string,
+  allowed: readonly Standing[],
+  cause?: unknown,
+): ProtocolError | undefined {
+  const obstacle = obstacleTo(context, allowed);
+  if (obstacle === undefined) return undefined;
+  const { what, todo, missing = [] } = obstacle;
+  return new ProtocolError({
+    code: "InvalidState",
+    what: `${name} ${cause === undefined ? "is not possible" : "cannot finish"} here: ${what}`,
+    todo,
+    missing,
+    where: { device: context.device.id },
+    ...(cause !== undefined && { cause }),
+  });
+}
+
+interface Obstacle {
+  readonly what: string;
+  readonly todo: string;
+  readonly missing?: readonly string[];
+}
+
+function obstacleTo(context: AccountContext, allowed: readonly Standing[]): Obstacle | undefined {
+  const { ledger, device } = context;
+  const voters = idsOf(ledger.state.constitution.voters);
+  const membership = membershipOf(context);
+  if (allowed.includes(membership)) {
+    // A stolen voter can announce a change that never happened. It must not be able to stop the
+    // honest devices that still reach each other.
+    const reachesVoter = (): boolean =>
+      onlineMembers(context).some((id) => id !== device.id && voters.includes(id));
+    const isRuledOut = standingOf(context) === "left-behind" && !allowed.includes("left-behind");
+    return isRuledOut && !reachesVoter() ? context.missedChange() : undefined;
+  }
+  const removal = removalOf(context);
+  const elsewhere = `Use one of the account's devices: ${(removal?.remaining ?? voters).join(", ")}`;
+  switch (membership) {
+    case "voter":
+      return {
+        what: `${device.id} is not a guardian`,
+        todo: `Call it on a guardian's device: ${guardiansOf(ledger).join(", ") || "the account has none"}`,
+      };
+    case "guardian":
+      return { what: `${device.id} is a guardian`, todo: elsewhere };
+    case "awaiting-recovery":
+      return { what: `${device.id} has no vote yet`, todo: AWAIT_RECOVERY };
+    case "removed": {
+      const recovery = `by a recovery to ${context.replacement()?.add.join(", ")}`;
+      const how = { vote: "from the account", loss: "as lost", recovery }[removal?.by ?? "vote"];
+      const todo = `${elsewhere}. To use this one, ${REJOIN}`;
+      return { what: `${device.id} was removed ${how}`, todo };
+    }
+  }
+}
