@@ -77,7 +77,12 @@ export class Deriver {
   constructor(options: DeriverOptions) {
     this.#options = options;
     void answerInvitations(options.agent, dkd, {
-      answer: (invitation) => this.#helpWithSession(invitation),
+      // An invitation to this device's own request is left from before a restart, so no caller
+      // awaits the key.
+      answer: (invitation) =>
+        invitation.session.participants.coordinator === options.agent.device.id
+          ? options.agent.decline(invitation, "the call that started this session has ended")
+          : this.#helpWithSession(invitation),
       // The device that opened the session reports its failure.
       onError: () => undefined,
       signal: options.signal,

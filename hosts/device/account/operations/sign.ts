@@ -91,6 +91,9 @@ export class Signing {
         "purpose" in params &&
         params.purpose === SEALED_MARKER.purpose &&
         params.until === SEALED_MARKER.until;
+      // Only `sign` seals a statement, and its caller does not outlive a restart.
+      if (isSealed && participants.coordinator === agent.device.id)
+        return agent.decline(invitation, "the call that started this session has ended");
       const unsealed = isSealed ? await this.#unseal(params.message) : undefined;
       if (signal.aborted) return;
       // A device that was offline does not ask its user about a statement that is already signed.
