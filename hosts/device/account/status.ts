@@ -4,13 +4,14 @@
  * *recovery set*, the account's membership and records, whose receipt each guardian acknowledges.
  */
 import { present } from "../../../dsl/support/defined-fields.ts";
+import { abortedStep } from "../../../runtime/event/record.ts";
 import type { KeyContext } from "./key-change/context.ts";
 import { holdersOf, isLost, isStranded } from "./key-change/targets.ts";
-import type { Recoveries } from "./operations/recover.ts";
 import type { Sharing } from "./options.ts";
 import { pendingRecoveryStart } from "./recovery/admission.ts";
 import { awaitedIn, cooldownEnd, refusalsOf } from "./recovery/progress.ts";
 import type { PendingWork } from "./reconcile.ts";
+import { abortedBy } from "./session-log.ts";
 import { guardiansOf, withoutFormer } from "./sharing.ts";
 import { lacksShare } from "./key-change/missing-shares.ts";
 import { loweredFrom } from "./lowered-threshold.ts";
@@ -62,6 +63,7 @@ export interface RecoveryStatus {
   readonly session: string;
   /**
    * `committed` means that the guardians have handed the account over, and this device has not adopted the result yet.
+   * A veto makes an attempt `failed` once the relay has it, unless it comes too late or needs more devices.
    */
   readonly state: "open" | "committed" | "adopted" | "failed";
   /** Id of the guardian that started the recovery. */
@@ -82,6 +84,8 @@ export interface RecoveryStatus {
   readonly cooldownEndsAt?: number;
   /** The guardians that have refused or left an open attempt, each with its reason in words. Absent if there are none. */
   readonly refusals?: readonly { readonly guardian: string; readonly why: string }[];
+  /** The devices whose veto has not ended an open attempt. Absent if there are none. */
+  readonly vetoedBy?: readonly string[];
 }
 
 /** The state of the account's keys, guardians and pending work, as far as this device knows. @tier advanced */
@@ -127,7 +131,7 @@ export async function statusOf(
         ...pendingRecoveryStart(context),
         ...attempts
           .filter(({ state }) => state === "open")
-          .map(({ session, waitingFor }) => ({ kind: "recovery", subject: session, waitingFor })),
+          .map((attempt) => pendingRecovery(context, attempt)),
       ]
     : [];
   const entrusted = keys.filter(
@@ -192,8 +196,15 @@ function recoveryStatus(context: KeyContext): readonly RecoveryStatus[] {
     const { sponsor, add, remove } = log.request(attempt);
     const summary = { session: attempt.id, sponsor, add, remove, waitingFor: [] };
     if (log.adopted(attempt) !== undefined) return { ...summary, state: "adopted" };
-    if (recoveries.outcomes.isAuthentic(attempt)) return { ...summary, state: "committed" };
+    if (log.isAuthentic(attempt)) return { ...summary, state: "committed" };
     if (!log.sessions.isOpen(attempt, time.epoch())) return { ...summary, state: "failed" };
+    const vetoedBy = abortedBy(ledger, attempt, "owner");
+    // The session stays open until the guardian that started it returns, which can take days.
+    const isEnded =
+      abortedBy(ledger, attempt, "seeker").length > 0 || vetoedBy.length >= attempt.params.vetoes;
+    const isInTime = log.dealersOf(attempt).length < attempt.params.threshold;
+    if (isEnded && isInTime && !hasUnsentVeto(context, attempt.id))
+      return { ...summary, state: "failed" };
     const refusals = refusalsOf(ledger, attempt);
     return {
       ...summary,
@@ -201,6 +212,22 @@ function recoveryStatus(context: KeyContext): readonly RecoveryStatus[] {
       waitingFor: awaitedIn(context, attempt),
       ...present({ cooldownEndsAt: cooldownEnd(context, attempt) }),
       ...(refusals.length > 0 && { refusals }),
+      ...(vetoedBy.length > 0 && { vetoedBy }),
     };
   });
+}
+
+function pendingRecovery(
+  context: KeyContext,
+  { session, waitingFor }: RecoveryStatus,
+): PendingWork {
+  const work = { kind: "recovery", subject: session, waitingFor };
+  const error = "This device's veto has not reached the relay. Keep it open, and connect it";
+  return hasUnsentVeto(context, session) ? { ...work, error } : work;
+}
+
+function hasUnsentVeto({ ledger, device, hooks }: KeyContext, session: string): boolean {
+  return ledger
+    .events({ session, step: abortedStep("owner"), authors: [device.id] })
+    .some(({ hash }) => hooks.isUnsent?.(hash) === true);
 }
