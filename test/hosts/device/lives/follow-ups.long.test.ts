@@ -5,6 +5,7 @@ import type { FollowUp } from "../../../../hosts/device/account/reconcile.ts";
 
 import { RecoverySet } from "../../../../hosts/device/account/recovery-set/recovery-set.ts";
 import { RecoveryOutcomes } from "../../../../hosts/device/account/recovery/outcome.ts";
+import { World } from "../world/world.ts";
 import { scriptedLife } from "./run.ts";
 import type { OperationName } from "./run.ts";
 
@@ -28,6 +29,7 @@ const scripts: Readonly<Record<string, readonly OperationName[]>> = {
   "session-epoch": [...entrusted, "recoverAll"],
   restore: [...entrusted, "makeKey", "recoverAll"],
   "recovery-set": [...entrusted, "encrypt", "recoverAll"],
+  removal: ["addDevice", "addDevice", "addGuardian", "lost"],
   relay: [...entrusted, "switchRelay", "recoverAll"],
   "high-marks": [...entrusted, "guardiansLeave", "countFar", ...withoutRelay],
 };
@@ -37,7 +39,9 @@ afterEach(() => void vi.restoreAllMocks());
 it("has a life for every follow-up", async () => {
   const add = vi.spyOn(Reconciler.prototype, "add");
   await scriptedLife(1, []);
-  expect(new Set(add.mock.calls.map(([{ kind }]) => kind))).toEqual(new Set(Object.keys(scripts)));
+  expect(new Set(add.mock.calls.map(([{ kind }]) => kind))).toEqual(
+    new Set([...Object.keys(scripts), "membership"]),
+  );
 });
 
 function switchOff(kind: string): void {
@@ -54,6 +58,32 @@ it.each(Object.entries(scripts))("fails a life without %s", async (kind, script)
   await scriptedLife(1, script);
   switchOff(kind);
   await expect(scriptedLife(1, script)).rejects.toThrow(/^life 1: /);
+});
+
+// In a life, the owner would adopt the roster instead, as the status advises.
+it("leaves a backup behind two recoveries without membership", async () => {
+  const standingAfterRestoring = async () => {
+    const w = new World(1, { cooldown: 10 });
+    const phone = await w.account(["phone", "laptop"], ["bob"]);
+    await w.run(phone.makeKey("dkd", { members: ["phone", "laptop"], threshold: 2 }));
+    await w.run(phone.entrust("dkd", { members: ["bob"], threshold: 1 }));
+    const backup = w.backup("phone");
+    for (const [lost, added] of [
+      ["laptop", "new"],
+      ["new", "newer"],
+    ] as const) {
+      w.crash(lost);
+      await w.run((await w.recover("bob", added, [lost])).recovered);
+      await w.pass(120);
+    }
+    w.restore("phone", backup);
+    const home = await w.open("phone");
+    for (let left = 20; left > 0; left -= 1) await w.pass(10);
+    return (await home.status()).standing;
+  };
+  expect(await standingAfterRestoring()).toBe("voter");
+  switchOff("membership");
+  expect(await standingAfterRestoring()).toBe("left-behind");
 });
 
 it("fails a life in which a guardian deals without having endorsed", async () => {

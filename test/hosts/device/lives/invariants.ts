@@ -9,6 +9,7 @@ import { DAY, HOUR } from "../world/world.ts";
 import { adoptWhereAdvised } from "./absences.ts";
 import { acceptWhereAdvised, checkDocuments } from "./documents/invariants.ts";
 import type { Life } from "./life.ts";
+import { checkKnowsRemoval, checkStandings } from "./standings.ts";
 
 export async function check(life: Life): Promise<void> {
   const { model, world } = life;
@@ -17,6 +18,7 @@ export async function check(life: Life): Promise<void> {
   await converge(life, isTogether);
   life.remember();
   await checkOneAccount(life);
+  await checkStandings(life);
   const current = life.healthy.filter((id) => life.isCurrent(id));
   for (const id of current) {
     Object.assign(life.machine(id), {
@@ -58,7 +60,10 @@ async function converge(life: Life, isTogether: boolean): Promise<void> {
 
 async function divergence(life: Life, isTogether: boolean): Promise<string | undefined> {
   life.remember();
-  for (const { id } of life.constitution.former) if (life.machines.has(id)) life.lose(id);
+  for (const { id } of life.constitution.former.filter((one) => life.machines.has(one.id))) {
+    await checkKnowsRemoval(life, id);
+    life.lose(id);
+  }
   life.model.dropUnreadable();
   await checkRecoverable(life);
   await adoptWhereAdvised(life);
@@ -234,8 +239,10 @@ function checkReports(life: Life): void {
           error.what.includes("restored") &&
           life.machine(id).backup !== undefined) ||
         (error.todo.includes("adopt") && life.machine(id).backup !== undefined) ||
+        (error.what.startsWith("documents are not syncing") && life.model.wereLeftBehind.has(id)) ||
         (error.code === "NotAdmitted" && !life.members.includes(id));
       assert(isPredicted, `${id} reported an unpredicted error: ${error.message}`);
     }
   life.model.failedInviters.clear();
+  life.model.wereLeftBehind.clear();
 }

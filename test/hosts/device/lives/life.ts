@@ -84,6 +84,8 @@ export class Life {
   startsRepo = true;
   /** Called when the status of a device's documents has changed. */
   onDocuments = (_id: string): void => undefined;
+  /** Called when the application has opened its `Home`. */
+  onOpen = (_home: Home, _machine: Machine): void => undefined;
   /** The faults that have not ended, or whose end the members may not have noticed yet. */
   readonly faults = new Set<Fault>();
   /** Passed to the current call. */
@@ -286,6 +288,7 @@ export class Life {
     home.handle(pingPong, () => ({ onRun: () => undefined }));
     home.handle(checkout, () => ({ inputs: { cents: 450 } }));
     device.home = home;
+    this.onOpen(home, machine);
     const isGuardian = home.account.agent.ledger.state.member(id)?.kind === "guardian";
     if (!this.hasDocuments || isGuardian) return home;
     if (this.startsRepo && !this.varies(0.3)) this.app(id);

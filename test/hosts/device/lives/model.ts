@@ -30,6 +30,12 @@ export class Model {
   readonly lockClaims = new Map<string, number>();
   /** The members on which a join has failed, which they report to `onError`. */
   readonly failedInviters = new Set<string>();
+  /** The members that have said at some time that they were removed. */
+  readonly sayRemoved = new Set<string>();
+  /** The members that have been left behind since the last check, and so could not sync documents. */
+  readonly wereLeftBehind = new Set<string>();
+  /** The standings that a device has had although nothing in the life explains them. */
+  readonly wrongStandings: string[] = [];
   lastToken = 0;
   lastCount = 0;
   /** A fault has interrupted a change, which may still finish and get in the way of the next one. */

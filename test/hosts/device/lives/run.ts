@@ -17,6 +17,7 @@ import { Life } from "./life.ts";
 import type { Operation, View } from "./life.ts";
 import { restores } from "./restores.ts";
 import { settings } from "./settings.ts";
+import { watchStanding } from "./standings.ts";
 
 const ofAccount = { ...everyday, ...settings, ...changes, ...absences, ...disasters, ...restores };
 const operations = { ...ofAccount, ...documentOperations, ...withAccount };
@@ -139,6 +140,7 @@ async function prepare(life: Life): Promise<View> {
 async function live(life: Life, body: (life: Life) => Promise<void>): Promise<readonly string[]> {
   const { world, log } = life;
   if (life.hasDocuments) watchDocuments(life);
+  life.onOpen = (home, machine) => watchStanding(life, home, machine);
   try {
     const id = life.newMachine("device");
     await world.run(createAccount(world.device(id).options(), id, `ws://${life.relayHost}`));
