@@ -309,14 +309,23 @@ export class Losses {
   /**
    * Returns the epoch at which this guardian adopts a confirmed loss, or `undefined` until it has
    * noted on the ledger that it saw the confirmation. The delay gives the user of a wrongly removed
-   * device time to start a recovery.
+   * device time to start a recovery. This guardian's clock may have been slow then, so the delay
+   * starts no earlier than the survivors' signatures, whose dates count only up to a limit.
    */
-  #followsAt({ report }: Loss): number | undefined {
+  #followsAt({ report, reporter, witness }: Loss): number | undefined {
     const { ledger, device, options } = this.#open;
     const notice = lossNotices
       .read(ledger)
       .find(({ author, payload }) => author === device.id && payload.report === report);
-    return notice && notice.epoch + (recoveryCooldown(options) ?? 2 * DAY);
+    if (notice === undefined) return undefined;
+    const signedAt = lossSignatures
+      .read(ledger)
+      .filter(
+        ({ author, payload }) => [reporter, witness].includes(author) && payload.report === report,
+      )
+      .reduce((latest, { epoch }) => Math.max(latest, epoch), notice.epoch);
+    const cooldown = recoveryCooldown(options) ?? 2 * DAY;
+    return Math.min(signedAt, notice.epoch + REPORT_LIFETIME) + cooldown;
   }
 
   /**
