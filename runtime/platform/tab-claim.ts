@@ -16,7 +16,7 @@ export class TabClaim implements Fence {
   readonly #database: TabDatabase;
   readonly #lock: TabLock;
   #onAsked: (() => void) | undefined;
-  /** The latest check, until it has passed. One that has failed stays. */
+  /** The latest check, until it has passed. */
   #doubt: Promise<void> | undefined;
   /** Present while the page is suspended, or about to be. */
   #wake: (() => void) | undefined;
@@ -72,7 +72,7 @@ export class TabClaim implements Fence {
   #checkAfter(resumed: Promise<void> | undefined): void {
     const earlier = this.#doubt;
     const check = async (): Promise<void> => {
-      await Promise.all([earlier, resumed]);
+      await Promise.allSettled([earlier, resumed]);
       await this.#confirm();
       if (this.#doubt === doubt) this.#doubt = undefined;
     };
@@ -88,7 +88,11 @@ export class TabClaim implements Fence {
     if (lock.isReleased && !this.#database.isSuperseded) return;
     // A lock that is lost during the check gets a check of its own, which may take it again.
     const { isHeld } = lock;
-    await this.#database.verify();
-    if (!isHeld) this.ask();
+    try {
+      await this.#database.verify();
+    } finally {
+      // Give way also if the storage fails, or the other tab would wait for good.
+      if (!isHeld) this.ask();
+    }
   }
 }
