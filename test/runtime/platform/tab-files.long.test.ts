@@ -123,6 +123,27 @@ async function writeSecond(page: Page) {
   return { ...written, files: await page.evaluate(() => disk.files.list("device")) };
 }
 
+it("can be read, but not written, if the browser is too full for a new generation", async () => {
+  const page = await pageWithFile();
+  await page.evaluate(() => disk.close());
+  await page.evaluate(`{
+    const { put } = IDBObjectStore.prototype;
+    IDBObjectStore.prototype.put = function (part) {
+      IDBObjectStore.prototype.put = put;
+      const error = new DOMException("", "QuotaExceededError");
+      Object.defineProperty(this.transaction, "error", { value: error });
+      this.transaction.abort();
+    };
+  }`);
+  await page.evaluate(() => disk.open("device"));
+  expect(await page.evaluate(() => disk.files.list("device"))).toEqual(["first"]);
+  expect(await writeSecond(page)).toEqual({
+    isHeard: false,
+    errors: expect.stringContaining("is full"),
+    files: ["first"],
+  });
+});
+
 it.for([
   ["has closed the connection", "disk.disconnect(0)"],
   ["refuses new connections for a moment", "disk.disconnect(2)"],
