@@ -1,14 +1,13 @@
 /**
  * Stores files in IndexedDB, for one page at a time. A page that will write first takes a new
  * *generation*, and each of its transactions checks that no other page has taken one since. If one
- * has, this page is *superseded*. A generation is a random value, not a count, so that it does not
- * repeat after the data was deleted.
+ * has, this page is *superseded*. A generation is the time of the opening in milliseconds, increased
+ * if necessary to exceed the previous one. A mere count would repeat after the data was deleted.
  */
 import * as v from "valibot";
 import { isBytes, isError } from "../../dsl/support/built-ins.ts";
 import { ProtocolError } from "../../dsl/errors/errors.ts";
-import { equalBytes } from "../crypto/hash.ts";
-import { systemEntropy } from "../crypto/system-entropy.ts";
+import { wallClock } from "../time/wall-clock.ts";
 import type { LossListener } from "./files.ts";
 import {
   PARTS,
@@ -40,8 +39,6 @@ const partSchema = v.strictObject({
   bytes: v.custom<Uint8Array<ArrayBuffer>>(isBytes, "not bytes"),
 });
 const partsSchema = v.array(partSchema);
-
-const GENERATION_BYTES = 16;
 
 /** The errors of a connection that the browser has closed, or whose storage process has ended. */
 const DISCONNECTED: ReadonlySet<string> = new Set([
@@ -99,13 +96,14 @@ export class TabDatabase {
 
   /** Like `read`, but takes a new generation in the same transaction, and stores it at `path`. */
   async claim(path: string): Promise<readonly FilePart[]> {
-    const generation = { path, number: 0, bytes: systemEntropy(GENERATION_BYTES) };
+    let generation: FilePart | undefined;
     try {
       const all = await this.#queue("readwrite", (parts) => {
         const reading = parts.getAll();
         // Leave the data of a newer release untouched.
         reading.addEventListener("success", () => {
-          if (v.is(partsSchema, reading.result)) parts.put(generation);
+          if (v.is(partsSchema, reading.result))
+            parts.put((generation = nextGeneration(path, reading.result)));
         });
         return reading;
       });
@@ -219,7 +217,8 @@ export class TabDatabase {
     const latest: IDBRequest<unknown> = parts.get(keyOf(own));
     latest.addEventListener("success", () => {
       const { result } = latest;
-      if (v.is(partSchema, result) ? equalBytes(result.bytes, own.bytes) : mayBeMissing) return;
+      if (v.is(partSchema, result) ? generationIn(result) === generationIn(own) : mayBeMissing)
+        return;
       parts.transaction.abort();
       const isEmptied = first.result === undefined && this.#options.isShared !== true;
       this.#lose((isEmptied ? deletedError : supersededError)(this.#name));
@@ -252,6 +251,18 @@ export function removal(path: string): FileChange {
 /** Whether this is the error with which a superseded page loses its database. */
 export function isSuperseded(error: unknown): boolean {
   return error instanceof ProtocolError && error.reason === "TakenOver";
+}
+
+function nextGeneration(path: string, parts: readonly FilePart[]): FilePart {
+  const previous = parts.find((part) => part.path === path);
+  const now = wallClock({ epochMs: 1 }).epoch();
+  const next =
+    previous !== undefined && generationIn(previous) >= now ? generationIn(previous) + 1 : now;
+  return { path, number: 0, bytes: new TextEncoder().encode(String(next)) };
+}
+
+function generationIn({ bytes }: FilePart): number {
+  return Number(new TextDecoder().decode(bytes));
 }
 
 function keyOf({ path, number }: FilePart): IDBValidKey {
