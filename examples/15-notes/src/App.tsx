@@ -39,22 +39,16 @@ export function App(): ReactNode {
   }
 }
 
-/**
- * Chooses the screen from this device's status in the account: removed, voting device, guardian or
- * being recovered.
- */
+/** Chooses the screen from this device's standing in the account. */
 function Member({ device }: { device: Device }): ReactNode {
   const { home } = device;
   const status = useSyncExternalStore(home.subscribe, home.snapshot);
-  const self = status.members.find(({ id }) => id === home.id);
-  const isReplaced = status.recoveries.some(
-    ({ state, remove }) => state === "committed" && remove.includes(home.id),
-  );
+  if (status.standing === "closed") return null;
   const wasGuardian = home.constitution.former.some(
     ({ id, kind }) => id === home.id && kind === "guardian",
   );
   if (wasGuardian) return <Card title="You are no longer a guardian" />;
-  if (self === undefined || isReplaced)
+  if (status.standing === "removed")
     return (
       <Card title="This device was removed">
         <p>
@@ -64,15 +58,16 @@ function Member({ device }: { device: Device }): ReactNode {
         <Backup notebook={device.notebook} />
       </Card>
     );
-  const canVote = home.constitution.voters.some(({ id }) => id === home.id);
+  // A guardian keeps its screen while it is `restoring` or `left-behind`.
+  const isGuardian = status.guardians.some(({ id }) => id === home.id);
   return (
     <>
-      {canVote ? (
-        <Workspace device={device} status={status} />
-      ) : self.kind === "guardian" ? (
+      {status.standing === "awaiting-recovery" ? (
+        <Recovering home={home} status={status} />
+      ) : isGuardian ? (
         <Guardian home={home} status={status} />
       ) : (
-        <Recovering home={home} status={status} />
+        <Workspace device={device} status={status} />
       )}
       <Question />
       <Problems />
