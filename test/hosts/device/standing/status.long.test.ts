@@ -118,9 +118,12 @@ describe("a waiting call names whom it waits for", () => {
   });
 
   it("a call on a backup that lacks the relay channel's key", async () => {
-    const w = await Scene.create(["phone", "laptop"], ["bob"]);
+    const w = await Scene.create(["phone", "laptop"]);
+    await w.run(w.home("phone").makeKey("sig", of(2, "phone", "laptop")));
     const backup = w.backup("phone");
     await w.run(w.home("phone").makeKey("dkd", of(2, "phone", "laptop")));
+    await w.run(w.home("laptop").derive(MAIL));
+    await w.add("laptop", "bob", "guardian");
     await w.run(w.home("laptop").removeDevice("bob"));
     await w.pass(60);
     await w.close("laptop");
