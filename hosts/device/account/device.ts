@@ -418,7 +418,7 @@ export class AccountDevice {
     return this.#links.link(offers, options);
   }
 
-  /** Returns the latest link with each other account, whichever device made it. */
+  /** Returns the latest link with each signing key of another account, whichever device made it. */
   async links(options?: CallOptions): Promise<readonly Link[]> {
     return this.#links.all(options);
   }

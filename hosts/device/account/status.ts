@@ -91,9 +91,8 @@ export interface RecoveryStatus {
 /** The state of the account's keys, guardians and pending work, as far as this device knows. @tier advanced */
 export interface AccountStatus {
   /**
-   * Where this device stands, which decides the calls that it can make. It is a `voter` in normal
-   * use. The new device of a recovery is `awaiting-recovery`, a restored backup is `restoring`
-   * until it has caught up, and a member that has missed a manual override is `left-behind`.
+   * Where this device stands, which decides the calls that it can make: `voter` in normal use, or `guardian`,
+   * `awaiting-recovery`, `restoring`, `left-behind`, `removed` or `closed`.
    */
   readonly standing: Standing;
   /** The account's threshold keys. */

@@ -197,8 +197,8 @@ export class Home {
   }
 
   /**
-   * Returns the members, keys with their thresholds, recoverability and pending work, as far as
-   * this device knows. It returns the same promise until `snapshot` changes, so React can read
+   * Returns this device's standing, the members, keys with their thresholds, recoverability and
+   * pending work, as far as this device knows. It returns the same promise until `snapshot` changes, so React can read
    * `use(useSyncExternalStore(home.subscribe, home.status))`.
    */
   status = (): Promise<HomeStatus> => this.#status.promise();
@@ -292,7 +292,7 @@ export class Home {
    * joining device.
    *
    * @param kind a guardian has no vote, and no share until `entrust` gives it one
-   * @throws ProtocolError `InvalidState` if the account has no relay
+   * @throws ProtocolError `InvalidState` if the account has no relay, or this device is no voter
    */
   async invite(
     kind: Member["kind"] = "device",
@@ -428,7 +428,7 @@ export class Home {
     return this.#callWhenReady((account) => account.link(offers, options));
   }
 
-  /** Returns the latest link with each other account. */
+  /** Returns the latest link with each signing key of another account. */
   async links(options?: CallOptions): Promise<readonly Link[]> {
     return (await this.#open.readyToRead()).links(options);
   }
@@ -481,7 +481,7 @@ export class Home {
 
   /**
    * Gives running `once` actions `closeTimeout` to finish and starts no new one. Then it withdraws this device's
-   * invitations and disconnects. Its sessions resume when it is opened again.
+   * invitations and its waiting calls, such as `sign`, and disconnects. Its sessions and key changes resume when it is opened again.
    */
   close(): Promise<void> {
     if (this.#closing !== undefined) return this.#closing.wait();
