@@ -6,8 +6,13 @@ import { finalLogOf, logOf, relayUrl, serveGuest, withPages } from "./pages.ts";
 
 const openPages = withPages();
 
-const suspend = (page: Page, isTold = true): Promise<void> =>
-  page.evaluate((told) => void suspension.suspend(told), isTold);
+async function suspend(page: Page, isTold = true): Promise<void> {
+  await page.evaluate((told) => void suspension.suspend(told), isTold);
+  await expect
+    .poll(() => page.evaluate(async () => (await navigator.locks.query()).held))
+    .toEqual([]);
+}
+
 const resume = (page: Page): Promise<void> => page.evaluate(() => suspension.resume());
 
 /** Two pages, of which the first has an open device. */
@@ -86,7 +91,7 @@ it("a device that was only read meanwhile goes on, keeps others out, and can be 
 it("a superseded device acknowledges no save, even of nothing, and is taken over once", async () => {
   const [first, second] = await device();
   await suspend(first);
-  await second.evaluate(async () => (await work.open("tab")).write("second"));
+  await second.evaluate(async () => (await work.open("tab", "wait")).write("second"));
   const saving = first.evaluate(() => {
     const saved = work.notes?.network.save();
     suspension.reportsLocks = false;
@@ -126,7 +131,9 @@ it("version 0.4 supersedes a suspended device, whose folder then opens without a
   await openAsOldRelease(second, "aura/tab");
   await resume(first);
   await first.waitForFunction(() => work.takeOvers === 1);
-  expect(await first.evaluate(async () => (await work.open("tab")).texts())).toEqual(["first"]);
+  expect(await first.evaluate(async () => (await work.open("tab", "wait")).texts())).toEqual([
+    "first",
+  ]);
 });
 
 it("version 0.4 leaves a running client alone, and makes a suspended one read again", async () => {
@@ -201,7 +208,7 @@ it("a device does not try an undo again after another page has done it", async (
   await first.evaluate(() => ((work.failingUndos = Infinity), work.chargeAndCancel()));
   await expect.poll(() => undos(first)).toBeGreaterThan(0);
   await suspend(first, false);
-  await second.evaluate(() => work.open("tab").then(() => undefined));
+  await second.evaluate(() => work.open("tab", "wait").then(() => undefined));
   const before = await undos(first);
   await expect.poll(() => undos(second)).toBe(1);
   await first.clock.runFor(10_000);

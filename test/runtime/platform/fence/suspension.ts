@@ -28,10 +28,11 @@ export class Suspension {
   unstored: string[] = [];
   /** If false, a page that gets the events is not told that it has lost its locks. */
   reportsLocks = true;
+  /** Writes and requests for locks wait for this, since a suspended page makes none. */
+  resumed: Promise<void> = Promise.resolve();
   #moment: Moment | undefined;
   #writes = 0;
   #onSuspended: () => void = () => undefined;
-  #resumed: Promise<void> | undefined;
   #resume: () => void = () => undefined;
 
   /** Resolves once the page is suspended. */
@@ -44,7 +45,7 @@ export class Suspension {
     const side = (this.#writes += 1) === this.#moment?.write ? this.#moment.side : undefined;
     const covered = this.unstored.length;
     if (side === "before") await this.suspend(false);
-    await this.#resumed;
+    await this.resumed;
     await write();
     this.unstored.splice(0, covered);
     if (side === "after") await this.suspend(true);
@@ -59,7 +60,7 @@ export class Suspension {
     sockets.clear();
     const reports = [...locks].map((release) => release());
     this.#onSuspended();
-    await (this.#resumed = new Promise<void>((resolve) => (this.#resume = resolve)));
+    await (this.resumed = new Promise<void>((resolve) => (this.#resume = resolve)));
     this.isSuspended = false;
     if (tell("pageshow") && this.reportsLocks) for (const report of reports) report();
   }
@@ -108,8 +109,12 @@ Object.assign(navigator.locks, {
             return abort;
           };
           locks.add(take);
+          // The page was suspended while this request was on its way.
+          if (suspension.isSuspended) take();
           void Promise.resolve(use(lock)).then(() => (take(), resolve(held)));
         });
-      const held: Promise<unknown> = request(name, options, hold).catch(reject);
+      const held: Promise<unknown> = suspension.resumed
+        .then(() => request(name, options, hold))
+        .catch(reject);
     }),
 });
