@@ -224,6 +224,11 @@ export class Call {
   }
 }
 
+/** Makes the checks with which a `Call` begins, for an operation that never waits. */
+export function requireCallable(...call: ConstructorParameters<typeof Call>): void {
+  void new Call(...call);
+}
+
 /**
  * Returns the ids of the devices that have a vote, which excludes guardians and a new device whose
  * recovery is not complete.

@@ -24,12 +24,12 @@ import { EVENT_LIMITS } from "../../../../runtime/event/envelope.ts";
 import type { Note } from "../../../../runtime/ledger/notes.ts";
 import { bytes, fits, optional, record, text } from "../../../../runtime/schema.ts";
 import { deadlineOf } from "../../../../runtime/time/durations.ts";
-import { Call, PEER_WAIT, unixClock, voterIds, warnOfUnit } from "../calls.ts";
+import { Call, PEER_WAIT, requireCallable, unixClock, voterIds, warnOfUnit } from "../calls.ts";
 import type { ApprovalOptions, CallOptions } from "../calls.ts";
 import { readOnly, respondTo } from "../context.ts";
 import type { KeyContext } from "../key-change/context.ts";
 import { askPolicy } from "../policy.ts";
-import { WITH_DATA_KEYS, requireStanding } from "../refusal.ts";
+import { WITH_DATA_KEYS } from "../refusal.ts";
 import { secretNotes, writeRecord } from "../secret-records.ts";
 import type { SecretRecords } from "../secret-records.ts";
 import { helpersFor } from "../helpers.ts";
@@ -176,7 +176,7 @@ export class Links {
 
   /** Returns the latest link (shared secret) with each other account's signing key. */
   async all(options: CallOptions = {}): Promise<readonly Link[]> {
-    requireStanding(readOnly(this.#context), "reading links", WITH_DATA_KEYS);
+    requireCallable(readOnly(this.#context), "reading links", options, WITH_DATA_KEYS);
     const links: Link[] = [];
     for (const { payload, author } of this.#stored()) {
       const isByVoter = voterIds(this.#context).includes(author);

@@ -11,7 +11,7 @@ import type { PresenceTicket } from "../../../../runtime/index.ts";
 import { factEvent, factsIn } from "../../../../runtime/membership/propose.ts";
 import { requireAdmitted } from "../../../../runtime/membership/cast-vote.ts";
 import { epochsOf } from "../../../../runtime/time/durations.ts";
-import { Call, PEER_WAIT, otherVoters, voterIds } from "../calls.ts";
+import { Call, PEER_WAIT, otherVoters, requireCallable, voterIds } from "../calls.ts";
 import type { CallOptions } from "../calls.ts";
 import type { AccountContext } from "../context.ts";
 import { noQuorumError } from "../helpers.ts";
@@ -64,7 +64,7 @@ export class Tickets {
   async issue(options: TicketOptions = {}): Promise<Uint8Array> {
     const { ledger, device, time } = this.#context;
     const { lifetime = 3600 } = options;
-    const call = new Call(this.#context, "issuing a ticket", options, ["voter", "left-behind"]);
+    requireCallable(this.#context, "issuing a ticket", options, ["voter", "left-behind"]);
     const expires = time.epoch() + epochsOf("lifetime", lifetime, time);
     const ticket = concatBytes(Uint8Array.of(VERSION), device.random(32));
     const issued = factsIn(ledger, "CachePresenceTicket", device.id);

@@ -88,7 +88,7 @@ export function counterAndLockVotes(ledger: Ledger): readonly SignedEvent[] {
  * and a skip once too many voters have been restored from backups.
  */
 export function startHighMarks(context: AccountContext): void {
-  const { ledger, device, reconciler, signal } = context;
+  const { ledger, reconciler, signal } = context;
   /**
    * The highest value voted for, for each counter or lock (by step name) that has not yet been
    * compared with its high mark.

@@ -9,12 +9,13 @@ type Standing = HomeStatus["standing"];
 /** The standings that a machine may pass through. Only the later course of the life shows whether it was removed. */
 function possibleStandings(life: Life, id: string, machine: Machine): readonly Standing[] {
   const { overrides, wasRestored, hasLostProof } = machine;
-  const lacksProof = overrides < life.model.overrides || wasRestored || hasLostProof;
+  const lacksProof =
+    overrides < life.model.overrides || wasRestored === true || hasLostProof === true;
   return [
     id.includes("-guardian") ? "guardian" : "voter",
     ...(id.includes("-new") ? (["awaiting-recovery"] as const) : []),
     ...(machine.backup === undefined ? [] : (["restoring"] as const)),
-    ...(lacksProof === true ? (["left-behind"] as const) : []),
+    ...(lacksProof ? (["left-behind"] as const) : []),
     "removed",
     "closed",
   ];

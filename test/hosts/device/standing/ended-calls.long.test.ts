@@ -60,7 +60,8 @@ describe.each(Object.entries(CALLS))("%s", (_, call) => {
 it("closes a question that is on another device's screen", async () => {
   const { w, phone } = await scene();
   const signals: AbortSignal[] = [];
-  w.device("laptop").policy.sign = (_, { signal }) => new Promise(() => signals.push(signal));
+  w.device("laptop").policy.sign = (_: unknown, { signal }: { signal: AbortSignal }) =>
+    new Promise(() => signals.push(signal));
   await w.open("laptop");
   const signing = phone.sign(LOGIN, { pace }).catch(() => undefined);
   await w.until(() => signals.length > 0, 60);

@@ -1,5 +1,5 @@
 /** One ordinary use of each public member of `Home`. */
-import { expect } from "vitest";
+import { assert } from "vitest";
 import type { Home } from "../../../../hosts/device/index.ts";
 import { checkout } from "../../../fixtures/protocols/checkout/generated/checkout.protocol.ts";
 import { LOGIN, MAIL, of } from "../account/scene.ts";
@@ -25,7 +25,7 @@ export const METHODS = {
   setPassphrase: (home) => home.setPassphrase(null),
   cancelRecovery: (home) => home.cancelRecovery(),
   encrypt: (home) => home.encrypt(NOTE),
-  decrypt: async (home, w) => expect(await home.decrypt(w.ciphertext)).toEqual(NOTE),
+  decrypt: async (home, w) => assert.deepEqual(await home.decrypt(w.ciphertext), NOTE),
   links: (home) => home.links(),
   start: (home) => rally(home).result,
   derive: (home) => home.derive(MAIL),

@@ -64,7 +64,7 @@ async function use(w: Family, home: Home, method: Method): Promise<ProtocolError
     ),
   );
   if (error === undefined) return undefined;
-  if (!(error instanceof ProtocolError)) throw error;
+  if (!(error instanceof ProtocolError)) throw new Error(`${method} has failed`, { cause: error });
   // A restored device first tries its relay once more.
   const limit = error.code === "Storage" ? 2 : 0;
   expect(w.clock.now - start, `${method} waits: ${error.message}`).toBeLessThanOrEqual(limit);
