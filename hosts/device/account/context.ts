@@ -14,7 +14,7 @@ import { anySignal } from "../../../runtime/time/signals.ts";
 import type { AccountKeys } from "./keys.ts";
 import type { AccountDeviceOptions } from "./options.ts";
 import type { Reconciler } from "./reconcile.ts";
-import { membershipOf } from "./standing.ts";
+import { removalOf } from "./standing.ts";
 import type { OwnRecords } from "./standing.ts";
 
 /**
@@ -89,19 +89,17 @@ export function onlineMembers({ ledger, device, connected }: AccountContext): re
 
 /**
  * Handles each invitation to the protocol until the device closes, including sessions interrupted
- * by a restart.
- * @param ifRemoved a removed device normally helps nobody, and asks its user nothing
+ * by a restart. A removed device ignores those of the remaining voters.
  */
 export function respondTo<Params, Who extends Participants, Inputs, Result>(
   context: AccountContext,
   protocol: Protocol<Params, Who, Inputs, Result>,
   respond: (invitation: Invitation<Params, Who, Inputs, Result>) => Promise<void>,
-  ifRemoved: "ignore" | "respond" = "ignore",
 ): void {
   const { agent, signal, onError } = context;
   answerInvitations(agent, protocol, {
     answer: (invitation) =>
-      ifRemoved === "ignore" && membershipOf(context) === "removed"
+      removalOf(context)?.remaining.includes(invitation.from) === true
         ? undefined
         : respond(invitation),
     onError: (error) => signal.aborted || onError(error),

@@ -171,11 +171,19 @@ export class AccountDevice {
     const rewrap = new Rewrap(this.#context);
     this.#rewrap = rewrap;
     rewrap.start();
-    this.#encryption = new Encryption(context, rewrap, "application");
-    this.#signing = new Signing(context, nonces, new Encryption(context, rewrap, "statement"));
+    this.#encryption = new Encryption(this.#context, rewrap, "application");
+    this.#signing = new Signing(
+      context,
+      nonces,
+      new Encryption(this.#context, rewrap, "statement"),
+    );
     this.#signing.respond();
     this.#derivations = new Derivations(context);
-    this.#links = new Links(this.#context, this.#signing, new Encryption(context, rewrap, "link"));
+    this.#links = new Links(
+      this.#context,
+      this.#signing,
+      new Encryption(this.#context, rewrap, "link"),
+    );
     this.#links.respond();
     this.#counters = new Counters(context);
     this.#counters.respond();

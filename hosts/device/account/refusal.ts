@@ -19,12 +19,20 @@ const AWAIT_RECOVERY =
 export const REJOIN = "join again from a new folder under a new name";
 
 /**
- * Returns the standings for a call that involves no other member, such as signing with a threshold
- * of 1. A device that a vote has removed cannot write even to its own ledger.
+ * Returns `removed` as a further allowed standing if `count` of these members, which may include
+ * this device, can work with it now: they are online, and are not among the voters that the removal
+ * has left. So the owner keeps the use of the keys after an unwanted recovery, and can reach a
+ * guardian. A device that a vote has removed cannot write even to its own ledger.
  */
-export function whenAlone(context: AccountContext): readonly Standing[] {
-  const removed = removalOf(context)?.by === "vote" ? [] : (["removed"] as const);
-  return [...MEMBER, "left-behind", ...removed];
+export function ifStillTogether(
+  context: AccountContext,
+  members: readonly string[],
+  count: number = members.length,
+): readonly Standing[] {
+  const removal = removalOf(context);
+  if (removal === undefined || removal.by === "vote") return [];
+  const together = onlineMembers(context).filter((id) => !removal.remaining.includes(id));
+  return members.filter((id) => together.includes(id)).length >= count ? ["removed"] : [];
 }
 
 /**
@@ -73,7 +81,7 @@ export async function whileMember<Result>(
 ): Promise<Result> {
   const removal = new AbortController();
   const isRemoved = (): boolean => membershipOf(context) === "removed";
-  // A call that has started on a removed device needs no other member.
+  // A call that has started on a removed device needs none of the remaining voters.
   const stop = isRemoved()
     ? undefined
     : context.reconciler.watch(() => isRemoved() && removal.abort());
@@ -124,19 +132,19 @@ function obstacleTo(context: AccountContext, allowed: readonly Standing[]): Obst
   if (allowed.includes(membership)) {
     // A stolen voter can announce a change that never happened. It must not be able to stop the
     // honest devices that still reach each other.
-    const reachesVoter = (): boolean =>
+    const hasOtherVoter = (): boolean =>
       onlineMembers(context).some((id) => id !== device.id && voters.includes(id));
     const isRuledOut = standingOf(context) === "left-behind" && !allowed.includes("left-behind");
-    return isRuledOut && !reachesVoter() ? context.missedChange() : undefined;
+    return isRuledOut && !hasOtherVoter() ? context.missedChange() : undefined;
   }
   const removal = removalOf(context);
-  const elsewhere = `Use one of the account's devices: ${(removal?.remaining ?? voters).join(", ")}`;
+  const guardians = guardiansOf(ledger);
+  const elsewhere = allowed.includes("voter")
+    ? `Use one of the account's devices: ${(removal?.remaining ?? voters).join(", ")}`
+    : `Call it on a guardian's device: ${guardians.join(", ") || "the account has none"}`;
   switch (membership) {
     case "voter":
-      return {
-        what: `${device.id} is not a guardian`,
-        todo: `Call it on a guardian's device: ${guardiansOf(ledger).join(", ") || "the account has none"}`,
-      };
+      return { what: `${device.id} is not a guardian`, todo: elsewhere };
     case "guardian":
       return { what: `${device.id} is a guardian`, todo: elsewhere };
     case "awaiting-recovery":
@@ -144,7 +152,9 @@ function obstacleTo(context: AccountContext, allowed: readonly Standing[]): Obst
     case "removed": {
       const recovery = `by a recovery to ${context.replacement()?.add.join(", ")}`;
       const how = { vote: "from the account", loss: "as lost", recovery }[removal?.by ?? "vote"];
-      const todo = `${elsewhere}. To use this one, ${REJOIN}`;
+      const alarm =
+        removal?.by === "vote" ? "" : ". If you did not ask for that, contact the guardians";
+      const todo = `${elsewhere}. To use this one, ${REJOIN}${alarm}`;
       return { what: `${device.id} was removed ${how}`, todo };
     }
   }

@@ -4,7 +4,7 @@ import { otherVoters } from "./calls.ts";
 import type { Call } from "./calls.ts";
 import { readOnly } from "./context.ts";
 import type { AccountContext } from "./context.ts";
-import { VOTER, whenAlone } from "./refusal.ts";
+import { MEMBER, ifStillTogether } from "./refusal.ts";
 import { membershipOf } from "./standing.ts";
 import type { Standing } from "./standing.ts";
 
@@ -23,18 +23,15 @@ interface KeyUse {
  */
 export async function termsFor(context: AccountContext, keyset: string): Promise<KeyUse> {
   const share = await context.keys.currentShare(keyset);
-  if (share?.publicPackage.threshold === 1)
-    return { context: readOnly(context), allowed: whenAlone(context) };
-  return { context, allowed: [...VOTER, ...(await ifAboutToVote(context))] };
-}
-
-/**
- * Returns `awaiting-recovery` as a further allowed standing once the guardians have handed this new
- * device a share. It gets its vote moments later, so a call can wait for that.
- */
-export async function ifAboutToVote(context: AccountContext): Promise<readonly Standing[]> {
-  const isAwaiting = membershipOf(context) === "awaiting-recovery";
-  return isAwaiting && (await context.shares.all()).length > 0 ? ["awaiting-recovery"] : [];
+  const { members = [], threshold = 1 } = share?.publicPackage ?? {};
+  const together = ifStillTogether(context, members, threshold);
+  if (share !== undefined && threshold === 1)
+    return { context: readOnly(context), allowed: [...MEMBER, "left-behind", ...together] };
+  // A new device gets its vote moments after its share, and `ownShare` waits for that.
+  const isAboutToVote =
+    membershipOf(context) === "awaiting-recovery" &&
+    (await context.shares.latest(keyset)) !== undefined;
+  return { context, allowed: [isAboutToVote ? "awaiting-recovery" : "voter", ...together] };
 }
 
 /**

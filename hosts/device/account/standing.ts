@@ -1,7 +1,8 @@
 /**
  * A device's *standing*: where it stands in its account. Calls, `status()` and background work all
  * ask here. They do not look the device up in the constitution, which goes on listing a device
- * that `Home.lost` or a recovery has removed, since that device never adopts the change.
+ * that `Home.lost` or a recovery has removed, since that device never adopts the change. Only the
+ * ledger and the relay channel go by that constitution, so that the device can still veto.
  */
 import type { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { Constitution, Ledger } from "../../../runtime/index.ts";
@@ -14,7 +15,7 @@ export type Membership = "voter" | "guardian" | "awaiting-recovery" | "removed";
 export type Standing = Membership | "restoring" | "left-behind" | "closed";
 
 /** The ids of the devices that a recovery adds and removes. */
-export interface Replacement {
+interface Replacement {
   readonly add: readonly string[];
   readonly remove: readonly string[];
 }

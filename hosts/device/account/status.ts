@@ -19,7 +19,7 @@ import type { Rewrap } from "./operations/rewrap.ts";
 import { pendingProposals, pendingSessions } from "./pending-calls.ts";
 import type { Entrusting } from "./operations/entrust.ts";
 import { voterIds } from "./calls.ts";
-import { separatedSince } from "./recovery-set/relay-switches.ts";
+import { separatedSince, switchesOf } from "./recovery-set/relay-switches.ts";
 import { membershipOf, standingOf } from "./standing.ts";
 import type { Standing } from "./standing.ts";
 
@@ -121,6 +121,8 @@ export async function statusOf(
   );
   const isMember = membershipOf(context) !== "removed";
   const attempts = recoveryStatus(context);
+  const open = attempts.filter(({ state }) => state === "open");
+  // A removed device has no work left, except to deliver a veto.
   const pending = isMember
     ? [
         ...(await reconciler.pending()),
@@ -128,11 +130,11 @@ export async function statusOf(
         ...pendingProposals(context),
         ...pendingSessions(context),
         ...pendingRecoveryStart(context),
-        ...attempts
-          .filter(({ state }) => state === "open")
-          .map((attempt) => pendingRecovery(context, attempt)),
+        ...open.map((attempt) => pendingRecovery(context, attempt)),
       ]
-    : [];
+    : open
+        .map((attempt) => pendingRecovery(context, attempt))
+        .filter(({ error }) => error !== undefined);
   const entrusted = keys.filter(
     ({ keyset, guardians }) =>
       guardians !== undefined ||
@@ -202,7 +204,7 @@ function recoveryStatus(context: KeyContext): readonly RecoveryStatus[] {
     const isEnded =
       abortedBy(ledger, attempt, "seeker").length > 0 || vetoedBy.length >= attempt.params.vetoes;
     const isInTime = log.dealersOf(attempt).length < attempt.params.threshold;
-    if (isEnded && isInTime && !hasUnsentVeto(context, attempt.id))
+    if (isEnded && isInTime && !hasUnsentVeto(context, summary))
       return { ...summary, state: "failed" };
     const refusals = refusalsOf(ledger, attempt);
     return {
@@ -216,17 +218,27 @@ function recoveryStatus(context: KeyContext): readonly RecoveryStatus[] {
   });
 }
 
-function pendingRecovery(
-  context: KeyContext,
-  { session, waitingFor }: RecoveryStatus,
-): PendingWork {
-  const work = { kind: "recovery", subject: session, waitingFor };
-  const error = "This device's veto has not reached the relay. Keep it open, and connect it";
-  return hasUnsentVeto(context, session) ? { ...work, error } : work;
+function pendingRecovery(context: KeyContext, attempt: RecoveryStatus): PendingWork {
+  const work = { kind: "recovery", subject: attempt.session, waitingFor: attempt.waitingFor };
+  const error =
+    "This device's veto has not reached the guardians' relay. Keep it open, and connect it to that relay";
+  return hasUnsentVeto(context, attempt) ? { ...work, error } : work;
 }
 
-function hasUnsentVeto({ ledger, device, hooks }: KeyContext, session: string): boolean {
+/** Returns true if this device's veto is not yet at the relay that the attempt's sponsor reads. */
+function hasUnsentVeto(
+  context: KeyContext,
+  { session, sponsor }: Pick<RecoveryStatus, "session" | "sponsor">,
+): boolean {
+  const { ledger, device, hooks, recoverySet } = context;
+  // A guardian can acknowledge this device's change of relay only after following it.
+  const isApart = (): boolean =>
+    separatedSince(context, sponsor) !== undefined ||
+    (!recoverySet.hasAcknowledged(sponsor) &&
+      switchesOf(ledger, device.id).some(
+        ({ epoch }) => epoch >= recoverySet.lastAcknowledgedAt(sponsor),
+      ));
   return ledger
     .events({ session, step: abortedStep("owner"), authors: [device.id] })
-    .some(({ hash }) => hooks.isUnsent?.(hash) === true);
+    .some(({ hash }) => hooks.isUnsent?.(hash) === true || isApart());
 }

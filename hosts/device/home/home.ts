@@ -23,7 +23,9 @@ import type { PromptingRun } from "../../../runtime/session/host/run.ts";
 import { makeReceipt } from "../../../runtime/receipt/make.ts";
 import { Shutdown } from "../../../runtime/wait/callbacks.ts";
 import type { ApprovalOptions, CallOptions } from "../account/calls.ts";
+import { partsOf } from "../account/device.ts";
 import type { AccountDevice } from "../account/device.ts";
+import { removalOf } from "../account/standing.ts";
 import type { CountOptions } from "../account/operations/count.ts";
 import type { DeriveOptions } from "../account/operations/derive.ts";
 import type { EncryptionOptions } from "../account/operations/encrypt.ts";
@@ -253,13 +255,17 @@ export class Home {
     starting: NoInfer<Starting<GivenParams<Params, Input>, Who, Inputs, Result, Actions>>,
   ): PromptingRun<Result, PromptsIn<Actions>, ValuesIn<Actions>, HistoryIn<Actions>> {
     this.#open.requireOpen();
-    if (hasContacts(starting.participants)) {
-      this.#open.requireWritable();
-      return this.#contacts.start(protocol, starting);
-    }
-    this.#starts.requireStanding(starting.participants);
+    this.#open.requireWritable();
+    if (hasContacts(starting.participants)) return this.#contacts.start(protocol, starting);
+    const requireStanding = (): void => this.#starts.requireStanding(starting.participants);
+    // The agent would throw at once too, but only call this device's name unknown.
+    if (removalOf(partsOf(this.account))?.by === "vote") requireStanding();
     const { agent } = this.account;
-    this.#open.beforeNextAppend = this.#starts.requireSpace;
+    // A refusal from here rejects the run's `result`, before anything is written.
+    this.#open.beforeNextAppend = () => {
+      requireStanding();
+      this.#starts.requireSpace();
+    };
     try {
       const { onOrphan = this.#open.options.onOrphan } = starting;
       const run = agent.start<Params, Who, Inputs, Result, Input, Actions>(protocol, {

@@ -14,6 +14,7 @@ import type { PendingWork } from "../account/reconcile.ts";
 import { isNewcomer } from "../network/channel/key-forward.ts";
 import type { ChannelNotice } from "../network/channel/notice.ts";
 import type { OpenDevice } from "./lifecycle.ts";
+import { RememberedChange } from "./remembered-change.ts";
 import { guardiansOf } from "../account/sharing.ts";
 import { isUnheardSinceRestore } from "../account/recovery-set/lost-history.ts";
 import { NOT_ADOPTED } from "../account/recovery/outcome.ts";
@@ -91,7 +92,13 @@ function pendingChannelKey(open: OpenDevice): readonly PendingWork[] {
 
 /** Lets the device's standing show a missed change, and looks for that change's proof. */
 export function watchMembership(open: OpenDevice): void {
-  open.missedChange = () => missedChangeError(open) ?? divergedError(open);
+  const remembered = new RememberedChange(open);
+  open.missedChange = () => {
+    // The account has never had the new device of a failed recovery, so it has missed nothing.
+    if (open.membership === "awaiting-recovery" && !open.wasRestored) return undefined;
+    return missedChangeError(open) ?? divergedError(open) ?? remembered.error();
+  };
+  open.watch(() => remembered.update(missedChangeError(open)));
   open.reconciler.add({
     kind: "membership",
     due: () => {

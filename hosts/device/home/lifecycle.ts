@@ -284,6 +284,7 @@ export class OpenDevice {
    * catch up at any moment, so this first waits for that, unless the relay is unreachable.
    */
   async ready(): Promise<AccountDevice> {
+    if (this.standing === "left-behind") await this.#untilRelayIsRead();
     const isWritable = (): boolean => this.standing !== "restoring";
     const isConnected = (): boolean => this.relay?.isConnected() === true;
     if (!isWritable() && !isConnected()) {
@@ -306,6 +307,7 @@ export class OpenDevice {
    * reading its missed events.
    */
   async readyToRead(): Promise<AccountDevice> {
+    if (this.standing === "left-behind") await this.#untilRelayIsRead();
     await this.untilRead(() => this.catchUp?.need !== "events" || this.standing !== "restoring");
     this.requireOpen();
     return this.account;
@@ -313,15 +315,22 @@ export class OpenDevice {
 
   /**
    * Like `ready`, but first reads the account's events from the relay. A guardian then knows the
-   * current membership, and a device whose restore went undetected finds its own later votes. An
-   * unreachable relay delays the call only just after opening.
+   * current membership, and a device whose restore went undetected finds its own later votes.
    */
   async readyAfterReading(): Promise<AccountDevice> {
+    await this.#untilRelayIsRead();
+    return this.ready();
+  }
+
+  /**
+   * An unreachable relay delays this only just after opening. A device that is left behind waits
+   * here too, since the proof that it lacks may have reached the relay while it was closed.
+   */
+  async #untilRelayIsRead(): Promise<void> {
     const state = (): ChannelState | undefined => this.relay?.state();
     const connecting = this.#openedAt + CONNECT_WAIT - this.time.epoch();
     if (connecting > 0) await this.untilRead(() => state() !== "disconnected", connecting);
     await this.untilRead(() => state() !== "loading");
-    return this.ready();
   }
 
   /** Like `callUntil`, for a condition that only the relay can bring about. */

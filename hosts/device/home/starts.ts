@@ -14,8 +14,9 @@ import { whenWritten } from "../../../runtime/platform/files.ts";
 import { writeLateAbort } from "../../../runtime/session/finish/late-abort.ts";
 import { loggable } from "../../../runtime/value/loggable.ts";
 import { partsOf } from "../account/device.ts";
-import { whenAlone } from "../account/refusal.ts";
+import { ifStillTogether } from "../account/refusal.ts";
 import { guardiansOf } from "../account/sharing.ts";
+import type { Standing } from "../account/standing.ts";
 import { mayHaveStarted, requireSpace } from "../disk/storage.ts";
 import { inSeconds } from "../../wire/seconds.ts";
 import type { OpenDevice } from "./lifecycle.ts";
@@ -53,18 +54,15 @@ export class Starts {
   /** Throws if this device's standing rules out a session with these members of its account. */
   requireStanding(participants: unknown): void {
     const open = this.#open;
-    const others = (isObject(participants) ? Object.values(participants).flat() : []).filter(
-      (id) => id !== open.device.id,
-    );
+    const others = (isObject(participants) ? Object.values(participants).flat() : [])
+      .map(String)
+      .filter((id) => id !== open.device.id);
+    const allowed: Standing[] = ["voter", "guardian"];
+    if (others.length === 0) allowed.push("left-behind");
     // Of all members, only the guardians know the new device of a recovery.
-    const guardians: readonly unknown[] = guardiansOf(open.ledger);
-    const newcomer = others.every((id) => guardians.includes(id));
-    open.require(
-      "a session",
-      others.length === 0
-        ? whenAlone(partsOf(open.account))
-        : ["voter", "guardian", ...(newcomer ? (["awaiting-recovery"] as const) : [])],
-    );
+    if (others.every((id) => guardiansOf(open.ledger).includes(id)))
+      allowed.push("awaiting-recovery");
+    open.require("a session", [...allowed, ...ifStillTogether(partsOf(open.account), others)]);
   }
 
   /** Throws if the disk is full. Call it just before a session's first write. */

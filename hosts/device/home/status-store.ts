@@ -139,9 +139,15 @@ export class StatusStore {
     return (this.#next = next);
   }
 
-  /** Publishes the last status, which differs from the one before in its standing. */
+  /** Publishes the status of a closed device at once, since listeners get nothing after `close`. */
   close(): void {
-    const status: HomeStatus = { ...this.#current.value, standing: "closed" };
+    const { pending, relay, ...rest } = this.#current.value;
+    const status: HomeStatus = {
+      ...rest,
+      standing: "closed",
+      pending: pending.filter(({ kind }) => kind !== "call"),
+      relay: relay === "none" ? relay : "disconnected",
+    };
     this.#publish(status, "");
     this.#deliver();
   }

@@ -14,7 +14,6 @@ import { helpersFor } from "../helpers.ts";
 import type { DeviceChoice } from "../options.ts";
 import { askPolicy } from "../policy.ts";
 import { ownShare, termsFor } from "../share-holders.ts";
-import { membershipOf } from "../standing.ts";
 
 /** Options of `Home.derive`. @tier everyday */
 export interface DeriveOptions extends ApprovalOptions, DeviceChoice {
@@ -33,10 +32,7 @@ export class Derivations {
       signal,
       agent,
       approve: (...asked) => askPolicy(policy, "derive", ...asked),
-      key: (about) => {
-        if (about === undefined) return keys.currentShare("dkd");
-        return membershipOf(context) === "removed" ? undefined : keys.shareOf(about);
-      },
+      key: (about) => (about === undefined ? keys.currentShare("dkd") : keys.shareOf(about)),
     });
   }
 

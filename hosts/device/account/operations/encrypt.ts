@@ -19,10 +19,12 @@ import { refuseNewer } from "../../../../runtime/format.ts";
 import { Call, otherVoters } from "../calls.ts";
 import type { CallOptions } from "../calls.ts";
 import { readOnly } from "../context.ts";
-import type { AccountContext } from "../context.ts";
+import type { KeyContext } from "../key-change/context.ts";
+import { recoveryCooldown } from "../policy.ts";
+import { cooldownEnd } from "../recovery/progress.ts";
 import { VOTER, WITH_DATA_KEYS, requireStanding } from "../refusal.ts";
 import { KEY_ID_BYTES } from "../secrets/data-keys.ts";
-import { ifAboutToVote } from "../share-holders.ts";
+import type { Standing } from "../standing.ts";
 import type { Rewrap } from "./rewrap.ts";
 
 /** Options of `Home.encrypt` and `Home.decrypt`. @tier everyday */
@@ -38,7 +40,7 @@ const HEADER_BYTES = MAGIC.length + 1 + KEY_ID_BYTES;
 const KEY_WAIT = 10;
 
 export class Encryption {
-  readonly #context: AccountContext;
+  readonly #context: KeyContext;
   readonly #rewrap: Rewrap;
   readonly #domain: string;
 
@@ -47,11 +49,7 @@ export class Encryption {
    * internal ciphertexts: secrets shared with other accounts (`link`) and those of signing
    * (`statement`).
    */
-  constructor(
-    context: AccountContext,
-    rewrap: Rewrap,
-    domain: "application" | "link" | "statement",
-  ) {
+  constructor(context: KeyContext, rewrap: Rewrap, domain: "application" | "link" | "statement") {
     this.#context = context;
     this.#rewrap = rewrap;
     this.#domain = domain;
@@ -71,7 +69,7 @@ export class Encryption {
   }
 
   async decrypt(ciphertext: Uint8Array, options: EncryptionOptions = {}): Promise<Uint8Array> {
-    const allowed = [...WITH_DATA_KEYS, ...(await ifAboutToVote(this.#context))];
+    const allowed = [...WITH_DATA_KEYS, "awaiting-recovery"] as const;
     const call = new Call(readOnly(this.#context), "decryption", options, allowed);
     const todo = "Pass the unchanged bytes that encrypt returned, with the same context";
     if (!hasHeader(ciphertext))
@@ -108,12 +106,13 @@ export class Encryption {
     };
     if (!(await hasKey())) {
       // Only a voter is sent keys.
-      const allowed = [...VOTER, ...(await ifAboutToVote(this.#context))];
+      const allowed = [...VOTER, ...this.#ifAboutToVote()];
       requireStanding(readOnly(this.#context), "decryption with a missing key", allowed);
       await call.waitFor(hasKey, KEY_WAIT, senders);
     }
     const found = await this.#rewrap.find(id);
     if (found !== undefined) return found.key;
+    requireStanding(readOnly(this.#context), "decryption with a missing key");
     const holders = this.#rewrap.holdersOf(id);
     if (holders.length > 0) {
       const todo = `Bring this device and one of ${holders.join(", ")} online`;
@@ -127,6 +126,18 @@ export class Encryption {
     const todo =
       "Check that the ciphertext belongs to this account, and bring this device and the one that encrypted it online";
     throw call.error("InvalidState", "needs a key that this device does not know", todo);
+  }
+
+  /** Allows the new device of a recovery to wait for a key, if the cooldown may be over by then. */
+  #ifAboutToVote(): readonly Standing[] {
+    const context = this.#context;
+    const { recoveries, time } = context;
+    const isSoon =
+      (recoveryCooldown(context) ?? Infinity) <= KEY_WAIT ||
+      recoveries.sessions
+        .open(time.epoch())
+        .some((attempt) => (cooldownEnd(context, attempt) ?? Infinity) <= time.epoch() + KEY_WAIT);
+    return isSoon ? ["awaiting-recovery"] : [];
   }
 
   #subkey(key: Uint8Array): Uint8Array {

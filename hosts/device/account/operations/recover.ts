@@ -71,8 +71,7 @@ export class Recoveries {
     this.admission = new SponsorAdmission(context);
     this.outcomes = new RecoveryOutcomes(context);
     this.completion = new RecoveryCompletion(context, resharings, rewrap);
-    // A device that thieves have removed as lost can still veto a recovery, or survive it.
-    respondTo(context, recoveryProtocol, (invitation) => this.#respond(invitation), "respond");
+    respondTo(context, recoveryProtocol, (invitation) => this.#respond(invitation));
   }
 
   /**

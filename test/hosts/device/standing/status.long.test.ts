@@ -2,13 +2,14 @@
 import { describe, expect, it } from "vitest";
 import type { Home } from "../../../../hosts/device/index.ts";
 import { changedByHand } from "../../../../runtime/index.ts";
+import { pingPong } from "../../../fixtures/protocols/ping-pong/generated/ping-pong.protocol.ts";
 import { LOGIN, MAIL, Scene, of } from "../account/scene.ts";
 import { DAY } from "../world/world.ts";
 
 const latestRecovery = async (home: Home) => (await home.status()).recoveries.at(-1);
 
-async function guarded(devices: readonly string[]) {
-  const w = await Scene.create(devices, ["bob"]);
+async function guarded(devices: readonly string[], cooldown = 2 * DAY) {
+  const w = await Scene.create(devices, ["bob"], { cooldown });
   const phone = w.home("phone");
   await w.run(phone.makeKey("dkd", of(Math.min(2, devices.length), ...devices)));
   await w.run(phone.entrust("dkd", of(1, "bob")));
@@ -17,10 +18,10 @@ async function guarded(devices: readonly string[]) {
 
 describe("a veto", () => {
   /** Bob starts a recovery and closes his app, while the phone's user has yet to answer. */
-  async function asked(w: Scene, name: string) {
+  async function asked(w: Scene, name: string, lost?: string[]) {
     let answer: ((isWanted: boolean) => void) | undefined;
     w.device("phone").policy.recovery = () => new Promise((resolve) => (answer = resolve));
-    await w.recover("bob", name);
+    await w.recover("bob", name, lost);
     await w.until(() => answer !== undefined, 60);
     await w.pass(20);
     await w.close("bob");
@@ -56,11 +57,33 @@ describe("a veto", () => {
     const phone = await w.open("phone");
     expect(await latestRecovery(phone)).toMatchObject({ state: "open", vetoedBy: ["phone"] });
     expect((await phone.status()).pending).toContainEqual(
-      expect.objectContaining({ error: expect.stringContaining("veto has not reached the relay") }),
+      expect.objectContaining({ error: expect.stringContaining("veto has not reached") }),
     );
     w.online("phone");
     await w.pass(60);
     expect(await latestRecovery(phone)).toMatchObject({ state: "failed" });
+  });
+
+  it("leaves the attempt open while the guardian is at another relay", async () => {
+    const w = await guarded(["phone"]);
+    await asked(w, "new");
+    await w.close("phone");
+    w.device("phone").policy.recovery = () => false;
+    const phone = await w.open("phone", { relay: "ws://second.invalid" });
+    await w.pass(60);
+    expect(await latestRecovery(phone)).toMatchObject({ state: "open", vetoedBy: ["phone"] });
+  });
+
+  it("is pending on a device that was removed as lost, until the relay has it", async () => {
+    const w = await guarded(["phone", "laptop", "tablet"]);
+    await w.run(w.home("laptop").lost("phone"));
+    await w.close("laptop", "tablet");
+    const veto = await asked(w, "new", ["laptop", "tablet"]);
+    w.offline("phone");
+    veto();
+    await w.pass(60);
+    expect((await w.home("phone").status()).pending).toMatchObject([{ kind: "recovery" }]);
+    expect(w.device("phone").errors.splice(0)).toMatchObject([{ code: "NotAdmitted" }]);
   });
 
   it("leaves a second attempt open, which takes a quorum of vetoes", async () => {
@@ -174,6 +197,21 @@ describe("a device that is removed as lost while it is in use", () => {
     expect(await w.run(w.home("laptop").decrypt(ciphertext))).toEqual(Uint8Array.of(7));
   });
 
+  it("can have a session with its guardian, and fails the run of one with a remaining device", async () => {
+    const { w, phone, remove } = await inUse();
+    await remove();
+    w.home("bob").handle(pingPong, () => ({ onRun: () => undefined }));
+    const start = (ponger: string) =>
+      phone.start(pingPong, { participants: { pinger: "phone", ponger }, params: { rounds: 1 } });
+    await w.run(start("bob").result);
+    const { session, result } = start("laptop");
+    await expect(w.run(result, 0)).rejects.toMatchObject({
+      code: "InvalidState",
+      todo: expect.stringContaining("contact the guardians"),
+    });
+    expect(phone.account.agent.ledger.events({ session: session.id })).toEqual([]);
+  });
+
   it("is a voter again after a recovery from the two that removed it", async () => {
     const { w, phone, remove } = await inUse();
     const key = await w.run(phone.derive(MAIL));
@@ -182,6 +220,46 @@ describe("a device that is removed as lost while it is in use", () => {
     await w.run((await w.recover("bob", "new", ["laptop", "tablet"])).recovered);
     expect((await phone.status()).standing).toBe("voter");
     expect(await w.run(phone.derive(MAIL))).toEqual(key);
+  });
+});
+
+it("lets two devices that a recovery has replaced use their key, while both are online", async () => {
+  const w = await guarded(["phone", "laptop"]);
+  const key = await w.run(w.home("phone").derive(MAIL));
+  await w.close("phone", "laptop");
+  await w.run((await w.recover("bob", "new")).recovered);
+  const phone = await w.open("phone");
+  await w.pass(60);
+  await expect(w.run(phone.derive(MAIL), 0)).rejects.toThrow("removed by a recovery to new");
+  await w.open("laptop");
+  await w.pass(60);
+  expect(await w.run(phone.derive(MAIL))).toEqual(key);
+  for (const id of ["phone", "laptop"])
+    expect(w.device(id).errors.splice(0)).toMatchObject([{ code: "NotAdmitted" }]);
+});
+
+describe("the new device of a recovery", () => {
+  it.each([
+    { cooldown: 2, after: 0 },
+    { cooldown: DAY, after: DAY - 3 },
+  ])("waits in decrypt for a cooldown that is almost over: %j", async ({ cooldown, after }) => {
+    const w = await guarded(["phone"], cooldown);
+    const ciphertext = await w.run(w.home("phone").encrypt(Uint8Array.of(7)));
+    await w.settle();
+    await w.close("phone");
+    await w.recover("bob", "new");
+    if (after > 0) await w.pass(after);
+    expect(await w.run(w.home("new").decrypt(ciphertext))).toEqual(Uint8Array.of(7));
+  });
+
+  it("is not left behind if the devices change the account instead", async () => {
+    const w = await guarded(["phone", "laptop", "tablet"]);
+    await w.close("phone");
+    await w.recover("bob", "new", ["phone"]);
+    await w.run(w.home("laptop").lost("phone"));
+    await w.pass(3 * DAY);
+    const { standing, recoveries } = await w.home("new").status();
+    expect([standing, recoveries[0]?.state]).toEqual(["awaiting-recovery", "failed"]);
   });
 });
 
@@ -210,6 +288,18 @@ describe("a device that is left behind", () => {
     await w.pass(60);
     for (const id of ["laptop", "desk"]) await w.open(id);
     await w.run(removal);
+    expect((await phone.status()).standing).toBe("voter");
+  });
+
+  it("still knows that after a restart without a network, until it adopts the roster", async () => {
+    const { w, override } = await afterOverride();
+    await override();
+    await w.pass(120);
+    await w.close("phone");
+    w.offline("phone");
+    const phone = await w.open("phone");
+    expect(phone.snapshot().standing).toBe("left-behind");
+    await w.run(phone.adopt(w.home("tablet").account.agent.ledger.state.roster));
     expect((await phone.status()).standing).toBe("voter");
   });
 
