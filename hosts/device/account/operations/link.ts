@@ -256,14 +256,28 @@ export class Links {
 /**
  * Keeps the last link with each signing key. An offer can name any account, so `peer` identifies
  * only the links that have no key.
+ *
+ * Programs written for version 0.4 take the first link with a `peer`. So the keys that claim one
+ * account stay in the order of their first claim, and a link without a key, which may be with any of
+ * them, precedes the links that are older.
  */
 function latestOf(links: readonly Link[]): readonly Link[] {
   const bound = new Set(links.flatMap(({ publicKey, secret }) => (publicKey ? toHex(secret) : [])));
-  const latest = new Map<string, Link>();
+  const keyed = new Map<string, Link>();
+  const keyless = new Map<string, Link>();
   for (const link of links)
-    if (link.publicKey !== undefined) latest.set(`key ${toHex(link.publicKey)}`, link);
-    else if (!bound.has(toHex(link.secret))) latest.set(`account ${link.peer}`, link);
-  return [...latest.values()];
+    if (link.publicKey !== undefined) {
+      const key = toHex(link.publicKey);
+      if (keyed.get(key)?.peer !== link.peer) keyed.delete(key);
+      keyed.set(key, link);
+    } else if (!bound.has(toHex(link.secret))) keyless.set(link.peer, link);
+  return [...new Set(links.map(({ peer }) => peer))].flatMap((peer) => {
+    const claims = [...keyed.values()].filter((link) => link.peer === peer);
+    const unbound = keyless.get(peer);
+    if (unbound === undefined) return claims;
+    const older = claims.findIndex((link) => links.indexOf(link) < links.indexOf(unbound));
+    return claims.toSpliced(older === -1 ? claims.length : older, 0, unbound);
+  });
 }
 
 /**

@@ -65,13 +65,25 @@ it("keeps a link when another key's offer names its account, and replaces it for
   expect(await linksWith(account)).toEqual([again, other]);
 });
 
-it("keeps a link of version 0.4 until that version replaces it", async () => {
+it("keeps a link of version 0.4 beside one with a key, and lists the newer first", async () => {
   const account = "22".repeat(32);
   const old = await storeWithoutKey("laptop", account, 100, 1);
   const bound = await link("laptop", "di's key", account);
-  expect(await linksWith(account)).toEqual([old, bound]);
+  expect(await linksWith(account)).toEqual([bound, old]);
   const later = await storeWithoutKey("phone", account, 200, 2);
   expect(await linksWith(account)).toEqual([later, bound]);
+  const other = await link("phone", "flo's key", account);
+  expect(await linksWith(account)).toEqual([later, bound, other]);
+  const again = await link("laptop", "di's key", account);
+  expect(await linksWith(account)).toEqual([again, other, later]);
+});
+
+it("lists a key that was linked earlier after the account that it later claims", async () => {
+  const account = "55".repeat(32);
+  await link("laptop", "gil's key", "66".repeat(32));
+  const genuine = await link("laptop", "hal's key", account);
+  const claimed = await link("laptop", "gil's key", account);
+  expect(await linksWith(account)).toEqual([genuine, claimed]);
 });
 
 it("stores a link also with exactly the fields that version 0.4 reads", async () => {
