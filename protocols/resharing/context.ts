@@ -64,6 +64,8 @@ export interface ResharingDevice {
    * session.
    */
   readonly approve: (resharing: Resharing, asking: Asking) => Awaitable<Verdict>;
+  /** @internal Decides whether this member joins, which lets the dealers deal to it. */
+  readonly mayReceive?: (asking: Asking) => Awaitable<Verdict>;
   /**
    * Stores this member's new share, before the member acknowledges it. The old share stays valid
    * until the constitution names the new package.

@@ -2,8 +2,9 @@
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { DEVICE_ID } from "../../../runtime/event/envelope.ts";
 import { accountRoster, keyFingerprint, makeMember, publicSide } from "../../../runtime/index.ts";
-import type { Device, TimeSource } from "../../../runtime/index.ts";
+import type { AccountRoster, Device, TimeSource } from "../../../runtime/index.ts";
 import type { Disk, DiskAccess } from "../../../runtime/platform/files.ts";
+import { saveJoinTime } from "../account/recovery/cooldown.ts";
 import { saveHandover } from "../account/secrets/data-keys.ts";
 import { refuseMissingRecords } from "../disk/damage.ts";
 import { keptDevice, renameDevice } from "../disk/kept-device.ts";
@@ -145,6 +146,7 @@ async function joinOnDisk(
     if (joined.roster.account !== recoveringAccountId) requireEmpty(store, home);
     succeed(id, joined);
     if (joined.dataKeys !== undefined) await saveHandover(device, joined.dataKeys);
+    if (!isFullMember(joined.roster, id)) await saveJoinTime(device, time);
     stampFolder(home, disk.files);
   } finally {
     unlock?.();
@@ -162,9 +164,12 @@ function accountOfUnfinishedRecovery(
 ): string | undefined {
   if (!hasAccountRecord(store)) return undefined;
   const saved = readAccount(store, home.folder);
-  const member = saved.roster.constitution.members.find((one) => one.id === id);
-  const isFullMember = member?.kind === "guardian" || member?.votingKey !== undefined;
-  return saved.id === id && !isFullMember ? saved.roster.account : undefined;
+  return saved.id === id && !isFullMember(saved.roster, id) ? saved.roster.account : undefined;
+}
+
+function isFullMember({ constitution }: AccountRoster, id: string): boolean {
+  const member = constitution.members.find((one) => one.id === id);
+  return member?.kind === "guardian" || member?.votingKey !== undefined;
 }
 
 function withReadOnlyDisk<T>(

@@ -2,6 +2,7 @@
 import { ProtocolError } from "../../../dsl/index.ts";
 import { proveFactor } from "../../../runtime/crypto/factor-proof.ts";
 import { scalars } from "../../../runtime/crypto/ristretto.ts";
+import { askingIn, requireApproval } from "../../approval.ts";
 import { combineShares, keysFor } from "../../dealing.ts";
 import type { MadeShare } from "../../dealing.ts";
 import { shareStatement } from "../checks.ts";
@@ -12,6 +13,8 @@ import { weightOf } from "./everyone.ts";
 /** Publishes this member's encryption keys, one per dealer. */
 export async function join(context: Proposed): Promise<JoinResharing> {
   const { self, device, participants, Propose } = context;
+  if (device.mayReceive !== undefined)
+    requireApproval(await device.mayReceive(askingIn(context)), self, "the resharing");
   if (Propose.account === device.account)
     return { keys: await keysFor(participants.dealer, context) };
   throw new ProtocolError({

@@ -22,7 +22,7 @@ import {
   recoveryProtocol,
   recoveryRequest,
 } from "../../../../protocols/index.ts";
-import type { KeyShare, RecoveryDevice } from "../../../../protocols/index.ts";
+import type { Asking, KeyShare, RecoveryDevice } from "../../../../protocols/index.ts";
 import { abortReasons } from "../../../../protocols/recovery/account.ts";
 import { votingKeyMade } from "../../../../runtime/index.ts";
 import type { Invitation, SessionRun } from "../../../../runtime/index.ts";
@@ -39,7 +39,7 @@ import { recoveryCooldown, missingRecoveryPolicyHint } from "../policy.ts";
 import { RecoveryCompletion } from "./complete-recovery.ts";
 import type { Attempt } from "../recovery-log.ts";
 import { RecoveryOutcomes } from "../recovery/outcome.ts";
-import { enterCooldown, noteRequest } from "../recovery/cooldown.ts";
+import { enterCooldown, joinedAt, noteJoin } from "../recovery/cooldown.ts";
 import { remainingGuardians } from "../recovery/progress.ts";
 import { confirmRecovery } from "../recovery/release.ts";
 import { abortedBy, authorsOf } from "../session-log.ts";
@@ -54,6 +54,8 @@ type RecoveryInvitation =
   typeof recoveryProtocol extends Protocol<infer Params, infer Who, infer Inputs, infer Result>
     ? Invitation<Params, Who, Inputs, Result>
     : never;
+
+const VETOED = rejected("Vetoed", "the owner has vetoed the recovery");
 
 export class Recoveries {
   readonly outcomes: RecoveryOutcomes;
@@ -113,6 +115,7 @@ export class Recoveries {
       cooldown: recoveryCooldown(this.#context) ?? 1,
       confirm: (request, asking) => confirmRecovery(this.#context, session(), request, asking),
       approve: () => this.#mayDeal(session()),
+      mayReceive: (asking) => this.#mayReceive(session(), asking),
       // A recovery may deliver a share of a replaced key, which an ordinary resharing would refuse.
       // That share is used only to open escrowed data keys.
       save: (share) =>
@@ -197,10 +200,24 @@ export class Recoveries {
     const attempt = recoveries.sessions.get(session);
     if (attempt !== undefined && this.#isSuperseded(attempt))
       return rejected("AccountChanged", SUPERSEDED);
-    if (attempt === undefined || this.#isVetoed(attempt))
-      return rejected("Vetoed", "the owner has vetoed the recovery");
+    if (attempt === undefined || this.#isVetoed(attempt)) return VETOED;
     await this.outcomes.endorse(attempt);
     return accepted;
+  }
+
+  /**
+   * Holds a new device back until a whole cooldown has passed since its join, in case the guardians'
+   * clocks have cut theirs short. The `Cooldown` step cannot do that: it stores its deadline, which
+   * would outlast the correction of a fast clock.
+   */
+  async #mayReceive(session: string, asking: Asking): Promise<Verdict> {
+    const { reconciler, recoveries, ledger, device, time } = this.#context;
+    const attempt = recoveries.sessions.get(session);
+    if (attempt === undefined || this.#resharings.hasWritten(session, "Join")) return accepted;
+    const deadline = (joinedAt(ledger, attempt, device.id) ?? -Infinity) + attempt.params.cooldown;
+    if (time.epoch() < deadline)
+      await reconciler.until(() => this.#isVetoed(attempt), { deadline, signal: asking.signal });
+    return this.#isVetoed(attempt) ? VETOED : accepted;
   }
 
   /**
@@ -225,11 +242,8 @@ export class Recoveries {
       else if (roles.includes("guardian") && !(await this.#admit(invitation, attempt))) return;
     }
     const inputs = await this.inputs(await shares.of(session.params.packageHash), () => session.id);
+    if (roles.includes("seeker")) await noteJoin(this.#context, attempt);
     if (signal.aborted) return;
-    // A session that version 0.4 or earlier began has no such record, and a late one would repeat
-    // the cooldown.
-    if (roles.includes("seeker") && invitation.resumed !== true)
-      noteRequest(this.#context, attempt);
     // An owner's device can veto only during its own cooldown, so that cooldown starts when the
     // device sees the approvals, and not when they were written.
     const cooldownStartedAt = (): number | undefined => {

@@ -2,60 +2,94 @@
  * Dates a recovery's *cooldown*, the time in which the owner's devices can veto. A member cannot
  * tell time that passed while it was closed from a correction of its clock. So each member that the
  * recovery needs measures a whole cooldown from a reading of its own clock: a guardian from its
- * approval, and a new device from when it saw the request. One steady clock among them suffices.
+ * approval, and a new device from its join. One steady clock among them suffices.
  */
 import { hasApproved } from "../../../../protocols/recovery/account.ts";
 import { membersOf } from "../../../../runtime/event/session.ts";
-import type { Ledger, SignedEvent } from "../../../../runtime/index.ts";
+import type { Device, Ledger, SignedEvent, TimeSource } from "../../../../runtime/index.ts";
 import { noteType } from "../../../../runtime/ledger/notes.ts";
-import { oneOf, record, text } from "../../../../runtime/schema.ts";
+import { fits, integer, oneOf, record, text } from "../../../../runtime/schema.ts";
+import { encode, readCbor } from "../../../../runtime/value/cbor.ts";
 import type { KeyContext } from "../key-change/context.ts";
 import type { Attempt } from "../recovery-log.ts";
 
 /** The step of the recovery protocol in which each guardian approves. */
 const APPROVAL = "CollectGuardianApproval";
 
+/** The name under which a new device keeps the epoch of its join. */
+const JOIN_FILE = "recovery-joined";
+const storedJoin = record({ at: integer() });
+
+/** A new device's clock when it joined, just before the request. */
+const joins = noteType(
+  "recovery-times",
+  "RecoveryJoined",
+  record({ session: text(), at: integer() }),
+);
+
 interface Sighting {
   readonly session: string;
-  readonly saw: "request" | "approvals";
+  readonly saw: "join" | "approvals";
 }
 
-/** A note whose epoch is its author's clock at a stage of a recovery. */
+/** Records that its author saw the date of its own join, or of the approvals, in the future. */
 const sightings = noteType(
   "recovery-times",
   "RecoverySeen",
-  record<Sighting>({ session: text(), saw: oneOf("request", "approvals") }),
+  record<Sighting>({ session: text(), saw: oneOf("join", "approvals") }),
 );
 
-/** Records when this new device first saw the request. Its cooldown starts no earlier. */
-export function noteRequest(context: KeyContext, attempt: Attempt): void {
-  if (seenAt(context.ledger, attempt, context.device.id, "request") === undefined)
-    sightings.write(context, { session: attempt.id, saw: "request" });
+/** Stores the time on a recovery's new device, which has joined and has not been opened yet. */
+export async function saveJoinTime({ erasable }: Device, time: TimeSource): Promise<void> {
+  await erasable.save(JOIN_FILE, encode({ at: time.epoch() }));
 }
 
 /**
- * Returns `cooldownStart` for a role that has reached the cooldown. If a fast clock has dated the
- * approvals in the future, it first records the present, from which the role counts instead.
+ * Publishes when this new device joined, unless version 0.4 or earlier made the join. Withdraws a
+ * date in the future: the clock has been set back since, so it cannot measure this cooldown.
+ */
+export async function noteJoin(context: KeyContext, attempt: Attempt): Promise<void> {
+  const { ledger, device, time, signal } = context;
+  const file = (await device.erasable.load(JOIN_FILE)) ?? new Uint8Array();
+  const reading = readCbor(file, { maxBytes: file.length, maxDepth: 2 });
+  const stored = reading.ok ? reading.value : undefined;
+  if (!fits(storedJoin, stored) || signal.aborted) return;
+  const { id: session } = attempt;
+  if (seenAt(ledger, attempt, device.id, "join") !== undefined) return;
+  if (stored.at > time.epoch()) sightings.write(context, { session, saw: "join" });
+  else if (joinedAt(ledger, attempt, device.id) === undefined)
+    joins.write(context, { session, at: stored.at });
+}
+
+/**
+ * Returns the epoch from which a role's `Cooldown` step counts: just after the approvals. Taking it
+ * from the ledger lets the cooldown run while this device is closed. If a fast clock has dated them
+ * in the future, it first records the present, from which the role counts instead.
  */
 export function enterCooldown(context: KeyContext, attempt: Attempt): number | undefined {
   const { ledger, device, time } = context;
   const isAhead = (approvedAt(context, attempt) ?? 0) > time.epoch();
   if (isAhead && seenAt(ledger, attempt, device.id, "approvals") === undefined)
     sightings.write(context, { session: attempt.id, saw: "approvals" });
-  return cooldownStart(context, attempt);
+  const approved = approvedAt(context, attempt);
+  return approved === undefined ? undefined : approved + 1;
 }
 
-/**
- * Returns the epoch at which the cooldown starts: just after the approvals, and not before the new
- * devices saw the request. Taking it from the ledger lets the cooldown run while this device is
- * closed. A role replaces a start in the future by the present, so no clock can stall it.
- */
+/** Returns the latest epoch from which this device or a new one counts the cooldown. */
 export function cooldownStart(context: KeyContext, attempt: Attempt): number | undefined {
   const approved = approvedAt(context, attempt);
-  const requested = membersOf(attempt.participants, "seeker").flatMap(
-    (id) => seenAt(context.ledger, attempt, id, "request") ?? [],
+  const joined = membersOf(attempt.participants, "seeker").flatMap(
+    (id) => joinedAt(context.ledger, attempt, id) ?? [],
   );
-  return approved === undefined ? undefined : Math.max(approved + 1, ...requested);
+  return approved === undefined ? undefined : Math.max(approved + 1, ...joined);
+}
+
+/** Returns when a new device joined, by its own clock, unless that clock is known to have been fast. */
+export function joinedAt(ledger: Ledger, attempt: Attempt, id: string): number | undefined {
+  if (seenAt(ledger, attempt, id, "join") !== undefined) return undefined;
+  return joins
+    .read(ledger)
+    .find(({ author, payload }) => author === id && payload.session === attempt.id)?.payload.at;
 }
 
 /**

@@ -9,8 +9,7 @@ function setClocks(w: Scene, skews: Skews): void {
   for (const [name, skew] of Object.entries(skews)) w.skew(name, skew);
 }
 
-/** A recovery with a cooldown of two days, which all guardians have approved with these clocks. */
-async function approved(guardians: readonly string[], skews: Skews) {
+async function withLostPhone(guardians: readonly string[], skews: Skews): Promise<Scene> {
   const w = await Scene.create(["phone"], guardians);
   await w.run(w.on("phone").makeKey("dkd", of(1, "phone")));
   await w.run(w.on("phone").entrust("dkd", of(guardians.length, ...guardians)));
@@ -19,6 +18,12 @@ async function approved(guardians: readonly string[], skews: Skews) {
   await w.pass(10 * DAY);
   setClocks(w, skews);
   for (const name of guardians) await w.open(name);
+  return w;
+}
+
+/** A recovery with a cooldown of two days, which all guardians have approved with these clocks. */
+async function approved(guardians: readonly string[], skews: Skews) {
+  const w = await withLostPhone(guardians, skews);
   const requestedAt = w.clock.now;
   (await w.recover("bob", "new")).recovered.catch(() => undefined);
   await w.pass(60);
@@ -46,6 +51,8 @@ it.each<[string, readonly string[], Skews, Skews]>([
     { bob: 0, cy: 0 },
   ],
   ["a slow new device is corrected", ["bob"], { new: -DAY }, { new: 0 }],
+  ["a fast new device is corrected", ["bob"], { new: 1.5 * DAY }, { new: 0 }],
+  ["a new device that is 15 days fast is corrected", ["bob"], { new: 15 * DAY }, { new: 0 }],
   ["the new device jumps forward", ["bob"], {}, { new: 3 * DAY }],
   ["a guardian stays slow", ["bob"], { bob: -DAY }, {}],
   ["a guardian stays fast", ["bob", "cy"], { cy: 5 * DAY }, {}],
@@ -62,6 +69,36 @@ it.each<[string, readonly string[], Skews, Skews]>([
   expect(await w.on("new").shares.all()).toEqual([]);
   await passUntil(2 * DAY + HOUR);
   expect(await attemptOn(w, "new")).toMatchObject({ state: "adopted" });
+});
+
+it.each([
+  { days: 3, skew: 0 },
+  { days: 15, skew: 0 },
+  { days: 3, skew: 5 * DAY },
+])("is over if the new device first opens on day $days (joined $skew s fast)", async (late) => {
+  const w = await withLostPhone(["bob"], { new: late.skew });
+  const { code, recovered } = await w.run(w.home("bob").recover());
+  await w.run(w.join("new", code));
+  setClocks(w, { new: 0 });
+  await w.pass(late.days * DAY);
+  await w.open("new");
+  await w.run(recovered, 120);
+});
+
+it("the new device counts a veto that comes after the guardians' cooldown", async () => {
+  const { w, passUntil } = await approved(["bob"], { bob: -DAY });
+  setClocks(w, { bob: 0 });
+  await w.close("bob");
+  await w.open("bob");
+  await passUntil(DAY + HOUR);
+  await w.close("bob");
+  w.device("phone").policy = { recovery: () => false };
+  await w.open("phone");
+  await passUntil(3 * DAY);
+  await w.open("bob");
+  await w.pass(HOUR);
+  expect(await attemptOn(w, "new")).toMatchObject({ state: "failed" });
+  expect(await w.on("new").shares.all()).toEqual([]);
 });
 
 it("shows the real end after a slow guardian is corrected, and counts a veto until then", async () => {
