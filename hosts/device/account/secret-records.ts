@@ -64,11 +64,7 @@ export interface SecretRecords {
    * this data key.
    */
   readonly RetiredLog: { readonly id: string };
-  /**
-   * The author has found this data key's log empty, and promises a `UsedLog` before it posts there.
-   * It is written while a recovery would not obtain the key.
-   */
-  readonly UnusedLog: { readonly id: string };
+  /** The author is about to post documents to this data key's log. */
   readonly UsedLog: { readonly id: string };
   /** The user has accepted that the documents in this data key's log are lost with the key. */
   readonly AbandonedLog: { readonly id: string };
@@ -108,7 +104,6 @@ const schemas: { readonly [Type in keyof SecretRecords]: Schema<SecretRecords[Ty
   DecryptionShare: record({ subject: text(), to: deviceId, sealed }),
   StoredLink: record({ serial: integer({ min: 0 }), ciphertext: sealed }),
   RetiredLog: record({ id }),
-  UnusedLog: record({ id }),
   UsedLog: record({ id }),
   AbandonedLog: record({ id }),
   UncopiedRelay: record({ id, sealed, leftAt: integer(), removed: list(deviceId) }),
@@ -132,7 +127,6 @@ export const secretNotes: {
   DecryptionShare: secretNoteType("DecryptionShare"),
   StoredLink: secretNoteType("StoredLink"),
   RetiredLog: secretNoteType("RetiredLog"),
-  UnusedLog: secretNoteType("UnusedLog"),
   UsedLog: secretNoteType("UsedLog"),
   AbandonedLog: secretNoteType("AbandonedLog"),
   UncopiedRelay: secretNoteType("UncopiedRelay"),

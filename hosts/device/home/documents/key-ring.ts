@@ -14,7 +14,7 @@ import { partsOf } from "../../account/device.ts";
 import { SECRETS_SESSION, readRecords } from "../../account/secret-records.ts";
 import type { DataKey } from "../../account/secrets/data-keys.ts";
 import type { OpenDevice } from "../lifecycle.ts";
-import { mayHoldDocuments } from "./log-use.ts";
+import { idsOfUsedLogs } from "./log-use.ts";
 
 /**
  * Epochs to wait for a data key that the ledger mentions and this device lacks, before continuing
@@ -33,7 +33,7 @@ export class KeyRing {
   holders: readonly string[] = [];
   /**
    * The ids of the missing data keys that no device of the account is known to have, and whose logs
-   * may hold documents. An escrow may still open them, until `isComplete`.
+   * hold documents. An escrow may still open them, until `isComplete`.
    */
   lostIds: readonly string[] = [];
   readonly close: () => void;
@@ -164,11 +164,8 @@ export class KeyRing {
     const escrowed = await openableEscrows(context, escrows);
     if (load !== this.#loads) return;
     this.#announcedCount = announced.length;
-    this.lostIds = [...new Set([...announced, ...escrows].map(({ id }) => id))].filter(
-      (id) =>
-        !held.has(id) &&
-        heldByOthers.every((one) => one.id !== id) &&
-        mayHoldDocuments(context, id),
+    this.lostIds = idsOfUsedLogs(context).filter(
+      (id) => !held.has(id) && heldByOthers.every((one) => one.id !== id),
     );
     // After a recovery, an escrowed data key can be opened only once its threshold key has been
     // reshared, which can take days.

@@ -26,7 +26,7 @@ import type { OpenDevice } from "../lifecycle.ts";
 import { isRetired } from "./authors.ts";
 import { announcement } from "./batch.ts";
 import type { DocumentLibrary } from "./library.ts";
-import { announceUse, noteIfUnused } from "./log-use.ts";
+import { announceUse } from "./log-use.ts";
 import type { DocumentLog } from "./log.ts";
 import type { DocumentLogs } from "./logs.ts";
 import { sizeOf } from "./part.ts";
@@ -138,7 +138,6 @@ export class Uploader {
     this.#delayAfterSurvey(log);
     if (open.time.epoch() < this.#notBefore) return wake(this.#notBefore);
     const task = this.#nextTask(log);
-    if (task === undefined && logs.keepsOld && !open.isClosed) noteIfUnused(open, log);
     if (task === undefined || !logs.confirmMembers()) return;
     if (!announceUse(open, log)) return wake(open.time.epoch() + 1);
     this.isBusy = true;

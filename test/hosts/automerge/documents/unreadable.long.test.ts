@@ -76,10 +76,33 @@ it("is not reported if nothing was sent under the lost key", async () => {
   expect(world.device("new").errors).toEqual([]);
 });
 
-it("is reported if the lost phone ran a release that does not record a log's use", async () => {
-  const spy = vi.spyOn(logUse, "noteIfUnused").mockReturnValue();
+it.each([
+  { devices: ["phone"], hasDocuments: false },
+  { devices: ["phone", "tablet"], hasDocuments: true },
+])("is not reported if one of $devices never opened documents", async (account) => {
+  const { devices: members, hasDocuments } = account;
+  const world = new World();
+  const home = await world.account(members, ["bob"]);
+  await world.run(home.makeKey("dkd", { members, threshold: members.length }));
+  await world.run(home.entrust("dkd", { members: ["bob"], threshold: 1 }));
+  await world.run(home.encrypt(new Uint8Array(3)));
+  if (hasDocuments) await appOn(world, "phone").create({ a: 1 });
+  await world.settle();
+  await world.close("bob");
+  await world.run(home.replaceKey("dkd"));
+  await world.pass(60);
+  for (const name of members) world.crash(name);
+  await world.open("bob");
+  await world.run((await world.recover("bob", "new")).recovered);
+  const { network } = appOn(world, "new");
+  await world.pass(60);
+  expect(network.status()).toMatchObject(CURRENT);
+});
+
+it("is not reported if the lost phone ran a release that does not record a log's use", async () => {
+  const spy = vi.spyOn(logUse, "announceUse").mockReturnValue(true);
   onTestFinished(() => spy.mockRestore());
-  expect((await recovered()).app.network.status()).toMatchObject(UNREADABLE);
+  expect((await recovered({ writes: false })).app.network.status()).toMatchObject(CURRENT);
 });
 
 it("never appears on a device that joins after an ordinary recovery", async () => {
