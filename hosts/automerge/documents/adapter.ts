@@ -208,7 +208,9 @@ class RepoAdapter extends EventEmitter<NetworkAdapterEvents> implements Document
   send(message: Message): void {
     const peer = this.#peer;
     const { type, documentId: id, data } = message;
-    if (peer === undefined || !fits(documentId, id) || data === undefined) return;
+    if (peer === undefined || !fits(documentId, id)) return;
+    if (type === "doc-unavailable") return peer.stopAwaiting(id);
+    if (data === undefined) return;
     if (type === "ephemeral") {
       const fields = ephemeralMessage(message);
       return fields && this.#account.broadcast(peer, id, fields);

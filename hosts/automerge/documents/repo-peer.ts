@@ -102,9 +102,9 @@ export class RepoPeer {
     this.#requests.delete(id);
     this.#store(id, state, message);
     const history = this.#library.documents.get(id);
-    if (history?.isRemoved === true || history?.knows(message.heads) === true) {
-      if (this.#awaited.delete(id)) this.#answers.notify();
-    } else this.#awaited.add(id);
+    if (history?.isRemoved === true || history?.knows(message.heads) === true)
+      this.stopAwaiting(id);
+    else this.#awaited.add(id);
     if (history?.isRemoved === true) return;
     if (history?.knows(message.heads) === true) {
       state.heads = message.heads;
@@ -172,9 +172,14 @@ export class RepoPeer {
     }
   }
 
+  /** Ends the wait for a document's changes, which the `Repo` has sent or does not share. */
+  stopAwaiting(id: string): void {
+    if (this.#awaited.delete(id)) this.#answers.notify();
+  }
+
   /**
-   * Resolves once the `Repo` has sent the changes that it has been asked for so far. It may never
-   * do so, for example if its `shareConfig` denies access, so the deadline gives up on them.
+   * Resolves once the `Repo` has sent or refused the changes that it has been asked for so far. Its
+   * `shareConfig` or its storage may never answer, so the deadline gives up on them.
    */
   async answered(deadline: WaitOptions["deadline"]): Promise<void> {
     let ids = [...this.#awaited];

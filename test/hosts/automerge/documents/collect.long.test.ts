@@ -129,6 +129,16 @@ it("flush waits for a slow access policy, and resolves if that denies access", a
   expect(await phone.read(handle.url)).toEqual({ a: 1 });
 });
 
+it.each(["save", "flush", "close"] as const)(
+  "%s does not wait for a document whose sharing was withdrawn",
+  async (call) => {
+    const { world, laptop, handle } = await withOpen(1);
+    laptop.repo.shareConfig.access = async () => false;
+    edit(handle);
+    await world.run(call === "close" ? world.home("laptop").close() : laptop.network[call](), 2);
+  },
+);
+
 it("flush resolves while the edits continue", async () => {
   const { phone, handle, flushAndCrash } = await withOpen(40);
   let isEditing = true;
