@@ -1,5 +1,13 @@
 /** What the installed package loads of Automerge, and an application's own copy of it. Reads dist/. */
-import { cpSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import {
+  cpSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { build } from "esbuild";
@@ -157,6 +165,42 @@ it("syncs encrypted documents with another version, and loads no Automerge besid
   expect([instances, printed]).toEqual([1, ["500"]]);
   expect(modules.filter((line) => !line.includes(`/${OWN}/`))).toEqual([]);
 });
+
+it.each(["@automerge/automerge-repo", OWN])(
+  "asks %s only about edited documents, although it has another copy of eventemitter3",
+  (name) => {
+    const app = mkdtempSync(join(project, "app-"));
+    const copy = (from: string, to = from): void =>
+      cpSync(join(root, "node_modules", from), join(app, "node_modules", to), { recursive: true });
+    copy(name, "repo");
+    copy("eventemitter3");
+    const { dependencies } = JSON.parse(
+      readFileSync(join(app, "node_modules/repo/package.json"), "utf8"),
+    );
+    for (const other of Object.keys(dependencies).filter((one) => one !== "eventemitter3")) {
+      const link = join(app, "node_modules", other);
+      mkdirSync(dirname(link), { recursive: true });
+      symlinkSync(join(root, "node_modules", other), link);
+    }
+    const program = `
+      import { Home, createAccount } from "aura-choreography";
+      import { documents } from "aura-choreography/automerge";
+      import { Repo } from "repo";
+      await createAccount({ folder: "laptop" }, "laptop");
+      const network = documents(await Home.open({ folder: "laptop", onError() {} }));
+      const repo = new Repo({ network: [network] });
+      const [handle] = Array.from({ length: 5 }, () => repo.create({ count: 0 }));
+      await network.save();
+      const asked = new Set();
+      network.on("message", ({ documentId }) => asked.add(documentId));
+      handle.change((doc) => void (doc.count += 1));
+      await network.save();
+      console.log(asked.size);
+      process.exit();`;
+    writeFileSync(join(app, "program.js"), program);
+    expect(run(app, "program.js").stdout.trim()).toBe("1");
+  },
+);
 
 it("has types that fit the handles and Repos of either version", () => {
   const program = `

@@ -21,9 +21,10 @@ export class EditTracker {
     this.#onEdit = onEdit;
   }
 
-  /** Call it before the `Repo` learns of the adapter's peer. */
-  connect(): void {
-    if (this.#repo === undefined) this.#endSearch ??= searchForRepo();
+  /** @param announce tells the `Repo` of the adapter's peer */
+  connect(announce: () => void): void {
+    if (this.#repo === undefined) this.#endSearch = searchForRepo(announce);
+    else announce();
   }
 
   disconnect(): void {

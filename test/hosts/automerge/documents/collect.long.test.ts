@@ -33,7 +33,10 @@ describe.each([
 ])("an unsent edit among $count documents (Repo found: $isRepoFound)", ({ count, isRepoFound }) => {
   async function edited() {
     if (!isRepoFound) {
-      const spy = vi.spyOn(sendingRepo, "searchForRepo").mockReturnValue(() => undefined);
+      const spy = vi.spyOn(sendingRepo, "searchForRepo").mockImplementation((announce) => {
+        announce();
+        return () => undefined;
+      });
       onTestFinished(() => spy.mockRestore());
     }
     const apps = await withOpen(count);
@@ -182,7 +185,7 @@ it("restores eventemitter3 once each Repo has sent a message or closed", async (
   const emit = Reflect.get(EventEmitter.prototype, "emit");
   const path = "../../../../hosts/automerge/documents/sending-repo.ts?copy";
   const { searchForRepo }: typeof sendingRepo = await import(path);
-  const [endFirst, endSecond] = [searchForRepo(), searchForRepo()];
+  const [endFirst, endSecond] = [searchForRepo(() => undefined), searchForRepo(() => undefined)];
   const repo = { handles: {} };
   const found: unknown[] = [endFirst()];
   Object.assign(new EventEmitter(), { repo })
@@ -190,6 +193,14 @@ it("restores eventemitter3 once each Repo has sent a message or closed", async (
     .emit("message");
   expect(found).toEqual([undefined, repo]);
   expect(Reflect.get(EventEmitter.prototype, "emit")).toBe(emit);
+});
+
+it("the search for a Repo runs no getter of another emitter", async () => {
+  await pair();
+  const getter = vi.fn<() => void>();
+  Object.defineProperty(new EventEmitter(), "repo", { get: getter }).emit("message");
+  expect(getter).not.toHaveBeenCalled();
+  expect(Object.hasOwn(Object.getPrototypeOf(pair), "call")).toBe(false);
 });
 
 it("flush and close do not reload a large collection that the Repo has evicted", async () => {
