@@ -3,7 +3,7 @@ import { expect, it, onTestFinished, vi } from "vitest";
 import { dismissUnreadable } from "../../../../hosts/automerge/index.ts";
 import * as logUse from "../../../../hosts/device/home/documents/log-use.ts";
 import { DAY, World } from "../../device/world/world.ts";
-import { appOn, guarded, joinWithoutKeys, pendingOn, recoverOn, reopen } from "./apps.ts";
+import { appOn, guarded, joinWithoutKeys, pair, pendingOn, recoverOn, reopen } from "./apps.ts";
 
 const UNREADABLE = { isCurrent: false, error: { code: "InvalidState", reason: "Unreadable" } };
 const CURRENT = { isCurrent: true, error: undefined };
@@ -103,6 +103,16 @@ it("is not reported if the lost phone ran a release that does not record a log's
   const spy = vi.spyOn(logUse, "announceUse").mockReturnValue(true);
   onTestFinished(() => spy.mockRestore());
   expect((await recovered({ writes: false })).app.network.status()).toMatchObject(CURRENT);
+});
+
+it("a full disk, which cannot record a log's use, does not hold back its first post", async () => {
+  const { world, laptop, phone } = await pair();
+  await world.settle();
+  world.device("laptop").failsWrite = () => true;
+  const { url } = laptop.repo.create({ a: 1 });
+  await expect(laptop.flush()).rejects.toMatchObject({ code: "Storage" });
+  await world.pass(5);
+  expect(await phone.read(url)).toEqual({ a: 1 });
 });
 
 it("never appears on a device that joins after an ordinary recovery", async () => {
