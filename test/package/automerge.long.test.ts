@@ -3,7 +3,7 @@ import {
   cpSync,
   mkdirSync,
   mkdtempSync,
-  readFileSync,
+  readdirSync,
   rmSync,
   symlinkSync,
   writeFileSync,
@@ -174,14 +174,9 @@ it.each(["@automerge/automerge-repo", OWN])(
       cpSync(join(root, "node_modules", from), join(app, "node_modules", to), { recursive: true });
     copy(name, "repo");
     copy("eventemitter3");
-    const { dependencies } = JSON.parse(
-      readFileSync(join(app, "node_modules/repo/package.json"), "utf8"),
-    );
-    for (const other of Object.keys(dependencies).filter((one) => one !== "eventemitter3")) {
-      const link = join(app, "node_modules", other);
-      mkdirSync(dirname(link), { recursive: true });
-      symlinkSync(join(root, "node_modules", other), link);
-    }
+    for (const other of readdirSync(join(root, "node_modules")))
+      if (other !== "eventemitter3")
+        symlinkSync(join(root, "node_modules", other), join(app, "node_modules", other));
     const program = `
       import { Home, createAccount } from "aura-choreography";
       import { documents } from "aura-choreography/automerge";

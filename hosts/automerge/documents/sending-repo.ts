@@ -29,7 +29,9 @@ let sender: RepoHandles | undefined;
  */
 export function searchForRepo(announce: () => void): () => RepoHandles | undefined {
   const prototype = emitterPrototypeIn(announce) ?? EventEmitter.prototype;
-  const { original, noting, searches } = getOrMake(wrappings, prototype, () => wrap(prototype));
+  const emit = ownValue(prototype, "emit");
+  if (!isMethod(emit)) return () => undefined;
+  const { original, noting, searches } = getOrMake(wrappings, prototype, () => wrap(emit));
   const replace = (from: Method, to: Method): void => {
     // `Reflect.set` does not throw if the application has frozen the prototype.
     if (searches.size === 0 && ownValue(prototype, "emit") === from)
@@ -45,8 +47,7 @@ export function searchForRepo(announce: () => void): () => RepoHandles | undefin
   };
 }
 
-function wrap(prototype: object): Wrapping {
-  const original: Method = Reflect.get(prototype, "emit");
+function wrap(original: Method): Wrapping {
   const noting: Method = function (...args) {
     const outer = sender;
     const repo = args[0] === "message" ? ownValue(this, "repo") : undefined;
@@ -67,7 +68,7 @@ function wrap(prototype: object): Wrapping {
  * shadowed on async functions, only until `announce` returns.
  */
 function emitterPrototypeIn(announce: () => void): object | undefined {
-  const asyncFunctions: object = Object.getPrototypeOf(async () => undefined);
+  const asyncFunctions = Reflect.getPrototypeOf(async () => undefined) ?? {};
   let emitter: unknown;
   function call(this: Method, self: unknown, ...args: readonly unknown[]): unknown {
     if (Array.isArray(ownValue(self, "adapters"))) emitter ??= self;
@@ -83,7 +84,7 @@ function emitterPrototypeIn(announce: () => void): object | undefined {
     if (isShadowed) Reflect.deleteProperty(asyncFunctions, "call");
   }
   for (let at = emitter; isObject(at); at = Object.getPrototypeOf(at))
-    if (at !== emitter && typeof ownValue(at, "emit") === "function") return at;
+    if (at !== emitter && isMethod(ownValue(at, "emit"))) return at;
   return undefined;
 }
 
@@ -94,6 +95,10 @@ function ownValue(target: unknown, name: string): unknown {
 
 function hasHandles(repo: unknown): repo is RepoHandles {
   return isObject(repo) && "handles" in repo;
+}
+
+function isMethod(value: unknown): value is Method {
+  return typeof value === "function";
 }
 
 function isObject(value: unknown): value is object {

@@ -200,7 +200,7 @@ it("the search for a Repo runs no getter of another emitter", async () => {
   const getter = vi.fn<() => void>();
   Object.defineProperty(new EventEmitter(), "repo", { get: getter }).emit("message");
   expect(getter).not.toHaveBeenCalled();
-  expect(Object.hasOwn(Object.getPrototypeOf(pair), "call")).toBe(false);
+  expect(Reflect.get(pair, "call")).toBe(Reflect.get(Function.prototype, "call"));
 });
 
 it("flush and close do not reload a large collection that the Repo has evicted", async () => {
