@@ -248,9 +248,8 @@ class RepoAdapter extends EventEmitter<NetworkAdapterEvents> implements Document
         this.emit("peer-disconnected", { peerId });
       },
     };
-    this.#edits.connect(() =>
-      this.emit("peer-candidate", { peerId, peerMetadata: { isEphemeral: true } }),
-    );
+    this.#edits.connect();
+    this.emit("peer-candidate", { peerId, peerMetadata: { isEphemeral: true } });
     this.#peer = this.#account.attach(port, this.#edits);
   }
 

@@ -21,10 +21,9 @@ export class EditTracker {
     this.#onEdit = onEdit;
   }
 
-  /** @param announce tells the `Repo` of the adapter's peer */
-  connect(announce: () => void): void {
-    if (this.#repo === undefined) this.#endSearch = searchForRepo(announce);
-    else announce();
+  /** Call it before the `Repo` learns of the adapter's peer. */
+  connect(): void {
+    if (this.#repo === undefined) this.#endSearch ??= searchForRepo();
   }
 
   disconnect(): void {

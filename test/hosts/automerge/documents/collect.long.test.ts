@@ -33,10 +33,7 @@ describe.each([
 ])("an unsent edit among $count documents (Repo found: $isRepoFound)", ({ count, isRepoFound }) => {
   async function edited() {
     if (!isRepoFound) {
-      const spy = vi.spyOn(sendingRepo, "searchForRepo").mockImplementation((announce) => {
-        announce();
-        return () => undefined;
-      });
+      const spy = vi.spyOn(sendingRepo, "searchForRepo").mockReturnValue(() => undefined);
       onTestFinished(() => spy.mockRestore());
     }
     const apps = await withOpen(count);
@@ -185,7 +182,7 @@ it("restores eventemitter3 once each Repo has sent a message or closed", async (
   const emit = Reflect.get(EventEmitter.prototype, "emit");
   const path = "../../../../hosts/automerge/documents/sending-repo.ts?copy";
   const { searchForRepo }: typeof sendingRepo = await import(path);
-  const [endFirst, endSecond] = [searchForRepo(() => undefined), searchForRepo(() => undefined)];
+  const [endFirst, endSecond] = [searchForRepo(), searchForRepo()];
   const repo = { handles: {} };
   const found: unknown[] = [endFirst()];
   Object.assign(new EventEmitter(), { repo })
