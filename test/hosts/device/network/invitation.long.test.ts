@@ -30,6 +30,7 @@ import { bytes, fits, integer, record, text } from "../../../../runtime/schema.t
 import type { Channel } from "../../../../runtime/ledger/sync/channel.ts";
 import { documentOf } from "../../../../runtime/ledger/sync/document.ts";
 import { idleClock } from "../../../idle-clock.ts";
+import { World } from "../world/world.ts";
 
 const time = idleClock(100);
 const random = seededEntropy("invitation");
@@ -206,5 +207,10 @@ it("a device with another token is told so, and so is one that it invites", asyn
 });
 
 it("who has no share of the key is told so before anybody joins to recover it", async () => {
-  await expect(laptop.recover()).rejects.toThrow(/the account has no dkd key/);
+  await expect(laptop.recover()).rejects.toThrow(/laptop is not a guardian/);
+  const world = new World();
+  await world.account(["phone"], ["bob"]);
+  await expect(world.run(world.home("bob").recover())).rejects.toThrow(
+    /the account has no dkd key/,
+  );
 });
