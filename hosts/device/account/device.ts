@@ -31,7 +31,7 @@ import type { CountOptions } from "./operations/count.ts";
 import { Derivations } from "./operations/derive.ts";
 import type { DeriveOptions } from "./operations/derive.ts";
 import { Encryption } from "./operations/encrypt.ts";
-import type { EncryptionOptions } from "./operations/encrypt.ts";
+import type { EncryptionDomain, EncryptionOptions } from "./operations/encrypt.ts";
 import { Links } from "./operations/link.ts";
 import type { LinkOfferOptions, LinkOffers, OfferedLink } from "./operations/link.ts";
 import { keyContext } from "./key-change/context.ts";
@@ -147,18 +147,10 @@ export class AccountDevice {
       this.#keyChanges.consent.toVote(proposal, asking);
     const keeper = new AccountKeeper({ device, ledger, time, approve, onError });
     signal.addEventListener("abort", () => keeper.close(), { once: true });
-    const suspension = (): ProtocolError | undefined => this.#suspension;
     const hooks: AccountContext["hooks"] = {};
-    const own: OwnRecords = {
-      ledger,
-      device,
-      signal,
-      suspension,
-      replacement: () => this.#context.recoveries.removing(device.id),
-      missedChange: () => hooks.missedChange?.(),
-    };
+    const own = this.#ownRecords(options, hooks);
     const membership = (): Membership => membershipOf(own);
-    const reconciler = new Reconciler({ ledger, time, signal, suspension, membership, onError });
+    const reconciler = new Reconciler({ ...own, time, membership, onError });
     const parts = { agent, keeper, shares, keys, reconciler, hooks };
     const context = { ...own, ...options, ...parts, signal, callsEnded: this.#endingCalls.signal };
     this.#context = keyContext(context);
@@ -171,19 +163,13 @@ export class AccountDevice {
     const rewrap = new Rewrap(this.#context);
     this.#rewrap = rewrap;
     rewrap.start();
-    this.#encryption = new Encryption(this.#context, rewrap, "application");
-    this.#signing = new Signing(
-      context,
-      nonces,
-      new Encryption(this.#context, rewrap, "statement"),
-    );
+    const encryption = (domain: EncryptionDomain): Encryption =>
+      new Encryption(this.#context, rewrap, domain);
+    this.#encryption = encryption("application");
+    this.#signing = new Signing(context, nonces, encryption("statement"));
     this.#signing.respond();
     this.#derivations = new Derivations(context);
-    this.#links = new Links(
-      this.#context,
-      this.#signing,
-      new Encryption(this.#context, rewrap, "link"),
-    );
+    this.#links = new Links(this.#context, this.#signing, encryption("link"));
     this.#links.respond();
     this.#counters = new Counters(context);
     this.#counters.respond();
@@ -206,6 +192,21 @@ export class AccountDevice {
     const { outcomes } = this.#recoveries;
     internalsByDevice.set(this, { ...this.#context, dataKeys: rewrap.keys, rewrap, outcomes });
     this.#sponsor = new Sponsor(this.#context, this.#recoveries);
+  }
+
+  /** Returns the records from which this device's standing follows. */
+  #ownRecords(
+    { ledger, device }: AccountDeviceOptions,
+    hooks: AccountContext["hooks"],
+  ): OwnRecords {
+    return {
+      ledger,
+      device,
+      signal: this.#closing.signal,
+      suspension: () => this.#suspension,
+      replacement: () => this.#context.recoveries.removing(device.id),
+      missedChange: () => hooks.missedChange?.(),
+    };
   }
 
   /**

@@ -33,6 +33,8 @@ export interface EncryptionOptions extends CallOptions {
   readonly context?: string;
 }
 
+export type EncryptionDomain = "application" | "link" | "statement";
+
 const MAGIC = utf8ToBytes("AURE");
 const VERSION = 2;
 const HEADER_BYTES = MAGIC.length + 1 + KEY_ID_BYTES;
@@ -42,14 +44,14 @@ const KEY_WAIT = 10;
 export class Encryption {
   readonly #context: KeyContext;
   readonly #rewrap: Rewrap;
-  readonly #domain: string;
+  readonly #domain: EncryptionDomain;
 
   /**
    * Each domain has its own subkeys, so the application's `decrypt` cannot open the account's
    * internal ciphertexts: secrets shared with other accounts (`link`) and those of signing
    * (`statement`).
    */
-  constructor(context: KeyContext, rewrap: Rewrap, domain: "application" | "link" | "statement") {
+  constructor(context: KeyContext, rewrap: Rewrap, domain: EncryptionDomain) {
     this.#context = context;
     this.#rewrap = rewrap;
     this.#domain = domain;
