@@ -31,7 +31,7 @@ export function downloadError(purpose: Purpose, cause?: unknown): ProtocolError 
       code: "InvalidState",
       reason: "DownloadFailed",
       what: `the code for ${purpose} is in a separate chunk, which a service worker cannot import`,
-      todo: "Bundle the service worker as one file, without code splitting",
+      todo: 'Bundle the service worker as one file, without code splitting, and register it with { type: "module" }',
       cause,
     });
   // In Node the module is a file, so the failure is a missing module and not a download.

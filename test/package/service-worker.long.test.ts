@@ -67,7 +67,8 @@ it("a bundle with code splitting is told to do without", async () => {
     const calls = [device.open("own"), device.join("worker", code), device.visit(url)];
     return Promise.all(calls.map((call) => call.catch(device.describe)));
   }, given);
-  const advice = /DownloadFailed: .* a service worker cannot import\. .* without code splitting/;
+  const advice =
+    /DownloadFailed: .* a service worker cannot import\. .* without code splitting.*"module"/;
   expect(errors).toEqual(errors.map((): unknown => expect.stringMatching(advice)));
 });
 
