@@ -17,6 +17,7 @@ import { SALT_BYTES } from "../disk/vault-key.ts";
 import { hasAccountRecord, keyStoreOptions, openKeyStore, saveAccount } from "./folder.ts";
 import type { AccountRecord, HomeFolder } from "./folder.ts";
 import { stretch } from "./passphrase.ts";
+import { PLATFORM } from "./platform.ts";
 import { isStamped } from "./stamp.ts";
 
 export interface Attempt {
@@ -24,6 +25,13 @@ export interface Attempt {
   /** Stores the account record, and erases the keys of the other attempts. */
   readonly succeed: (id: string, account: AccountRecord) => void;
 }
+
+/** The attempts that are running in this process. */
+const running = new Set<{
+  readonly folder: string;
+  readonly signal: AbortSignal | undefined;
+  readonly ended: Promise<unknown>;
+}>();
 
 /** Whether the folder has never had an account. It may hold the keys of a failed attempt to get one. */
 export function isUnused(home: HomeFolder, files: Files): boolean {
@@ -37,8 +45,27 @@ export function isUnused(home: HomeFolder, files: Files): boolean {
   );
 }
 
-/** Runs `work` with the keys of the earlier attempt that had this passphrase, if there was one. */
+/**
+ * Runs `work` with the keys of the earlier attempt that had this passphrase, if there was one. It
+ * first waits for the folder's cancelled attempts, which hold their lock until they have wound down.
+ */
 export async function withAttempt(
+  home: HomeFolder,
+  files: Files,
+  work: (attempt: Attempt) => Promise<void>,
+  signal?: AbortSignal,
+): Promise<void> {
+  const { folder } = home;
+  for (const other of running)
+    if (other.folder === folder && other.signal?.aborted === true) await other.ended;
+  const attempt = runAttempt(home, files, work, signal);
+  const own = { folder, signal, ended: attempt.catch(() => undefined) };
+  // A simulated device stands for a separate machine.
+  if (home[PLATFORM] === undefined) running.add(own);
+  return attempt.finally(() => running.delete(own));
+}
+
+async function runAttempt(
   home: HomeFolder,
   files: Files,
   work: (attempt: Attempt) => Promise<void>,
