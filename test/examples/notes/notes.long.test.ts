@@ -1,5 +1,6 @@
 /** The notes example in Chromium, as somebody who has copied it runs it. */
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { createRequire } from "node:module";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { BrowserContext } from "playwright-core";
@@ -267,33 +268,43 @@ it("the user decides on unverified edits", async () => {
   expect(await laptop.page.evaluate(() => wasmInstances)).toBe(1);
 });
 
-it("a first run in two tabs makes one account, which moves between them while a note loads", async () => {
+it("a first run in two tabs makes one account, which moves between them", async () => {
   const { tab, errors } = await start("build");
   const [first, second] = [await tab("laptop"), await tab("laptop")];
   await second.page.getByLabel("Name of this device").fill("laptop");
   await first.createAccount();
   await first.write(JAM);
+  // Any other database could be blocked by a page in WebKit's back/forward cache.
+  expect(await first.page.evaluate(() => indexedDB.databases())).toMatchObject([
+    { name: "aura/notes-laptop" },
+  ]);
   await second.click("Create an account");
   await second.sees("Notes is open in another tab");
-  await second.page.evaluate(stallNotes);
   await second.click("Use here");
-  await second.sees("No notes yet.");
+  await second.reads("Quince marmalade", JAM);
   await first.click("Use here");
   await first.reads("Quince marmalade", JAM);
   expect(errors).toEqual([]);
 });
 
-/** The database of the notes never opens. */
-function stallNotes(): void {
-  const open = indexedDB.open.bind(indexedDB);
-  indexedDB.open = (name, version) =>
-    name === "notes-laptop" ? new Proxy(open("other"), { set: () => true }) : open(name, version);
-}
+it("an account is created in a browser without navigator.storage", async () => {
+  const { tab, profile, errors } = await start("build");
+  await profile.addInitScript("delete Navigator.prototype.storage");
+  await (await tab("laptop")).createAccount();
+  expect(errors).toEqual([]);
+});
 
 it("the search finds a note that was stored without encryptedStorage", async () => {
   const file = join(project, "src/notes/notebook.ts");
   const source = readFileSync(file, "utf8");
-  writeFileSync(file, source.replace("encryptedStorage(home, ", "("));
+  const adapter = createRequire(import.meta.url).resolve(
+    "@automerge/automerge-repo-storage-indexeddb",
+  );
+  writeFileSync(
+    file,
+    `import { IndexedDBStorageAdapter } from ${JSON.stringify(adapter)};
+    ${source.replace("new Repo({", '$& storage: new IndexedDBStorageAdapter("notes-laptop"),')}`,
+  );
   onTestFinished(() => writeFileSync(file, source));
   const { tab, profile, folders } = await start("build");
   const laptop = await tab("laptop");

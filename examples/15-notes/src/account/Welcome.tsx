@@ -13,8 +13,8 @@ export function Welcome({ onDone }: { onDone: () => void }): ReactNode {
   const creating = useTask();
 
   function finish(): void {
-    // Asks the browser not to evict this device's keys.
-    void navigator.storage.persist();
+    // Asks the browser not to evict this device's keys. Not every browser has this API.
+    if ("storage" in navigator) void navigator.storage.persist();
     onDone();
   }
 

@@ -35,7 +35,7 @@ export class Device {
   }
 
   async close(): Promise<void> {
-    // Close the notebook first, since it needs the `Home` to encrypt its last changes.
+    // Close the notebook first, since it needs the `Home` to store its last changes.
     await this.#notebook?.close().catch(report);
     await this.home.close();
   }

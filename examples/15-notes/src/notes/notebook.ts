@@ -1,12 +1,10 @@
 /** The notes: one Automerge document each, encrypted in this browser and at the relay. */
-import { IndexedDBStorageAdapter } from "@automerge/automerge-repo-storage-indexeddb";
 import { Repo, updateText } from "@automerge/automerge-repo/slim";
 import type { AutomergeUrl, DocHandle } from "@automerge/automerge-repo/slim";
 import { wallClock } from "aura-choreography";
 import type { Home } from "aura-choreography";
-import { documents, encryptedStorage } from "aura-choreography/automerge";
+import { documents } from "aura-choreography/automerge";
 import type { DocumentsAdapter } from "aura-choreography/automerge";
-import { FOLDER } from "../settings.ts";
 import { report } from "../ui/problems.ts";
 import { Store } from "../ui/store.ts";
 
@@ -37,8 +35,8 @@ export class Notebook {
 
   constructor(home: Home) {
     this.network = documents(home);
-    const storage = encryptedStorage(home, new IndexedDBStorageAdapter(FOLDER));
-    this.#repo = new Repo({ network: [this.network], storage });
+    // The `Repo` needs no storage, because the `Home` stores every document.
+    this.#repo = new Repo({ network: [this.network] });
     this.network.subscribe(() => this.#follow());
     this.#follow();
   }
@@ -88,14 +86,13 @@ export class Notebook {
     }
   }
 
-  /**
-   * Flushes the loaded notes. `repo.shutdown()` is avoided, because it fails while a note is still
-   * loading and then does not wait for the others.
-   */
+  /** Saves the last edits. `repo.shutdown()` is avoided, because it fails while a note is still loading. */
   async #shutDown(): Promise<void> {
-    this.network.disconnect();
-    const loaded = Object.values(this.#repo.handles).filter((handle) => handle.isReady());
-    await this.#repo.flush(loaded.map(({ documentId }) => documentId));
+    try {
+      if (this.saving.get() === "saving") await this.network.save();
+    } finally {
+      this.network.disconnect();
+    }
   }
 
   /** Updates the list of notes to match the account's documents. */
