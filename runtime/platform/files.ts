@@ -157,6 +157,14 @@ export interface DiskAccess extends LossListener {
   readonly ifOpen?: "wait" | "take-over" | undefined;
   /** Cancels the wait for the storage's lock. */
   readonly signal?: AbortSignal | undefined;
+  /**
+   * Called in a browser once the lock is held, with a copy of the files in `folder`. If it rejects,
+   * the opening fails before it has superseded a page in the back/forward cache.
+   */
+  readonly precheck?: {
+    readonly folder: string;
+    readonly run: (files: Files) => Promise<void> | void;
+  };
   /** Called at most once, when another tab asks to take over the storage, or has done so. */
   readonly onAsked?: () => void;
 }

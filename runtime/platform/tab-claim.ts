@@ -6,7 +6,7 @@
  * and checked its generation.
  */
 import type { Fence } from "./files.ts";
-import type { TabDatabase } from "./tab-database.ts";
+import type { FilePart, TabDatabase } from "./tab-database.ts";
 import type { TabLock } from "./tab-lock.ts";
 
 /** The events of the HTML standard and of the Page Lifecycle API around a suspension. */
@@ -39,6 +39,18 @@ export class TabClaim implements Fence {
     this.#checkAfter(undefined);
     for (let doubt; (doubt = this.doubt()) !== undefined;) await doubt;
   };
+
+  /**
+   * Takes a generation, and returns the database's files. It gives way instead if the page has lost
+   * its lock to another tab meanwhile, since the new generation would close that tab.
+   */
+  take(path: string): Promise<readonly FilePart[]> {
+    const lock = this.#lock;
+    return this.#database.claim(path, async () => {
+      if (this.#doubt !== undefined || !lock.isHeld) await lock.retake();
+      if (!lock.isHeld) this.#database.giveWay();
+    });
+  }
 
   /** Calls `onAsked`, unless that was done before. */
   ask(): void {

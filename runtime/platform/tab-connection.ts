@@ -2,6 +2,7 @@
 import { ProtocolError } from "../../dsl/errors/errors.ts";
 import { newerFormat } from "../format.ts";
 import { wallClock } from "../time/wall-clock.ts";
+import { abortIfCached } from "./tab-cache.ts";
 
 /** The name of the database's only object store, which holds the chunks of files. */
 export const PARTS = "parts";
@@ -40,6 +41,7 @@ export function openConnection(name: string, mayCreate: boolean): Promise<IDBDat
       );
     });
     opening.addEventListener("upgradeneeded", () => {
+      if (opening.transaction !== null) abortIfCached(opening.transaction);
       if (mayCreate && !isAbandoned)
         return void opening.result.createObjectStore(PARTS, { keyPath: ["path", "number"] });
       opening.transaction?.abort();

@@ -9,6 +9,7 @@ import { isBytes, isError } from "../../dsl/support/built-ins.ts";
 import { ProtocolError } from "../../dsl/errors/errors.ts";
 import { wallClock } from "../time/wall-clock.ts";
 import type { LossListener } from "./files.ts";
+import { abortIfCached, wasInterrupted, whileCached } from "./tab-cache.ts";
 import {
   PARTS,
   afterDelay,
@@ -57,6 +58,8 @@ const RETRY_MS: readonly number[] = [0, 100, 500, 2000, 5000];
  * peers.
  */
 const CLOSING_MS = 2000;
+/** The outcome of a transaction that was aborted because the page was cached. */
+const INTERRUPTED: unique symbol = Symbol("interrupted");
 
 /** Connects on first use, and again if the browser closes the connection, as iOS does in the background. */
 export class TabDatabase {
@@ -89,16 +92,22 @@ export class TabDatabase {
     return isSuperseded(this.#finalError);
   }
 
-  /** The parts of all files, in the order of their numbers. */
-  async read(): Promise<readonly FilePart[]> {
-    return this.#parsed(await this.#queue("readonly", (parts) => parts.getAll()));
+  /** The parts of all files, or of those in one folder, in the order of their numbers. */
+  async read(folder?: string): Promise<readonly FilePart[]> {
+    // "0" is the character after "/".
+    const range = (): IDBKeyRange | null =>
+      folder === undefined ? null : IDBKeyRange.bound([`${folder}/`], [`${folder}0`], false, true);
+    return this.#parsed(await this.#queue("readonly", (parts) => parts.getAll(range())));
   }
 
-  /** Like `read`, but takes a new generation in the same transaction, and stores it at `path`. */
-  async claim(path: string): Promise<readonly FilePart[]> {
+  /**
+   * Like `read`, but takes a new generation in the same transaction, and stores it at `path`.
+   * @param prepare awaited before each attempt
+   */
+  async claim(path: string, prepare: () => Promise<void>): Promise<readonly FilePart[]> {
     let generation: FilePart | undefined;
     try {
-      const all = await this.#queue("readwrite", (parts) => {
+      const take: Work<IDBRequest<unknown[]>> = (parts) => {
         const reading = parts.getAll();
         // Leave the data of a newer release untouched.
         reading.addEventListener("success", () => {
@@ -106,7 +115,8 @@ export class TabDatabase {
             parts.put((generation = nextGeneration(path, reading.result)));
         });
         return reading;
-      });
+      };
+      const all = await this.#queue("readwrite", take, prepare);
       this.#generation = generation;
       return this.#parsed(all);
     } catch (error) {
@@ -151,24 +161,36 @@ export class TabDatabase {
     throw newerDatabaseError(this.#name);
   }
 
-  #queue<Result>(mode: IDBTransactionMode, work: Work<Result>): Promise<Result> {
-    const result = this.#queueTail.then(() => this.#attempt(mode, work));
+  #queue<Result>(
+    mode: IDBTransactionMode,
+    work: Work<Result>,
+    prepare?: () => Promise<void>,
+  ): Promise<Result> {
+    const result = this.#queueTail.then(() => this.#attempt(mode, work, prepare));
     this.#queueTail = result.catch(() => undefined);
     return result;
   }
 
   /**
-   * Runs a transaction, and reconnects and retries if the browser has closed the connection. Fails
-   * for good if the page's generation is gone.
+   * Runs a transaction, and reconnects and retries if the browser has closed the connection. One
+   * that the back/forward cache interrupts is repeated when the page is restored. Fails for good
+   * if the page's generation is gone.
    */
-  async #attempt<Result>(mode: IDBTransactionMode, work: Work<Result>): Promise<Result> {
+  async #attempt<Result>(
+    mode: IDBTransactionMode,
+    work: Work<Result>,
+    prepare?: () => Promise<void>,
+  ): Promise<Result> {
     const generation = this.#generation;
     // A transaction that removes the generation may commit and still report a failure. Its retry
     // must not mistake that removal for another page's.
     let mayHaveRemoved = false;
-    for (let failures = 0; ; failures += 1) {
+    for (let failures = 0; ;) {
+      for (let cached; (cached = whileCached()) !== undefined;) await cached;
       try {
         const connection = this.#connection ?? (await this.#connect());
+        if (prepare !== undefined) await prepare();
+        if (whileCached() !== undefined) continue;
         const result = await transact(connection, mode, (parts) => {
           if (generation === undefined) return work(parts);
           this.#abortUnlessLatest(parts, generation, mayHaveRemoved);
@@ -177,6 +199,7 @@ export class TabDatabase {
           left.addEventListener("success", () => (mayHaveRemoved = left.result === undefined));
           return requests;
         });
+        if (result === INTERRUPTED) continue;
         this.#hasExisted = true;
         return result;
       } catch (error) {
@@ -184,6 +207,7 @@ export class TabDatabase {
         if (!isError(error) || !DISCONNECTED.has(error.name)) throw error;
         this.#disconnect();
         const delay = RETRY_MS[failures];
+        failures += 1;
         if (delay === undefined)
           throw storageFailure(
             `IndexedDB keeps failing: ${error.message}`,
@@ -277,10 +301,13 @@ function transact<Result>(
   connection: IDBDatabase,
   mode: IDBTransactionMode,
   work: Work<Result>,
-): Promise<Result> {
+): Promise<Result | typeof INTERRUPTED> {
   return new Promise((resolve, reject) => {
     const transaction = connection.transaction(PARTS, mode, { durability: "strict" });
-    transaction.addEventListener("abort", () => reject(errorOf(transaction)));
+    abortIfCached(transaction);
+    transaction.addEventListener("abort", () =>
+      wasInterrupted(transaction) ? resolve(INTERRUPTED) : reject(errorOf(transaction)),
+    );
     try {
       const result = work(transaction.objectStore(PARTS));
       transaction.addEventListener("complete", () => resolve(result));
@@ -296,7 +323,7 @@ function supersededError(name: string): ProtocolError {
     code: "Aborted",
     reason: "TakenOver",
     what: `another page has opened the browser database "${name}", so this page's state is out of date`,
-    todo: "Continue in that page, or close it, then try again",
+    todo: "Open the folder again, or reload this page",
   });
 }
 

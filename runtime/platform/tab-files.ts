@@ -16,6 +16,8 @@ import { WriteBehind } from "./write-behind.ts";
 
 /** How long to wait for another tab to release the lock of a database that has been deleted. */
 const RELEASE_MS = 2000;
+/** How long to wait for Chromium to evict a cached page, which it does when that page's lock is requested. */
+const EVICTION_MS = 500;
 
 /**
  * Opens the browser storage with this name, exclusively for this tab.
@@ -36,9 +38,9 @@ export async function openTab(
 }
 
 /** Takes no lock and no generation, and keeps its changes in memory. */
-async function readTab(name: string): Promise<Disk> {
+async function readTab(name: string, folder?: string): Promise<Disk> {
   const settle = (): Promise<void> => Promise.resolve();
-  const files = new TabFiles(await readFiles(name), () => undefined, settle);
+  const files = new TabFiles(await readFiles(name, folder), () => undefined, settle);
   return { files, afterWriting: atOnce, settle, close: settle };
 }
 
@@ -61,8 +63,10 @@ async function claimTab(
   const claim = new TabClaim(database, lock, access.onAsked);
   const writing = new WriteBehind<FileChange>((changes) => database.write(changes), onError, claim);
   try {
+    const { precheck } = access;
+    await precheck?.run((await readTab(name, precheck.folder)).files);
     const files = new TabFiles(
-      withoutGeneration(name, await database.claim(generationPath(name))),
+      withoutGeneration(name, await claim.take(generationPath(name))),
       (change) => writing.add(change),
       () => writing.written(),
       writing.fence,
@@ -83,27 +87,27 @@ async function claimTab(
 }
 
 /**
- * Takes the database's lock. If another tab has the lock but the database is empty, waits briefly
- * before failing: the database may just have been deleted, and that tab is then about to release
- * the lock.
+ * Takes the database's lock. If it is held, waits briefly before failing, since the holder may be a
+ * cached page. It waits longer if the database is empty: it may just have been deleted, and the
+ * holder is then about to release the lock.
  */
 async function lockDevice(name: string, access: DiskAccess): Promise<TabLock> {
   try {
     return await TabLock.take(databaseName(name), access);
   } catch (error) {
     if (!(error instanceof ProtocolError) || error.reason !== "AlreadyOpen") throw error;
-    if ((await readFiles(name)).length > 0) throw error;
+    const ms = (await readFiles(name)).length > 0 ? EVICTION_MS : RELEASE_MS;
     const late = new AbortController();
-    const cancel = afterDelay(RELEASE_MS, () => late.abort(error));
+    const cancel = afterDelay(ms, () => late.abort(error));
     return TabLock.take(databaseName(name), { ifOpen: "wait", signal: late.signal }).finally(
       cancel,
     );
   }
 }
 
-async function readFiles(name: string): Promise<readonly FilePart[]> {
+async function readFiles(name: string, folder?: string): Promise<readonly FilePart[]> {
   const database = new TabDatabase(databaseName(name));
-  return withoutGeneration(name, await database.read().finally(() => database.close()));
+  return withoutGeneration(name, await database.read(folder).finally(() => database.close()));
 }
 
 function databaseName(name: string): string {

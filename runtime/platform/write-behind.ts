@@ -127,10 +127,12 @@ export class WriteBehind<Change> {
     if (this.#failure !== undefined) return;
     const fault = fileFault(cause);
     this.#held.length = 0;
+    const isTakenOver = cause instanceof ProtocolError && cause.reason === "TakenOver";
     this.#failure = new ProtocolError({
       code: "Storage",
+      ...(isTakenOver && { reason: "TakenOver" }),
       what: `this device can no longer write to its storage (${fault.what})`,
-      todo: `${remedyOf(fault)}. The device must be opened again, and has sent no unsaved data to its peers`,
+      todo: `${remedyOf(fault)}. The device ${isTakenOver ? "" : "must be opened again, and "}has sent no unsaved data to its peers`,
       cause,
     });
     this.#onError(this.#failure);

@@ -11,6 +11,7 @@ import type { FileChange, FilePart } from "../../../runtime/platform/tab-databas
 import { TabLock } from "../../../runtime/platform/tab-lock.ts";
 import type { TimeSource } from "../../../runtime/time/time-source.ts";
 import { wallClock } from "../../../runtime/time/wall-clock.ts";
+import { noteEnded } from "./absence.ts";
 import { isAbandoned } from "./expiry.ts";
 import { alreadyOpen } from "./log.ts";
 import type { SessionLog, Storage } from "./log.ts";
@@ -57,7 +58,7 @@ async function openTabLog(
       [`${name}/${generationPath(key)}`],
     ).finally(cancelTimer);
     const fence = (claim = new TabClaim(database, lock, () => database.giveWay()));
-    const parts = await database.claim(generationPath(key));
+    const parts = await fence.take(generationPath(key));
     const recordsOf = (session: string): readonly Uint8Array[] =>
       parts.flatMap(({ path, bytes }) => (path === session ? [bytes] : []));
     const own = parts.filter(({ path }) => path === key);
@@ -87,6 +88,7 @@ async function openTabLog(
       write: (records, isReplacement) =>
         database.write([...(isReplacement ? [removal(key)] : []), ...records.map(put)]),
       close: async (isRemoved) => {
+        if (isRemoved && number > 0) noteEnded(folder, key);
         try {
           if (isRemoved) await database.write([sessionRemoval(key)]);
         } finally {

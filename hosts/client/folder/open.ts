@@ -4,8 +4,8 @@ import { onDisk } from "./on-disk.ts";
 import { chooseStored } from "./choice.ts";
 import type { FolderOptions } from "./choice.ts";
 import type { StoredSession } from "./session.ts";
-import { inTab } from "./in-tab.ts";
+import { openFolder as openInTab } from "./open.browser.ts";
 
 export function openFolder(options: FolderOptions): Promise<StoredSession> {
-  return chooseStored(nodeModule("node:fs") === undefined ? inTab : onDisk, options);
+  return nodeModule("node:fs") === undefined ? openInTab(options) : chooseStored(onDisk, options);
 }

@@ -9,7 +9,7 @@ import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { present } from "../../../dsl/support/defined-fields.ts";
 import type { StretchedKey } from "../../../runtime/crypto/vault.ts";
 import type { Channel, Device, MemoryLedger } from "../../../runtime/index.ts";
-import type { Disk, DiskAccess } from "../../../runtime/platform/files.ts";
+import type { Disk, DiskAccess, Files } from "../../../runtime/platform/files.ts";
 import { openFolder } from "../../../runtime/ledger/store/open.ts";
 import { checkPolicy } from "../account/policy.ts";
 import { idsOf } from "../account/sharing.ts";
@@ -136,9 +136,15 @@ export async function openStorage(
   closeTimeoutMs(options);
   options.time.epoch();
   const url = options.relay === undefined ? undefined : readAddress(options.relay, options);
-  const earlier = ifOpen === "take-over" && isBrowser() ? await rehearse(options) : undefined;
+  let earlier = ifOpen === "take-over" && isBrowser() ? await rehearse(options) : undefined;
   throwIfCancelled(signal);
-  const disk = await platformOf(options).openDisk(folder, onError, { ifOpen, signal, ...listener });
+  const checkPassphrase = async (files: Files): Promise<void> => {
+    earlier = await stretchForAccount(options, files, { earlier, signal });
+    readAccount(openKeyStore(options, files, earlier), folder);
+  };
+  const precheck = { folder: `${folder}/keys`, run: checkPassphrase };
+  const access = { ifOpen, signal, precheck, ...listener };
+  const disk = await platformOf(options).openDisk(folder, onError, access);
   closers.unshift(disk.close);
   const stretched = await stretchForAccount(options, disk.files, { earlier, signal });
   return loadStorage(options, { disk, stretched, url }, closers);

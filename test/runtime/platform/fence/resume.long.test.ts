@@ -261,3 +261,32 @@ it("a page that waits for a device goes on waiting after a suspension", async ()
   await first.evaluate(() => work.notes?.home.close());
   expect(await opening).toEqual(["first"]);
 });
+
+it("a device opens if its lock's holder gives way once it is asked, as a cached page does in Chromium", async () => {
+  const [first, second] = await device();
+  await first.evaluate(() => work.notes?.home.close());
+  await first.evaluate(
+    () =>
+      new Promise<void>((held) => {
+        void navigator.locks.request("queue/aura/tab", async () => {
+          held();
+          while ((await navigator.locks.query()).pending?.length === 0);
+        });
+      }),
+  );
+  expect(await second.evaluate(async () => (await work.open("tab")).texts())).toEqual(["first"]);
+});
+
+it("a page that is suspended while it opens a device does not supersede a tab that has opened it since", async () => {
+  const [first, second] = await device();
+  const opening = first.evaluate(async () => {
+    await work.notes?.home.close();
+    suspension.atNextClaim = true;
+    await work.open("tab");
+  });
+  await first.waitForFunction(() => suspension.isSuspended);
+  await second.evaluate(async () => void (await work.open("tab", "wait")));
+  await Promise.all([expect(opening).rejects.toThrow("another page has opened"), resume(first)]);
+  await second.evaluate(() => work.notes?.write("second"));
+  expect(await second.evaluate(() => work.takeOvers)).toBe(0);
+});

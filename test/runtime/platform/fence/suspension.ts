@@ -24,6 +24,8 @@ export class Suspension {
   sent = 0;
   /** If true, the next request for a lock fails as one does that waits during a suspension. */
   abortsNextRequest = false;
+  /** If true, the page is suspended just before it next takes a generation. */
+  atNextClaim = false;
   /** The `once` steps that have answered since the start of the latest write that has committed. */
   unstored: string[] = [];
   /** If false, a page that gets the events is not told that it has lost its locks. */
@@ -82,6 +84,13 @@ export const suspension = new Suspension();
 const write = Reflect.get(TabDatabase.prototype, "write");
 TabDatabase.prototype.write = function (this: TabDatabase, changes) {
   return suspension.around(() => write.call(this, changes));
+};
+
+const claim = Reflect.get(TabDatabase.prototype, "claim");
+TabDatabase.prototype.claim = async function (this: TabDatabase, ...args) {
+  if (suspension.atNextClaim) await suspension.suspend(true);
+  suspension.atNextClaim = false;
+  return claim.apply(this, args);
 };
 
 const send = Reflect.get(WebSocket.prototype, "send");

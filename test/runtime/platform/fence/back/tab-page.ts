@@ -3,7 +3,7 @@
  * post what they see.
  */
 import { ask, connect } from "../../../../../hosts/client/index.ts";
-import { createAccount } from "../../../../../hosts/device/index.ts";
+import { createAccount, hasAccount } from "../../../../../hosts/device/index.ts";
 import { stay } from "../../../../contracts/stay/generated/stay.protocol.ts";
 import { openNotes, reasonOf } from "../notes.ts";
 
@@ -79,7 +79,71 @@ async function firstClient(): Promise<void> {
   await report({ first: await run.result.catch(reasonOf) });
 }
 
+/** Leaves the page just after the start of its next transaction in this mode. */
+function leaveDuring<Result>(mode: IDBTransactionMode, start: () => Promise<Result>) {
+  const transaction = Reflect.get(IDBDatabase.prototype, "transaction");
+  IDBDatabase.prototype.transaction = function (this: IDBDatabase, ...args) {
+    const begun = transaction.apply(this, args);
+    if (begun.mode !== mode) return begun;
+    IDBDatabase.prototype.transaction = transaction;
+    const store = begun.objectStore("parts");
+    const keepBusy = (): void => store.count().addEventListener("success", keepBusy);
+    keepBusy();
+    void leaveAndReturn();
+    return begun;
+  };
+  return start();
+}
+
+async function saveWhileLeaving(): Promise<void> {
+  await createAccount({ folder }, "phone", server);
+  const notes = await openNotes({ folder, onError, onTakeOver: () => undefined });
+  await report(
+    await leaveDuring("readwrite", () => notes.write("last")).then(() => "saved", reasonOf),
+  );
+}
+
+const writeSecond = async (): Promise<void> =>
+  (await openNotes({ folder, onError })).write("second");
+
+async function finishOrder(): Promise<void> {
+  const run = buy();
+  await (await promptOf(run)).answer(3);
+  await report({ second: await run.result });
+}
+
 const stories = {
+  "saving, read meanwhile": [saveWhileLeaving, async () => report(await hasAccount({ folder }))],
+  "saving, opened meanwhile": [saveWhileLeaving, writeSecond],
+  "reading, created meanwhile": [
+    async () => report(await leaveDuring("readonly", () => hasAccount({ folder }))),
+    () => createAccount({ folder }, "phone", server),
+  ],
+  "closing on pagehide": [
+    async () => {
+      await createAccount({ folder }, "phone", server);
+      const { home } = await openNotes({ folder, onError });
+      addEventListener("pagehide", () => void home.close());
+      await leaveAndReturn();
+    },
+    () => writeSecond().then(() => report("opened")),
+  ],
+  "device, mistyped meanwhile": [
+    async () => {
+      await createAccount({ folder, passphrase: "right" }, "phone", server);
+      const notes = await openNotes({ folder, onError, passphrase: "right" });
+      await leaveAndReturn();
+      await report(await notes.write("after Back").then(() => "saved", reasonOf));
+    },
+    async () => {
+      for (const more of [{}, { passphrase: "typo" }, { ifOpen: "wait" } as const])
+        await report(await openNotes({ folder, onError, ...more }).catch(reasonOf));
+    },
+  ],
+  "connecting, finished meanwhile": [
+    async () => report(await leaveDuring("readonly", () => buy().result).catch(reasonOf)),
+    finishOrder,
+  ],
   "device, opened meanwhile": [
     async () => {
       await (
@@ -88,7 +152,7 @@ const stories = {
       const notes = await openNotes({ folder, onError, ifOpen: "wait" });
       await report((await notes.texts()).toSorted());
     },
-    async () => (await openNotes({ folder, onError })).write("second"),
+    writeSecond,
   ],
   "device, left alone": [
     async () => {
@@ -105,14 +169,7 @@ const stories = {
   ],
   "client, left alone": [firstClient, async () => undefined],
   "client, opened meanwhile": [firstClient, () => promptOf(buy())],
-  "client, finished meanwhile": [
-    firstClient,
-    async () => {
-      const run = buy();
-      await (await promptOf(run)).answer(3);
-      await report({ second: await run.result });
-    },
-  ],
+  "client, finished meanwhile": [firstClient, finishOrder],
 } as const;
 
 export type Story = keyof typeof stories;

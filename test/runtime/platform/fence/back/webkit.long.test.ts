@@ -54,3 +54,31 @@ it("a client whose session another page has finished neither repeats nor undoes 
   ]);
   expect(saved).toEqual([3]);
 });
+
+it.for([
+  ["saving, read meanwhile", [true, "saved"]],
+  ["saving, opened meanwhile", ["TakenOver"]],
+  ["reading, created meanwhile", [true]],
+  ["closing on pagehide", ["opened"]],
+] as const)(
+  "a page that leaves during a transaction blocks no other: %s",
+  async ([story, reports]) => {
+    expect(await play(story, await relayUrl())).toEqual(reports);
+  },
+);
+
+it("a call that is refused on the next page leaves the cached device open", async () => {
+  expect(await play("device, mistyped meanwhile", await relayUrl())).toEqual([
+    ...Array.from({ length: 3 }, () => "WrongPassphrase"),
+    "saved",
+  ]);
+});
+
+it("a client that left before it had opened its session does not repeat one that has ended", async () => {
+  const { url } = await serveGuest();
+  expect(await play("connecting, finished meanwhile", url)).toEqual([
+    "charged",
+    { second: 3 },
+    "TakenOver",
+  ]);
+});
