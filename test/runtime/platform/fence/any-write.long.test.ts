@@ -89,7 +89,7 @@ async function devicePlay([first, second]: Pages): Promise<Play> {
     expectNoRepeats([...stale.actions, ...fresh.actions], unstored, at);
     // After its suspension, the first page is told of nothing but its failure, and does nothing.
     const results = stale.outcomes.filter((outcome) => typeof outcome === "number");
-    expect({ ...stale, outcomes: results }, at).toEqual(before);
+    expect({ ...stale, outcomes: results }, `late actions ${at}`).toEqual(before);
     expect(errors, at).toEqual([]);
     return true;
   };
@@ -153,7 +153,8 @@ it.for(SIDES)("a client that is suspended %s any write repeats nothing", SLOW, a
 });
 
 it.for([
-  ["device", devicePlay, "lost notes"],
+  // Whether the stale page overwrites a note or only goes on acting depends on timing.
+  ["device", devicePlay, /lost notes|late actions/],
   ["client", (pages: Pages) => clientPlay(pages, true), "late actions"],
 ] as const)("without the fence, that test of a %s fails", SLOW, async ([, prepare, failure]) => {
   const pages = await openPages();
