@@ -268,7 +268,7 @@ it("a device opens if its lock's holder gives way once it is asked, as a cached 
   await first.evaluate(
     () =>
       new Promise<void>((held) => {
-        void navigator.locks.request("queue/aura/tab", async () => {
+        void navigator.locks.request("queue/aura/tab", {}, async () => {
           held();
           while ((await navigator.locks.query()).pending?.length === 0);
         });
