@@ -3,7 +3,7 @@ import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { DEVICE_ID } from "../../../runtime/event/envelope.ts";
 import { accountRoster, keyFingerprint, makeMember, publicSide } from "../../../runtime/index.ts";
 import type { AccountRoster, Device, TimeSource } from "../../../runtime/index.ts";
-import type { Disk, DiskAccess } from "../../../runtime/platform/files.ts";
+import type { Disk, DiskAccess, Files } from "../../../runtime/platform/files.ts";
 import { saveJoinTime } from "../account/recovery/cooldown.ts";
 import { saveHandover } from "../account/secrets/data-keys.ts";
 import { refuseMissingRecords } from "../disk/damage.ts";
@@ -37,23 +37,29 @@ import type { MutexWaitOptions } from "./folder-mutex.ts";
 export async function createAccount(home: HomeFolder, id: string, relay?: string): Promise<void> {
   const url = relay === undefined ? undefined : readAddress(relay, home);
   requireName(id);
+  const run = (files: Files): void => requireEmpty(openKeyStore(home, files), home);
+  const precheck = { folder: `${home.folder}/keys`, run };
   await withFolderLock(home, {}, () =>
-    withDisk(home, async (disk, store) => {
-      requireEmpty(store, home);
-      refuseMissingRecords(store, home.folder);
-      await withAttempt(home, disk.files, async (attempt) => {
-        // Another process may have set the folder up while the key was being derived.
+    withDisk(
+      home,
+      async (disk, store) => {
         requireEmpty(store, home);
-        const device = await newDevice(home, id, disk, attempt.store);
-        const roster = accountRoster([await makeMember(device, 0)]);
-        const place =
-          url === undefined
-            ? undefined
-            : { url, roomKey: device.random(CHANNEL_KEY_BYTES), left: 0 };
-        attempt.succeed(id, { roster, place });
-        stampFolder(home, disk.files);
-      });
-    }),
+        refuseMissingRecords(store, home.folder);
+        await withAttempt(home, disk.files, async (attempt) => {
+          // Another process may have set the folder up while the key was being derived.
+          requireEmpty(store, home);
+          const device = await newDevice(home, id, disk, attempt.store);
+          const roster = accountRoster([await makeMember(device, 0)]);
+          const place =
+            url === undefined
+              ? undefined
+              : { url, roomKey: device.random(CHANNEL_KEY_BYTES), left: 0 };
+          attempt.succeed(id, { roster, place });
+          stampFolder(home, disk.files);
+        });
+      },
+      { precheck },
+    ),
   );
 }
 

@@ -138,6 +138,7 @@ const stories = {
     async () => {
       for (const more of [{}, { passphrase: "typo" }, { ifOpen: "wait" } as const])
         await report(await openNotes({ folder, onError, ...more }).catch(reasonOf));
+      await report(await createAccount({ folder }, "phone").catch(reasonOf));
     },
   ],
   "connecting, finished meanwhile": [
