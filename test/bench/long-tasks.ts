@@ -1,4 +1,5 @@
 /** Reads the longest task on a page's main thread from Chromium's trace. */
+import { setTimeout as sleep } from "node:timers/promises";
 import type { Browser, Page } from "playwright-core";
 import * as v from "valibot";
 
@@ -23,6 +24,24 @@ const trace = v.object({
   ),
 });
 
+/**
+ * Waits up to ten seconds until the browser uses under a fifth of a core. Opening a window keeps its
+ * other processes busy for a while, which on two cores would take time from the page.
+ */
+async function untilIdle(browser: Browser): Promise<void> {
+  const session = await browser.newBrowserCDPSession();
+  const cpuSeconds = async (): Promise<number> => {
+    const { processInfo } = await session.send("SystemInfo.getProcessInfo");
+    return processInfo.reduce((sum, { cpuTime }) => sum + cpuTime, 0);
+  };
+  for (let left = 20; left > 0; left -= 1) {
+    const before = await cpuSeconds();
+    await sleep(500);
+    if ((await cpuSeconds()) - before < 0.1) break;
+  }
+  await session.detach();
+}
+
 /** Runs `work`, and returns each page's longest task meanwhile. The pages must be in separate contexts. */
 export async function longestTasks(
   browser: Browser,
@@ -30,6 +49,7 @@ export async function longestTasks(
   work: () => Promise<unknown>,
 ): Promise<readonly LongestTask[]> {
   await browser.startTracing(undefined, { categories: ["toplevel", "blink.user_timing"] });
+  await untilIdle(browser);
   const start = performance.now();
   await work();
   const total = performance.now() - start;
