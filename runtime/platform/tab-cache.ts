@@ -12,7 +12,10 @@ let restoring: Promise<void> | undefined;
 /** Returns a promise if no transaction may start now. It resolves when the page is restored. */
 export function whileCached(): Promise<void> | undefined {
   // The HTML standard fixes this value for WebKit. Workers have no `vendor`.
-  if (Reflect.get(globalThis.navigator ?? {}, "vendor") === "Apple Computer, Inc.")
+  if (
+    typeof navigator !== "undefined" &&
+    Reflect.get(navigator, "vendor") === "Apple Computer, Inc."
+  )
     globalThis.addEventListener("pagehide", onPageHide, true);
   return restoring;
 }

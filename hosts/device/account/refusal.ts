@@ -27,12 +27,14 @@ export const REJOIN = "join again from a new folder under a new name";
 export function ifStillTogether(
   context: AccountContext,
   members: readonly string[],
-  count: number = members.length,
+  count: number = new Set(members).size,
 ): readonly Standing[] {
   const removal = removalOf(context);
   if (removal === undefined || removal.by === "vote") return [];
-  const together = onlineMembers(context).filter((id) => !removal.remaining.includes(id));
-  return members.filter((id) => together.includes(id)).length >= count ? ["removed"] : [];
+  const together = onlineMembers(context).filter(
+    (id) => members.includes(id) && !removal.remaining.includes(id),
+  );
+  return together.length >= count ? ["removed"] : [];
 }
 
 /**
