@@ -6,9 +6,20 @@ import { scrypt, scryptAsync } from "@noble/hashes/scrypt.js";
 import type { ScryptOpts } from "@noble/hashes/scrypt.js";
 import { nextTask } from "../time/next-task.ts";
 
+/** The Prioritized Task Scheduling API, which TypeScript 5.9 does not declare. */
+interface Tasks {
+  readonly yield?: unknown;
+  postTask<Result>(task: () => Promise<Result>, options: { signal: AbortSignal }): Promise<Result>;
+}
+
+interface PriorityController extends AbortController {
+  setPriority(priority: "user-visible" | "background"): void;
+}
+
 /** The browser APIs that this module uses. A worker has no `document`, and Safari no `scheduler`. */
 interface Host {
-  readonly scheduler?: Partial<Scheduler>;
+  readonly scheduler?: Tasks;
+  readonly TaskController?: new () => PriorityController;
   readonly document?: Pick<Document, "hidden">;
 }
 
@@ -36,9 +47,10 @@ export function slicedScrypt(
       },
     });
   const host: Host = globalThis;
-  return host.scheduler?.yield === undefined || host.scheduler.postTask === undefined
+  const { scheduler, TaskController } = host;
+  return scheduler?.yield === undefined || TaskController === undefined
     ? onTimers(run, () => scrypt(secret, salt, cost))
-    : onScheduler(run);
+    : onScheduler(run, scheduler, new TaskController());
 }
 
 /**
@@ -46,8 +58,11 @@ export function slicedScrypt(
  * them. At background priority, a busy page starves the task. So each slice lowers the priority,
  * and raises it again once the tasks that were queued meanwhile have run.
  */
-function onScheduler(run: Run): Promise<Uint8Array> {
-  const controller = new TaskController();
+function onScheduler(
+  run: Run,
+  scheduler: Tasks,
+  controller: PriorityController,
+): Promise<Uint8Array> {
   let isLowered = false;
   const raise = (): void => {
     isLowered = false;
