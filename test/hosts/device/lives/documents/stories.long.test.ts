@@ -5,6 +5,7 @@ import { DocumentLog } from "../../../../../hosts/device/home/documents/log.ts";
 import { DocumentLogs } from "../../../../../hosts/device/home/documents/logs.ts";
 import * as fences from "../../../../../hosts/device/home/documents/fences.ts";
 import { LogAuthors } from "../../../../../hosts/device/home/documents/authors.ts";
+import * as logUse from "../../../../../hosts/device/home/documents/log-use.ts";
 import * as copy from "../../../../../hosts/device/home/documents/copy.ts";
 import { DocumentCustody } from "../../../../../hosts/device/home/documents/custody.ts";
 import { FormerRelayList } from "../../../../../hosts/device/disk/former-relays.ts";
@@ -90,6 +91,8 @@ it("fails a life in which freeing the quota waits for the escrow, which waits fo
   vi.spyOn(recoveryEvents, "decidesRecovery").mockReturnValue(false);
   await scriptedLife(1, script);
   vi.spyOn(StoredSets.prototype, "isRefused", "get").mockReturnValue(false);
+  // The record of a log's use depends on the same guard, and would fail the life earlier.
+  vi.spyOn(logUse, "announceUse").mockReturnValue(true);
   await expect(scriptedLife(1, script)).rejects.toThrow(/^.*nothing syncs/);
 });
 
