@@ -160,6 +160,8 @@ function missedChangeError(open: OpenDevice): ProtocolError | undefined {
   const notice = unadoptedAnnouncement(open);
   if (notice === undefined || !cannotCatchUp(open)) return undefined;
   const { relay, device, ledger } = open;
+  // A member that has missed several removals follows them one key after the other.
+  if (relay?.accountChannel.isTryingKey === true) return undefined;
   const ahead = devicesAhead(open);
   const isCutOff =
     relay?.state() === "locked-out" ||

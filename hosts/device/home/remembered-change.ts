@@ -52,6 +52,10 @@ export class RememberedChange {
   }
 
   #isRelayUnread(): boolean {
-    return partsOf(this.#open.account).hooks.isRelayUnread?.() === true;
+    const { account, relay } = this.#open;
+    return (
+      partsOf(account).hooks.isRelayUnread?.() === true ||
+      relay?.accountChannel.isTryingKey === true
+    );
   }
 }

@@ -158,13 +158,18 @@ export class AccountChannel {
     return this.mailboxes.state;
   }
 
+  /** True while this device tries to decrypt a later channel key, under which it may read more. */
+  get isTryingKey(): boolean {
+    return this.#pendingRefreshes > 0 && this.state === "locked-out";
+  }
+
   /**
    * Returns true if the relay may hold unapplied events, in this channel or under a new key that is
    * being decrypted.
    */
   isBehind(): boolean {
     const { state } = this;
-    if (state === "locked-out" && this.#pendingRefreshes > 0) return true;
+    if (this.isTryingKey) return true;
     return state === "disconnected" || state === "loading" || this.mailboxes.isBehind();
   }
 
@@ -256,7 +261,10 @@ export class AccountChannel {
   refresh(): void {
     this.#pendingRefreshes += 1;
     this.#serially(() =>
-      this.#followAnnouncements().finally(() => (this.#pendingRefreshes -= 1)),
+      this.#followAnnouncements().finally(() => {
+        this.#pendingRefreshes -= 1;
+        if (!this.#isClosed && this.state === "locked-out") this.#options.onProgress?.();
+      }),
     ).catch(this.#options.onError);
   }
 
