@@ -24,6 +24,8 @@ export function noteRelayLoss(life: Life): void {
   life.model.isRelayWiped = true;
   life.model.documents.forgetRelay();
   for (const [id, machine] of life.machines) machine.hasLostProof ||= !life.isCurrent(id);
+  // A lost device has not read the proof of its own removal.
+  for (const machine of life.lostMachines) machine.hasLostProof = true;
 }
 
 /** The devices are gone, sometimes with the relay's database, and it can be a year until the owner acts. */

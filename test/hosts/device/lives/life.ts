@@ -142,6 +142,10 @@ export class Life {
     return [...this.machines.keys()].filter((id) => this.world.device(id).home !== undefined);
   }
 
+  get lostMachines(): readonly Machine[] {
+    return [...this.#lost.values()];
+  }
+
   get away(): readonly string[] {
     return [...this.machines].flatMap(([id, { awayUntil }]) => (awayUntil === undefined ? [] : id));
   }

@@ -1,0 +1,9 @@
+/** Lives whose seeds have found a fault. */
+import { expect, it } from "vitest";
+import { randomLife } from "./run.ts";
+
+it("shows no wrong standing on a guardian that follows two recoveries at once", async () => {
+  expect(await randomLife(77_009, 12)).toContainEqual(
+    expect.stringMatching(/everybody comes online/),
+  );
+});
