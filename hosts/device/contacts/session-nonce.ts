@@ -19,7 +19,7 @@ export function drawNonce({ random, signing }: Device): Uint8Array {
  * Returns false if the session of this opening event was started with another key. Releases up to
  * 0.4 use only the random bytes, which name no starter.
  */
-export function mayHaveStarted(key: Uint8Array, opening: SignedEvent): boolean {
+export function mayBeStarter(key: Uint8Array, opening: SignedEvent): boolean {
   const record = readRecord(opening);
   const nonce = record.kind === "opened" ? nonceOf(record.origin) : undefined;
   if (nonce === undefined || nonce.length <= RANDOM_BYTES) return true;

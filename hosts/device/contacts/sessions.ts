@@ -11,7 +11,7 @@ import { charterIn, eventsIn, readMessage, requestIn } from "./messages.ts";
 import type { Message } from "./messages.ts";
 import type { KeptMessages } from "./kept-messages.ts";
 import { OpenSession } from "./open-session.ts";
-import { mayHaveStarted } from "./session-nonce.ts";
+import { mayBeStarter } from "./session-nonce.ts";
 import { StoredPartyLedger } from "./stored-party-ledger.ts";
 
 interface SessionsOptions extends ContactsContext {
@@ -215,7 +215,7 @@ export class Sessions {
     // The first event must belong to this session and come from its starter, whose card is first.
     const [starter] = stored.cards;
     if (opening?.session !== charter.session || opening.author !== starter?.id) return;
-    if (!mayHaveStarted(starter.key, opening)) return;
+    if (!mayBeStarter(starter.key, opening)) return;
     if (
       !stored.cards.some(
         ({ id, key }) => id === device.id && equalBytes(key, device.signing.publicKey),
