@@ -19,7 +19,13 @@ import { CHANNEL_KEY_BYTES } from "../transport/place.ts";
 import { isUnused, withAttempt } from "./set-up.ts";
 import type { Attempt } from "./set-up.ts";
 import { downloadEncryption, downloadRelayClient } from "./downloads.ts";
-import { hasAccountRecord, readAccount, requireEmpty, openKeyStore } from "./folder.ts";
+import {
+  hasAccountRecord,
+  readAccount,
+  requireEmpty,
+  openKeyStore,
+  stretchForAccount,
+} from "./folder.ts";
 import type { HomeFolder } from "./folder.ts";
 import { defaultTime } from "./options.ts";
 import { isBrowser, platformOf, relayAccess } from "./platform.ts";
@@ -122,13 +128,21 @@ async function joinWithCode(
   // handshake nor uses up the invitation code.
   await downloadEncryption(home.signal);
   await downloadRelayClient(home, home.signal);
-  await withDisk(home, (disk) =>
-    withAttempt(
-      home,
-      disk.files,
-      (attempt) => joinOnDisk(home, id, code, time, disk, attempt),
-      home.signal,
-    ),
+  const { signal } = home;
+  const run = async (files: Files): Promise<void> => {
+    const store = openKeyStore(home, files, await stretchForAccount(home, files, { signal }));
+    if (accountOfUnfinishedRecovery(home, id, store) === undefined) requireEmpty(store, home);
+  };
+  await withDisk(
+    home,
+    (disk) =>
+      withAttempt(
+        home,
+        disk.files,
+        (attempt) => joinOnDisk(home, id, code, time, disk, attempt),
+        signal,
+      ),
+    { precheck: { folder: `${home.folder}/keys`, run } },
   );
 }
 

@@ -3,7 +3,7 @@
  * post what they see.
  */
 import { ask, connect } from "../../../../../hosts/client/index.ts";
-import { createAccount, hasAccount } from "../../../../../hosts/device/index.ts";
+import { createAccount, hasAccount, joinAccount } from "../../../../../hosts/device/index.ts";
 import { stay } from "../../../../contracts/stay/generated/stay.protocol.ts";
 import { openNotes, reasonOf } from "../notes.ts";
 
@@ -132,6 +132,7 @@ const stories = {
     async () => {
       await createAccount({ folder, passphrase: "right" }, "phone", server);
       const notes = await openNotes({ folder, onError, passphrase: "right" });
+      sessionStorage["code"] = (await notes.home.invite()).code;
       await leaveAndReturn();
       await report(await notes.write("after Back").then(() => "saved", reasonOf));
     },
@@ -139,6 +140,10 @@ const stories = {
       for (const more of [{}, { passphrase: "typo" }, { ifOpen: "wait" } as const])
         await report(await openNotes({ folder, onError, ...more }).catch(reasonOf));
       await report(await createAccount({ folder }, "phone").catch(reasonOf));
+      for (const passphrase of ["typo", "right"]) {
+        const joining = joinAccount({ folder, passphrase }, "tablet", sessionStorage["code"]);
+        await report(await joining.catch(reasonOf));
+      }
     },
   ],
   "connecting, finished meanwhile": [

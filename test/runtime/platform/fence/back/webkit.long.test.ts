@@ -71,6 +71,8 @@ it("a call that is refused on the next page leaves the cached device open", asyn
   expect(await play("device, mistyped meanwhile", await relayUrl())).toEqual([
     ...Array.from({ length: 3 }, () => "WrongPassphrase"),
     "InvalidState",
+    "WrongPassphrase",
+    "InvalidState",
     "saved",
   ]);
 });
