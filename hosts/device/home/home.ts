@@ -353,17 +353,17 @@ export class Home {
 
   /** Generates a key that `threshold` of the members use together. `derive` uses `dkd`, and `sign` uses `sig`. */
   async makeKey(keyset: string, sharing: NewKey): Promise<void> {
-    return this.#callWhenReady((account) => account.makeKey(keyset, sharing));
+    return this.#callWhenReady((account) => account.makeKey(keyset, sharing), sharing);
   }
 
   /** Replaces a key, as after a theft. `derive` returns different keys afterwards. */
   async replaceKey(keyset: string, sharing: SlowSharing = {}): Promise<void> {
-    return this.#callWhenReady((account) => account.replaceKey(keyset, sharing));
+    return this.#callWhenReady((account) => account.replaceKey(keyset, sharing), sharing);
   }
 
   /** Refreshes a key's shares, and changes its members or threshold. The key stays the same. */
   async reshare(keyset: string, sharing: SlowSharing = {}): Promise<void> {
-    return this.#callWhenReady((account) => account.reshare(keyset, sharing));
+    return this.#callWhenReady((account) => account.reshare(keyset, sharing), sharing);
   }
 
   /**
@@ -373,7 +373,7 @@ export class Home {
    * @throws ProtocolError `Storage` if those changes exceed the quota
    */
   async removeDevice(id: string, options?: RemovalOptions): Promise<void> {
-    return this.#callWhenReady((account) => account.removeDevice(id, options));
+    return this.#callWhenReady((account) => account.removeDevice(id, options), options);
   }
 
   /** Gives guardians shares of keys, so that `threshold` of them can recover the account. */
@@ -381,24 +381,24 @@ export class Home {
     keysets: string | readonly string[],
     guardians: Sharing & KeyChangeOptions,
   ): Promise<void> {
-    return this.#callWhenReady((account) => account.entrust(keysets, guardians));
+    return this.#callWhenReady((account) => account.entrust(keysets, guardians), guardians);
   }
 
   /** Derives an application key from the `dkd` key. Every device that helps learns it. */
   async derive(request: DkdRequest, options?: DeriveOptions): Promise<DerivedKey> {
-    const account = await this.#open.readyToRead();
+    const account = await this.#open.readyToRead(options?.signal);
     return this.#open.mayComplete(account.derive(request, options));
   }
 
   /** Signs a statement with the `sig` key. `verifyStatement` checks the result. */
   async sign(statement: NewStatement, options?: SignOptions): Promise<SignedStatement> {
-    const account = await this.#open.readyToRead();
+    const account = await this.#open.readyToRead(options?.signal);
     return this.#open.mayComplete(account.sign(statement, options));
   }
 
   /** Encrypts for all present, future and recovered devices. Works offline. */
   async encrypt(plaintext: Uint8Array, options?: EncryptionOptions): Promise<Uint8Array> {
-    const account = await this.#open.readyToRead();
+    const account = await this.#open.readyToRead(options?.signal);
     // Wait for the disk, since the ciphertext may use a data key that was just generated.
     return whenWritten(this.#open.storage.disk.files, account.encrypt(plaintext, options));
   }
@@ -411,13 +411,13 @@ export class Home {
 
   /** Takes a named lock that one device holds at a time. */
   async lock(operation: string, options?: OwnLockOptions): Promise<OwnLock> {
-    const account = await this.#open.readyAfterReading();
+    const account = await this.#open.readyAfterReading(options?.signal);
     return this.#open.mayComplete(account.lock(operation, options));
   }
 
   /** Takes the next value of a named counter, or a range of values. */
   async count(name: string, options?: CountOptions): Promise<CountedValues> {
-    const account = await this.#open.readyAfterReading();
+    const account = await this.#open.readyAfterReading(options?.signal);
     return this.#open.mayComplete(account.count(name, options));
   }
 
@@ -426,22 +426,22 @@ export class Home {
    * ask their `policy.sign`, with the purpose `link`.
    */
   async offerLink(options?: LinkOfferOptions): Promise<OfferedLink> {
-    return this.#callWhenReady((account) => account.offerLink(options));
+    return this.#callWhenReady((account) => account.offerLink(options), options);
   }
 
   /** Computes the secret shared with another account, from both accounts' offers. */
   async link(offers: LinkOffers, options?: ApprovalOptions): Promise<Link> {
-    return this.#callWhenReady((account) => account.link(offers, options));
+    return this.#callWhenReady((account) => account.link(offers, options), options);
   }
 
   /** Returns the latest link with each signing key of another account. */
   async links(options?: CallOptions): Promise<readonly Link[]> {
-    return (await this.#open.readyToRead()).links(options);
+    return (await this.#open.readyToRead(options?.signal)).links(options);
   }
 
   /** Issues a bearer token that shows this device's presence to any member. */
   async issueTicket(options?: TicketOptions): Promise<Uint8Array> {
-    return this.#callWhenReady((account) => account.issueTicket(options));
+    return this.#callWhenReady((account) => account.issueTicket(options), options);
   }
 
   /**
@@ -451,12 +451,12 @@ export class Home {
    *   removed
    */
   async checkTicket(ticket: Uint8Array, options?: CallOptions): Promise<PresenceTicket> {
-    return (await this.#open.ready()).checkTicket(ticket, options);
+    return (await this.#open.ready(options?.signal)).checkTicket(ticket, options);
   }
 
   /** Invalidates all of the account's presence tickets, so that `checkTicket` rejects them. */
   async revokeTickets(options?: CallOptions): Promise<void> {
-    return this.#callWhenReady((account) => account.revokeTickets(options));
+    return this.#callWhenReady((account) => account.revokeTickets(options), options);
   }
 
   /** Returns the signed record of a session, which anyone can verify with `checkReceipt`. */
@@ -528,8 +528,11 @@ export class Home {
   }
 
   /** Runs an account operation once the device is ready, and waits until its writes are on disk. */
-  async #callWhenReady<T>(call: (account: AccountDevice) => Promise<T>): Promise<T> {
-    return this.#open.mayComplete(call(await this.#open.ready()));
+  async #callWhenReady<T>(
+    call: (account: AccountDevice) => Promise<T>,
+    options?: { readonly signal?: AbortSignal | undefined },
+  ): Promise<T> {
+    return this.#open.mayComplete(call(await this.#open.ready(options?.signal)));
   }
 }
 

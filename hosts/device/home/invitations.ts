@@ -67,14 +67,14 @@ export class DeviceInvitations {
         "the kind of member is invalid",
         'Pass "device" or "guardian", then the options',
       );
-    await open.ready();
+    await open.ready(options.signal);
     open.require("inviting");
     return this.#createInvitation(options, async ({ id, signingKey, votingKey }, pending) => {
       const card = { id, signingKey };
       const member = kind === "guardian" ? { ...card, kind } : { ...card, kind, votingKey };
       await this.#approve(member, pending);
       for (;;) {
-        const { keeper, constitution } = await open.ready();
+        const { keeper, constitution } = await open.ready(pending.signal);
         open.require("inviting");
         try {
           return await open.mayComplete(keeper.change({ add: [member] }, pending));
@@ -104,7 +104,7 @@ export class DeviceInvitations {
         "recover takes a list of the owner's lost devices",
         'Call recover(["phone"], options), or recover(undefined, options) if all are lost',
       );
-    await (await open.readyAfterReading()).requireRecovering();
+    await (await open.readyAfterReading(options.signal)).requireRecovering();
     if (open.options.policy?.recovery?.isWanted === undefined)
       throw open.error(
         "InvalidState",

@@ -35,6 +35,7 @@ import type { ChannelState } from "../network/channel/account-channel.ts";
 import { AccountBacklog } from "./backlog.ts";
 import { CatchUp } from "./catch-up.ts";
 import { downloadRelayClient } from "./downloads.ts";
+import { throwIfCancelled } from "./folder-mutex.ts";
 import type { HomeOptions } from "./options.ts";
 import { closeAll, openNetwork, openRelay, openStorage, unrecordedSwitch } from "./parts.ts";
 import type { Closers, DiskListener, Storage } from "./parts.ts";
@@ -46,7 +47,7 @@ import type { ProtocolErrorReason } from "../../../dsl/errors/errors.ts";
 const CATCH_UP_WAIT = 20;
 /** Epochs after opening in which the first connection to the relay is expected. */
 const CONNECT_WAIT = 3;
-/** Epochs that a call on a restored device waits for a new connection to the relay. */
+/** Epochs that a call on a restored device waits for a new connection to the relay or a peer. */
 const RECONNECT_WAIT = 2;
 /** The pending entry of a call that waits for the relay, and for no member. */
 const READING_RELAY: PendingWork = {
@@ -281,61 +282,73 @@ export class OpenDevice {
 
   /**
    * Returns the account for a call, which then checks the device's standing. A restored device may
-   * catch up at any moment, so this first waits for that, unless the relay is unreachable.
+   * catch up at any moment, so this first waits for that, but only briefly while the relay or the
+   * device that it needs is absent.
    */
-  async ready(): Promise<AccountDevice> {
-    if (this.standing === "left-behind") await this.#untilRelayIsRead();
+  async ready(signal?: AbortSignal): Promise<AccountDevice> {
+    if (this.standing === "left-behind") await this.#untilRelayIsRead(signal);
     const isWritable = (): boolean => this.standing !== "restoring";
     const isConnected = (): boolean => this.relay?.isConnected() === true;
-    if (!isWritable() && !isConnected()) {
-      this.relay?.revive();
-      await this.untilRead(isConnected, RECONNECT_WAIT);
-    }
-    if (isConnected())
-      await this.callUntil(isWritable, CATCH_UP_WAIT, () => ({
-        kind: "call",
-        subject: "catching up",
-        waitingFor: this.catchUp?.need === "another-device" ? otherVoters(this) : [],
-        ...present({ error: this.catchUp?.error().message }),
-      }));
-    this.requireOpen();
-    return this.account;
+    const needsPeer = (): boolean => this.catchUp?.need === "another-device";
+    const canCatchUp = (): boolean =>
+      isWritable() || (isConnected() && (!needsPeer() || this.network.connected.length > 0));
+    const describe = (): PendingWork => ({
+      kind: "call",
+      subject: "catching up",
+      waitingFor: needsPeer() ? otherVoters(this) : [],
+      ...present({ error: this.catchUp?.error().message }),
+    });
+    if (!isWritable() && !isConnected()) this.relay?.revive();
+    if (await this.callUntil(canCatchUp, RECONNECT_WAIT, describe, signal))
+      await this.callUntil(isWritable, CATCH_UP_WAIT, describe, signal);
+    return this.#accountAfterWait(signal);
   }
 
   /**
    * Like `ready`, for a call that may need no write. It waits only while a restored device is
    * reading its missed events.
    */
-  async readyToRead(): Promise<AccountDevice> {
-    if (this.standing === "left-behind") await this.#untilRelayIsRead();
-    await this.untilRead(() => this.catchUp?.need !== "events" || this.standing !== "restoring");
-    this.requireOpen();
-    return this.account;
+  async readyToRead(signal?: AbortSignal): Promise<AccountDevice> {
+    if (this.standing === "left-behind") await this.#untilRelayIsRead(signal);
+    const hasRead = (): boolean => this.catchUp?.need !== "events" || this.standing !== "restoring";
+    await this.untilRead(hasRead, signal);
+    return this.#accountAfterWait(signal);
   }
 
   /**
    * Like `ready`, but first reads the account's events from the relay. A guardian then knows the
    * current membership, and a device whose restore went undetected finds its own later votes.
    */
-  async readyAfterReading(): Promise<AccountDevice> {
-    await this.#untilRelayIsRead();
-    return this.ready();
+  async readyAfterReading(signal?: AbortSignal): Promise<AccountDevice> {
+    await this.#untilRelayIsRead(signal);
+    return this.ready(signal);
+  }
+
+  /** A cancelled call must not fail for a standing that the rest of its wait might have ended. */
+  #accountAfterWait(signal: AbortSignal | undefined): AccountDevice {
+    this.requireOpen();
+    if (["restoring", "left-behind"].includes(this.standing)) throwIfCancelled(signal);
+    return this.account;
   }
 
   /**
    * An unreachable relay delays this only just after opening. A device that is left behind waits
    * here too, since the proof that it lacks may have reached the relay while it was closed.
    */
-  async #untilRelayIsRead(): Promise<void> {
+  async #untilRelayIsRead(signal: AbortSignal | undefined): Promise<void> {
     const state = (): ChannelState | undefined => this.relay?.state();
     const connecting = this.#openedAt + CONNECT_WAIT - this.time.epoch();
-    if (connecting > 0) await this.untilRead(() => state() !== "disconnected", connecting);
-    await this.untilRead(() => state() !== "loading");
+    if (connecting > 0) await this.untilRead(() => state() !== "disconnected", signal, connecting);
+    await this.untilRead(() => state() !== "loading", signal);
   }
 
   /** Like `callUntil`, for a condition that only the relay can bring about. */
-  untilRead(condition: () => boolean, epochs: number = CATCH_UP_WAIT): Promise<boolean> {
-    return this.callUntil(condition, epochs, () => READING_RELAY);
+  untilRead(
+    condition: () => boolean,
+    signal?: AbortSignal,
+    epochs: number = CATCH_UP_WAIT,
+  ): Promise<boolean> {
+    return this.callUntil(condition, epochs, () => READING_RELAY, signal);
   }
 
   /**

@@ -131,7 +131,7 @@ export class Losses {
   async remove(id: string, { signal, abandonKeys }: LostOptions): Promise<void> {
     const open = this.#open;
     const { state } = open.ledger;
-    await open.ready();
+    await open.ready(signal);
     this.#requireStanding(id);
     const known = [...state.constitution.members, ...state.constitution.former];
     if (id === open.device.id || known.every((one) => one.id !== id)) {
@@ -376,7 +376,7 @@ export class Losses {
    */
   async #removeOnce(id: string, signal: AbortSignal): Promise<void> {
     const open = this.#open;
-    const account = await open.ready();
+    const account = await open.ready(signal);
     this.#requireStanding(id);
     const { voters, quorum, hash } = account.constitution;
     const survivors = voters.map((one) => one.id).filter((one) => one !== id);

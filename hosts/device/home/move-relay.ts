@@ -29,7 +29,7 @@ export async function moveRelay(
   signal?: AbortSignal,
 ): Promise<void> {
   const url = readAddress(address, open.options);
-  await open.ready();
+  await open.ready(signal);
   open.require(NAME);
   const { ledger, device, relay } = open;
   if (relay === undefined)

@@ -7,6 +7,7 @@ import { DAY, World } from "../world/world.ts";
 
 const DEVICES = ["laptop", "phone", "tablet"];
 const KEYSETS = ["dkd", "sig", "link"];
+export const OTHERS = ["laptop", "tablet", "bob", "cy", "di"];
 export const NOTE = Uint8Array.of(1, 2, 3);
 
 /** Three devices with 2-of-3 keys. Bob guards the keys, and Cy and Di are there to be removed. Eve has another account. */
@@ -98,6 +99,16 @@ export const SCENES = {
   "backup without a network": async (w) => {
     w.restore("phone", w.backup("phone"));
     w.offline("phone");
+    return w.open("phone");
+  },
+  "backup older than the relay's retention": async (w) => {
+    const backup = w.backup("phone");
+    await w.run(w.home("phone").count("bills"));
+    await w.settle();
+    await w.close("phone");
+    w.offline(...OTHERS);
+    w.relay.expire();
+    w.restore("phone", backup);
     return w.open("phone");
   },
   "closed device": async (w) => {

@@ -6,7 +6,7 @@ import type { HomeStatus } from "../../../../hosts/device/index.ts";
 import { DAY } from "../world/world.ts";
 import { METHODS } from "./methods.ts";
 import type { Method } from "./methods.ts";
-import { Family, SCENES } from "./scenes.ts";
+import { Family, OTHERS, SCENES } from "./scenes.ts";
 
 const ALL = Object.keys(METHODS) as Method[];
 const CLOSED: Method[] = [
@@ -32,6 +32,7 @@ const TABLE: Record<keyof typeof SCENES, readonly [HomeStatus["standing"], Metho
   "device replaced by a recovery": ["removed", [...OPEN, ...DATA, "adopt"]],
   "backup of a removed device": ["removed", [...OPEN, ...DATA, "adopt"]],
   "backup without a network": ["restoring", [...OPEN, ...DATA, "adopt"]],
+  "backup older than the relay's retention": ["restoring", [...OPEN, ...DATA, "adopt"]],
   "closed device": ["closed", CLOSED],
 };
 
@@ -45,6 +46,7 @@ async function follow(w: Family, home: Home, { todo }: ProtocolError): Promise<H
   if (todo.startsWith("Open it again")) return w.device(home.id).home ?? w.open(home.id);
   if (todo.startsWith("If this device was removed, join again")) return w.add("laptop", "again");
   if (todo.startsWith("Connect it")) w.online(home.id);
+  else if (todo.startsWith("Bring another, upgraded device")) w.online(...OTHERS);
   else if (todo.includes('call lost("phone") here')) await w.run(home.lost("phone"));
   else if (todo.includes("pass the roster of a current member"))
     await w.run(home.adopt(w.home("laptop").account.agent.ledger.state.roster));
@@ -65,7 +67,7 @@ async function use(w: Family, home: Home, method: Method): Promise<ProtocolError
   );
   if (error === undefined) return undefined;
   if (!(error instanceof ProtocolError)) throw new Error(`${method} has failed`, { cause: error });
-  // A restored device first tries its relay once more.
+  // A restored device first gives its relay and its peers a moment to connect.
   const limit = error.code === "Storage" ? 2 : 0;
   expect(w.clock.now - start, `${method} waits: ${error.message}`).toBeLessThanOrEqual(limit);
   return error;
