@@ -24,6 +24,7 @@ import {
 } from "../../../../protocols/index.ts";
 import type { Asking, KeyShare, RecoveryDevice } from "../../../../protocols/index.ts";
 import { abortReasons } from "../../../../protocols/recovery/account.ts";
+import { abortsShowNoVeto } from "../../../../runtime/compat/abort-reasons.ts";
 import { votingKeyMade } from "../../../../runtime/index.ts";
 import type { Invitation, SessionRun } from "../../../../runtime/index.ts";
 import { lossReports } from "../../../../runtime/membership/loss.ts";
@@ -133,7 +134,7 @@ export class Recoveries {
    * @returns a signal that fires when this device's run has ended
    */
   supervise(run: SessionRun<unknown>, attempt: Attempt): AbortSignal {
-    const { reconciler, ledger, device, recoveries } = this.#context;
+    const { reconciler, ledger, device, recoveries, time } = this.#context;
     const ended = new AbortController();
     const unsubscribes = [attempt.id, ledger.account, lossReports.session, PACKAGES_SESSION].map(
       (session) =>
@@ -154,14 +155,22 @@ export class Recoveries {
       // refusal always does.
       const role = availableGuardians.size < attempt.params.threshold ? "guardian" : "seeker";
       const refusers = abortedBy(ledger, attempt, role);
+      const isVetoed =
+        this.#isVetoed(attempt) && recoveries.dealersOf(attempt).length < attempt.params.threshold;
+      const reasons = abortReasons(ledger, attempt, "owner");
+      // The owner's devices also abort when the attempt expires. A thief could word a veto like
+      // that, so this device goes by its own clock.
       if (
-        this.#isVetoed(attempt) &&
-        recoveries.dealersOf(attempt).length < attempt.params.threshold
+        isVetoed &&
+        time.epoch() >= (attempt.expires ?? Infinity) &&
+        abortsShowNoVeto(reasons, [])
       )
+        cancelRun(run, "Expired", "the recovery has expired");
+      else if (isVetoed)
         cancelRun(
           run,
           "Vetoed",
-          `the user of ${abortedBy(ledger, attempt, "owner").join(", ")} rejected the recovery${quotedReason(abortReasons(ledger, attempt, "owner")[0])}`,
+          `the user of ${abortedBy(ledger, attempt, "owner").join(", ")} rejected the recovery${quotedReason(reasons[0])}`,
         );
       else if (refusers.length > 0)
         cancelRun(
