@@ -24,6 +24,7 @@ import type {
 import { flushMicrotasks } from "../../../runtime/task.ts";
 
 import { AccountKeys } from "./keys.ts";
+import { leaveAbandonedCalls } from "./abandoned-calls.ts";
 import type { ApprovalOptions, CallOptions } from "./calls.ts";
 import type { AccountContext } from "./context.ts";
 import { Counters } from "./operations/count.ts";
@@ -171,6 +172,7 @@ export class AccountDevice {
     this.#derivations = new Derivations(context);
     this.#links = new Links(this.#context, this.#signing, encryption("link"));
     this.#links.respond();
+    leaveAbandonedCalls(context);
     this.#counters = new Counters(context);
     this.#counters.respond();
     this.#tickets = new Tickets(context);

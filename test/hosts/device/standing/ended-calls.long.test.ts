@@ -70,6 +70,26 @@ it("closes a question that is on another device's screen", async () => {
   await w.until(() => signals.every(({ aborted }) => aborted), 5);
 });
 
+it.each(["sign", "derive"] as const)(
+  "closes the question of a %s whose device is removed",
+  async (name) => {
+    const devices = ["phone", "laptop", "tablet"];
+    const w = await Scene.create(devices);
+    const phone = w.home("phone");
+    await w.run(phone.makeKey(name === "sign" ? "sig" : "dkd", of(2, ...devices)));
+    const signals: AbortSignal[] = [];
+    for (const id of ["laptop", "tablet"])
+      w.device(id).policy[name] = (_: unknown, { signal }: { signal: AbortSignal }) =>
+        new Promise(() => signals.push(signal));
+    const call = name === "sign" ? phone.sign(LOGIN, { pace }) : phone.derive(MAIL, { pace });
+    call.catch(() => undefined);
+    await w.until(() => signals.length === 2, 60);
+    w.crash("phone");
+    await w.run(w.home("laptop").lost("phone"));
+    await w.until(() => signals.every(({ aborted }) => aborted), 5);
+  },
+);
+
 it("says that a loss report continues, and it does", async () => {
   const w = await Scene.create(["phone", "laptop", "tablet"]);
   await w.close("laptop", "tablet");
