@@ -50,6 +50,11 @@ export interface AccountContext
   readonly hooks: {
     /** Supplies `missedChange`, which only the relay's announcements reveal. */
     missedChange?: () => ProtocolError | undefined;
+    /**
+     * Gives a device that has just opened time to connect, until `isEnough` holds. One that is left
+     * behind gets time to read the relay.
+     */
+    untilConnected?: (isEnough: () => boolean, signal: AbortSignal | undefined) => Promise<void>;
     /** Uploads the documents that only this device has, before the device is removed. */
     beforeLeaving?: ((leaving: Leaving) => Promise<void>) | undefined;
     /**

@@ -19,21 +19,29 @@ const AWAIT_RECOVERY =
 export const REJOIN = "join again from a new folder under a new name";
 
 /**
- * Returns `removed` as a further allowed standing if `count` of these members, which may include
- * this device, can work with it now: they are online, and are not among the voters that the removal
- * has left. So the owner keeps the use of the keys after an unwanted recovery, and can reach a
- * guardian. A device that a vote has removed cannot write even to its own ledger.
+ * Returns those of the members, which may include this device, that still work with it after its
+ * removal: all but the voters that the removal has left. So the owner keeps the use of the keys
+ * after an unwanted recovery, and can reach a guardian. A device that a vote has removed cannot
+ * write even to its own ledger.
  */
+export function partnersAmong(
+  context: AccountContext,
+  members: readonly string[],
+): readonly string[] {
+  const removal = removalOf(context);
+  if (removal === undefined || removal.by === "vote") return [];
+  return members.filter((id) => !removal.remaining.includes(id));
+}
+
+/** Returns `removed` as a further allowed standing if `count` partners among these members are online. */
 export function ifStillTogether(
   context: AccountContext,
   members: readonly string[],
   count: number = new Set(members).size,
 ): readonly Standing[] {
-  const removal = removalOf(context);
-  if (removal === undefined || removal.by === "vote") return [];
-  const together = onlineMembers(context).filter(
-    (id) => members.includes(id) && !removal.remaining.includes(id),
-  );
+  if ((removalOf(context)?.by ?? "vote") === "vote") return [];
+  const partners = partnersAmong(context, members);
+  const together = onlineMembers(context).filter((id) => partners.includes(id));
   return together.length >= count ? ["removed"] : [];
 }
 
@@ -156,7 +164,12 @@ function obstacleTo(context: AccountContext, allowed: readonly Standing[]): Obst
       const how = { vote: "from the account", loss: "as lost", recovery }[removal?.by ?? "vote"];
       const alarm =
         removal?.by === "vote" ? "" : ". If you did not ask for that, contact the guardians";
-      const todo = `${elsewhere}. To use this one, ${REJOIN}${alarm}`;
+      const partners = partnersAmong(context, voters).filter((id) => id !== device.id);
+      const keys =
+        partners.length === 0
+          ? ""
+          : `. Only derive, sign and start still work here, while enough of these are connected: ${partners.join(", ")}`;
+      const todo = `${elsewhere}. To use this one, ${REJOIN}${alarm}${keys}`;
       return { what: `${device.id} was removed ${how}`, todo };
     }
   }

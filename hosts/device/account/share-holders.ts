@@ -1,11 +1,11 @@
 /** Gets this device's share of a threshold key for an operation such as `sign` or `derive`. */
 import type { KeyShare } from "../../../protocols/index.ts";
 import { otherVoters } from "./calls.ts";
-import type { Call } from "./calls.ts";
+import type { Call, CallOptions } from "./calls.ts";
 import { readOnly } from "./context.ts";
 import type { AccountContext } from "./context.ts";
-import { MEMBER, ifStillTogether } from "./refusal.ts";
-import { membershipOf } from "./standing.ts";
+import { MEMBER, ifStillTogether, partnersAmong } from "./refusal.ts";
+import { membershipOf, standingOf } from "./standing.ts";
 import type { Standing } from "./standing.ts";
 
 /** Epochs to wait for the votes on a key package that this device has just helped to make. */
@@ -21,9 +21,17 @@ interface KeyUse {
  * Returns the terms for using a key. A key whose threshold is 1 needs no other device and no ledger
  * event, so even a restored device that is catching up can use it, with a read-only context.
  */
-export async function termsFor(context: AccountContext, keyset: string): Promise<KeyUse> {
+export async function termsFor(
+  context: AccountContext,
+  keyset: string,
+  { signal }: CallOptions,
+): Promise<KeyUse> {
   const share = await context.keys.currentShare(keyset);
   const { members = [], threshold = 1 } = share?.publicPackage ?? {};
+  const isTogether = (): boolean => ifStillTogether(context, members, threshold).length > 0;
+  const mayBeTogether = partnersAmong(context, members).length >= threshold;
+  if (threshold > 1 && (mayBeTogether || standingOf(context) === "left-behind"))
+    await context.hooks.untilConnected?.(isTogether, signal);
   const together = ifStillTogether(context, members, threshold);
   if (share !== undefined && threshold === 1)
     return { context: readOnly(context), allowed: [...MEMBER, "left-behind", ...together] };

@@ -309,7 +309,6 @@ export class OpenDevice {
    * reading its missed events.
    */
   async readyToRead(signal?: AbortSignal): Promise<AccountDevice> {
-    if (this.standing === "left-behind") await this.#untilRelayIsRead(signal);
     const hasRead = (): boolean => this.catchUp?.need !== "events" || this.standing !== "restoring";
     await this.untilRead(hasRead, signal);
     return this.#accountAfterWait(signal);
@@ -337,9 +336,13 @@ export class OpenDevice {
    */
   async #untilRelayIsRead(signal: AbortSignal | undefined): Promise<void> {
     const state = (): ChannelState | undefined => this.relay?.state();
-    const connecting = this.#openedAt + CONNECT_WAIT - this.time.epoch();
-    if (connecting > 0) await this.untilRead(() => state() !== "disconnected", signal, connecting);
+    await this.#whileConnecting(() => state() !== "disconnected", signal);
     await this.untilRead(() => state() !== "loading", signal);
+  }
+
+  async #whileConnecting(isEnough: () => boolean, signal: AbortSignal | undefined): Promise<void> {
+    const epochs = this.#openedAt + CONNECT_WAIT - this.time.epoch();
+    if (epochs > 0) await this.untilRead(isEnough, signal, epochs);
   }
 
   /** Like `callUntil`, for a condition that only the relay can bring about. */
@@ -544,6 +547,10 @@ export class OpenDevice {
     partsOf(account).hooks.isUnsent = (hash) =>
       this.relay?.accountChannel.mailboxes.isUnsent(hash) === true;
     partsOf(account).hooks.missedChange = () => this.missedChange?.();
+    partsOf(account).hooks.untilConnected = (isEnough, signal) =>
+      this.standing === "left-behind"
+        ? this.#untilRelayIsRead(signal)
+        : this.#whileConnecting(isEnough, signal);
     partsOf(account).dataKeys.onAdd = () => this.notify();
     partsOf(account).hooks.beforeLeaving = async (leaving) => this.beforeLeaving?.(leaving);
     partsOf(account).hooks.unrecordedSwitch = () => unrecordedSwitch(storage);

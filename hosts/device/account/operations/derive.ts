@@ -40,8 +40,8 @@ export class Derivations {
     request: DkdRequest,
     given: readonly string[] | DeriveOptions = {},
   ): Promise<DerivedKey> {
-    const { context, allowed } = await termsFor(this.#context, "dkd");
     const options: DeriveOptions = isDeviceList(given) ? { devices: given } : given;
+    const { context, allowed } = await termsFor(this.#context, "dkd", options);
     const devices = devicesIn(options);
     const { pace } = options;
     const call = new Call(context, "key derivation", options, allowed);

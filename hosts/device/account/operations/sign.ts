@@ -119,7 +119,7 @@ export class Signing {
   ): Promise<SignedStatement> {
     const options: SignOptions = isDeviceList(given) ? { devices: given } : given;
     const devices = devicesIn(options);
-    const { context, allowed } = await termsFor(this.#context, "sig");
+    const { context, allowed } = await termsFor(this.#context, "sig", options);
     const call = new Call(context, "signing", options, allowed);
     const until = deadlineOf("until", expiry, unixClock());
     if (typeof until !== "number")
