@@ -122,7 +122,7 @@ export async function statusOf(
   const isMember = membershipOf(context) !== "removed";
   const attempts = recoveryStatus(context);
   const open = attempts.filter(({ state }) => state === "open");
-  // A removed device has no work left, except to deliver a veto.
+  // A removed device has no work left, except its own calls and the delivery of a veto.
   const pending = isMember
     ? [
         ...(await reconciler.pending()),
@@ -132,9 +132,13 @@ export async function statusOf(
         ...pendingRecoveryStart(context),
         ...open.map((attempt) => pendingRecovery(context, attempt)),
       ]
-    : open
-        .map((attempt) => pendingRecovery(context, attempt))
-        .filter(({ error }) => error !== undefined);
+    : [
+        ...reconciler.shown().filter(({ kind }) => kind === "call"),
+        ...pendingSessions(context),
+        ...open
+          .map((attempt) => pendingRecovery(context, attempt))
+          .filter(({ error }) => error !== undefined),
+      ];
   const entrusted = keys.filter(
     ({ keyset, guardians }) =>
       guardians !== undefined ||
@@ -204,7 +208,7 @@ function recoveryStatus(context: KeyContext): readonly RecoveryStatus[] {
     const isEnded =
       abortedBy(ledger, attempt, "seeker").length > 0 || vetoedBy.length >= attempt.params.vetoes;
     const isInTime = log.dealersOf(attempt).length < attempt.params.threshold;
-    if (isEnded && isInTime && !hasUnsentVeto(context, summary))
+    if (isEnded && isInTime && vetoObstacle(context, summary) === undefined)
       return { ...summary, state: "failed" };
     const refusals = refusalsOf(ledger, attempt);
     return {
@@ -220,25 +224,27 @@ function recoveryStatus(context: KeyContext): readonly RecoveryStatus[] {
 
 function pendingRecovery(context: KeyContext, attempt: RecoveryStatus): PendingWork {
   const work = { kind: "recovery", subject: attempt.session, waitingFor: attempt.waitingFor };
-  const error =
-    "This device's veto has not reached the guardians' relay. Keep it open, and connect it to that relay";
-  return hasUnsentVeto(context, attempt) ? { ...work, error } : work;
+  return { ...work, ...present({ error: vetoObstacle(context, attempt) }) };
 }
 
-/** Returns true if this device's veto is not yet at the relay that the attempt's sponsor reads. */
-function hasUnsentVeto(
+/** Returns why this device's veto may not be at the relay that the attempt's sponsor reads, if it has vetoed. */
+function vetoObstacle(
   context: KeyContext,
   { session, sponsor }: Pick<RecoveryStatus, "session" | "sponsor">,
-): boolean {
+): string | undefined {
   const { ledger, device, hooks, recoverySet } = context;
+  const vetoes = ledger.events({ session, step: abortedStep("owner"), authors: [device.id] });
+  if (vetoes.length === 0) return undefined;
+  if (vetoes.some(({ hash }) => hooks.isUnsent?.(hash) === true))
+    return "This device's veto has not reached the guardians' relay. Keep it open, and connect it to that relay";
   // A guardian can acknowledge this device's change of relay only after following it.
-  const isApart = (): boolean =>
+  const isApart =
     separatedSince(context, sponsor) !== undefined ||
     (!recoverySet.hasAcknowledged(sponsor) &&
       switchesOf(ledger, device.id).some(
         ({ epoch }) => epoch >= recoverySet.lastAcknowledgedAt(sponsor),
       ));
-  return ledger
-    .events({ session, step: abortedStep("owner"), authors: [device.id] })
-    .some(({ hash }) => hooks.isUnsent?.(hash) === true || isApart());
+  return isApart
+    ? `This device has changed relays, so ${sponsor} may not get its veto. Open it at the guardians' relay, and bring ${sponsor} online to confirm the veto`
+    : undefined;
 }

@@ -72,6 +72,13 @@ describe("a veto", () => {
     const phone = await w.open("phone", { relay: "ws://second.invalid" });
     await w.pass(60);
     expect(await latestRecovery(phone)).toMatchObject({ state: "open", vetoedBy: ["phone"] });
+    expect((await phone.status()).pending).toContainEqual(
+      expect.objectContaining({ error: expect.stringContaining("bring bob online to confirm") }),
+    );
+    await w.close("phone");
+    await w.open("phone", { relay: "ws://relay.invalid" });
+    await w.visit("bob");
+    expect(await latestRecovery(w.home("phone"))).toMatchObject({ state: "failed" });
   });
 
   it("is pending on a device that was removed as lost, until the relay has it", async () => {
@@ -84,6 +91,22 @@ describe("a veto", () => {
     await w.pass(60);
     expect((await w.home("phone").status()).pending).toMatchObject([{ kind: "recovery" }]);
     expect(w.device("phone").errors.splice(0)).toMatchObject([{ code: "NotAdmitted" }]);
+  });
+
+  it("is not seen in an attempt that expired while its guardian was closed", async () => {
+    const w = await guarded(["phone", "laptop"]);
+    await w.recover("bob", "new", ["laptop"]);
+    await w.pass(60);
+    await w.close("bob", "new", "phone", "laptop");
+    await w.pass(22 * DAY);
+    await w.open("phone");
+    await w.pass(60);
+    await w.open("bob");
+    await w.pass(60);
+    await w.recover("bob", "next", ["laptop"]);
+    await w.pass(60);
+    const left = ((await latestRecovery(w.home("next")))?.cooldownEndsAt ?? 0) - w.clock.now;
+    expect(Math.round(left / DAY)).toBe(2);
   });
 
   it("leaves a second attempt open, which takes a quorum of vetoes", async () => {
@@ -230,12 +253,29 @@ it("lets two devices that a recovery has replaced use their key, while both are 
   await w.run((await w.recover("bob", "new")).recovered);
   const phone = await w.open("phone");
   await w.pass(60);
-  await expect(w.run(phone.derive(MAIL), 0)).rejects.toThrow("removed by a recovery to new");
+  await expect(w.run(phone.derive(MAIL), 0)).rejects.toThrow(
+    /removed by a recovery to new.*connected: laptop/,
+  );
   await w.open("laptop");
   await w.pass(60);
   expect(await w.run(phone.derive(MAIL))).toEqual(key);
   for (const id of ["phone", "laptop"])
     expect(w.device(id).errors.splice(0)).toMatchObject([{ code: "NotAdmitted" }]);
+
+  // A call just after opening waits for the connection, and then shows whose answer it lacks.
+  await w.close("phone");
+  let approve = (_: boolean): void => undefined;
+  w.device("laptop").policy.derive = () => new Promise((resolve) => (approve = resolve));
+  w.offline("phone");
+  const deriving = (await w.open("phone")).derive(MAIL);
+  w.online("phone");
+  await w.pass(10);
+  expect((await w.home("phone").status()).pending).toEqual([
+    { kind: "call", subject: "key derivation", waitingFor: ["laptop"] },
+  ]);
+  approve(true);
+  expect(await w.run(deriving)).toEqual(key);
+  expect(w.device("phone").errors.splice(0)).toMatchObject([{ code: "NotAdmitted" }]);
 });
 
 describe("the new device of a recovery", () => {
@@ -273,6 +313,17 @@ describe("a device that is left behind", () => {
     const roster = changedByHand(tablet.account.agent.ledger, { remove: ["desk"] });
     return { w, phone: w.home("phone"), override: () => w.run(tablet.adopt(roster)) };
   }
+
+  it("encrypts at once while its relay does not answer", async () => {
+    const { w, override } = await afterOverride();
+    await override();
+    await w.pass(60);
+    await w.close("phone");
+    w.relay.stalled.add("relay.invalid");
+    const phone = await w.open("phone");
+    expect(phone.snapshot().standing).toBe("left-behind");
+    await w.run(phone.encrypt(Uint8Array.of(7)), 0);
+  });
 
   it("still works with the devices that it reaches, and can remove the one that is ahead", async () => {
     const { w, phone, override } = await afterOverride();
