@@ -55,13 +55,21 @@ export class EditTracker {
   }
 
   /**
-   * Returns the documents that have changed since the last call, with their heads in hex. Returns
-   * `undefined` if the `Repo` was not found, so that any document may have changed.
+   * Returns the ids of the documents with changes that the caller lacks, and forgets the others. One
+   * that the `Repo` refuses to share stays listed, since its `shareConfig` may allow it later.
+   * Returns `undefined` if the `Repo` was not found, so that any document may have changed.
+   * @param has receives a document's heads in hex
    */
-  take(): readonly (readonly [id: string, heads: readonly string[]])[] | undefined {
+  missing(has: (id: string, heads: readonly string[]) => boolean): readonly string[] | undefined {
     if (this.#repo === undefined) return undefined;
-    const edited = [...this.#edited];
-    this.#edited.clear();
-    return edited.map(([id, heads]) => [id, heads.map((head) => toHex(bs58check.decode(head)))]);
+    for (const [id, heads] of this.#edited)
+      if (
+        has(
+          id,
+          heads.map((head) => toHex(bs58check.decode(head))),
+        )
+      )
+        this.#edited.delete(id);
+    return [...this.#edited.keys()];
   }
 }

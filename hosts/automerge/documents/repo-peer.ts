@@ -162,11 +162,12 @@ export class RepoPeer {
 
   /** Makes the `Repo` send its latest changes now, instead of after its usual delay. */
   poll(): void {
-    const edited = this.#edits.take();
-    if (edited === undefined) return this.#pollAll();
-    for (const [id, heads] of edited) {
+    const edited = this.#edits.missing((id, heads) => {
       const history = this.#library.documents.get(id);
-      if (history?.isRemoved === true || history?.knows(heads) === true) continue;
+      return history?.isRemoved === true || history?.knows(heads) === true;
+    });
+    if (edited === undefined) return this.#pollAll();
+    for (const id of edited) {
       this.#awaited.add(id);
       this.#send(id, this.#syncState(id));
     }

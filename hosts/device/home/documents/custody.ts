@@ -226,11 +226,12 @@ export class DocumentCustody {
       sync.hasSkipped ||
       isUnsentTooLong ||
       (obstacles.mayRead && error !== undefined);
+    const awaitsRelay = hasUnsent && this.#open.relay?.isConnected() === false;
     const work = {
       kind: "documents",
       subject: hasUnsent ? "unsent changes" : former.isUnanswered ? PREVIOUS_RELAY : "sync",
       waitingFor: keys.holders,
-      ...present({ error: error?.message }),
+      ...present({ error: error?.message ?? (awaitsRelay ? "Waiting for the relay" : undefined) }),
     };
     this.#setStatus(isShown ? [work] : [], isAtRisk);
   }

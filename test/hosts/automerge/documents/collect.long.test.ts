@@ -6,7 +6,7 @@ import { EventEmitter } from "eventemitter3";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { MESSAGES_PER_TURN } from "../../../../hosts/automerge/documents/paced-port.ts";
 import * as sendingRepo from "../../../../hosts/automerge/documents/sending-repo.ts";
-import { MemoryStorage, appOn, pair } from "./apps.ts";
+import { MemoryStorage, appOn, pair, pendingOn } from "./apps.ts";
 import type { Note } from "./apps.ts";
 
 /** The laptop has this many documents open, and the `Repo`s' timers never fire. */
@@ -129,6 +129,16 @@ it("flush waits for a slow access policy, and resolves if that denies access", a
   expect(await phone.read(handle.url)).toEqual({ a: 1 });
 });
 
+it("flush sends an edit that was made while the document's sharing was withdrawn", async () => {
+  const { laptop, phone, handle, flushAndCrash } = await withOpen(1);
+  laptop.repo.shareConfig.access = async () => false;
+  edit(handle);
+  await laptop.flush();
+  laptop.repo.shareConfig.access = async () => true;
+  await flushAndCrash();
+  expect(await phone.read(handle.url)).toEqual({ a: 1 });
+});
+
 it.each(["save", "flush", "close"] as const)(
   "%s does not wait for a document whose sharing was withdrawn",
   async (call) => {
@@ -209,4 +219,15 @@ it("flush and close do not reload a large collection that the Repo has evicted",
   await laptop.flush();
   await world.close("laptop");
   expect(Object.keys(laptop.repo.handles)).toEqual([]);
+});
+
+it("home.status says that an offline flush waits for the relay", async () => {
+  const { world, laptop, handle } = await withOpen(1);
+  world.offline("laptop");
+  edit(handle);
+  const flushing = laptop.network.flush();
+  await world.pass(60);
+  expect(await pendingOn(world, "laptop")).toMatchObject([{ error: "Waiting for the relay" }]);
+  world.online("laptop");
+  await world.run(flushing);
 });
