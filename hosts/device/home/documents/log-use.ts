@@ -17,6 +17,12 @@ export function idsOfUsedLogs(context: AccountContext): readonly string[] {
   return [...new Set(ids("UsedLog"))].filter((id) => !ended.has(id));
 }
 
+/** Like `idsOfUsedLogs`, without the logs that a remaining device uses, whose first post may be on its way. */
+export function idsOfFormerUse(context: AccountContext): readonly string[] {
+  const uses = readRecords(context, "UsedLog").filter(({ isByVoter }) => isByVoter);
+  return idsOfUsedLogs(context).filter((id) => uses.every((use) => use.id !== id));
+}
+
 /**
  * Records that the log is in use. Returns false while the device must not post to an empty log,
  * because the relay lacks that record.

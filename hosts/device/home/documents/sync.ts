@@ -112,7 +112,9 @@ export class DocumentSync {
     this.obstacles = new Obstacles(open, logs);
     this.uploader = new Uploader({ open, library, logs, wake, reconcile });
     this.#unverified = new UnverifiedChanges(open, library, wake);
-    this.unreadable = new UnreadableLogs(open, this.keys, wake);
+    const hasFoundNothing = (): boolean =>
+      library.documents.size === 0 && this.hasRead && !this.hasSkipped;
+    this.unreadable = new UnreadableLogs({ open, keys: this.keys, hasFoundNothing, wake });
     if (library.wasDamaged) open.options.onError(damagedJournalError(open, journal.path));
     open.watch(() => wake());
     // Run at once when the relay confirms that no events are unread. That confirmation permits
@@ -138,7 +140,7 @@ export class DocumentSync {
   /** True if the library had all the account's documents when the device was last connected. */
   get isCurrent(): boolean {
     const hasEverything =
-      this.keys.isComplete && this.keys.lostIds.length === 0 && !this.hasSkipped;
+      this.keys.isComplete && this.unreadable.ids.length === 0 && !this.hasSkipped;
     return (
       this.hasRead && hasEverything && (this.former.error ?? this.obstacles.error) === undefined
     );

@@ -1,4 +1,4 @@
-/** Documents under a data key that was lost with the account's devices. */
+/** Documents that were lost with the account's devices, because their data key or the relay's copy is gone. */
 import { expect, it, onTestFinished, vi } from "vitest";
 import { dismissUnreadable } from "../../../../hosts/automerge/index.ts";
 import * as logUse from "../../../../hosts/device/home/documents/log-use.ts";
@@ -68,6 +68,26 @@ it("the advice brings the documents back from the lost phone, and ends the repor
   for (const { network } of [tablet, again]) expect(network.status()).toMatchObject(CURRENT);
   expect(await pendingOn(world, "new")).toEqual([]);
 });
+
+it.each(["dismissUnreadable", "import"])(
+  "is reported if the relay has lost every document, until %s",
+  async (remedy) => {
+    const { world, app: phone, url } = await guarded();
+    const file = await world.run(phone.network.export());
+    world.crash("phone");
+    world.relay.wipe();
+    await recoverOn(world, "phone", "new");
+    const app = appOn(world, "new");
+    expect(await world.within(() => app.network.status().isCurrent, 60)).toBe(false);
+    expect(app.network.status()).toMatchObject(UNREADABLE);
+    expect(app.network.status().error?.message).toContain("the relay has none");
+    await expect(world.run(app.repo.find(url), 5)).rejects.toThrow("unavailable");
+    if (remedy === "import") await world.run(app.network.import(file));
+    else dismissUnreadable(world.home("new"));
+    await world.pass(10);
+    expect(app.network.status()).toMatchObject(CURRENT);
+  },
+);
 
 it("is not reported if nothing was sent under the lost key", async () => {
   const { world, app } = await recovered({ writes: false });

@@ -7,7 +7,12 @@ import { getOrMake } from "../../../../runtime/get-or-make.ts";
 import { toHex } from "../../../../runtime/index.ts";
 import { DAY, HOUR } from "../world/world.ts";
 import { adoptWhereAdvised } from "./absences.ts";
-import { acceptWhereAdvised, checkDocuments } from "./documents/invariants.ts";
+import {
+  EMPTY_RELAY,
+  acceptLossWhereAdvised,
+  acceptWhereAdvised,
+  checkDocuments,
+} from "./documents/invariants.ts";
 import type { Life } from "./life.ts";
 import { checkKnowsRemoval, checkStandings } from "./standings.ts";
 
@@ -68,6 +73,7 @@ async function divergence(life: Life, isTogether: boolean): Promise<string | und
   await checkRecoverable(life);
   await adoptWhereAdvised(life);
   await acceptWhereAdvised(life);
+  await acceptLossWhereAdvised(life);
   const reference = life.callers.find((id) => life.healthy.includes(id));
   if (reference === undefined) return isTogether ? "no device is up to date" : undefined;
   const keysIn = ({ keys }: HomeStatus): string =>
@@ -235,6 +241,7 @@ function checkReports(life: Life): void {
         // The user of a device with a fault answers this question later.
         (error.reason === "Unverified" &&
           life.model.documents.edits.some((edit) => edit.isAtRelay && !edit.holders.has(id))) ||
+        (error.what.includes(EMPTY_RELAY) && life.model.documents.hasRelayLost) ||
         (error.code === "Storage" &&
           error.what.includes("restored") &&
           life.machine(id).backup !== undefined) ||

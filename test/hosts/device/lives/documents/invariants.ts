@@ -1,6 +1,7 @@
 /** What must hold for documents between operations. */
 import assert from "node:assert/strict";
 import { ProtocolError } from "../../../../../dsl/index.ts";
+import { dismissUnreadable } from "../../../../../hosts/automerge/index.ts";
 import { partsOf } from "../../../../../hosts/device/account/device.ts";
 import { documentChannel } from "../../../../../hosts/device/home/documents/fences.ts";
 import { sum } from "../../../../bench/timing.ts";
@@ -10,6 +11,8 @@ import { collectKeys, copyAtRelay, hostOf, watchTruncations } from "./at-relay.t
 import { DELETED, covers, shows } from "./model.ts";
 import type { Copy } from "./model.ts";
 
+/** From the error of a device that finds none of the account's documents. */
+export const EMPTY_RELAY = "the relay has none";
 /** The relay may hold three times the content, and this much more. */
 const SLACK_BYTES = 100_000;
 /** What an edit adds to a saved document beyond its value. */
@@ -87,6 +90,19 @@ export async function acceptWhereAdvised(life: Life): Promise<void> {
     await life.world.pass(20);
     // The answer also settles the question on the other devices.
     for (const other of life.devices) dismissQuestion(life, other);
+  }
+}
+
+/** The owner accepts that the relay has lost every document, which must be true. */
+export async function acceptLossWhereAdvised(life: Life): Promise<void> {
+  for (const id of life.healthy) {
+    const { pending } = await life.home(id).status();
+    if (!pending.some(({ error }) => error?.includes(EMPTY_RELAY) === true)) continue;
+    const kept = life.model.documents.edits.find(({ isAtRelay }) => isAtRelay);
+    assert(kept === undefined, `${id} says that the relay has no documents`);
+    life.note(`${id}: accept the loss of all documents, as advised`);
+    dismissUnreadable(life.home(id));
+    await life.world.pass(20);
   }
 }
 

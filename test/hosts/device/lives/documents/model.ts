@@ -44,6 +44,8 @@ export class DocumentModel {
   readonly codecs = new Map<string, PieceCodec>();
   /** Found inside the product's callbacks, and thrown by the next check. */
   readonly violations: string[] = [];
+  /** A relay has lost data at some time after the first edit. */
+  hasRelayLost = false;
   relayBackup:
     | { readonly host: string; readonly edits: readonly Edit[]; readonly restore: () => void }
     | undefined;
@@ -61,6 +63,7 @@ export class DocumentModel {
   /** From here on, edits survive only on devices. */
   forgetRelay(): void {
     for (const edit of this.edits) edit.isAtRelay = false;
+    this.hasRelayLost ||= this.edits.length > 0;
   }
 
   /** The device's folder has been replaced. */
