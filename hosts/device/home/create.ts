@@ -96,7 +96,7 @@ export async function joinAccount(
   const work = (): Promise<void> => joinWithCode(home, id, code, time);
   // Only a browser holds the folder's lock for the whole join. Elsewhere, another process may use
   // the folder during a join, which can take minutes.
-  return isBrowser() ? withFolderLock(home, {}, work) : work();
+  return isBrowser() ? withFolderLock(home, { signal: home.signal }, work) : work();
 }
 
 /** Whether the folder has a device to open. It also answers while the device is open. @tier everyday */

@@ -136,6 +136,7 @@ export async function openStorage(
   closeTimeoutMs(options);
   options.time.epoch();
   const url = options.relay === undefined ? undefined : readAddress(options.relay, options);
+  if (options.listen && isBrowser()) throw cannotListen();
   let earlier = ifOpen === "take-over" && isBrowser() ? await rehearse(options) : undefined;
   throwIfCancelled(signal);
   const checkPassphrase = async (files: Files): Promise<void> => {
@@ -156,7 +157,6 @@ export async function openStorage(
  */
 async function rehearse(options: HomeOptions): Promise<StretchedKey | undefined> {
   const { folder, signal } = options;
-  if (options.listen) throw cannotListen();
   const onError = (): void => undefined;
   const disk = await platformOf(options).openDisk(folder, onError, { isReadOnly: true });
   const closers: Closers = [disk.close];

@@ -20,8 +20,8 @@ class Tab {
     return createAccount({ folder: id }, id, relay);
   }
 
-  join(id: string, code: string): Promise<void> {
-    return joinAccount({ folder: id }, id, code, time);
+  join(id: string, code: string, options: { signal?: AbortSignal } = {}): Promise<void> {
+    return joinAccount({ folder: id, ...options }, id, code, time);
   }
 
   /** @param helps whether its holder answers when another device derives a key */

@@ -101,6 +101,29 @@ it("two tabs speak with nobody in between, and again after one was reloaded", as
   }
 }, 120_000);
 
+it("a join that waits behind another one in its tab can be cancelled", async () => {
+  await createAccount({ folder: `${root}/away` }, "away", relay.url);
+  const inviter = await open("away");
+  const { code } = await inviter.invite();
+  await inviter.close();
+  const page = await openPage();
+  const outcomes = await page.evaluate(async (invitation) => {
+    const [first, second] = [new AbortController(), new AbortController()];
+    const ended: string[] = [];
+    const [one, other] = [first, second].map(({ signal }, index) =>
+      tab
+        .join("queued", invitation, { signal })
+        .catch(({ reason }) => ended.push(`${index} ${reason}`)),
+    );
+    second.abort();
+    await other;
+    first.abort();
+    await one;
+    return ended;
+  }, code);
+  expect(outcomes).toEqual(["1 Cancelled", "0 Cancelled"]);
+});
+
 it("a tab that cannot write any more says so to its holder, and nothing to anybody else", async () => {
   const page = await openPage();
   const devtools = await page.context().newCDPSession(page);

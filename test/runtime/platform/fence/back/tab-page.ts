@@ -139,6 +139,8 @@ const stories = {
     async () => {
       for (const more of [{}, { passphrase: "typo" }, { ifOpen: "wait" } as const])
         await report(await openNotes({ folder, onError, ...more }).catch(reasonOf));
+      const listening = { passphrase: "right", listen: { host: "127.0.0.1", port: 0 } };
+      await report(await openNotes({ folder, onError, ...listening }).catch(reasonOf));
       await report(await createAccount({ folder }, "phone").catch(reasonOf));
       for (const passphrase of ["typo", "right"]) {
         const joining = joinAccount({ folder, passphrase }, "tablet", sessionStorage["code"]);

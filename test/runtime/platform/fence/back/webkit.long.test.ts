@@ -70,6 +70,7 @@ it.for([
 it("a call that is refused on the next page leaves the cached device open", async () => {
   expect(await play("device, mistyped meanwhile", await relayUrl())).toEqual([
     ...Array.from({ length: 3 }, () => "WrongPassphrase"),
+    "InvalidInput",
     "InvalidState",
     "WrongPassphrase",
     "InvalidState",
