@@ -36,7 +36,15 @@ export class Device {
 
   async close(): Promise<void> {
     // Close the notebook first, since it needs the `Home` to store its last changes.
-    await this.#notebook?.close().catch(report);
+    await this.#notebook?.close().catch((error: unknown) => {
+      // After the Back button, the `Home` is closed already if another page has opened it meanwhile.
+      const isClosed = error instanceof ProtocolError && error.reason === "Closed";
+      report(
+        isClosed
+          ? new Error("Another page opened your notes, so your last edit here may be lost.")
+          : error,
+      );
+    });
     await this.home.close();
   }
 }

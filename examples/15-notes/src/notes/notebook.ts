@@ -20,6 +20,8 @@ export interface Note extends NoteDocument {
 }
 
 const clock = wallClock({ epochMs: 1 });
+/** Loading a note takes milliseconds, so hundreds at once would freeze the page. */
+const LOADS_PER_TASK = 10;
 
 export class Notebook {
   /** All notes, most recently edited first. */
@@ -101,8 +103,20 @@ export class Notebook {
     const { urls } = this.network.status();
     if (urls === before || this.#closing !== undefined) return;
     this.#urls = urls;
-    for (const url of urls.filter((one) => !before.includes(one))) void this.#load(url);
+    void this.#loadAll(urls.filter((one) => !before.includes(one)));
     for (const url of before.filter((one) => !urls.includes(one))) this.#forget(url);
+  }
+
+  async #loadAll(urls: readonly AutomergeUrl[]): Promise<void> {
+    for (
+      let start = 0;
+      start < urls.length && this.#closing === undefined;
+      start += LOADS_PER_TASK
+    ) {
+      for (const url of urls.slice(start, start + LOADS_PER_TASK))
+        if (this.#urls.includes(url)) void this.#load(url);
+      await new Promise<void>((resolve) => clock.at(clock.epoch(), resolve));
+    }
   }
 
   async #load(url: AutomergeUrl): Promise<void> {
