@@ -1,5 +1,6 @@
 /** A call on a restored device waits only while the device can catch up, and can be cancelled meanwhile. */
 import { expect, it } from "vitest";
+import type { ProtocolError } from "../../../../dsl/index.ts";
 import type { Home } from "../../../../hosts/device/index.ts";
 import { LOGIN, MAIL, of } from "../account/scene.ts";
 import { World } from "../world/world.ts";
@@ -54,7 +55,7 @@ it("ends each waiting call when its signal fires", async () => {
   const stop = new AbortController();
   const outcomes = Object.entries(CALLS).map(async ([name, call]) => [
     name,
-    await call(phone, stop.signal).catch((error) => error.reason),
+    await call(phone, stop.signal).catch(({ reason }: ProtocolError) => reason),
   ]);
   await w.pass(1);
   stop.abort();

@@ -264,7 +264,7 @@ it("lets two devices that a recovery has replaced use their key, while both are 
 
   // A call just after opening waits for the connection, and then shows whose answer it lacks.
   await w.close("phone");
-  let approve = (_: boolean): void => undefined;
+  let approve: (isWanted: boolean) => void = () => undefined;
   w.device("laptop").policy.derive = () => new Promise((resolve) => (approve = resolve));
   w.offline("phone");
   const deriving = (await w.open("phone")).derive(MAIL);

@@ -143,7 +143,11 @@ const stories = {
       await report(await openNotes({ folder, onError, ...listening }).catch(reasonOf));
       await report(await createAccount({ folder }, "phone").catch(reasonOf));
       for (const passphrase of ["typo", "right"]) {
-        const joining = joinAccount({ folder, passphrase }, "tablet", sessionStorage["code"]);
+        const joining = joinAccount(
+          { folder, passphrase },
+          "tablet",
+          String(sessionStorage["code"]),
+        );
         await report(await joining.catch(reasonOf));
       }
     },
