@@ -42,15 +42,20 @@ const STAGED = `.next${TEMPORARY}`;
 /** The suffix of the files that are encrypted under the store's key. */
 export const SEALED = ".sealed";
 
-const bytes = v.custom<Uint8Array>(isBytes, "not bytes");
-const shape = v.strictObject({
-  by: v.picklist(["machine", "passphrase"]),
+export interface KeyFile {
+  readonly by: "machine" | "passphrase";
   /** The key store's encryption key itself, or the salt of its passphrase. */
-  value: bytes,
+  readonly value: Uint8Array;
   /** An empty plaintext encrypted under the key, used to detect a wrong key or passphrase. */
+  readonly check: Uint8Array;
+}
+
+const bytes = v.custom<Uint8Array>(isBytes, "not bytes");
+const shape: v.GenericSchema<KeyFile> = v.strictObject({
+  by: v.picklist(["machine", "passphrase"]),
+  value: bytes,
   check: bytes,
 });
-export type KeyFile = v.InferOutput<typeof shape>;
 
 const checkAad = new TextEncoder().encode("aura/vault/check/v1");
 const limits = Object.freeze({ maxBytes: 1024, maxDepth: 2 });
