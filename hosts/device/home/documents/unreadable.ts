@@ -5,6 +5,7 @@
  */
 import { ProtocolError } from "../../../../dsl/errors/errors.ts";
 import { partsOf } from "../../account/device.ts";
+import { switchesOf } from "../../account/recovery-set/relay-switches.ts";
 import { writeRecord } from "../../account/secret-records.ts";
 import type { OpenDevice } from "../lifecycle.ts";
 import type { KeyRing } from "./key-ring.ts";
@@ -35,7 +36,9 @@ export class UnreadableLogs {
   get ids(): readonly string[] {
     const { open, keys, hasFoundNothing } = this.#options;
     // Once there is any document, an empty log proves nothing: its documents may have been moved.
-    const emptied = hasFoundNothing() ? idsOfFormerUse(partsOf(open.account)) : [];
+    // After a switch, the relay is expected to be empty, and `FormerLogs` reports the previous one.
+    const isEmptied = hasFoundNothing() && switchesOf(open.ledger, open.device.id).length === 0;
+    const emptied = isEmptied ? idsOfFormerUse(partsOf(open.account)) : [];
     return [...new Set([...keys.lostIds, ...emptied])];
   }
 
