@@ -93,17 +93,34 @@ export async function acceptWhereAdvised(life: Life): Promise<void> {
   }
 }
 
-/** The owner accepts that the relay has lost every document, which must be true. */
+/** The owner accepts that documents are lost, which must be true. */
 export async function acceptLossWhereAdvised(life: Life): Promise<void> {
+  const { edits } = life.model.documents;
   for (const id of life.healthy) {
     const { pending } = await life.home(id).status();
-    if (!pending.some(({ error }) => error?.includes(EMPTY_RELAY) === true)) continue;
-    const kept = life.model.documents.edits.find(({ isAtRelay }) => isAtRelay);
-    assert(kept === undefined, `${id} says that the relay has no documents`);
-    life.note(`${id}: accept the loss of all documents, as advised`);
+    const report = pending.find(
+      ({ error }) => error?.includes("dismissUnreadable") === true,
+    )?.error;
+    if (report === undefined) continue;
+    const copy = observe(life, id);
+    const missing = edits.filter((edit) => !covers(copy, edit));
+    assert(missing.length > 0, `${id} reports a loss, but has every edit`);
+    assert(
+      missing.every(({ isAtRelay }) => !isAtRelay),
+      `${id} reports the loss of an edit that it should get`,
+    );
+    life.note(`${id}: accept the loss of documents, as advised`);
     dismissUnreadable(life.home(id));
     await life.world.pass(20);
+    for (const other of life.devices) {
+      const { errors } = life.world.device(other);
+      errors.push(...errors.splice(0).filter((error) => !isLoss(error)));
+    }
   }
+}
+
+function isLoss(error: unknown): boolean {
+  return error instanceof ProtocolError && error.reason === "Unreadable";
 }
 
 function isQuestion(error: unknown): boolean {

@@ -143,10 +143,13 @@ const planRestore: Plan = (life) => {
   return isSameHost ? () => restoreRelay(life) : undefined;
 };
 
-const planMoveBack: Plan = (life) =>
-  life.relayHost === "relay.invalid"
-    ? undefined
-    : () => moveRelay(life, life.pick(life.callers), "relay.invalid");
+const planMoveBack: Plan = (life) => {
+  if (life.relayHost === "relay.invalid") return undefined;
+  // A fault may switch every caller off before the call.
+  const { callers } = life;
+  return () =>
+    moveRelay(life, life.pick(life.callers.length > 0 ? life.callers : callers), "relay.invalid");
+};
 
 export const withAccount = {
   backUpRelay: { weight: 2, isUndisturbed: true, plan: (life) => async () => backUpRelay(life) },
