@@ -5,11 +5,13 @@
  */
 import { present } from "../../../dsl/support/defined-fields.ts";
 import { abortedStep } from "../../../runtime/event/record.ts";
+import { membersOf } from "../../../runtime/event/session.ts";
 import type { KeyContext } from "./key-change/context.ts";
 import { holdersOf, isLost, isStranded } from "./key-change/targets.ts";
 import type { Sharing } from "./options.ts";
 import { pendingRecoveryStart } from "./recovery/admission.ts";
-import { awaitedIn, cooldownEnd, refusalsOf } from "./recovery/progress.ts";
+import { awaitedIn, cooldownEnd, isVetoed, refusalsOf } from "./recovery/progress.ts";
+import type { Attempt } from "./recovery-log.ts";
 import type { PendingWork } from "./reconcile.ts";
 import { abortedBy } from "./session-log.ts";
 import { guardiansOf, withoutFormer } from "./sharing.ts";
@@ -206,7 +208,7 @@ function recoveryStatus(context: KeyContext): readonly RecoveryStatus[] {
     const vetoedBy = abortedBy(ledger, attempt, "owner");
     // The session stays open until the guardian that started it returns, which can take days.
     const isEnded =
-      abortedBy(ledger, attempt, "seeker").length > 0 || vetoedBy.length >= attempt.params.vetoes;
+      abortedBy(ledger, attempt, "seeker").length > 0 || isVetoFinal(context, attempt);
     const isInTime = log.dealersOf(attempt).length < attempt.params.threshold;
     if (isEnded && isInTime && vetoObstacle(context, summary) === undefined)
       return { ...summary, state: "failed" };
@@ -220,6 +222,16 @@ function recoveryStatus(context: KeyContext): readonly RecoveryStatus[] {
       ...(vetoedBy.length > 0 && { vetoedBy }),
     };
   });
+}
+
+/**
+ * Returns true if a veto has ended the attempt for this device. The guardians and the new device go
+ * on until enough guardians have approved, since only then does a thief's veto count against it.
+ */
+function isVetoFinal({ ledger, device }: KeyContext, attempt: Attempt): boolean {
+  if (!membersOf(attempt.participants, "owner").includes(device.id))
+    return isVetoed(ledger, attempt);
+  return abortedBy(ledger, attempt, "owner").length >= attempt.params.vetoes;
 }
 
 function pendingRecovery(context: KeyContext, attempt: RecoveryStatus): PendingWork {

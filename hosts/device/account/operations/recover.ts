@@ -41,9 +41,9 @@ import { RecoveryCompletion } from "./complete-recovery.ts";
 import type { Attempt } from "../recovery-log.ts";
 import { RecoveryOutcomes } from "../recovery/outcome.ts";
 import { enterCooldown, joinedAt, noteJoin } from "../recovery/cooldown.ts";
-import { remainingGuardians } from "../recovery/progress.ts";
+import { isVetoed, remainingGuardians } from "../recovery/progress.ts";
 import { confirmRecovery } from "../recovery/release.ts";
-import { abortedBy, authorsOf } from "../session-log.ts";
+import { abortedBy } from "../session-log.ts";
 import { guardiansOf, idsOf } from "../sharing.ts";
 import { removalOf } from "../standing.ts";
 import type { Resharings } from "./reshare.ts";
@@ -86,21 +86,6 @@ export class Recoveries {
     if (packages.hasNewerPackage(attempt.params.packageHash)) return true;
     const base = recoveries.baseOf(attempt);
     return base !== undefined && isSuperseded(ledger, attempt, base);
-  }
-
-  /**
-   * Returns true if enough of the owner's devices have vetoed the attempt, and a threshold of
-   * guardians has approved it. A veto makes the next attempt's terms stricter, such as a longer
-   * cooldown, but only after those approvals. The attempt must therefore not be cancelled before
-   * them.
-   */
-  #isVetoed(attempt: Attempt): boolean {
-    const { ledger } = this.#context;
-    const { vetoes, threshold } = attempt.params;
-    return (
-      abortedBy(ledger, attempt, "owner").length >= vetoes &&
-      authorsOf(ledger, attempt, "guardian", "CollectGuardianApproval").length >= threshold
-    );
   }
 
   /**
@@ -155,18 +140,19 @@ export class Recoveries {
       // refusal always does.
       const role = availableGuardians.size < attempt.params.threshold ? "guardian" : "seeker";
       const refusers = abortedBy(ledger, attempt, role);
-      const isVetoed =
-        this.#isVetoed(attempt) && recoveries.dealersOf(attempt).length < attempt.params.threshold;
+      const isStopped =
+        isVetoed(ledger, attempt) &&
+        recoveries.dealersOf(attempt).length < attempt.params.threshold;
       const reasons = abortReasons(ledger, attempt, "owner");
       // The owner's devices also abort when the attempt expires. A thief could word a veto like
       // that, so this device goes by its own clock.
       if (
-        isVetoed &&
+        isStopped &&
         time.epoch() >= (attempt.expires ?? Infinity) &&
         abortsShowNoVeto(reasons, [])
       )
         cancelRun(run, "Expired", "the recovery has expired");
-      else if (isVetoed)
+      else if (isStopped)
         cancelRun(
           run,
           "Vetoed",
@@ -209,7 +195,7 @@ export class Recoveries {
     const attempt = recoveries.sessions.get(session);
     if (attempt !== undefined && this.#isSuperseded(attempt))
       return rejected("AccountChanged", SUPERSEDED);
-    if (attempt === undefined || this.#isVetoed(attempt)) return VETOED;
+    if (attempt === undefined || isVetoed(ledger, attempt)) return VETOED;
     await this.outcomes.endorse(attempt);
     return accepted;
   }
@@ -225,8 +211,8 @@ export class Recoveries {
     if (attempt === undefined || this.#resharings.hasWritten(session, "Join")) return accepted;
     const deadline = (joinedAt(ledger, attempt, device.id) ?? -Infinity) + attempt.params.cooldown;
     if (time.epoch() < deadline)
-      await reconciler.until(() => this.#isVetoed(attempt), { deadline, signal: asking.signal });
-    return this.#isVetoed(attempt) ? VETOED : accepted;
+      await reconciler.until(() => isVetoed(ledger, attempt), { deadline, signal: asking.signal });
+    return isVetoed(ledger, attempt) ? VETOED : accepted;
   }
 
   /**

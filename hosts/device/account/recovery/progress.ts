@@ -8,7 +8,7 @@ import type { Ledger } from "../../../../runtime/index.ts";
 import { readAbort } from "../../../../runtime/session/role/abort-record.ts";
 import type { KeyContext } from "../key-change/context.ts";
 import type { Attempt } from "../recovery-log.ts";
-import { abortedBy } from "../session-log.ts";
+import { abortedBy, authorsOf } from "../session-log.ts";
 import { cooldownStart } from "./cooldown.ts";
 
 export function cooldownEnd(context: KeyContext, attempt: Attempt): number | undefined {
@@ -81,4 +81,18 @@ export function remainingGuardians(
   const left =
     time.epoch() < (attempt.expires ?? Infinity) ? abortedBy(ledger, attempt, "guardian") : [];
   return membersOf(attempt.participants, "guardian").filter((id) => !left.includes(id));
+}
+
+/**
+ * Returns true if enough of the owner's devices have vetoed the attempt, and a threshold of
+ * guardians has approved it. A veto makes the next attempt's terms stricter, such as a longer
+ * cooldown, but only after those approvals. The attempt must therefore not be cancelled before
+ * them.
+ */
+export function isVetoed(ledger: Ledger, attempt: Attempt): boolean {
+  const { vetoes, threshold } = attempt.params;
+  return (
+    abortedBy(ledger, attempt, "owner").length >= vetoes &&
+    authorsOf(ledger, attempt, "guardian", "CollectGuardianApproval").length >= threshold
+  );
 }

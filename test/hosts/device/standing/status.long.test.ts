@@ -93,6 +93,25 @@ describe("a veto", () => {
     expect(w.device("phone").errors.splice(0)).toMatchObject([{ code: "NotAdmitted" }]);
   });
 
+  it("leaves the attempt open on its guardian, which names the guardian that has yet to answer", async () => {
+    const w = await Scene.create(["phone"], ["bob", "cy"]);
+    const phone = w.home("phone");
+    await w.run(phone.makeKey("dkd", of(1, "phone")));
+    await w.run(phone.entrust("dkd", of(2, "bob", "cy")));
+    await w.close("cy");
+    w.device("phone").policy.recovery = () => false;
+    const { recovered } = await w.recover("bob", "new");
+    await w.pass(60);
+    expect(await latestRecovery(phone)).toMatchObject({ state: "failed" });
+    const { recoveries, pending } = await w.home("bob").status();
+    expect(recoveries).toMatchObject([{ state: "open", vetoedBy: ["phone"] }]);
+    expect(pending).toContainEqual(
+      expect.objectContaining({ kind: "recovery", waitingFor: ["cy"] }),
+    );
+    await w.open("cy");
+    await expect(w.run(recovered, 60)).rejects.toMatchObject({ reason: "Vetoed" });
+  });
+
   it("is not seen in an attempt that expired while its guardian was closed", async () => {
     const w = await guarded(["phone", "laptop"]);
     await w.recover("bob", "new", ["laptop"]);
