@@ -227,7 +227,7 @@ export class Rewrap {
     const done = new Set(wrapped.map(({ id, to }) => `${id} ${to}`));
     return [...recipientKeys(context)].flatMap(([to, recipient]) =>
       keys
-        .filter(({ id }) => !done.has(`${id} ${to}`))
+        .filter(({ id }) => !done.has(`${id} ${to}`) && !this.keys.mayBeOfLaterGeneration(id))
         .map(({ id, key }) => async () => {
           const sealed = await sealTo(context, recipient, id, key);
           writeRecord(context, "WrappedDataKey", { id, to, sealed });

@@ -15,6 +15,7 @@ import { bytes, fits, list, oneOf, record, text } from "../../../../runtime/sche
 import type { Device } from "../../../../runtime/event/device.ts";
 import type { AccountContext } from "../context.ts";
 import { readRecords, retiresReplacedKeys, writeRecord } from "../secret-records.ts";
+import { idsOf } from "../sharing.ts";
 import { recipientKeys } from "./recipients.ts";
 
 export const KEY_ID_BYTES = 16;
@@ -101,6 +102,29 @@ export class DataKeys {
     return this.#idsSinceLastRemoval(kind).filter((id) => !exposed.includes(id));
   }
 
+  /**
+   * Returns true if the key may date from a removal that this device has not followed, so that it
+   * must not wrap the key for anyone. The device from which it has the key does that instead. A label
+   * does not say which removals it covers, but an earlier key was usually wrapped for a device that
+   * has been removed since.
+   */
+  mayBeOfLaterGeneration(id: string): boolean {
+    const context = this.#context;
+    const { device, ledger } = context;
+    const former = idsOf(ledger.state.constitution.former);
+    const known = (["regular", "interim"] as const).flatMap((kind) => [
+      this.#generationLabel(kind),
+      labelOf(kind, []),
+    ]);
+    const isKnown = readRecords(context, "NewDataKey").some(
+      (one) => one.id === id && known.includes(one.generation),
+    );
+    const wraps = readRecords(context, "WrappedDataKey").filter((one) => one.id === id);
+    if (isKnown || wraps.some(({ author, to }) => author === device.id || former.includes(to)))
+      return false;
+    return wraps.some(({ to, isByVoter }) => isByVoter && to === device.id);
+  }
+
   /** Returns the key's kind, or `undefined` if the ledger lacks the key's announcement. */
   kindOf({ id }: DataKey): KeyKind | undefined {
     const announced = readRecords(this.#context, "NewDataKey").find((one) => one.id === id);
@@ -183,10 +207,13 @@ export class DataKeys {
    */
   #generationLabel(kind: KeyKind): string {
     const { former } = this.#context.ledger.state.constitution;
-    const removed = former.filter((one) => one.kind === "device").map(({ id }) => id);
-    const hash = toHex(labelled("aura/data-key/generation/v1", ...removed.toSorted()));
-    return kind === "interim" ? INTERIM_PREFIX + hash : hash;
+    return labelOf(kind, idsOf(former.filter((one) => one.kind === "device")));
   }
+}
+
+function labelOf(kind: KeyKind, removed: readonly string[]): string {
+  const hash = toHex(labelled("aura/data-key/generation/v1", ...removed.toSorted()));
+  return kind === "interim" ? INTERIM_PREFIX + hash : hash;
 }
 
 /** Stores the inviter's data keys on a device that has joined and has not been opened yet. */

@@ -1,0 +1,43 @@
+/** A device that has not followed a removal must not give the removed device the data keys made since. */
+import { expect, it } from "vitest";
+import { partsOf } from "../../../../hosts/device/account/device.ts";
+import { readRecords } from "../../../../hosts/device/account/secret-records.ts";
+import { changedByHand } from "../../../../runtime/index.ts";
+import { joinWithoutKeys } from "../../automerge/documents/apps.ts";
+import { World } from "../world/world.ts";
+
+const NOTE = Uint8Array.of(7);
+
+it.each([0, 1])("withholds a later key, after %i earlier removals", async (earlier) => {
+  const w = new World();
+  const laptop = await w.account(["laptop", "phone", "tablet", "desk"]);
+  if (earlier > 0) await w.run(laptop.removeDevice("desk"));
+  await w.run(laptop.encrypt(NOTE));
+  await w.settle();
+  await w.run(laptop.adopt(changedByHand(laptop.account.agent.ledger, { remove: ["tablet"] })));
+  const ciphertext = await w.run(laptop.encrypt(NOTE));
+  await w.pass(120);
+
+  expect(await w.run(w.home("phone").decrypt(ciphertext))).toEqual(NOTE);
+  const later = (await partsOf(laptop.account).dataKeys.current())?.id;
+  const wraps = readRecords(partsOf(w.home("phone").account), "WrappedDataKey");
+  expect(wraps.filter(({ id, to }) => id === later && to === "tablet")).toEqual([]);
+  await expect(w.run(w.home("tablet").decrypt(ciphertext))).rejects.toMatchObject({
+    name: "ProtocolError",
+  });
+});
+
+it("passes the keys of earlier memberships on while the device that made them is closed", async () => {
+  const w = new World();
+  const laptop = await w.account(["laptop", "phone", "tablet", "watch", "desk", "kiosk"]);
+  const ciphertexts = [await w.run(laptop.encrypt(NOTE))];
+  for (const id of ["desk", "kiosk"]) {
+    await w.run(laptop.removeDevice(id));
+    ciphertexts.push(await w.run(laptop.encrypt(NOTE)));
+    await w.settle();
+  }
+  await w.close("laptop");
+  await w.run(joinWithoutKeys(w, "new", (await w.run(w.home("phone").invite())).code));
+  const home = await w.open("new");
+  for (const ciphertext of ciphertexts) expect(await w.run(home.decrypt(ciphertext))).toEqual(NOTE);
+});
