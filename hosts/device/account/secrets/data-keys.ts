@@ -112,12 +112,12 @@ export class DataKeys {
     const context = this.#context;
     const { device, ledger } = context;
     const former = idsOf(ledger.state.constitution.former);
-    const known = (["regular", "interim"] as const).flatMap((kind) => [
-      this.#generationLabel(kind),
-      labelOf(kind, []),
-    ]);
+    const kinds = ["regular", "interim"] as const;
+    const known = new Set(
+      kinds.flatMap((kind) => [this.#generationLabel(kind), labelOf(kind, [])]),
+    );
     const isKnown = readRecords(context, "NewDataKey").some(
-      (one) => one.id === id && known.includes(one.generation),
+      (one) => one.id === id && known.has(one.generation),
     );
     const wraps = readRecords(context, "WrappedDataKey").filter((one) => one.id === id);
     if (isKnown || wraps.some(({ author, to }) => author === device.id || former.includes(to)))
