@@ -57,7 +57,7 @@ export class UnreadableLogs {
     const cause =
       keys.lostIds.length > 0
         ? "had a data key that this device lacks, so what it sent under that key is unreadable"
-        : "has sent some, and the relay has none, as after the loss of its database";
+        : "had begun to send some, and the relay has none, as after the loss of its database";
     this.error ??= new ProtocolError({
       code: "InvalidState",
       reason: "Unreadable",
