@@ -27,6 +27,8 @@ export interface SecretRecords {
    * had to encrypt before it had the account's data key.
    */
   readonly NewDataKey: { readonly id: string; readonly generation: string };
+  /** The devices that had been removed when the author generated this data key. */
+  readonly WithheldDataKey: { readonly id: string; readonly from: readonly string[] };
   /** A data key, encrypted to the `RecipientKey` of the device `to`. */
   readonly WrappedDataKey: {
     readonly id: string;
@@ -93,6 +95,7 @@ const schemas: { readonly [Type in keyof SecretRecords]: Schema<SecretRecords[Ty
   RetiresReplacedKeys: record({}),
   RecipientKey: record({ key: bytes(SEALING_KEY_BYTES) }),
   NewDataKey: record({ id, generation: text() }),
+  WithheldDataKey: record({ id, from: list(deviceId) }),
   WrappedDataKey: record({ id, to: deviceId, sealed }),
   EscrowedDataKey: record({
     id,
@@ -122,6 +125,7 @@ export const secretNotes: {
   RetiresReplacedKeys: secretNoteType("RetiresReplacedKeys"),
   RecipientKey: secretNoteType("RecipientKey"),
   NewDataKey: secretNoteType("NewDataKey"),
+  WithheldDataKey: secretNoteType("WithheldDataKey"),
   WrappedDataKey: secretNoteType("WrappedDataKey"),
   EscrowedDataKey: secretNoteType("EscrowedDataKey"),
   DecryptionShare: secretNoteType("DecryptionShare"),

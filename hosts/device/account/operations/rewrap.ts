@@ -227,7 +227,7 @@ export class Rewrap {
     const done = new Set(wrapped.map(({ id, to }) => `${id} ${to}`));
     return [...recipientKeys(context)].flatMap(([to, recipient]) =>
       keys
-        .filter(({ id }) => !done.has(`${id} ${to}`) && !this.keys.mayBeOfLaterGeneration(id))
+        .filter(({ id }) => !done.has(`${id} ${to}`) && !this.keys.isWithheld(id, to))
         .map(({ id, key }) => async () => {
           const sealed = await sealTo(context, recipient, id, key);
           writeRecord(context, "WrappedDataKey", { id, to, sealed });

@@ -103,26 +103,16 @@ export class DataKeys {
   }
 
   /**
-   * Returns true if the key may date from a removal that this device has not followed, so that it
-   * must not wrap the key for anyone. The device from which it has the key does that instead. A label
-   * does not say which removals it covers, but an earlier key was usually wrapped for a device that
-   * has been removed since.
+   * Returns true if the key was generated after that device's removal. This device may not have
+   * followed the removal yet, and must still neither wrap the key for it nor help it to open an
+   * escrow. A current key is never withheld, so that a stolen voter cannot cut an honest one off.
    */
-  mayBeOfLaterGeneration(id: string): boolean {
-    const context = this.#context;
-    const { device, ledger } = context;
-    const former = idsOf(ledger.state.constitution.former);
-    const kinds = ["regular", "interim"] as const;
-    const known = new Set(
-      kinds.flatMap((kind) => [this.#generationLabel(kind), labelOf(kind, [])]),
+  isWithheld(id: string, device: string): boolean {
+    return (
+      readRecords(this.#context, "WithheldDataKey").some(
+        (one) => one.id === id && one.isByVoter && one.from.includes(device),
+      ) && !this.currentIds().includes(id)
     );
-    const isKnown = readRecords(context, "NewDataKey").some(
-      (one) => one.id === id && known.has(one.generation),
-    );
-    const wraps = readRecords(context, "WrappedDataKey").filter((one) => one.id === id);
-    if (isKnown || wraps.some(({ author, to }) => author === device.id || former.includes(to)))
-      return false;
-    return wraps.some(({ to, isByVoter }) => isByVoter && to === device.id);
   }
 
   /** Returns the key's kind, or `undefined` if the ledger lacks the key's announcement. */
@@ -180,6 +170,8 @@ export class DataKeys {
   async generate(kind: KeyKind): Promise<DataKey> {
     const generated = withKeyId(this.#context.device.random(32));
     await this.add(generated.id, generated.key);
+    const from = this.#removedIds();
+    if (from.length > 0) writeRecord(this.#context, "WithheldDataKey", { id: generated.id, from });
     writeRecord(this.#context, "NewDataKey", {
       id: generated.id,
       generation: this.#generationLabel(kind),
@@ -206,14 +198,14 @@ export class DataKeys {
    * another label predates a removal, so a removed device may know it.
    */
   #generationLabel(kind: KeyKind): string {
-    const { former } = this.#context.ledger.state.constitution;
-    return labelOf(kind, idsOf(former.filter((one) => one.kind === "device")));
+    const hash = toHex(labelled("aura/data-key/generation/v1", ...this.#removedIds()));
+    return kind === "interim" ? INTERIM_PREFIX + hash : hash;
   }
-}
 
-function labelOf(kind: KeyKind, removed: readonly string[]): string {
-  const hash = toHex(labelled("aura/data-key/generation/v1", ...removed.toSorted()));
-  return kind === "interim" ? INTERIM_PREFIX + hash : hash;
+  #removedIds(): readonly string[] {
+    const { former } = this.#context.ledger.state.constitution;
+    return idsOf(former.filter((one) => one.kind === "device")).toSorted();
+  }
 }
 
 /** Stores the inviter's data keys on a device that has joined and has not been opened yet. */

@@ -191,7 +191,9 @@ export class EscrowSteps {
     return [...recipientKeys(context)]
       .filter(
         ([id]) =>
-          others.includes(id) && !exchanged.some(({ author, to }) => author === self && to === id),
+          others.includes(id) &&
+          !this.#keys.isWithheld(escrow.id, id) &&
+          !exchanged.some(({ author, to }) => author === self && to === id),
       )
       .map(([to, recipient]) => async () => {
         const sealed = await sealTo(context, recipient, subject, decryptionShare(escrow, share));
