@@ -1,13 +1,16 @@
 /**
- * `aura attack`: runs the built-in attacks with one simulated Byzantine device, and reports how the
+ * `aura attack`: runs the built-in attacks and a trial's cheaters with one simulated Byzantine device, and reports how the
  * honest devices react.
  */
 import type { AddCommand } from "../../codegen/command.ts";
 import type { AttackOptions, AttackReport } from "../../runtime/simulator/index.ts";
 import { ABORTED_OUTCOME } from "../../runtime/simulator/attack/judge.ts";
+import { selected } from "../../runtime/simulator/attack/attack.ts";
+import type { Attacks } from "../../runtime/simulator/attack/attack.ts";
+import { counted } from "../../runtime/event/show.ts";
 import { expectCurrent } from "../loading/stale-scripts.ts";
 import { deviceCount } from "../flags/parsers.ts";
-import { runAttacks } from "../jobs/attacks.ts";
+import { batchOf, runAttacks } from "../jobs/attacks.ts";
 import { jobsOption } from "../jobs/jobs.ts";
 import { trialSource } from "../loading/load.ts";
 import { withProgress } from "../terminal/progress.ts";
@@ -20,7 +23,7 @@ interface AttackFlags extends AttackOptions, TrialFlags {
   readonly json?: true;
 }
 
-/** Adds `aura attack`, which exits with 1 if an attack harms honest devices. */
+/** Adds `aura attack`, which exits with 1 if an attack harms honest devices, or else with 2 if a cheater tested nothing. */
 export const addAttack: AddCommand = (program, host, exit) => {
   addTrialFlags(program.command("attack"))
     .argument("<protocol>", "a protocol's folder, a simulation fixture (trial), or builtin:NAME")
@@ -33,14 +36,20 @@ export const addAttack: AddCommand = (program, host, exit) => {
     .action(async (protocol: string, flags: AttackFlags) => {
       const { json, jobs, actions, params, ...options } = flags;
       expectCurrent(protocol, host.cwd);
-      const trial = trialSource(protocol, host.cwd, { actions, params });
+      const setup = { trial: trialSource(protocol, host.cwd, { actions, params }), options };
+      const batch = await batchOf(setup);
       const reports = await withProgress(host.status, (progress) =>
-        runAttacks({ trial, options }, jobs, progress),
+        runAttacks(batch, setup, jobs, progress),
       );
       const ranked = reports.toSorted((a, b) => severityRank(a) - severityRank(b));
-      const lines = json === true ? [JSON.stringify(ranked, undefined, 2)] : reportLines(ranked);
-      for (const line of lines) host.out(line);
+      if (json === true) {
+        const skipped = selected(batch.skipped, options.only);
+        host.out(JSON.stringify([...ranked, ...skipped], undefined, 2));
+        if (skipped.length < batch.skipped.length)
+          for (const line of skippedLines(batch)) host.error(line);
+      } else for (const line of reportLines(ranked, batch)) host.out(line);
       if (reports.some(({ harm }) => harm === "bad")) exit(1);
+      else if (reports.some(({ untested }) => untested !== undefined)) exit(2);
     });
 };
 
@@ -57,21 +66,56 @@ function severityRank({ harm, noticed, failure }: AttackReport): number {
   return noticed.length === 0 && failure === undefined ? 2 : 3;
 }
 
-function reportLines(reports: readonly AttackReport[]): readonly string[] {
-  const [only] = reports;
+function reportLines(reports: readonly AttackReport[], batch: Attacks): readonly string[] {
   const header = ["", "attack", "noticed by", "blamed", "outcome"];
-  const rows = reports.map(({ name, harm, noticed, blamed, outcome, failure }) => {
-    const attackerFailure = failure === undefined ? [] : [`itself: ${failure}`];
-    const seen = [...noticed, ...attackerFailure].join("; ");
-    const ended = outcome.replace(ABORTED_OUTCOME, "aborted");
-    return [harmLabels[harm], name, seen === "" ? "nobody" : seen, blamed.join(", "), ended];
-  });
-  const count = (harm: AttackReport["harm"]) => reports.filter((each) => each.harm === harm).length;
+  const advice = new Set(
+    reports.flatMap((each) => (each.harm === "bad" ? (each.advice ?? []) : [])),
+  );
+  const notes = [...[...advice].map((text) => `${text}.`), ...skippedLines(batch)];
   return [
-    ...aligned([header, ...rows]),
+    ...aligned([header, ...reports.map(rowOf)]),
     "",
-    reports.length === 1 && only !== undefined
-      ? `${only.does}.`
-      : `${reports.length} attacks: ${count("bad")} bad, ${count("unclear")} for you to judge. Replay one with --only <attack>.`,
+    ...(notes.length === 0 ? [] : [...notes, ""]),
+    summary(reports, batch),
   ];
+}
+
+function rowOf({
+  name,
+  harm,
+  noticed,
+  blamed,
+  outcome,
+  failure,
+  untested,
+}: AttackReport): string[] {
+  if (untested !== undefined && harm !== "bad") return ["ERROR", name, "", "", outcome];
+  const attackerFailure = failure === undefined ? [] : [`itself: ${failure}`];
+  const seen = [...noticed, ...attackerFailure].join("; ");
+  const ended = [outcome.replace(ABORTED_OUTCOME, "aborted"), untested ?? []].flat().join("; ");
+  return [harmLabels[harm], name, seen === "" ? "nobody" : seen, blamed.join(", "), ended];
+}
+
+function skippedLines({ skipped }: Attacks): readonly string[] {
+  if (skipped.length === 0) return [];
+  return [
+    ...skipped.map(({ does, untested }) => `${does}: ${untested}.`),
+    "To attack these, run again with params, actions or participants that lead there.",
+  ];
+}
+
+function summary(reports: readonly AttackReport[], { protocol, total, skipped }: Attacks): string {
+  const [only] = reports;
+  if (reports.length === 1 && only !== undefined) return `${protocol}: ${only.does}.`;
+  const bad = reports.filter(({ harm }) => harm === "bad").length;
+  const unclear = reports.filter(({ harm }) => harm === "unclear");
+  const untested = unclear.filter((each) => each.untested !== undefined).length;
+  const counts = [
+    `${bad} bad`,
+    `${unclear.length - untested} for you to judge`,
+    ...(untested === 0 ? [] : [`${counted(untested, "cheater")} that tested nothing`]),
+    ...(skipped.length === 0 ? [] : [`${skipped.length} of its steps or roles not attacked`]),
+  ];
+  const part = reports.length < total ? `${reports.length} of ` : "";
+  return `${protocol}: ${part}${total} attacks: ${counts.join(", ")}. Replay one with --only <attack>.`;
 }

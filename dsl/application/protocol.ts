@@ -6,8 +6,8 @@ import type { Collected } from "../model/action.ts";
 import type { AmountFunction, Delay } from "../model/amount.ts";
 import type { AnyEvent, PayloadOf, PayloadSchema } from "../model/event.ts";
 import type { Choreography, ChoreographyType, HeadType } from "../model/global-type.ts";
-import type { OfContract, OfRoles } from "../model/actions-option.ts";
-import type { ActionsIn } from "../projection/actions-type.ts";
+import type { OfChoreography, OfContract, OfRoles } from "../model/actions-option.ts";
+import type { ActionsIn, WithUncounted } from "../projection/actions-type.ts";
 import type { Script, ScriptIn } from "../projection/script.ts";
 import type { Participants } from "../model/role.ts";
 
@@ -91,7 +91,8 @@ export type GivenParams<Params, Input> = unknown extends Input ? Params : Input;
  */
 export type ProtocolOf<G, Uncounted extends string = never> = ProtocolWith<
   G,
-  ActionsIn<G, Uncounted>
+  ActionsIn<G, Uncounted>,
+  Uncounted
 >;
 
 /**
@@ -130,7 +131,7 @@ export type RoleProtocolOf<
   G,
   Role extends string,
   Uncounted extends string = never,
-> = OnlyFor<Role> & ProtocolWith<G, OfRoles<ActionsIn<G, Uncounted>, Role>>;
+> = OnlyFor<Role> & ProtocolWith<G, OfRoles<ActionsIn<G, Uncounted>, Role>, Uncounted>;
 
 /**
  * The type of a generated module's outlines: the script of each role without its functions. A
@@ -181,7 +182,7 @@ interface WithAmounts<Amount> {
  * The scripts carry `Actions` too (`OfContract`), because a simulation fixture has only the
  * scripts.
  */
-type ProtocolWith<G, Actions> =
+type ProtocolWith<G, Actions, Uncounted> =
   G extends ChoreographyType<infer H, unknown, unknown, infer Declared, infer Result>
     ? Protocol<
         H["params"],
@@ -193,6 +194,7 @@ type ProtocolWith<G, Actions> =
       > & {
         readonly scripts: {
           readonly [Role in H["roles"]]: ScriptIn<H["name"], Role> &
+            OfChoreography<WithUncounted<G, Uncounted>> &
             (unknown extends Actions ? unknown : OfContract<Actions>);
         };
       }

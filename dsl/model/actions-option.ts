@@ -15,6 +15,20 @@ export interface OfContract<Actions> {
 }
 
 /**
+ * A phantom property on a generated protocol's scripts, from which a trial reads the types of the
+ * messages of the choreography `G`.
+ * @tier internal
+ */
+export interface OfChoreography<G> {
+  readonly "~choreography"?: Carrying<G>;
+}
+
+/** Holds a type for inference only, so that it does not decide which scripts are assignable. @tier internal */
+export interface Carrying<_Type> {
+  readonly "~carries"?: true;
+}
+
+/**
  * The actions that `Role` passes for the contract `P`, to write them in a file of their own. `P` is the type of the
  * generated protocol.
  * @tier everyday

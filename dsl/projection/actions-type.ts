@@ -56,8 +56,13 @@ export type ActionsIn<G, Uncounted> =
   G extends ChoreographyType<HeadType, unknown, infer Steps, unknown, string>
     ? [PassingRoles<Steps, never>] extends [never]
       ? unknown
-      : ActionsByRoleName<[Uncounted] extends [never] ? G : G & UncountedLoops<Uncounted>>
+      : ActionsByRoleName<WithUncounted<G, Uncounted>>
     : unknown;
+
+/** The choreography `G`, marked with any loops whose iterations a role cannot count. @tier internal */
+export type WithUncounted<G, Uncounted> = [Uncounted] extends [never]
+  ? G
+  : G & UncountedLoops<Uncounted>;
 
 /** Marks a contract with the loops whose iterations a role cannot count. @tier internal */
 export interface UncountedLoops<Loops> {
@@ -564,6 +569,45 @@ type PlayedBy<Step, Role> = Step extends { readonly roles: infer Players }
 export type ValuesKnownTo<Role extends string, L, G> = {
   readonly [K in keyof ContextAt<Role, L, G>]: ContextAt<Role, L, G>[K];
 };
+
+/**
+ * The messages that `Role` sends in `G` and its calls, each with its name, payload and context. A
+ * call keeps the steps of a contract only, so those of another callee have no types.
+ * @tier internal
+ */
+export type MessagesOfRole<Role extends string, G, Path extends string = ""> =
+  SitesOf<G> extends infer S extends AnySite
+    ? S extends AnySite
+      ? MessagesAt<S, S["step"]["label"], Role, G, Path>
+      : never
+    : never;
+
+type MessagesAt<
+  S extends AnySite,
+  L extends string,
+  Role extends string,
+  G,
+  Path extends string,
+> = S["step"]["verb"] extends "call"
+  ? [PlayedBy<S["step"], Role>] extends [never]
+    ? never
+    : unknown extends S["beside"]
+      ? {
+          readonly name: `${Path}${L}.${string}`;
+          readonly payload: unknown;
+          readonly context: unknown;
+        }
+      : MessagesOfRole<PlayedBy<S["step"], Role>, CalledAt<L, G>, `${Path}${L}.`>
+  : [S["step"]["verb"], Role] extends [
+        "broadcast" | "send" | "collect" | "distribute",
+        S["step"]["by"],
+      ]
+    ? {
+        readonly name: `${Path}${L}`;
+        readonly payload: InputOf<At<Of<G, "declared">, L>>;
+        readonly context: ValuesKnownTo<Role, L, G>;
+      }
+    : never;
 
 /**
  * The context of a role's `accept` at the step `L`: `ValuesKnownTo` without the field `to`.

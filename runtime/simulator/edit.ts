@@ -14,7 +14,10 @@ import {
 } from "../../dsl/projection/script.ts";
 import type { EventWrite, Script, ScriptBody, ScriptNode } from "../../dsl/projection/script.ts";
 import { isForEmptyMessage } from "../session/actions/empty-message.ts";
+import { EncodedPayload, encodeRecord } from "../session/send/payload.ts";
 import { andThen } from "../task.ts";
+import { awaited, parse } from "../value/parse.ts";
+import { mutableCopy } from "../value/plain.ts";
 
 /**
  * Returns the function that computes a write's payload. An empty message sends `{}`, whatever its
@@ -70,6 +73,36 @@ export function withPayload(node: EventWrite, change: (honest: unknown) => unkno
 }
 
 /**
+ * Lists the nodes of a script and of the scripts that it calls. A node's name is its label, after
+ * those of its calls: `Stay.Dispute`.
+ */
+export function namedNodes(
+  { steps }: Script,
+  path = "",
+): readonly { readonly name: string; readonly node: ScriptNode }[] {
+  return allNodes(steps).flatMap((node) => {
+    const name = path + (node.label ?? "");
+    const called = node.instruction === "RunSubProtocol" ? namedNodes(node.script, `${name}.`) : [];
+    return [{ name, node }, ...called];
+  });
+}
+
+/** Passes every node except calls through `change`, with its name as in {@link namedNodes}. */
+export function mapNamedNodes(
+  script: Script,
+  change: (node: ScriptNode, name: string) => ScriptNode,
+  path = "",
+): Script {
+  return mapStepLists(script, (body) =>
+    body.map((node) => {
+      const name = path + (node.label ?? "");
+      if (node.instruction !== "RunSubProtocol") return change(node, name);
+      return { ...node, script: mapNamedNodes(node.script, change, `${name}.`) };
+    }),
+  );
+}
+
+/**
  * Passes every payload of the script through `change`, including those of the scripts that it
  * calls.
  */
@@ -77,13 +110,8 @@ export function mapPayloads(
   script: Script,
   change: (node: EventWrite, honest: unknown) => unknown,
 ): Script {
-  return mapStepLists(script, (body) =>
-    body.map((node) => {
-      if (node.instruction === "RunSubProtocol") {
-        return { ...node, script: mapPayloads(node.script, change) };
-      }
-      return isEventWrite(node) ? withPayload(node, (honest) => change(node, honest)) : node;
-    }),
+  return mapNamedNodes(script, (node) =>
+    isEventWrite(node) ? withPayload(node, (honest) => change(node, honest)) : node,
   );
 }
 
@@ -112,21 +140,18 @@ export function ignoringFailures(script: Script, payloads: ReadonlyMap<string, u
       }
     };
   };
-  return mapStepLists(script, (body) =>
-    body.map((node): ScriptNode => {
-      if (isEventWrite(node)) {
-        return { ...node, payload: attempt(payloadOf(node), payloads.get(node.label)) };
-      }
-      if (node.instruction === "Compute")
-        return { ...node, action: attempt(node.action, undefined) };
-      if (node.instruction === "Branch" && node.decide !== undefined) {
-        const [first = ""] = Object.keys(node.branches);
-        return { ...node, decide: attempt(node.decide, first) };
-      }
-      if (!isEventWait(node) || node.accept === undefined) return node;
-      return { ...node, accept: () => accepted };
-    }),
-  );
+  return mapNamedNodes(script, (node, name) => {
+    if (isEventWrite(node)) {
+      return { ...node, payload: attempt(payloadOf(node), payloads.get(name)) };
+    }
+    if (node.instruction === "Compute") return { ...node, action: attempt(node.action, undefined) };
+    if (node.instruction === "Branch" && node.decide !== undefined) {
+      const [first = ""] = Object.keys(node.branches);
+      return { ...node, decide: attempt(node.decide, first) };
+    }
+    if (!isEventWait(node) || node.accept === undefined) return node;
+    return { ...node, accept: () => accepted };
+  });
 }
 
 /** The number of iterations after which a mutated loop that cannot count its iterations fails. */
@@ -150,10 +175,33 @@ export function boundLoops(script: Script): Script {
     if (repeats > MAX_REPEATS) throw new RangeError("the changed script repeats without end");
   });
   return mapStepLists(script, (body) =>
-    body.flatMap((node) =>
-      node.instruction === "Again" && uncounted.has(node.label) ? [count, node] : [node],
-    ),
+    body.flatMap((node) => {
+      if (node.instruction === "RunSubProtocol")
+        return [{ ...node, script: boundLoops(node.script) }];
+      return node.instruction === "Again" && uncounted.has(node.label) ? [count, node] : [node];
+    }),
   );
+}
+
+/**
+ * Makes a write skip schema validation. If the schema accepts the payload, the author still parses
+ * it, so that it continues with the same value as its receivers.
+ */
+export function unvalidated(node: EventWrite): EventWrite {
+  const { event } = node;
+  const validate = (value: unknown): Awaitable<{ readonly value: unknown }> =>
+    andThen(awaited(parse(event.schema, value)), (read) => ("value" in read ? read : { value }));
+  const encoded = (value: unknown): EncodedPayload =>
+    new EncodedPayload(
+      encodeRecord(withoutSchemaCheck(event), mutableCopy(value, undefined, true), {
+        step: node.label,
+      }),
+    );
+  return {
+    ...node,
+    event: { ...event, schema: { "~standard": { version: 1, vendor: "attacker", validate } } },
+    payload: (context: never) => andThen(payloadOf(node)(context), encoded),
+  };
 }
 
 /** Returns the same event type with a schema that accepts any payload. */

@@ -61,7 +61,7 @@ type ContextIn<Node> = Node extends ScriptNode
 type ContextOf<Action> = Action extends (context: infer Context) => unknown ? Context : never;
 
 /** The nodes nested directly in the steps, branches or blocks of `Node`. */
-type Inside<Node> =
+export type Inside<Node> =
   | (Node extends { readonly steps: infer Steps } ? NodesOf<Steps> : never)
   | (Node extends { readonly branches: infer Lists } ? NodesOf<Lists[keyof Lists]> : never)
   | (Node extends { readonly blocks: infer Lists } ? NodesOf<Lists[keyof Lists]> : never);
@@ -70,7 +70,7 @@ type Inside<Node> =
  * The nodes of a literally typed list of steps. The general `ScriptBody` gives `never`, or the
  * recursion would not end.
  */
-type NodesOf<Body> = Body extends ScriptBody
+export type NodesOf<Body> = Body extends ScriptBody
   ? ScriptBody extends Body
     ? never
     : Body[number]

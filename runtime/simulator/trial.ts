@@ -16,6 +16,8 @@ import type { ScriptsByRole } from "../monitor/local-types.ts";
 import type { TimeSource } from "../time/time-source.ts";
 import type { FactsOf, ResultOf } from "../session/run/outcome-type.ts";
 import { bindRoles, requireNoPrompts } from "../session/host/passed-actions.ts";
+import { cheatersOf, freeStepsOf } from "./cheaters.ts";
+import type { CheatersOf, MessageNames } from "./cheaters-type.ts";
 import type { ActionsOfScripts, InputsOf, ParamsOf } from "./needs-type.ts";
 
 /** The simulated devices and account that a trial's `begin` receives. @tier advanced */
@@ -93,6 +95,17 @@ export interface TrialFor<Scripts extends ScriptsByRole> {
     ends: readonly End<Scripts>[],
     events: readonly SignedEvent[],
   ) => string | undefined;
+  /**
+   * Your own attacks, which `aura attack` runs beside its own: by role, then by a name, then by
+   * step. Each function gets the honest payload and the action's context, and returns the payload
+   * that a Byzantine device sends instead. A step in a call is named like `Stay.Dispute`.
+   */
+  readonly cheaters?: NoInfer<CheatersOf<Scripts>>;
+  /**
+   * The steps whose value the sender may choose, such as a nonce or a bid. `aura attack` then
+   * reports no harm if another valid value there changes the result.
+   */
+  readonly free?: readonly NoInfer<MessageNames<Scripts>>[];
 }
 
 /**
@@ -126,6 +139,9 @@ export function trialOf({ actions, ...trial }: Trial & { readonly actions?: unkn
       what: `streamIterations is ${streamIterations}`,
       todo: "Pass an integer of at least 1, or leave it out",
     });
+  // Called only as checks: a misspelt role or step is refused where it is written.
+  cheatersOf(trial);
+  freeStepsOf(trial);
   const contract = actions === undefined ? {} : { contract: { scripts, actions } };
   return Object.freeze({ ...trial, ...contract, scripts: withActions(scripts, actions) });
 }

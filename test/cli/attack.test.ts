@@ -16,14 +16,16 @@ describe("aura attack", () => {
       "  server:repeat:Commit  evidence: WrongBranch          the honest result",
       "  server:repeat:Reveal  evidence: WrongBranch          the honest result",
       "",
-      "2 attacks: 0 bad, 0 for you to judge. Replay one with --only <attack>.",
+      expect.stringMatching(
+        /^lottery: 2 of \d+ attacks: 0 bad, 0 for you to judge\. Replay one with --only <attack>\.$/,
+      ),
     ]);
   });
 
   it("tells of a single one what the device does, the same for the same seed", async () => {
     const args = [lottery, "--only", "server:lie:Reveal.number=zeros", "--devices", "2"];
     const { out } = await aura(...args);
-    expect(out.at(-1)).toBe("alice writes zeros as 'number' of Reveal.");
+    expect(out.at(-1)).toBe("lottery: alice writes zeros as 'number' of Reveal.");
     expect(await aura(...args)).toMatchObject({ out });
   });
 

@@ -2,6 +2,8 @@
 import { expectError, expectType } from "tsd";
 import { coordinator } from "../fixtures/protocols/two-phase-commit/generated/two-phase-commit.coordinator.ts";
 import { participant } from "../fixtures/protocols/two-phase-commit/generated/two-phase-commit.participant.ts";
+import { dkd } from "../../protocols/dkd/generated/dkd.protocol.ts";
+import { rental } from "../runtime/simulator/attack/rental/generated/rental.protocol.ts";
 import { trialOf } from "../../runtime/simulator/trial.ts";
 
 const scripts = { coordinator, participant };
@@ -23,3 +25,49 @@ trialOf({
 expectError(trialOf({ scripts, begin: () => ({ params: { transaction: 1 } }) }));
 expectError(trialOf({ scripts, begin: () => ({ params: {} }) }));
 expectError(trialOf({ scripts, begin: () => ({ inputs: () => ({ refuses: "pay" }) }) }));
+
+// Cheaters and free steps are typed by role and step, from scripts that list their steps.
+trialOf({
+  scripts,
+  cheaters: { participant: { flips: { Vote: (honest) => honest } } },
+  free: ["Vote"],
+});
+expectError(trialOf({ scripts, cheaters: { voter: {} } }));
+expectError(trialOf({ scripts, cheaters: { coordinator: { x: { Vote: () => ({}) } } } }));
+expectError(trialOf({ scripts, cheaters: { participant: { x: { Vote: () => 1 } } } }));
+expectError(trialOf({ scripts, free: ["Veto"] }));
+
+// And from a generated protocol, with inline actions, passed ones and calls.
+trialOf({
+  scripts: dkd.scripts,
+  cheaters: {
+    participant: {
+      x: {
+        Reveal: (honest, { self, Initiate }) => {
+          expectType<string>(self);
+          expectError(Initiate.missing);
+          return honest;
+        },
+      },
+    },
+  },
+});
+trialOf({
+  scripts: rental.scripts,
+  cheaters: {
+    host: {
+      x: {
+        Code: ({ pin }, { to }) => ({ pin: pin.toUpperCase() + to }),
+        Refuse: async (honest, { entropy }) => `${honest.length} ${entropy("x")(1).length}`,
+        "Stay.Charge": (honest, { turn }) => honest + turn,
+      },
+    },
+  },
+  free: ["Code", "Stay.Dispute"],
+});
+const { scripts: rented } = rental;
+expectError(trialOf({ scripts: rented, cheaters: { owner: {} } }));
+expectError(trialOf({ scripts: rented, cheaters: { guest: { x: { Refuse: () => "no" } } } }));
+expectError(trialOf({ scripts: rented, cheaters: { host: { x: { Refuse: () => 1 } } } }));
+expectError(trialOf({ scripts: rented, cheaters: { host: { x: { "Stay.Charge": () => "1" } } } }));
+expectError(trialOf({ scripts: rented, free: ["Dispute"] }));

@@ -3,18 +3,18 @@
  * and the others are honest. The seed and the attack's name determine a run.
  */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
-import { allNodes, isEventWrite } from "../../../dsl/projection/script.ts";
-import type { Script } from "../../../dsl/projection/script.ts";
-import type { End, Trial } from "../trial.ts";
-import { ignoringFailures, boundLoops, replaceNode, withPayload } from "../edit.ts";
-import { isStreamCut } from "../world/streams.ts";
+import { printable } from "../../event/show.ts";
+import { CheaterRun, freeStepsOf } from "../cheaters.ts";
+import { boundLoops, ignoringFailures } from "../edit.ts";
+import type { Trial } from "../trial.ts";
+import { runBaseline } from "./baseline.ts";
+import type { Baseline } from "./baseline.ts";
 import { ByzantineDevice, secondHalf } from "./byzantine-device.ts";
 import { judge } from "./judge.ts";
 import type { SessionReport, Judgement } from "./judge.ts";
-import type { Attack, BaselineFacts } from "./mutation.ts";
-import { orderMutations } from "./order.ts";
-import { payloadMutations } from "./payloads.ts";
-import { raceMutations } from "./races.ts";
+import type { Attack } from "./mutation.ts";
+import { plansOf } from "./plans.ts";
+import type { Gap, Plan } from "./plans.ts";
 import { openWorld, runSession } from "./world.ts";
 import type { WorldOptions } from "./world.ts";
 
@@ -36,11 +36,19 @@ export interface AttackReport extends Judgement {
   readonly name: string;
   /** A sentence that describes the Byzantine device's behaviour, without a full stop. */
   readonly does: string;
+  /** The name of the protocol that ran. */
+  readonly protocol: string;
+  /**
+   * Why this entry tested nothing. Its `harm` is then `unclear` for a cheater of the trial, and
+   * `none` for a step or role that was not attacked, whose name is like `shop:skipped:Refund`.
+   */
+  readonly untested?: string;
 }
 
 /**
- * Runs every built-in attack on every role of the protocol, each in a fresh simulation.
- * @throws ProtocolError `InvalidInput` if `only` matches no attack, or if the session fails even
+ * Runs every built-in attack on every role of the protocol, and the trial's cheaters, each in a
+ * fresh simulation. The list ends with the steps and roles that were not attacked.
+ * @throws ProtocolError `InvalidInput` if there is no attack to run, or if the session fails even
  * without an attack
  * @tier advanced
  */
@@ -51,12 +59,17 @@ export async function attack(
   const attacks = await prepareAttacks(trial, options);
   const reports = [];
   for (let index = 0; index < attacks.count; index += 1) reports.push(await attacks.run(index));
-  return reports;
+  return [...reports, ...selected(attacks.skipped, options.only)];
 }
 
 /** The attacks on a protocol. Each is independent, so they can run in any order. */
-interface Attacks {
+export interface Attacks {
+  readonly protocol: string;
+  /** The number of attacks that `only` selects, out of `total`. */
   readonly count: number;
+  readonly total: number;
+  /** The steps and roles that no attack reaches, whatever `only` selects. */
+  readonly skipped: readonly AttackReport[];
   run(index: number): Promise<AttackReport>;
 }
 
@@ -65,111 +78,94 @@ interface Attacks {
  * @throws ProtocolError as {@link attack} does
  */
 export async function prepareAttacks(trial: Trial, options: AttackOptions): Promise<Attacks> {
+  const free = freeStepsOf(trial);
+  const protocol = Object.values(trial.scripts)[0]?.protocol ?? "";
   const baseline = await runBaseline(trial, options);
-  const plans = Object.values(trial.scripts).flatMap((script) => plansFor(script, trial, baseline));
-  const wanted = selectPlans(plans, options.only);
+  const { plans, gaps } = plansOf(trial, baseline);
+  const wanted = selected(plans, options.only);
+  if (wanted.length === 0) throw nothingToRun(protocol, plans, gaps, options.only);
   const run = async (index: number): Promise<AttackReport> => {
     const plan = wanted[index];
     if (plan === undefined) throw new RangeError(`there is no attack ${index}`);
-    const { name, attacker, forgedStep, does } = plan;
-    const report = await runAttack(plan, trial, baseline, options);
-    const forgery = forgedStep === undefined ? {} : { forgedStep };
-    const judgement = judge({
-      trial,
-      attacked: report,
-      honest: baseline.ends,
-      attacker,
-      ...forgery,
-    });
-    return { name, does: `${attacker} ${does}`, ...judgement };
+    const { name, attacker, does } = plan;
+    const judgement = await carryOut(plan, { trial, baseline, options, free });
+    return { name, does: `${attacker} ${does}`, protocol, ...judgement };
   };
-  if (wanted.length > 0) return { count: wanted.length, run };
-  throw new ProtocolError({
+  const skipped = gaps.map(({ name, what, why }) => ({
+    name,
+    does: `${what} was not attacked`,
+    protocol,
+    ...untested("none", why),
+  }));
+  return { protocol, count: wanted.length, total: plans.length, skipped, run };
+}
+
+/** Returns the entry named exactly `only`, or else all whose name contains it. */
+export function selected<Entry extends { readonly name: string }>(
+  entries: readonly Entry[],
+  only = "",
+): readonly Entry[] {
+  const exact = entries.filter(({ name }) => name === only);
+  return exact.length > 0 ? exact : entries.filter(({ name }) => name.includes(only));
+}
+
+function nothingToRun(
+  protocol: string,
+  [first]: readonly Plan[],
+  gaps: readonly Gap[],
+  only = "",
+): ProtocolError {
+  const reasons = selected(gaps, first === undefined ? "" : only).map(
+    ({ what, why }) => `. ${what} is not attacked: ${why}`,
+  );
+  const none =
+    first === undefined
+      ? `${protocol} offers nothing to attack`
+      : `no attack on ${protocol} has '${printable(only)}' in its name`;
+  return new ProtocolError({
     code: "InvalidInput",
-    what: `no attack has '${options.only ?? ""}' in its name`,
-    todo: `Name one such as ${plans[0]?.name ?? ""}`,
+    what: none + reasons.join(""),
+    todo:
+      first === undefined
+        ? "Give the session at least two devices that exchange a message"
+        : `Name one such as ${first.name}`,
   });
 }
 
-/** An attack, with the role and device that carry it out. */
-interface Plan extends Attack {
-  readonly role: string;
-  /** The id of the Byzantine device. */
-  readonly attacker: string;
+type Result = Judgement & Pick<AttackReport, "untested">;
+
+function untested(harm: Judgement["harm"], why: string): Result {
+  return { noticed: [], blamed: [], outcome: `not tested: ${why}`, harm, untested: why };
 }
 
-/** Returns the plan named exactly `only`, or else all plans whose name contains it. */
-function selectPlans(plans: readonly Plan[], only = ""): readonly Plan[] {
-  const exact = plans.filter(({ name }) => name === only);
-  return exact.length > 0 ? exact : plans.filter(({ name }) => name.includes(only));
+/** The parts that all attacks on a protocol share. */
+interface Target {
+  readonly trial: Trial;
+  readonly baseline: Baseline;
+  readonly options: WorldOptions;
+  readonly free: readonly string[];
 }
 
-/**
- * Observations from a session without an attack, which the attacks build on and are compared with.
- */
-interface Baseline {
-  readonly ends: readonly End[];
-  /** The roles of each device, by device id. */
-  readonly rolesOf: ReadonlyMap<string, readonly string[]>;
-  readonly payloads: BaselineFacts["payloads"];
-}
-
-async function runBaseline(trial: Trial, options: WorldOptions): Promise<Baseline> {
-  const payloads = new Map<string, unknown>();
-  const rolesOf = new Map<string, readonly string[]>();
-  const world = openWorld(options, (script, { id }) => {
-    rolesOf.set(id, [...(rolesOf.get(id) ?? []), script.role]);
-    return recordingPayloads(script, payloads);
-  });
-  const { ends } = await runSession(world, trial, options);
-  const cause = ends.flatMap(({ error }) => error ?? []).find((error) => !isStreamCut(error));
-  if (cause === undefined) return { ends, rolesOf, payloads };
-  throw new ProtocolError({
-    code: "InvalidInput",
-    what: `the session fails even without an attack: ${cause.message.replace(/\.$/, "")}`,
-    todo: "Write a trial.ts that supplies valid params and inputs",
-    cause,
-  });
-}
-
-/** Wraps the script so that each payload it sends is recorded in `payloads`. */
-function recordingPayloads(script: Script, payloads: Map<string, unknown>): Script {
-  return allNodes(script.steps)
-    .filter(isEventWrite)
-    .reduce((changed, node) => {
-      const recording = withPayload(node, (payload) => {
-        payloads.set(node.label, payload);
-        return payload;
-      });
-      return replaceNode(changed, node, [recording]);
-    }, script);
-}
-
-/**
- * Lists all attacks on one role. The attacker is the role's player that has the fewest other roles.
- */
-function plansFor(
-  script: Script,
-  { scripts }: Trial,
-  { rolesOf, payloads }: Baseline,
-): readonly Plan[] {
-  const { role } = script;
-  const players = [...rolesOf].filter(([, played]) => played.includes(role));
-  const [first] = players.toSorted(([, a], [, b]) => a.length - b.length);
-  if (first === undefined) return [];
-  const [attacker, roles] = first;
-  const known = { scripts, devices: [...rolesOf.keys()], payloads, roles };
-  const mutations = Object.values({ ...orderMutations, ...payloadMutations, ...raceMutations });
-  const counts = new Map<string, number>();
-  return mutations
-    .flatMap((mutation) => mutation(script, known))
-    .map((each) => {
-      // Steps that share a label, as in two branches, get a numeric suffix.
-      const count = (counts.get(each.name) ?? 0) + 1;
-      counts.set(each.name, count);
-      const name = `${role}:${each.name}${count === 1 ? "" : `#${count}`}`;
-      return { ...each, name, role, attacker };
-    });
+/** Runs one attack or cheater, and judges it. */
+async function carryOut(plan: Plan, target: Target): Promise<Result> {
+  const { trial, baseline, free } = target;
+  const known = { trial, honest: baseline.ends, attacker: plan.attacker, free };
+  if (!("cheater" in plan)) {
+    const attacked = await runAttack(plan, plan, target);
+    const forged = plan.forgedStep === undefined ? [] : [plan.forgedStep];
+    return judge({ ...known, attacked, forged, ...(plan.equivocates && { free: [] }) });
+  }
+  const cheater = new CheaterRun(plan.cheater);
+  // The honest action may fail after an earlier cheat, and the cheater still needs a payload.
+  const change = () => cheater.applyTo(ignoringFailures(plan.script, baseline.payloads));
+  const attacked = await runAttack(plan, { change }, target);
+  const judgement = judge({ ...known, attacked, forged: [...cheater.forged] });
+  const why = cheater.whyUntested(judgement.noticed.length > 0);
+  if (why === undefined) return judgement;
+  // Harm that was done counts, even if the cheater did only a part of its work.
+  return judgement.harm === "bad" && cheater.forged.size > 0
+    ? { ...judgement, untested: `the cheater ${why}` }
+    : untested("unclear", `the cheater ${why}`);
 }
 
 /**
@@ -177,10 +173,9 @@ function plansFor(
  * script.
  */
 async function runAttack(
-  { role, attacker, change, isLater, isTwin }: Plan,
-  trial: Trial,
-  { rolesOf, payloads }: Baseline,
-  options: WorldOptions,
+  { role, attacker }: Plan,
+  { change, isLater, isTwin }: Pick<Attack, "change" | "isLater" | "isTwin">,
+  { trial, baseline: { rolesOf, payloads }, options }: Target,
 ): Promise<SessionReport> {
   let isAttacking = isLater !== true;
   const world = openWorld(options, (script, device, session) => {

@@ -7,25 +7,38 @@ import { signEvent } from "../../event/envelope.ts";
 import type { EventBody, SignedEvent } from "../../event/envelope.ts";
 import type { Session } from "../../event/session.ts";
 import type { MemoryLedger } from "../../ledger/memory.ts";
+import { sessionOn } from "../../session/journal/opened-session.ts";
 import type { SimulatedDevice } from "../world/device.ts";
 import type { Simulation } from "../world/simulation.ts";
 
 export class ByzantineDevice {
   readonly device: Device;
-  readonly session: Session;
   /** The ids of all other devices. */
   readonly others: readonly string[];
-  /** The ids of the other devices that take part in the session. */
-  readonly peers: readonly string[];
   readonly #world: Simulation;
+  #session: Session;
 
   constructor(world: Simulation, { keys }: SimulatedDevice, session: Session) {
     this.#world = world;
     this.device = keys;
-    this.session = session;
+    this.#session = session;
     this.others = world.devices.map(({ id }) => id).filter((id) => id !== keys.id);
-    const players = new Set(Object.values(session.participants).flat());
-    this.peers = this.others.filter((id) => players.has(id));
+  }
+
+  /** The session under attack. That of a call is known only once the device acts in it. */
+  get session(): Session {
+    return this.#session;
+  }
+
+  /** The ids of the other devices that take part in the session. */
+  get peers(): readonly string[] {
+    const players = new Set(Object.values(this.#session.participants).flat());
+    return this.others.filter((id) => players.has(id));
+  }
+
+  /** Makes a call's session the one under attack. */
+  enter(session: string): void {
+    this.#session = sessionOn(this.ledger, session) ?? this.#session;
   }
 
   get ledger(): MemoryLedger {

@@ -3,9 +3,12 @@
  * honest devices were harmed.
  */
 import { allNodes } from "../../../dsl/projection/script.ts";
+import type { Script } from "../../../dsl/projection/script.ts";
 import type { Blame, ProtocolErrorCode } from "../../../dsl/errors/errors.ts";
+import { present } from "../../../dsl/support/defined-fields.ts";
 import type { SignedEvent } from "../../event/envelope.ts";
 import { show } from "../../event/show.ts";
+import { namedNodes } from "../edit.ts";
 import { differing } from "../runs/properties.ts";
 import type { End, Trial } from "../trial.ts";
 import { isStreamCut } from "../world/streams.ts";
@@ -49,6 +52,8 @@ export interface Judgement {
    * carried out.
    */
   readonly failure?: string;
+  /** What to do about the harm, if the protocol may allow it. */
+  readonly advice?: string;
 }
 
 /** An attacked session, with the honest session to compare it with. */
@@ -60,8 +65,10 @@ export interface AttackCase {
   readonly honest: readonly End[];
   /** The id of the Byzantine device. */
   readonly attacker: string;
-  /** The label of the step whose payload the attacker changed. */
-  readonly forgedStep?: string;
+  /** The names of the steps whose payloads the attacker changed. */
+  readonly forged: readonly string[];
+  /** The names of the steps at which this attack may send any valid value. */
+  readonly free: readonly string[];
 }
 
 /** Classifies an attacked session by comparing it with the honest one. */
@@ -72,16 +79,15 @@ export function judge(attackCase: AttackCase): Judgement {
   ].sort();
   const noticed = detectionsIn(attacked);
   const wrong = certainHarmIn(attackCase, blamed) ?? possibleHarmIn(attackCase, blamed.length > 0);
-  const [harm, why] = wrong ?? ["none"];
+  const [harm, why, advice] = wrong ?? ["none"];
   const outcome =
     why === undefined ? describeOutcome(attackCase) : `${describeOutcome(attackCase)}: ${why}`;
   const [failure] = attacked.own.flatMap((end) => failureOf(end) ?? []);
-  const ended = failure === undefined ? {} : { failure };
-  return { noticed, blamed, outcome, harm, ...ended };
+  return { noticed, blamed, outcome, harm, ...present({ failure, advice }) };
 }
 
-/** The severity of an attack's harm, and the reason for it. */
-type Finding = readonly [Harm, string];
+/** The severity of an attack's harm, the reason for it, and any advice. */
+type Finding = readonly [Harm, string, string?];
 
 /**
  * Error codes that peers can cause without provable misbehaviour, for example by silence or by
@@ -116,43 +122,59 @@ function certainHarmIn(
 /**
  * Finds harm that an attack may have done to honest devices, such as a changed result. It is rated
  * `bad` if their outcome changed although the forged step has an `accept` check, which passed the
- * forgery. Any other finding is `unclear`, because the protocol may allow it.
+ * forgery. Any other finding is `unclear`, because the protocol may allow it. A valid value at a
+ * free step is no finding.
  */
 function possibleHarmIn(
-  { trial, attacked, honest, forgedStep }: AttackCase,
+  { trial, attacked, honest, forged, free }: AttackCase,
   isBlamed: boolean,
 ): Finding | undefined {
   const { ends } = attacked;
   const returned = ends.filter(({ error }) => error === undefined).length;
   const ranUntilCancelled = ends.length > 0 && ends.every(wasCancelledBySimulator);
   if (returned === 0 && !ranUntilCancelled) return undefined;
-  const nodes = Object.values(trial.scripts).flatMap(({ steps }) => allNodes(steps));
-  const hasAccept = (label: string | undefined): boolean =>
-    nodes.some((node) => node.label === label && "accept" in node);
-  if (ranUntilCancelled) {
-    // The simulator cancelled an unbounded loop, so there is no result to compare.
-    if (isBlamed || forgedStep === undefined) return undefined;
-    return [
-      "unclear",
-      hasAccept(forgedStep)
-        ? `the accept check of ${forgedStep} passed it`
-        : `nothing checks ${forgedStep}`,
-    ];
-  }
+  const nodes = Object.values(trial.scripts).flatMap((script) => namedNodes(script));
+  const hasAccept = (step: string | undefined): boolean =>
+    nodes.some(({ name, node }) => name === step && "accept" in node);
+  const bound = forged.filter((step) => !free.includes(step));
+  const passed = (harm: Harm): Finding | undefined => {
+    if (bound.length === 0) return undefined;
+    const checked = bound.filter(hasAccept);
+    return checked.length > 0
+      ? [harm, `the accept check of ${checked.join(", ")} passed it`, freeAdvice(bound, trial)]
+      : ["unclear", `nothing checks ${bound.join(", ")}`, freeAdvice(bound, trial)];
+  };
+  // The simulator cancelled an unbounded loop, so there is no result to compare.
+  if (ranUntilCancelled) return isBlamed ? undefined : passed("unclear");
   if (returned < ends.length) return ["unclear", "the others aborted"];
-  const result = nodes.find(({ instruction }) => instruction === "Return")?.label;
+  const result = resultStep(Object.values(trial.scripts));
   // If the result has its own `accept` check, any result that passes is valid.
-  if (isBlamed || (forgedStep !== result && hasAccept(result))) return undefined;
+  if (isBlamed || (!forged.includes(result ?? "") && hasAccept(result))) return undefined;
   // Without a result, the roles' step values are compared. Those may legitimately differ unless a
   // payload was forged.
-  if (result === undefined && forgedStep === undefined) return undefined;
+  if (result === undefined && forged.length === 0) return undefined;
   const text = result === undefined ? factsText : resultText;
   const before = new Map(honest.map((end) => [deviceAndRole(end), text(end)]));
   if (ends.every((end) => text(end) === before.get(deviceAndRole(end)))) return undefined;
-  if (forgedStep === undefined) return ["unclear", "nobody noticed"];
-  return hasAccept(forgedStep)
-    ? ["bad", `the accept check of ${forgedStep} passed it`]
-    : ["unclear", `nothing checks ${forgedStep}`];
+  return forged.length === 0 ? ["unclear", "nobody noticed"] : passed("bad");
+}
+
+/** Names the step whose value the scripts return. For a call, that is the step that its callee returns. */
+function resultStep(scripts: readonly Script[]): string | undefined {
+  const nodes = scripts.flatMap(({ steps }) => allNodes(steps));
+  const label = nodes.find(({ instruction }) => instruction === "Return")?.label;
+  const called = nodes.flatMap((node) =>
+    node.instruction === "RunSubProtocol" && node.label === label ? node.script : [],
+  );
+  const inner = called.length === 0 ? undefined : resultStep(called);
+  return inner === undefined ? label : `${label}.${inner}`;
+}
+
+function freeAdvice(steps: readonly string[], { free = [] }: Trial): string {
+  if (steps.every((step) => free.includes(step)))
+    return "A party may choose a free value, but must send the same one to all";
+  const list = steps.map((step) => `"${step}"`).join(", ");
+  return `If the sender may choose any valid value at ${steps.join(", ")}, as for a nonce or a bid, add free: [${list}] to the trial. If earlier steps or its key determine the value, check that in accept instead`;
 }
 
 /**

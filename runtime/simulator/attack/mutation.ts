@@ -16,6 +16,8 @@ export interface Attack {
   readonly change: (attacker: ByzantineDevice) => Script;
   /** The label of the step whose payload is forged. */
   readonly forgedStep?: string;
+  /** The attacker sends two payloads for `forgedStep`, which no party is free to do. */
+  readonly equivocates?: true;
   /** The attack needs an earlier honest session with the same devices and params. */
   readonly isLater?: true;
   /** The attacker runs as two instances with the same keys, each connected to some of the peers. */

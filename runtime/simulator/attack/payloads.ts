@@ -2,25 +2,14 @@
  * Mutations of a device's payloads: forged fields, copies, replays, equivocation, and sealing
  * (encrypting) to the wrong device.
  */
-import type { Awaitable } from "../../../dsl/model/action.ts";
 import { allNodes, isEventWrite } from "../../../dsl/projection/script.ts";
 import type { EventWrite, Script } from "../../../dsl/projection/script.ts";
 import { addressedStep } from "../../event/addressed.ts";
 import type { SignedEvent } from "../../event/envelope.ts";
 import { SEALED_LIMITS, sealPayload } from "../../event/sealed.ts";
 import { offeredBy } from "../../session/sealing/offers.ts";
-import { EncodedPayload, encodeRecord } from "../../session/send/payload.ts";
-import { andThen } from "../../task.ts";
-import { awaited, parse } from "../../value/parse.ts";
 import { mutableCopy } from "../../value/plain.ts";
-import {
-  payloadOf,
-  extraStep,
-  pause,
-  replaceNode,
-  withPayload,
-  withoutSchemaCheck,
-} from "../edit.ts";
+import { payloadOf, extraStep, pause, replaceNode, unvalidated, withPayload } from "../edit.ts";
 import { secondHalf } from "./byzantine-device.ts";
 import type { ByzantineDevice } from "./byzantine-device.ts";
 import { forgeriesOf } from "../lies.ts";
@@ -78,13 +67,11 @@ const replay = forEachWrite((node, script) => [
     name: `replay:${node.label}`,
     does: `replays its ${node.label} from an earlier session`,
     isLater: true,
-    change: ({ ledger, session, device }) => {
+    change: (attacker) => {
+      const { ledger, device } = attacker;
+      const earlier = ledger.sessions().filter((id) => id !== attacker.session.id);
       const old = (step: string): SignedEvent | undefined =>
-        ledger
-          .sessions()
-          .filter((id) => id !== session.id)
-          .flatMap((id) => ledger.events({ session: id, step, authors: [device.id] }))
-          .at(0);
+        earlier.flatMap((id) => ledger.events({ session: id, step, authors: [device.id] })).at(0);
       return replaceNode(script, node, [rawWrite(node, (step) => old(step)?.payload)]);
     },
   },
@@ -123,36 +110,37 @@ const double = forEachWrite((node, script, { payloads, devices }) => {
   const { label, toEach, sealedTo } = node;
   if (other === undefined || toEach !== undefined || sealedTo !== undefined) return [];
   const change = (attacker: ByzantineDevice): Script => {
-    const half = secondHalf(attacker.peers);
+    const half = (): readonly string[] => secondHalf(attacker.peers);
     const second = (): void => {
       const first = attacker.latest(label);
       if (first === undefined) return;
       const { type, payload, iteration, nonce, parents, epoch } = first;
       const same = { step: label, type, iteration, nonce, parents, epoch };
-      attacker.deliver(attacker.sign({ ...same, payload: other.forge(payload) }), half);
+      attacker.deliver(attacker.sign({ ...same, payload: other.forge(payload) }), half());
     };
     return replaceNode(script, node, [
       pause,
-      extraStep(() => attacker.mute(half)),
+      extraStep(() => attacker.mute(half())),
       node,
       extraStep(second),
     ]);
   };
   const does = `equivocates at ${label}: half of the peers see each version`;
-  return [{ name: `double:${label}`, does, change }];
+  return [{ name: `double:${label}`, does, change, equivocates: true }];
 });
 
 /** Encrypts a sealed step to the attacker's own key, so that the receiver cannot read it. */
 const misseal = forEachWrite((node, script) => {
   if (node.sealedTo === undefined) return [];
   const { label: step, event } = node;
-  const change = ({ device, session, ledger }: ByzantineDevice): Script => {
-    const place = { session, step, iteration: 0, event, from: device.id, to: device.id };
+  const change = (attacker: ByzantineDevice): Script => {
+    const { device, ledger } = attacker;
+    const place = { step, iteration: 0, event, from: device.id, to: device.id };
     const [{ key } = { key: new Uint8Array() }] = offeredBy(ledger, device.id);
     const payload = async (context: never) =>
       sealPayload(
         toWire(mutableCopy(await payloadOf(node)(context), undefined, true), SEALED_LIMITS),
-        place,
+        { ...place, session: attacker.session },
         () => device.random,
         key,
       );
@@ -184,25 +172,4 @@ function rawWrite(node: EventWrite, payload: (step: string) => unknown): EventWr
     payload: payloadFor,
     ...receivers,
   });
-}
-
-/**
- * Makes a write skip schema validation. If the schema accepts the payload, the author still parses
- * it, so that it continues with the same value as its receivers.
- */
-function unvalidated(node: EventWrite): EventWrite {
-  const { event } = node;
-  const validate = (value: unknown): Awaitable<{ readonly value: unknown }> =>
-    andThen(awaited(parse(event.schema, value)), (read) => ("value" in read ? read : { value }));
-  const encoded = (value: unknown): EncodedPayload =>
-    new EncodedPayload(
-      encodeRecord(withoutSchemaCheck(event), mutableCopy(value, undefined, true), {
-        step: node.label,
-      }),
-    );
-  return {
-    ...node,
-    event: { ...event, schema: { "~standard": { version: 1, vendor: "attacker", validate } } },
-    payload: (context: never) => andThen(payloadOf(node)(context), encoded),
-  };
 }

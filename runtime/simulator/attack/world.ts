@@ -6,7 +6,10 @@ import type { Script } from "../../../dsl/projection/script.ts";
 import { UNTIL_CANCELLED } from "../../../dsl/model/stream.ts";
 import type { Session } from "../../event/session.ts";
 import type { Ledger } from "../../ledger/ledger.ts";
+import { protocolFacts } from "../../interpreter/protocol-facts.ts";
+import type { ScriptsByRole } from "../../monitor/local-types.ts";
 import { SessionMonitor } from "../../monitor/monitor.ts";
+import { calleesOf } from "../../session/role/callees.ts";
 import { deviceNames } from "../world/device.ts";
 import type { SimulatedDevice } from "../world/device.ts";
 import type { SimulatedRole } from "../world/role.ts";
@@ -104,22 +107,28 @@ export async function runSession(
       const events = ledger.events({ session: world.session?.id ?? "" });
       return events.filter(({ author }) => author !== attacker);
     }),
-    proved: ledgers.slice(0, 1).flatMap((ledger) => proofsOn(ledger, world, trial)),
+    proved: ledgers.slice(0, 1).flatMap((ledger) => proofsOn(ledger, world.session, trial.scripts)),
   };
 }
 
-/** Lists the equivocations and protocol violations that the session's events prove. */
+/** Lists the equivocations and protocol violations that the events of a session and its calls prove. */
 function proofsOn(
   ledger: Ledger,
-  { session }: AttackWorld,
-  { scripts }: Trial,
+  session: Session | undefined,
+  scripts: ScriptsByRole,
 ): SessionReport["proved"] {
   if (session === undefined) return [];
   const monitor = new SessionMonitor({ session, scripts, get: (hash) => ledger.get(hash) });
-  return ledger.events({ session: session.id }).flatMap((event) => {
+  const own = ledger.events({ session: session.id }).flatMap((event) => {
     const device = event.author;
     if (ledger.equivocation(event).length > 0) return [{ device, reason: "Equivocation" }];
     const verdict = monitor.judge(event);
     return verdict.status === "violates" ? [{ device, reason: verdict.violation.code }] : [];
   });
+  const inCalls = [...protocolFacts(scripts).callees].flatMap(([label, called]) =>
+    calleesOf(ledger, session.id, label).flatMap((callee) =>
+      proofsOn(ledger, callee.session, called),
+    ),
+  );
+  return [...own, ...inCalls];
 }
