@@ -53,6 +53,17 @@ it("tells the server why the actions of a session are wrong, and the client only
   expect(errors.map(String)).toEqual([expect.stringContaining("bank has no action for 'Charge'")]);
 });
 
+it("tells the server whose message made accept throw, and the client only that it failed", async () => {
+  const Bill = { accept: () => Promise.reject(new Error("no such IBAN")) };
+  const { pay, pass, errors } = openBank({ bank: { ...bank.Pay, Bill } });
+  const paid = pay();
+  await pass(1);
+  const named = /accept threw on the message that client-\w+ sent at Bill.*return rejected/;
+  expect(errors.map(String)).toEqual([expect.stringMatching(named)]);
+  expect(paid.error).toMatchObject({ code: "Aborted", reason: "ActionFailed", blamed: [] });
+  expect(String(paid.error)).not.toMatch(/IBAN|accept/);
+});
+
 it("tells the client the word of a private rejection", async () => {
   const Bill = { accept: () => rejected("Frozen", "the account is frozen") };
   const { pay, pass } = openBank({ bank: { ...bank.Pay, Bill } });

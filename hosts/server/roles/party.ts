@@ -10,7 +10,7 @@ import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { present } from "../../../dsl/support/defined-fields.ts";
 import type { Participants } from "../../../dsl/model/role.ts";
 import { recordsIn } from "../../../runtime/ledger/role-records.ts";
-import { thrownCause } from "../../../runtime/session/actions/own-error.ts";
+import { thrownCause, withAuthor } from "../../../runtime/session/actions/own-error.ts";
 import { abortCauseOf } from "../../../runtime/session/role/abort-record.ts";
 import { RunHistory } from "../../../runtime/session/history/run-history.ts";
 import { withCount } from "../../../runtime/session/history/step-counts.ts";
@@ -337,7 +337,8 @@ export class ServerParty {
     const hasEndRecord = events.hasEnded(this.id);
     if (!hasEndRecord && (await this.#needsAnotherAttempt(invitation)))
       return resumeFailure(failure);
-    replica.update(withCause(thrownCause(failure) ?? replica.draft.failures?.[0]?.cause));
+    const cause = thrownCause(failure) ?? replica.draft.failures?.[0]?.cause;
+    replica.update(withCause(cause === undefined ? cause : withAuthor(cause, failure)));
     const hasCalledSave = this.id === SERVER && application.save !== "unused";
     const hasSaveFailed = hasCalledSave && failure instanceof Reported;
     // An end record or a cancellation informs the clients. A failed `save` needs the returned

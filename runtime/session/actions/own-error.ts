@@ -1,7 +1,8 @@
 /** Limits the information that peers get from an error thrown by a user's function. */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
-import type { ProtocolErrorReason } from "../../../dsl/errors/errors.ts";
+import type { ErrorPlace, ProtocolErrorReason } from "../../../dsl/errors/errors.ts";
 import { acrossCopies } from "../../../dsl/support/across-copies.ts";
+import { peerText } from "../../event/peer-text.ts";
 import { causeOf } from "../journal/cause.ts";
 
 /**
@@ -40,12 +41,53 @@ export function rethrowUserError(cause: unknown): never {
   });
 }
 
+const ACCEPT_ADVICE =
+  "to reject an invalid message, catch the error and return rejected(reason, detail)";
+
+/** For each error that `rethrowAcceptError` has made, the sentence that names the message's author. */
+const acceptErrors = new WeakMap<ProtocolError, string>();
+
+/**
+ * Rethrows the error of an `accept` as the cause of one that names the message's author. It blames
+ * nobody, because the check may have failed for a reason of its own, such as a database outage.
+ */
+export function rethrowAcceptError(cause: unknown, author: string, where: ErrorPlace): never {
+  const own = cause instanceof ProtocolError ? cause : undefined;
+  if (own?.reason === "Declined") rethrowUserError(own);
+  const sentence = `accept threw on the message that ${peerText(author)} sent at ${where.step}`;
+  if (own !== undefined) userErrors.add(own);
+  const isPassedOn = REASONS_PASSED_ON.has(own?.reason);
+  const error = new ProtocolError({
+    code: own?.code ?? "ActionFailed",
+    ...(isPassedOn ? { reason: own?.reason, detail: own?.detail } : { reason: "ActionFailed" }),
+    what: own?.what ?? sentence,
+    todo: `${own === undefined ? "See this error's cause" : `${own.todo} (${sentence})`.trim()}; ${ACCEPT_ADVICE}`,
+    where,
+    blamed: own?.blamed ?? [],
+    missing: own?.missing ?? [],
+    cause,
+  });
+  acceptErrors.set(error, sentence);
+  throw error;
+}
+
+/** Returns the value that the user's function threw, without the error that names a message's author. */
+export function originalError(error: unknown): unknown {
+  return error instanceof ProtocolError && acceptErrors.has(error) ? error.cause : error;
+}
+
+/** Adds the message's author and the advice to `cause`, the operator's text for `error`, if an `accept` threw it. */
+export function withAuthor(cause: string, error: unknown): string {
+  const sentence = error instanceof ProtocolError ? acceptErrors.get(error) : undefined;
+  return sentence === undefined ? cause : `${cause} (${sentence}; ${ACCEPT_ADVICE})`;
+}
+
 /**
  * Checks whether an error came from a user's function, and not from the runtime itself. Anything
  * that is not a `ProtocolError` counts as the user's.
  */
 export function isUserError(error: unknown): boolean {
-  if (!(error instanceof ProtocolError)) return true;
+  if (!(error instanceof ProtocolError) || acceptErrors.has(error)) return true;
   return [error, error.cause].some((each) => each instanceof ProtocolError && userErrors.has(each));
 }
 

@@ -9,7 +9,6 @@ import { callAuthor } from "../../interpreter/instruction.ts";
 import type { Action, Facts, Step } from "../../interpreter/instruction.ts";
 import { dependsOnTiming, quorumOf } from "../../interpreter/wait-rule.ts";
 import { andThen, isPromise } from "../../task.ts";
-import { rethrowUserError } from "./own-error.ts";
 import { watchReads } from "./reads.ts";
 
 /** A verdict that blames nobody, with an explanation for the error. */
@@ -60,8 +59,16 @@ export class Views {
     return Object.assign(tracked, action);
   }
 
-  /** Runs `accept`. If it reads a View and rejects, the event does not count and nobody is blamed. */
-  judge(accept: AnyAccept, payload: unknown, context: Facts): Awaitable<Verdict> {
+  /**
+   * Runs `accept`. If it reads a View and rejects, the event does not count and nobody is blamed.
+   * @param rethrow gets the error if `accept` throws, or its promise rejects
+   */
+  judge(
+    accept: AnyAccept,
+    payload: unknown,
+    context: Facts,
+    rethrow: (error: unknown) => never,
+  ): Awaitable<Verdict> {
     let view: string | undefined;
     const watched = watchReads(context, this.labels, (label) => (view ??= label), true);
     const withoutBlame = (verdict: Verdict): Verdict | ExplainedVerdict => {
@@ -71,11 +78,9 @@ export class Views {
     };
     try {
       const verdict = callAuthor(accept, payload, watched);
-      return isPromise(verdict)
-        ? verdict.then(withoutBlame, rethrowUserError)
-        : withoutBlame(verdict);
+      return isPromise(verdict) ? verdict.then(withoutBlame, rethrow) : withoutBlame(verdict);
     } catch (error) {
-      return rethrowUserError(error);
+      return rethrow(error);
     }
   }
 }

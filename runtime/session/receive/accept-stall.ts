@@ -7,7 +7,7 @@ import { settled } from "../../task.ts";
 import type { Task } from "../../task.ts";
 import { abortWatch } from "../../wait/aborts.ts";
 import type { SessionWait } from "../../wait/aborts.ts";
-import { isUserError } from "../actions/own-error.ts";
+import { isUserError, originalError, withAuthor } from "../actions/own-error.ts";
 import { StepStall, hasStalled, isRefusal } from "../actions/step-stall.ts";
 import { causeOf } from "../journal/cause.ts";
 import { mayStall } from "../role/overdue.ts";
@@ -45,7 +45,9 @@ export function* judgeOrStall(env: RoleEnv, { label, hash, judge, waitAt }: Chec
       const { signals, aborts } = waitAt(label);
       const isOver = signals.some(({ aborted }) => aborted) || aborts().decided;
       if (isOver || !isUserError(error) || isRefusal(error)) throw error;
-      stall.begin({ attempts: stall.attempts + 1, cause: causeOf(error), since }, error);
+      const thrown = originalError(error);
+      const cause = withAuthor(causeOf(thrown), error);
+      stall.begin({ attempts: stall.attempts + 1, cause, since }, thrown);
     }
   }
 }

@@ -26,6 +26,7 @@ import { repeatWithoutBlamed } from "../../wait/aborts.ts";
 import type { SessionWait } from "../../wait/aborts.ts";
 import { actionContext } from "../actions/action-context.ts";
 import { DeviceUse } from "../actions/device-use.ts";
+import { rethrowAcceptError } from "../actions/own-error.ts";
 import { watchReads } from "../actions/reads.ts";
 import { rerunCheck } from "../actions/rerun.ts";
 import type { Views } from "../actions/views.ts";
@@ -448,7 +449,9 @@ export class Collectors {
       const watched = watchReads(context, new Set(labels.map(({ label }) => label)), (label) =>
         reads.add(label),
       );
-      return this.#views.judge(accept, detached(payload), watched);
+      return this.#views.judge(accept, detached(payload), watched, (error) =>
+        rethrowAcceptError(error, author, placeOf(this.#env, wanted.label)),
+      );
     });
     return andThen(answer, (given) => {
       if (given.accepted || given.reason === undefined) return given;

@@ -196,8 +196,12 @@ describe("an action that throws", () => {
       expect(error.cause).toMatchObject({ name: "TypeError", message: `cannot read ${secret}` });
       expect(error.message).not.toContain(secret);
       const [abort] = events("aborted.crowd");
+      const what =
+        "accept" in node
+          ? "accept threw on the message that alice sent at Step"
+          : "an action of the protocol threw";
       expect(abort?.payload).toEqual({
-        reason: "ActionFailed: an action of the protocol threw",
+        reason: `ActionFailed: ${what}`,
         blamed: [],
       });
       expect(JSON.stringify([stage.notices, events()])).not.toContain(secret);

@@ -17,6 +17,8 @@ import type { OfficeOptions } from "./office.ts";
 
 const BLIP = new TypeError("fetch failed", { cause: new Error("ECONNREFUSED") });
 const CAUSE = "fetch failed: ECONNREFUSED";
+const causeFrom = (author: string): string =>
+  `${CAUSE} (accept threw on the message that ${author} sent at Payout; to reject an invalid message, catch the error and return rejected(reason, detail))`;
 const DECLINED = new ProtocolError({ code: "Aborted", reason: "Declined", what: "no", todo: "" });
 const ENDS = ["retry", "cancel"] as const;
 
@@ -58,7 +60,7 @@ describe.each(ENDS)("an accept that throws stalls until a %s", (end) => {
   test.each<AnyProtocol>([stay, trip, lenient, raced])("in $name", async (protocol) => {
     const { accept, refund, ...roles } = desk();
     const office = await started(protocol, roles);
-    const stalled = { step: "Payout", attempts: 1, cause: CAUSE };
+    const stalled = { step: "Payout", attempts: 1, cause: causeFrom("server") };
     expect((await office.after(DAY))?.stalled).toEqual(stalled);
     await office.restart({}, protocol, 60 * DAY);
     expect(office.cluster.errors).toMatchObject([{ reason: "Stalled", cause: BLIP }]);
@@ -86,7 +88,7 @@ describe.each(ENDS)("an accept that throws stalls until a %s", (end) => {
     await world.skip("3h");
     await world.restart("server");
     await world.skip("3h");
-    expect(run?.stalled).toEqual({ step: "Payout", attempts: 1, cause: CAUSE });
+    expect(run?.stalled).toEqual({ step: "Payout", attempts: 1, cause: causeFrom(platform) });
     expect(run?.errors).toMatchObject([{ reason: "Stalled" }]);
     expect(accept).toHaveBeenCalledOnce();
     accept.mockReturnValue(accepted);
@@ -111,6 +113,13 @@ test("a message whose accept has stalled still wins its race against a timer", a
   await office.service.result("b");
   expect(JSON.stringify(await office.service.receipt("b"))).not.toContain('"Lapse"');
   expect(refund).not.toHaveBeenCalled();
+});
+
+test("the cause of a session that an accept has failed names the message's author", async () => {
+  const office = await started(stay, desk(), { onFailure: undefined });
+  const session = await office.after(60);
+  expect(session?.cause).toBe(causeFrom("server"));
+  expect(JSON.stringify(session?.error)).not.toMatch(/fetch|accept/);
 });
 
 test("the stall of an accept ends when its block loses", async () => {
