@@ -7,6 +7,15 @@ import type { Participants } from "./role.ts";
 /** Draws `length` random bytes. @tier advanced */
 export type RandomBytes = (length: number) => Uint8Array;
 
+// A method's parameters are bivariant, so a hand-built context whose `entropy` takes only bytes still fits.
+interface Streams {
+  draw(
+    this: void,
+    purpose: string,
+    ...bound: readonly (Uint8Array | string | { readonly shared: true })[]
+  ): RandomBytes;
+}
+
 /** A value now or later: actions may be asynchronous. @tier advanced */
 export type Awaitable<T> = T | Promise<T>;
 
@@ -54,11 +63,12 @@ export interface ActionContext<Params, Device, Who = Participants> extends Commo
   /** This device's id. */
   readonly self: string;
   /**
-   * A secret, reproducible random stream for this session and device: the same `purpose` and `bound` bytes give the
-   * same stream, even after a restart. For a nonce, which must never be used with two different inputs, pass its input
-   * in `bound`.
+   * A secret random stream of this session, role, device and loop iteration. The same `purpose` and `bound` give the
+   * same bytes in every step, for every receiver and after a restart. Bind a nonce to its input, as in
+   * `entropy("nonce", message)`, and a mask to its receiver, as in `entropy("mask", to)`. Drawing one stream for several
+   * receivers gives a warning, unless you add `{ shared: true }`, which does not change the bytes.
    */
-  readonly entropy: (purpose: string, ...bound: readonly Uint8Array[]) => RandomBytes;
+  readonly entropy: Streams["draw"];
   /**
    * Fires when the answer is no longer needed: the action has returned, or the step or session has ended. Pass it to
    * anything that the action waits for, but not to a stream that later actions read. An error thrown after it fires is ignored.

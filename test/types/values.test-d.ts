@@ -82,3 +82,8 @@ expectAssignable<ActionContext<object, null>>({
   self: "a",
   epoch: 0,
 });
+
+// `entropy` binds strings too, and a hand-built one that takes only bytes still fits.
+own.entropy("mask", "receiver", new Uint8Array(), { shared: true });
+declare const bytesOnly: (purpose: string, ...bound: Uint8Array[]) => () => Uint8Array;
+expectAssignable<typeof own.entropy>(bytesOnly);

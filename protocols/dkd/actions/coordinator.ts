@@ -22,7 +22,7 @@ export function initiate(context: DkdContext): BlindedInput {
  */
 export function describe({ device, entropy, self }: DkdContext): DescribeDkdSession {
   const { request } = device;
-  if (request !== undefined) return { ...request, mask: entropy("mask")(32) };
+  if (request !== undefined) return { ...request, mask: entropy("mask", { shared: true })(32) };
   throw new ProtocolError({
     code: "InvalidInput",
     what: "the coordinator has no derivation request",

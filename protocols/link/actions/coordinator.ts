@@ -34,7 +34,7 @@ export function ask(context: LinkContext): AskForLink {
 /** Returns the peer's offer, which is sent encrypted to each participant. */
 export function describe(context: LinkContext): DescribeLink {
   const { offer, groupKey } = requireRequest(context);
-  return { offer, groupKey, mask: context.entropy("mask")(32) };
+  return { offer, groupKey, mask: context.entropy("mask", { shared: true })(32) };
 }
 
 /**

@@ -2,7 +2,6 @@
  * Builds the context that a user's function receives. It holds exactly the fields that its type lists, frozen or
  * copied.
  */
-import type { ActionContext } from "../../../dsl/model/action.ts";
 import { accountAt } from "../../account/summary.ts";
 import { labelled, toHex } from "../../crypto/hash.ts";
 import { addresseeOf, labelOf } from "../../event/addressed.ts";
@@ -13,6 +12,8 @@ import { getOrMake } from "../../get-or-make.ts";
 import type { Facts, Knowledge } from "../../interpreter/instruction.ts";
 import { iterationContext } from "../../interpreter/turns.ts";
 import type { RoleEnv } from "../role/role-env.ts";
+import { entropyOf } from "./entropy.ts";
+import type { MemberDraw } from "./entropy.ts";
 
 /**
  * One call of a user's function. `facts` are the step values that it may read, by label, and
@@ -26,6 +27,8 @@ interface Call extends Knowledge {
   readonly call: string;
   /** Called whenever the function reads `device`, the private inputs. */
   readonly onDeviceRead?: () => void;
+  /** Set if the function runs once for each member of a family. */
+  readonly member?: MemberDraw | undefined;
 }
 
 /**
@@ -36,27 +39,18 @@ interface Call extends Knowledge {
  */
 export function actionContext(
   env: RoleEnv,
-  { facts, turns, call, onDeviceRead }: Call,
+  { facts, turns, call, onDeviceRead, member }: Call,
   signal: () => AbortSignal,
   extra: Facts = {},
 ): Facts {
-  const { session, script, device, inputs, ledger, time, secret } = env;
-  const entropy: ActionContext<unknown, unknown>["entropy"] = (purpose, ...bound) => {
-    // Each iteration has its own entropy streams, so that no nonce is drawn twice.
-    const path = iterationPath(turns);
-    const stream =
-      path === ""
-        ? ["aura/session/entropy/v1", session.id, script.role]
-        : ["aura/session/entropy/turn/v1", session.id, script.role, path];
-    return secret.derive(...stream, purpose, ...bound);
-  };
+  const { session, device, inputs, ledger, time } = env;
   const context = {
     get device() {
       onDeviceRead?.();
       return inputs;
     },
     self: device.id,
-    entropy,
+    entropy: entropyOf(env, turns, member),
     get idempotencyKey() {
       return idempotencyKeyOf(env, call, false);
     },
@@ -136,13 +130,4 @@ function addSharedFields(
   // `cast` is the deprecated name of `participants`.
   context["cast"] = participants;
   return Object.assign(context, iterationContext(turns));
-}
-
-/**
- * Encodes the enclosing loops' iterations as text, without the loops in which the role repeats no
- * step (`isOnce`). The text is unambiguous, because loop labels contain neither spaces nor slashes.
- */
-function iterationPath(turns: Knowledge["turns"]): string {
-  const repeated = turns.filter(({ isOnce }) => isOnce === undefined);
-  return repeated.map(({ loop, turn }) => `${loop} ${turn}`).join("/");
 }

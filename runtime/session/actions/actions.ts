@@ -64,6 +64,7 @@ import { Attempts, OVERDUE } from "./attempts.ts";
 import { recordAttempt, wasCutOff } from "./cut-off.ts";
 import { DeviceUse } from "./device-use.ts";
 import { isForEmptyMessage } from "./empty-message.ts";
+import { memberOf } from "./entropy.ts";
 import { nextDate } from "./next-writes.ts";
 import { rethrowUserError } from "./own-error.ts";
 import { watchReads } from "./reads.ts";
@@ -652,7 +653,8 @@ export class Actions {
       wait: () => this.#hooks.waitAt(step.label),
       watch: watch(),
       idempotencyKey: idempotencyKeyOf(env, call, false),
-      context: (signal) => actionContext(env, { facts, turns, call }, signal, present({ to })),
+      context: (signal) =>
+        actionContext(env, { facts, turns, call, member: memberOf(step) }, signal, present({ to })),
       keep: (answer, journalled) => {
         if (once === true) {
           const effect = this.#recordIntent(step, call);
@@ -744,7 +746,7 @@ export class Actions {
     use: DeviceUse,
   ): (signal: () => AbortSignal) => unknown {
     const { action, to, isCommon, facts, turns } = step;
-    const known = { facts, turns, call };
+    const known = { facts, turns, call, member: memberOf(step) };
     const receiver = to === undefined ? {} : { to };
     return (signal) =>
       use.observe((onDeviceRead) =>
@@ -754,7 +756,7 @@ export class Actions {
             ? commonContext(this.#env, known)
             : this.#trackDerivedReads(
                 step,
-                actionContext(this.#env, { facts, turns, call, onDeviceRead }, signal, receiver),
+                actionContext(this.#env, { ...known, onDeviceRead }, signal, receiver),
               ),
         ),
       );

@@ -115,7 +115,7 @@ export const secretBallot = choreography("secret-ballot", {
     event: Counted,
     payload: ({ device, entropy, participants, self, to }) => {
       const random = (of: string) => {
-        const [a = 0, b = 0] = entropy(`part for ${of}`)(2);
+        const [a = 0, b = 0] = entropy("part", of, { shared: true })(2);
         return a * 256 + b;
       };
       if (to !== self) return { number: random(to) };
