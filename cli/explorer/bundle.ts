@@ -3,8 +3,10 @@
  * page and run there in a web worker. That lets the page simulate new "what if" scenarios without a
  * server.
  */
+import { resolve } from "node:path";
 import { fileURLToPath } from "node:url";
 import type { Plugin } from "esbuild";
+import { Resolver } from "../../codegen/reach/resolve.ts";
 import { readSource } from "../../codegen/files/text-file.ts";
 import { errorMessage } from "../../dsl/support/built-ins.ts";
 import { ProtocolError } from "../../dsl/index.ts";
@@ -46,7 +48,7 @@ export async function bundleWorker(
       format: "iife",
       target: "es2022",
       logLevel: "silent",
-      plugins: [singleRuntimePlugin],
+      plugins: [singleRuntimePlugin, tsconfigPlugin()],
     });
     return outputFiles[0]?.text ?? "";
   } catch (cause) {
@@ -93,3 +95,25 @@ const singleRuntimePlugin: Plugin = {
     });
   },
 };
+
+/**
+ * Returns an esbuild plugin that resolves aliases and workspace packages as the generator does.
+ * esbuild reads neither project references nor `customConditions`.
+ */
+function tsconfigPlugin(): Plugin {
+  const resolver = new Resolver();
+  return {
+    name: "tsconfig",
+    setup: (build) =>
+      build.onResolve({ filter: /^[^./]/, namespace: "file" }, ({ path, importer }) => {
+        const from = importer.replaceAll("\\", "/");
+        if (importer.startsWith(resolve(packageRoot, "dist")) || from.includes("/node_modules/"))
+          return undefined;
+        const found = resolver.resolve(path, from);
+        if (found.kind !== "own" || found.path === found.types) return undefined;
+        // esbuild chooses among a package's builds, since one of them may be for browsers.
+        const isPackageBuild = /\.[cm]?js$/.test(found.path) && !resolver.isRedirected(path, from);
+        return isPackageBuild ? undefined : { path: resolve(found.path) };
+      }),
+  };
+}

@@ -78,14 +78,20 @@ function typeScriptUrlFor(specifier: string, parent: string): string | undefined
 }
 
 /**
- * Resolves an import to one of the user's files according to their tsconfig.json, for example
+ * Resolves an import to one of the user's files according to the tsconfig that governs the importer, for example
  * through a path alias.
  */
 function resolveByTsconfig(
   specifier: string,
   { parentURL = packageRoot, conditions }: ResolveHookContext,
 ): string | undefined {
-  if (!isSource(parentURL) || new Set(conditions).has("require")) return undefined;
+  // The digest follows the tsconfig from a workspace package's built files too.
+  const isBuilt =
+    parentURL.startsWith("file:") &&
+    !parentURL.startsWith(`${packageRoot}dist/`) &&
+    !parentURL.includes("/node_modules/") &&
+    !/^(?:\.|\/|file:)/.test(specifier);
+  if (!(isSource(parentURL) || isBuilt) || new Set(conditions).has("require")) return undefined;
   const found = resolver.resolve(specifier, fileURLToPath(parentURL).replaceAll("\\", "/"));
   // Leave packages to Node, and also a declaration file that has no code (`path` then equals
   // `types`).

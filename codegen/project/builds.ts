@@ -1,13 +1,8 @@
 /** Reads the tsconfig files that determine how `tsc` builds the user's project. */
 import { posix, sep } from "node:path";
-import { ts } from "ts-morph";
+import type { ts } from "ts-morph";
 import { entriesOf } from "./generated-files.ts";
-import { readConfig } from "../reach/resolve.ts";
-
-export function nearestConfig(path: string): string | undefined {
-  const folder = posix.dirname(path.replaceAll(sep, "/"));
-  return ts.findConfigFile(folder, (file) => ts.sys.fileExists(file));
-}
+import { Configs, nearestConfig, readConfig } from "../reach/tsconfig.ts";
 
 /**
  * Returns the compiler options of each configuration in a folder, such as `tsconfig.json` and
@@ -16,8 +11,7 @@ export function nearestConfig(path: string): string | undefined {
 export function optionsIn(folder: string): readonly ts.CompilerOptions[] {
   return entriesOf(folder)
     .filter(({ name }) => /^tsconfig\b.*\.json$/.test(name))
-    .flatMap(({ name }) => readConfig(posix.join(folder, name)) ?? [])
-    .map(({ options }) => options);
+    .map(({ name }) => readConfig(posix.join(folder, name)).options);
 }
 
 export function emits({ noEmit, emitDeclarationOnly }: ts.CompilerOptions): boolean {
@@ -25,10 +19,14 @@ export function emits({ noEmit, emitDeclarationOnly }: ts.CompilerOptions): bool
 }
 
 /**
- * Returns the options of the configurations that emit JavaScript, in the folder of the tsconfig
- * nearest to `path`.
+ * Returns the options of the configurations that emit JavaScript, among those that govern `path`
+ * and those in the folder of its nearest tsconfig.
  */
 export function optionsOfBuilds(path: string): readonly ts.CompilerOptions[] {
   const config = nearestConfig(path);
-  return config === undefined ? [] : optionsIn(posix.dirname(config)).filter(emits);
+  if (config === undefined) return [];
+  const governing = new Configs().governing(path.replaceAll(sep, "/"));
+  return [...governing.map(({ options }) => options), ...optionsIn(posix.dirname(config))].filter(
+    emits,
+  );
 }

@@ -6,10 +6,7 @@ import { isError } from "../../dsl/support/built-ins.ts";
 import { instanceNames } from "./instance-search.ts";
 import { generatedFolder } from "../read/source.ts";
 import { readSource } from "../files/text-file.ts";
-import { generatedMark } from "../files/generated-mark.ts";
-
-/** The line that names a generated file's source. An import sorter may have moved it from the top. */
-const sourceLine = new RegExp(String.raw`^${generatedMark} from \.\./(.+): do not edit`, "m");
+import { generatedMark, sourceLine } from "../files/generated-mark.ts";
 
 /** A generated file, and the source that it names. */
 interface Generated {

@@ -1,11 +1,10 @@
 /** Finds choreographies by the text of a project's sources, in files of any name. */
 import { existsSync } from "node:fs";
 import { dirname, join, resolve, sep } from "node:path";
-import { ts } from "ts-morph";
 import { entriesOf } from "./generated-files.ts";
 import { instanceNames } from "./instance-search.ts";
 import { projectFiles } from "./project-files.ts";
-import { readConfig } from "../reach/resolve.ts";
+import { Configs } from "../reach/tsconfig.ts";
 import { generatedFolder } from "../read/source.ts";
 import { readText } from "../files/text-file.ts";
 
@@ -72,9 +71,8 @@ function assignsChoreographyCall(path: string, text: string): boolean {
  * TypeScript source, or beside compiled scripts.
  */
 function isCompiled(path: string): boolean {
-  const config = ts.findConfigFile(dirname(path), existsSync);
-  const outDir = config === undefined ? undefined : readConfig(config)?.options.outDir;
-  if (outDir !== undefined && path.startsWith(join(outDir, sep))) return true;
+  const outDirs = new Configs().around(path).flatMap(({ options }) => options.outDir ?? []);
+  if (outDirs.some((outDir) => path.startsWith(join(outDir, sep)))) return true;
   const scripts = entriesOf(join(dirname(path), generatedFolder)).map(({ name }) => name);
   const onlyCompiled = scripts.length > 0 && !scripts.some((name) => name.endsWith(".protocol.ts"));
   return onlyCompiled || existsSync(path.replace(/js(x?)$/, "ts$1"));

@@ -5,10 +5,11 @@
 import { dirname, join } from "node:path";
 import { ts } from "ts-morph";
 import * as v from "valibot";
-import { emits, nearestConfig, optionsIn } from "./builds.ts";
+import { emits, optionsIn } from "./builds.ts";
+import { compilerHost } from "../files/compiler-host.ts";
 import { entriesOf } from "./generated-files.ts";
 import { packageFolder } from "./project-files.ts";
-import { readConfig } from "../reach/resolve.ts";
+import { nearestConfig, readConfig } from "../reach/tsconfig.ts";
 import { isSpecifier } from "../reach/syntax.ts";
 
 const withNext = v.object({ next: v.string() });
@@ -43,9 +44,9 @@ function omitsExtensions(path: string): boolean {
   const config = nearestConfig(path);
   if (config === undefined) return false;
   const manifest = join(packageFolder(dirname(config)), "package.json");
-  const fields: unknown = ts.readConfigFile(manifest, (file) => ts.sys.readFile(file)).config;
+  const fields: unknown = ts.readConfigFile(manifest, compilerHost.readFile).config;
   if (!v.is(nextManifest, fields)) return false;
-  const { moduleResolution, noEmit } = readConfig(config)?.options ?? {};
+  const { moduleResolution, noEmit } = readConfig(config).options;
   const runsOnNode = v.is(esmManifest, fields) && hasNodeConfig(dirname(config));
   return moduleResolution === ts.ModuleResolutionKind.Bundler && noEmit === true && !runsOnNode;
 }

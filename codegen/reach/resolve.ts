@@ -7,6 +7,9 @@ import { isBuiltin } from "node:module";
 import { posix } from "node:path";
 import { fileURLToPath } from "node:url";
 import { ts } from "ts-morph";
+import { present } from "../../dsl/support/defined-fields.ts";
+import { compilerHost } from "../files/compiler-host.ts";
+import { Configs } from "./tsconfig.ts";
 
 const packageName = "aura-choreography";
 /**
@@ -37,15 +40,21 @@ export type Resolution =
    */
   | { readonly kind: "library" | "missing"; readonly name: string };
 
+/** The user's file to which an import leads, if any. */
+export function fileOf(resolution: Resolution): string | undefined {
+  return resolution.kind === "own" ? resolution.path : undefined;
+}
+
 const declarationEnding = /\.d\.([cm]?)ts$/;
 
 export class Resolver {
+  readonly configs: Configs = new Configs();
   readonly #resolved = new Map<string, Resolution>();
-  readonly #options = new Map<string, readonly ts.CompilerOptions[]>();
 
   resolve(specifier: string, from: string): Resolution {
-    const key = `${posix.dirname(from)}\0${specifier}`;
-    const resolution = this.#resolved.get(key) ?? this.#resolve(specifier, from);
+    const key = `${from}\0${specifier}`;
+    const resolution =
+      this.#resolved.get(key) ?? resolveWith(this.#optionsFor(from), specifier, from);
     this.#resolved.set(key, resolution);
     return resolution;
   }
@@ -69,63 +78,66 @@ export class Resolver {
     const [path = ""] = this.#optionsFor(from).flatMap(
       (options) => resolveModuleFile(specifier, from, { ...options, noDtsResolution: true }) ?? [],
     );
-    const manifest = installRootOf(path) && ts.sys.readFile(`${installRootOf(path)}/package.json`);
+    const manifest =
+      installRootOf(path) && compilerHost.readFile(`${installRootOf(path)}/package.json`);
     return manifest?.includes(`"${packageName}":`) === true ? path : undefined;
   }
 
-  #resolve(specifier: string, from: string): Resolution {
-    if (specifier.split("/")[0] === packageName) return { kind: "library", name: packageName };
-    if (isBuiltin(specifier)) {
-      return { kind: "library", name: specifier.replace(/^(?:node:)?/, "node:") };
-    }
-    for (const options of this.#optionsFor(from)) {
-      const path = resolveModuleFile(specifier, from, options);
-      if (path === undefined) continue;
-      // This package's files are a library, even through a relative import. Only among the built-in
-      // protocols do they count as the author's own code.
-      if (packageFolderOf(path) !== undefined && !(isBuiltIn(path) && isBuiltIn(from))) {
-        return { kind: "library", name: packageName };
-      }
-      // A file in another installed package is a library. A workspace package is the user's own,
-      // since its resolved symlink leads outside node_modules.
-      if (installRootOf(path) !== "" && installRootOf(path) !== installRootOf(from)) {
-        return { kind: "library", name: specifier };
-      }
-      if (!declarationEnding.test(path)) return { kind: "own", path };
-      const code = [
-        resolveModuleFile(specifier, from, { ...options, noDtsResolution: true }),
-        path.replace(declarationEnding, ".$1js"),
-      ].find((each) => each !== undefined && ts.sys.fileExists(each));
-      return { kind: "own", path: code ?? path, types: path };
-    }
-    return { kind: "missing", name: specifier };
+  /** Returns whether a tsconfig's `paths`, `baseUrl` or `customConditions` decide where an import leads. */
+  isRedirected(specifier: string, from: string): boolean {
+    const plain = this.#optionsFor(from).map(({ moduleResolution }) =>
+      present({ moduleResolution }),
+    );
+    return fileOf(resolveWith(plain, specifier, from)) !== fileOf(this.resolve(specifier, from));
   }
 
-  /** The options of the nearest tsconfig.json, then those of the projects it references. */
+  /** The options of the projects that govern `from`, and then of the others, for imports that those miss. */
   #optionsFor(from: string): readonly ts.CompilerOptions[] {
-    const path = ts.findConfigFile(posix.dirname(from), (file) => ts.sys.fileExists(file)) ?? "";
-    const known = this.#options.get(path);
-    if (known !== undefined) return known;
-    const config = path === "" ? undefined : readConfig(path);
-    const referenced = (config?.projectReferences ?? []).map((reference) =>
-      readConfig(ts.resolveProjectReferencePath(reference)),
-    );
-    const options = [config, ...referenced].map((each) =>
-      withBundlerResolution(each?.options ?? {}),
-    );
-    this.#options.set(path, options);
-    return options;
+    const configs = new Set([...this.configs.governing(from), ...this.configs.around(from)]);
+    return configs.size === 0 ? [{}] : [...configs].map(({ options }) => options);
   }
 }
 
-/** Reads a tsconfig.json and those it extends. It lists no sources, and leaves errors to tsc. */
-export function readConfig(path: string): ts.ParsedCommandLine | undefined {
-  const host = {
-    ...ts.sys,
-    readDirectory: () => [],
-    onUnRecoverableConfigFileDiagnostic: () => undefined,
-  };
-  return ts.getParsedCommandLineOfConfigFile(path, {}, host);
+/** Returns whether `specifier` names this package or a module of Node, which no setting redirects. */
+export function isAlwaysLibrary(specifier: string): boolean {
+  return specifier.split("/")[0] === packageName || isBuiltin(specifier);
+}
+
+/** Resolves an import with the first of `candidates` that finds a file. */
+export function resolveWith(
+  candidates: readonly ts.CompilerOptions[],
+  specifier: string,
+  from: string,
+): Resolution {
+  if (isAlwaysLibrary(specifier)) {
+    const name = isBuiltin(specifier) ? specifier.replace(/^(?:node:)?/, "node:") : packageName;
+    return { kind: "library", name };
+  }
+  for (const options of candidates) {
+    const path = resolveModuleFile(specifier, from, options);
+    if (path === undefined) continue;
+    // This package's files are a library, even through a relative import. Only among the built-in
+    // protocols do they count as the author's own code.
+    if (packageFolderOf(path) !== undefined && !(isBuiltIn(path) && isBuiltIn(from))) {
+      return { kind: "library", name: packageName };
+    }
+    if (isInOtherPackage(path, from)) return { kind: "library", name: specifier };
+    if (!declarationEnding.test(path)) return { kind: "own", path };
+    const code = [
+      resolveModuleFile(specifier, from, { ...options, noDtsResolution: true }),
+      path.replace(declarationEnding, ".$1js"),
+    ].find((each) => each !== undefined && compilerHost.fileExists(each));
+    return { kind: "own", path: code ?? path, types: path };
+  }
+  return { kind: "missing", name: specifier };
+}
+
+/**
+ * Returns whether `path` is in an installed package other than that of `from`. A workspace package
+ * is the user's own, since its resolved symlink leads outside node_modules.
+ */
+export function isInOtherPackage(path: string, from: string): boolean {
+  return installRootOf(path) !== "" && installRootOf(path) !== installRootOf(from);
 }
 
 /**
@@ -150,7 +162,13 @@ function resolveModuleFile(
   from: string,
   options: ts.CompilerOptions,
 ): string | undefined {
-  return ts.resolveModuleName(specifier, from, options, ts.sys).resolvedModule?.resolvedFileName;
+  const { resolvedModule } = ts.resolveModuleName(
+    specifier,
+    from,
+    withBundlerResolution(options),
+    compilerHost,
+  );
+  return resolvedModule?.resolvedFileName;
 }
 
 /** The folder of the installed package that holds `path`; empty outside node_modules. */
@@ -167,7 +185,7 @@ function isInstalled(specifier: string, from: string): boolean {
   if (name === undefined) return false;
   const manifest = ts.findConfigFile(
     posix.dirname(from),
-    (file) => ts.sys.fileExists(file),
+    compilerHost.fileExists,
     `node_modules/${name}/package.json`,
   );
   return (
