@@ -5,6 +5,7 @@ import { deadlineRisks } from "./deadlines.ts";
 import { commitRisks } from "./commits.ts";
 import { durationWarnings } from "./durations.ts";
 import { emptyMessageRisks } from "./empty-messages.ts";
+import { importWarnings } from "./imports.ts";
 import { lateInterruptRisks } from "./late-interrupts.ts";
 import { localTimeWarnings } from "./local-time.ts";
 import { lockRisks } from "./locks.ts";
@@ -92,20 +93,4 @@ function stepWarnings(
     choreography,
     displayPath,
   );
-}
-
-/**
- * Returns a warning for each import that the digest should cover, but whose code cannot be read.
- */
-function importWarnings(
-  choreography: SourceChoreography,
-  displayPath: (path: string) => string,
-): readonly string[] {
-  return digestOf(choreography).unread.map(({ use, cause }) => {
-    const { file, line, column } = placeOfNode(use);
-    return (
-      `${displayPath(file)}:${line}:${column}: ${cause}, so the digest may differ from that of a complete build. ` +
-      "Install or build it, or correct the import; then run aura generate. (AURA1809)"
-    );
-  });
 }

@@ -5,7 +5,7 @@
  */
 import { ts } from "ts-morph";
 import { originOf } from "../fragments/origin.ts";
-import type { ModuleGraph } from "../reach/graph.ts";
+import type { FollowedImport, ModuleGraph } from "../reach/graph.ts";
 import { mutationsIn } from "../reach/mutations.ts";
 import { childrenOf, keyOf, unwrapped } from "../reach/syntax.ts";
 import { targetsOf } from "../reach/targets.ts";
@@ -66,6 +66,7 @@ export class CanonicalCode {
    */
   readonly #reached = new Map<ts.Node, number>();
   readonly #unread = new Map<string, UnreadImport>();
+  readonly #imports = new Map<string, FollowedImport>();
 
   constructor(graph: ModuleGraph) {
     this.#graph = graph;
@@ -117,12 +118,19 @@ export class CanonicalCode {
     return [...this.#unread.values()];
   }
 
+  /** Returns the imports that lead to the declarations and libraries reached so far. */
+  imports(): readonly FollowedImport[] {
+    return [...this.#imports.values()];
+  }
+
   /**
    * Returns the tree for a use of `target`. A library's export counts by name. User code counts
    * with the statements that may write to it while modules load, which are all queued for
    * `definitions`.
    */
   #reference(target: Target): Tree {
+    for (const each of target.via ?? [])
+      this.#imports.set(`${each.from.fileName}\0${each.specifier}`, each);
     if (target.kind === "library") return [target.module, target.name];
     const nodes = [target.part, ...mutationsIn(this.#graph).possibleWriters(target)];
     return [target.name, ...nodes.map((node) => this.#indexOf(node))];

@@ -3,6 +3,7 @@
  * session only if their digests are equal.
  */
 import { graphOf } from "../reach/graph.ts";
+import type { FollowedImport } from "../reach/graph.ts";
 import { isBuiltIn } from "../reach/resolve.ts";
 import { readChoreographies } from "../read/choreography.ts";
 import type { SourceChoreography } from "../read/choreography.ts";
@@ -23,6 +24,8 @@ export interface Digested {
   readonly files: readonly string[];
   /** The imports whose code the digest should cover, but which could not be read. */
   readonly unread: readonly UnreadImport[];
+  /** The imports through which the digest reached its code. */
+  readonly imports: readonly FollowedImport[];
 }
 
 const digestCache = new WeakMap<SourceChoreography, Digested>();
@@ -46,13 +49,15 @@ function computeDigest(
   { global, params, file, instance }: SourceChoreography,
   callers: readonly string[],
 ): Digested {
-  if (isBuiltIn(file)) return { digest: builtInDigestOf(global), files: [], unread: [] };
+  if (isBuiltIn(file))
+    return { digest: builtInDigestOf(global), files: [], unread: [], imports: [] };
   // Every choreography has an abort event, and its syntax node leads to the source file.
   const source = expressionOf(global.abort)?.getSourceFile();
   if (source === undefined) throw new TypeError("a choreography was not read from TypeScript");
   const canonical = new CanonicalCode(graphOf(source));
   const files: string[] = [];
   const unread: UnreadImport[] = [];
+  const imports: FollowedImport[] = [];
   const treeOf = (code: SourceCode): Tree => canonical.treeOf(expressionOf(code)?.compilerNode);
   const calleeDigest = (name: string, path = file): Tree => {
     const place = `${path}#${name}`;
@@ -64,6 +69,7 @@ function computeDigest(
     const digested = callee && computeDigest(callee, [...callers, place]);
     files.push(...(digested?.files ?? []));
     unread.push(...(digested?.unread ?? []));
+    imports.push(...(digested?.imports ?? []));
     return digested?.digest ?? name;
   };
   const structure = structureOf(global, {
@@ -84,6 +90,7 @@ function computeDigest(
     digest,
     files: [...files, ...canonical.files(), ...(fragmentArguments?.code.files() ?? [])],
     unread: [...unread, ...canonical.unread(), ...(fragmentArguments?.code.unread() ?? [])],
+    imports: [...imports, ...canonical.imports(), ...(fragmentArguments?.code.imports() ?? [])],
   };
 }
 

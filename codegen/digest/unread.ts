@@ -5,7 +5,7 @@
  */
 import { ts } from "ts-morph";
 import { bindingsOf, scopeOf } from "../reach/scope.ts";
-import { accessOn, isReference, specifierOf } from "../reach/syntax.ts";
+import { accessOn, hasSyntaxError, isReference, specifierOf } from "../reach/syntax.ts";
 import type { Target } from "../reach/targets.ts";
 
 export interface UnreadImport {
@@ -27,6 +27,11 @@ export function whyUnread(node: ts.Node, targets: readonly Target[]): string | u
     return absent.module.includes("?")
       ? undefined
       : `the import "${absent.module}" does not resolve`;
+  // The parser recovers from an error, so a half-written file can still yield a declaration.
+  const malformed = targets
+    .flatMap(({ via = [] }) => via)
+    .find(({ file }) => file !== undefined && hasSyntaxError(file));
+  if (malformed !== undefined) return `the import "${malformed.specifier}" has a syntax error`;
   const specifier = specifierOf(node) ?? importSpecifierOf(node);
   if (specifier === undefined) return undefined;
   // Enums are exempt, because a declaration file includes their values.

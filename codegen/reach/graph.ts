@@ -1,28 +1,45 @@
 /** Follows a name through imports and re-exports to its declaration, loading modules on demand. */
 import { ts } from "ts-morph";
 import type { Project, SourceFile } from "ts-morph";
-import { Resolver } from "./resolve.ts";
+import { Resolver, isAlwaysLibrary } from "./resolve.ts";
 import { bindingsOf, scopeOf } from "./scope.ts";
 import { childrenOf, hasModifier, nodesIn, specifierOf } from "./syntax.ts";
+import { compilerHost } from "../files/compiler-host.ts";
 import { generatedMarkLine } from "../files/generated-mark.ts";
 
+/** An import that was followed on the way to a declaration. */
+export interface FollowedImport {
+  readonly from: ts.SourceFile;
+  readonly specifier: string;
+  readonly resolver: Resolver;
+  /** The imported module, if it is the user's. */
+  readonly file: ts.SourceFile | undefined;
+}
+
 /** The resolution of a top-level name: user code, a namespace import, or an export of a library. */
-export type Binding =
+export type Binding = { readonly via?: readonly FollowedImport[] } &
   /** A top-level declaration, or a whole file whose exports cannot be told apart (JSON, CommonJS). */
-  | { readonly kind: "code"; readonly declaration: ts.Node; readonly name: string }
-  | { readonly kind: "namespace"; readonly file: ts.SourceFile }
-  | {
-      readonly kind: "library";
-      readonly module: string;
-      readonly name: string;
-      /**
-       * True if the import does not resolve, but might lead to user code after an installation or a
-       * build.
-       */
-      readonly isAbsent: boolean;
-      /** The module's path, if it is a generated file. */
-      readonly generated?: string;
-    };
+  (
+    | { readonly kind: "code"; readonly declaration: ts.Node; readonly name: string }
+    | { readonly kind: "namespace"; readonly file: ts.SourceFile }
+    | {
+        readonly kind: "library";
+        readonly module: string;
+        readonly name: string;
+        /**
+         * True if the import does not resolve, but might lead to user code after an installation or a
+         * build.
+         */
+        readonly isAbsent: boolean;
+        /** The module's path, if it is a generated file. */
+        readonly generated?: string;
+      }
+  );
+
+/** Returns `binding` as reached through `imports` first. */
+export function reachedVia(imports: readonly FollowedImport[], binding: Binding): Binding {
+  return { ...binding, via: [...imports, ...(binding.via ?? [])] };
+}
 
 /** The resolved imports and parsed files that the choreographies of one project share. */
 interface Cache {
@@ -78,16 +95,23 @@ export class ModuleGraph {
     trail: readonly string[] = [],
   ): readonly Binding[] {
     const file = this.#load(specifier, from);
+    const { resolver } = this.#cache;
     if (typeof file === "string") {
-      const isAbsent = this.#cache.resolver.isAbsent(specifier, from.fileName);
-      const found = this.#cache.resolver.resolve(specifier, from.fileName);
+      const isAbsent = resolver.isAbsent(specifier, from.fileName);
+      const found = resolver.resolve(specifier, from.fileName);
       const generated = found.kind === "own" && { generated: found.path };
-      return [{ kind: "library", module: file, name, isAbsent, ...generated }];
+      const via =
+        isAlwaysLibrary(specifier) || found.kind !== "library" || specifier.startsWith(".")
+          ? []
+          : [{ from, specifier, resolver, file: undefined }];
+      return [{ kind: "library", module: file, name, isAbsent, via, ...generated }];
     }
+    const via = [{ from, specifier, resolver, file }];
     if (!ts.isExternalModule(file) || file.statements.some(isExportEquals)) {
-      return [{ kind: "code", declaration: file, name }];
+      return [{ kind: "code", declaration: file, name, via }];
     }
-    return name === "*" ? [{ kind: "namespace", file }] : this.exported(file, name, trail);
+    if (name === "*") return [{ kind: "namespace", file, via }];
+    return this.exported(file, name, trail).map((binding) => reachedVia(via, binding));
   }
 
   /**
@@ -197,7 +221,7 @@ export class ModuleGraph {
     const { parsed } = this.#cache;
     const file =
       parsed.get(path) ??
-      ts.createSourceFile(path, ts.sys.readFile(path) ?? "", ts.ScriptTarget.Latest, true);
+      ts.createSourceFile(path, compilerHost.readFile(path) ?? "", ts.ScriptTarget.Latest, true);
     parsed.set(path, file);
     return file;
   }

@@ -55,6 +55,16 @@ export function childrenOf(node: ts.Node): readonly ts.Node[] {
   return children;
 }
 
+const malformed = new WeakMap<ts.SourceFile, boolean>();
+
+export function hasSyntaxError(file: ts.SourceFile): boolean {
+  const isMarked = (node: ts.Node): boolean =>
+    (node.flags & ts.NodeFlags.ThisNodeHasError) !== 0 || node.forEachChild(isMarked) === true;
+  const found = malformed.get(file) ?? isMarked(file);
+  malformed.set(file, found);
+  return found;
+}
+
 const walked = new WeakMap<ts.Node, readonly ts.Node[]>();
 
 /** `root` and all nodes below it, in source order. */

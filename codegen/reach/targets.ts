@@ -3,7 +3,8 @@
  * property, and not the rest of `config`.
  */
 import { ts } from "ts-morph";
-import type { Binding, ModuleGraph } from "./graph.ts";
+import { reachedVia } from "./graph.ts";
+import type { Binding, FollowedImport, ModuleGraph } from "./graph.ts";
 import {
   accessOn,
   hasModifier,
@@ -30,6 +31,7 @@ export interface CodeTarget {
   readonly member: string | undefined;
   /** The expression that stands for the declaration: `x`, or `namespace.x`. */
   readonly use: ts.Node;
+  readonly via?: readonly FollowedImport[];
 }
 
 export type Target = CodeTarget | Extract<Binding, { readonly kind: "library" }>;
@@ -60,19 +62,19 @@ function follow(
   if (binding.kind === "code") {
     return partsOf(binding.declaration, use, graph).map((part) => ({ ...binding, ...part, use }));
   }
-  const { file } = binding;
+  const { file, via = [] } = binding;
+  const exported = (key: string) => graph.exported(file, key).map((each) => reachedVia(via, each));
   // Do not narrow a dynamic import by its member: `import("…").then` belongs to the promise, not
   // the module.
   const members = ts.isCallExpression(use) ? undefined : membersUsed(use);
   if (members !== undefined) {
     return members.flatMap(({ key, node }) =>
-      graph.exported(file, key).flatMap((each) => follow(each, node, graph, visitedModules)),
+      exported(key).flatMap((each) => follow(each, node, graph, visitedModules)),
     );
   }
   if (visitedModules.includes(file)) return [];
   return graph.exportNames(file).flatMap((key) =>
-    graph
-      .exported(file, key)
+    exported(key)
       .flatMap((each) => follow(each, use, graph, [...visitedModules, file]))
       .map((target) => ({ ...target, name: `${key}.${target.name}` })),
   );

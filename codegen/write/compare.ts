@@ -7,6 +7,7 @@ import { leafOf } from "../digest/canonical.ts";
 import type { Tree } from "../digest/canonical.ts";
 import { rememberedMark } from "../digest/legacy.ts";
 import { earlierTypeNames } from "./imports.ts";
+import { hasSyntaxError } from "../reach/syntax.ts";
 import { generatedMark } from "../files/generated-mark.ts";
 
 const { SyntaxKind } = ts;
@@ -73,11 +74,6 @@ function normalForm(text: string, strictness: Strictness): string {
     file.statements.filter(ts.isImportDeclaration).flatMap(bindingsOf).toSorted(),
     code.map((statement) => treeOf(statement, names)),
   ]);
-}
-
-function hasSyntaxError(node: ts.Node): boolean {
-  const isMarked = (node.flags & ts.NodeFlags.ThisNodeHasError) !== 0;
-  return isMarked || node.forEachChild(hasSyntaxError) === true;
 }
 
 function commentsIn(file: ts.SourceFile): readonly string[] {

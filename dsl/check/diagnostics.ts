@@ -93,7 +93,9 @@ const sourceRules = Object.freeze({
       "The digest covers your schemas and shared computations, also in workspace packages. If " +
       "one of them is missing or not built, the digest may differ from that of a complete " +
       "build, and the two would share no session. Install dependencies and build workspace " +
-      "packages before aura generate.",
+      "packages before aura generate. The warning also tells of code that the application may " +
+      "run in place of the digested code: a build that is older than its source, or a file that " +
+      "another tsconfig, an export condition or the bundler selects.",
   },
   AURA1830: {
     rule: "source",

@@ -1,0 +1,196 @@
+/** Warns where a digest may cover other code than the application runs (AURA1809). */
+import { ts } from "ts-morph";
+import { digestOf } from "../digest/digest.ts";
+import { compilerHost } from "../files/compiler-host.ts";
+import {
+  compilesTo,
+  importsOf,
+  newerSource,
+  packageAround,
+  sourceOfBuilt,
+} from "../project/built-files.ts";
+import type { FollowedImport } from "../reach/graph.ts";
+import { fileOf, isInOtherPackage, resolveWith } from "../reach/resolve.ts";
+import type { SourceChoreography } from "../read/choreography.ts";
+import { placeOfNode } from "../read/source.ts";
+import { nodesIn, specifierOf } from "../reach/syntax.ts";
+
+type DisplayPath = (path: string) => string;
+
+/** The export conditions that a bundler sets for some builds of an application and not for others. */
+const buildConditions: readonly string[] = ["browser", "node", "development", "production"];
+
+export function importWarnings(
+  choreography: SourceChoreography,
+  displayPath: DisplayPath,
+): readonly string[] {
+  const { unread, imports } = digestOf(choreography);
+  return [
+    ...unread.map(({ use, cause }) =>
+      warningAt(
+        use,
+        `${cause}, so the digest may differ from that of a complete build. ` +
+          "Install or build it, or correct the import; then run aura generate",
+        displayPath,
+      ),
+    ),
+    ...imports.flatMap((each) => new ImportCheck(each, displayPath).warnings(choreography.file)),
+  ];
+}
+
+function warningAt(node: ts.Node, text: string, displayPath: DisplayPath): string {
+  const { file, line, column } = placeOfNode(node);
+  return `${displayPath(file)}:${line}:${column}: ${text}. (AURA1809)`;
+}
+
+/** Compares the file that the digest read for an import with the files that could run instead. */
+export class ImportCheck {
+  readonly #import: FollowedImport;
+  readonly #from: string;
+  /** The file that the digest covers; `undefined` for a library. */
+  readonly #digested: string | undefined;
+  readonly #displayPath: DisplayPath;
+
+  constructor(followed: FollowedImport, displayPath: DisplayPath) {
+    this.#import = followed;
+    this.#from = followed.from.fileName;
+    this.#digested = fileOf(followed.resolver.resolve(followed.specifier, this.#from));
+    this.#displayPath = displayPath;
+  }
+
+  /** @param contract the path of the choreography whose digest followed the import */
+  warnings(contract: string): readonly string[] {
+    const digested = this.#digested;
+    const stale = digested === undefined ? [] : this.#staleBuild(digested);
+    if (this.#import.specifier.startsWith(".")) return stale;
+    return [...this.#brokenSettings(), ...stale, ...this.#rivals(contract)];
+  }
+
+  /**
+   * Returns the warnings for an import that a bundler resolves to `path`.
+   * @param path a real path with forward slashes
+   */
+  bundledAs(path: string): readonly string[] {
+    return this.#compare(
+      isInOtherPackage(path, this.#from) ? undefined : path,
+      "in the bundler",
+      "Give the tsconfig the bundler's aliases as paths, and its conditions as customConditions",
+    );
+  }
+
+  #brokenSettings(): readonly string[] {
+    const configs = this.#import.resolver.configs.around(this.#from);
+    const folder = this.#digested === undefined ? undefined : packageAround(this.#digested);
+    const manifests = (folder === undefined ? [] : [`${folder}/package.json`])
+      .filter((path) => !isJson(path))
+      .map((path) => ({ path, fault: "is not JSON" }));
+    return [...configs, ...manifests].flatMap(({ path, fault }) =>
+      fault === undefined
+        ? []
+        : `${this.#displayPath(path)} ${fault}, so the digest may cover other code than the application runs. ` +
+          "Correct it; then run aura generate. (AURA1809)",
+    );
+  }
+
+  /** Resolves the import as other projects and other builds do. */
+  #rivals(contract: string): readonly string[] {
+    const { resolver, specifier } = this.#import;
+    const [own, ...others] = resolver.configs.governing(this.#from);
+    const options = own?.options ?? {};
+    const compareWith = (rival: ts.CompilerOptions, where: string, todo: string) => {
+      const found = resolveWith([rival], specifier, this.#from);
+      // An import that one project cannot resolve is an error of that project's compiler.
+      return found.kind === "missing" ? [] : this.#compare(fileOf(found), where, todo);
+    };
+    const projects = others.flatMap(({ path, options: rival }) =>
+      compareWith(
+        rival,
+        `with ${this.#displayPath(path)}`,
+        "Include the importing file in exactly one project, or give them all the same paths and customConditions",
+      ),
+    );
+    if (this.#digested === undefined) return projects;
+    // A bundle has one set of conditions, so the application's also apply inside a package.
+    const shared = resolver.configs.governing(contract)[0]?.options.customConditions ?? [];
+    const conditions = [...shared, ...buildConditions].flatMap((condition) =>
+      compareWith(
+        {
+          ...options,
+          ...(condition === "browser" && { moduleResolution: ts.ModuleResolutionKind.Bundler }),
+          customConditions: [...(options.customConditions ?? []), condition],
+        },
+        `under the condition "${condition}"`,
+        "Export the code that the contract uses from one file under all conditions",
+      ),
+    );
+    // A package can name its source as its types, which the digest then reads, and run its build.
+    const emitted = this.#digested.replace(/\.([cm]?)tsx?$/, ".$1js");
+    return [
+      ...projects,
+      ...conditions,
+      ...compareWith(
+        { ...options, noDtsResolution: true },
+        "at run time",
+        "Let the package's types and its code come from the same source",
+      ),
+      ...(emitted !== this.#digested && compilerHost.fileExists(emitted)
+        ? this.#staleBuilds(emitted)
+        : []),
+    ];
+  }
+
+  /** A source and its builds count as the same code while those builds are current. */
+  #compare(rival: string | undefined, where: string, todo: string): readonly string[] {
+    const digested = this.#digested;
+    if (rival === digested) return [];
+    if (rival !== undefined && digested !== undefined && originOf(rival) === originOf(digested))
+      return this.#staleBuilds(rival);
+    const named = (path: string | undefined): string =>
+      path === undefined ? "an installed package" : this.#displayPath(path);
+    const what = `the digest takes "${this.#import.specifier}" from ${named(digested)}, but ${where} it is ${named(rival)}`;
+    return [this.#warning(`${what}, so an edit there keeps the digest. ${todo}`)];
+  }
+
+  /** Checks a build that the digest does not read, and so also the files that it imports. */
+  #staleBuilds(entry: string): readonly string[] {
+    const files = new Set([entry]);
+    for (const file of files)
+      if (sourceOfBuilt(file) !== undefined)
+        for (const path of importsOf(file, this.#import.resolver)) files.add(path);
+    return [...files].flatMap((file) => this.#staleBuild(file));
+  }
+
+  #staleBuild(built: string): readonly string[] {
+    const { resolver } = this.#import;
+    const source = sourceOfBuilt(built);
+    const newer = source === undefined ? undefined : newerSource(built, source, resolver);
+    if (source === undefined || newer === undefined) return [];
+    // A checkout or a comment makes a source newer too, and an incremental build then writes nothing.
+    if (compilesTo(source, built, resolver.configs.governing(source)[0]?.options ?? {})) return [];
+    const what = `${this.#displayPath(built)} is older than its source ${this.#displayPath(newer)}`;
+    return [
+      this.#warning(
+        `${what}, so the digest may cover other code than the application runs. Build that package; then run aura generate`,
+      ),
+    ];
+  }
+
+  #warning(text: string): string {
+    const { from, specifier } = this.#import;
+    const statement = nodesIn(from).find((node) => specifierOf(node) === specifier);
+    return warningAt(statement ?? from, text, this.#displayPath);
+  }
+}
+
+function originOf(path: string): string {
+  return sourceOfBuilt(path) ?? path;
+}
+
+function isJson(path: string): boolean {
+  try {
+    JSON.parse(compilerHost.readFile(path) ?? "");
+    return true;
+  } catch {
+    return false;
+  }
+}

@@ -1,0 +1,101 @@
+/** Relates a workspace package's built JavaScript to its sources, and detects a build that is out of date. */
+import { statSync } from "node:fs";
+import { posix } from "node:path";
+import { ts } from "ts-morph";
+import { optionsIn } from "./builds.ts";
+import { compilerHost } from "../files/compiler-host.ts";
+import { fileOf } from "../reach/resolve.ts";
+import type { Resolver } from "../reach/resolve.ts";
+
+const javaScriptEnding = /\.[cm]?js$/;
+/** The usual output folders of bundlers, which no tsconfig names. */
+const outputFolder = /^(?:dist|lib|build|out)\/(?:(?:esm?|[cm]js|node|browser)\/)?/;
+
+/** Returns the file from which `path` was built, or `undefined` if it does not look like output. */
+export function sourceOfBuilt(path: string): string | undefined {
+  if (!javaScriptEnding.test(path)) return undefined;
+  const stem = path.replace(javaScriptEnding, "");
+  // An output folder can have a package.json that only sets the module type.
+  const inner = packageAround(stem);
+  const folders = inner === undefined ? [] : [inner, packageAround(inner) ?? []].flat();
+  const stems = folders.flatMap((folder) => sourceStems(stem, folder));
+  return [
+    ...[stem, ...stems].flatMap((each) => [".ts", ".tsx", ".mts", ".cts"].map((end) => each + end)),
+    ...stems.filter((each) => each.includes("/src/")).map((each) => `${each}.js`),
+  ].find((each) => each !== path && compilerHost.fileExists(each));
+}
+
+/** The folder of the package.json nearest to `path`. */
+export function packageAround(path: string): string | undefined {
+  const manifest = ts.findConfigFile(posix.dirname(path), compilerHost.fileExists, "package.json");
+  return manifest === undefined ? undefined : posix.dirname(manifest);
+}
+
+/** Returns where the package in `folder` may keep the source of `stem`, a path without its extension. */
+function sourceStems(stem: string, folder: string): readonly string[] {
+  const roots = [`${folder}/src`, folder];
+  const configured = optionsIn(folder).flatMap(({ outDir, rootDir }) =>
+    outDir !== undefined && stem.startsWith(`${outDir}/`)
+      ? (rootDir === undefined ? roots : [rootDir]).map((root) => root + stem.slice(outDir.length))
+      : [],
+  );
+  const inside = posix.relative(folder, stem);
+  const usual = outputFolder.test(inside) ? roots : [];
+  return [
+    ...configured,
+    ...usual.map((root) => `${root}/${inside.replace(outputFolder, "")}`),
+    // A bundle and its chunks need not have the name of their entry.
+    ...(inside.startsWith("dist/") ? [`${folder}/src/index`] : []),
+  ];
+}
+
+/**
+ * Returns a source of `built` that was written after it. Sources include the modules that a bundler
+ * has merged into it.
+ */
+export function newerSource(built: string, source: string, resolver: Resolver): string | undefined {
+  const separate = new Set(importsOf(built, resolver).map((path) => sourceOfBuilt(path) ?? path));
+  const folder = `${packageAround(source)}/`;
+  const sources = new Set([source]);
+  for (const each of sources)
+    for (const path of importsOf(each, resolver))
+      if (path.startsWith(folder) && !separate.has(path)) sources.add(path);
+  return [...sources].find((each) => modifiedAt(each) > modifiedAt(built));
+}
+
+/** The user's files that `path` imports. */
+export function importsOf(path: string, resolver: Resolver): readonly string[] {
+  return ts
+    .preProcessFile(compilerHost.readFile(path) ?? "", true, true)
+    .importedFiles.flatMap(({ fileName }) => fileOf(resolver.resolve(fileName, path)) ?? []);
+}
+
+function modifiedAt(path: string): number {
+  return statSync(path, { throwIfNoEntry: false })?.mtimeMs ?? 0;
+}
+
+/** Returns whether compiling `source` gives the code in `built`, apart from comments and layout. */
+export function compilesTo(source: string, built: string, options: ts.CompilerOptions): boolean {
+  const text = compilerHost.readFile(built) ?? "";
+  const isModule = ts.isExternalModule(ts.createSourceFile(built, text, ts.ScriptTarget.Latest));
+  const module = isModule ? ts.ModuleKind.ESNext : ts.ModuleKind.CommonJS;
+  const compiled = (path: string, more: ts.CompilerOptions): string =>
+    ts
+      .transpileModule(compilerHost.readFile(path) ?? "", {
+        fileName: path.endsWith("x") ? "module.tsx" : "module.ts",
+        compilerOptions: {
+          ...more,
+          removeComments: true,
+          sourceMap: false,
+          inlineSourceMap: false,
+        },
+      })
+      .outputText.replaceAll(/^"use strict";$|^export \{\};$/gm, "")
+      .replaceAll(/\s*\n\s*/g, " ")
+      .trim();
+  const { target = ts.ScriptTarget.ESNext, rewriteRelativeImportExtensions = false } = options;
+  return (
+    compiled(source, { target, module, rewriteRelativeImportExtensions }) ===
+    compiled(built, { target: ts.ScriptTarget.ESNext, module: ts.ModuleKind.Preserve })
+  );
+}
