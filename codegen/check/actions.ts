@@ -25,6 +25,7 @@ import { readsOf } from "../read/reads.ts";
 import { expressionOf, placeOfNode } from "../read/source.ts";
 import type { SourceCode } from "../read/source.ts";
 import { isCode } from "../read/option-text.ts";
+import { failoverAdvice, nondeterminismAdvice, readAdvice } from "./read-advice.ts";
 
 /**
  * The context fields that any shared function may read, besides the values of *agreed* steps, which
@@ -45,7 +46,6 @@ const commonFields = [
  */
 const perDeviceFields = ["self", "device", "entropy", "signal", "account", "epoch"];
 
-const sharedFunctionAdvice = "Let one role compute it, and broadcast it";
 const timeZoneAdvice = "Use the getUTC and setUTC methods";
 const exemption =
   "if it cannot affect the result, as with a cache or a logger, mark its declaration /** @deterministic */";
@@ -73,22 +73,23 @@ export function checkActions(
       ...commonCode(step).map((code) => ({
         code,
         given: isDated(step) && code === step.until ? fieldsForDate(given) : given,
-        todo: sharedFunctionAdvice,
       })),
-      ...amountFunctions(step).map((code) => ({ code, given: amountFields, todo: amountAdvice })),
+      ...amountFunctions(step).map((code) => ({ code, given: amountFields })),
     ];
-    return all.flatMap(({ code, given: known, todo: defaultAdvice }): readonly SourceProblem[] => {
+    return all.flatMap(({ code, given: known }): readonly SourceProblem[] => {
       const divergence = findDivergence(code, known, file, exportName);
       if (divergence === undefined) return [];
       const place = placeOfNode(divergence.node);
       const stepPlace = places.get(step);
       const isInOtherFile = stepPlace !== undefined && stepPlace.file !== place.file;
       const what = `this function must give the same result on every device, but ${divergence.what}`;
-      // `failover` is suggested only for a function that may read all of the step's names, so not
-      // for a timeout, count or date.
+      const { read, node } = divergence;
       const remedy =
-        (known === given ? failoverAdvice(divergence.read, global.steps) : undefined) ??
-        (localTimeAt(divergence.node.parent) === undefined ? defaultAdvice : timeZoneAdvice);
+        localTimeAt(node.parent) !== undefined
+          ? timeZoneAdvice
+          : known === amountFields
+            ? amountAdvice
+            : adviceFor(read, step, known === given, global.steps);
       return [
         {
           ...({ code: "AURA1807", protocol: global.name, step: step.label, what } as const),
@@ -102,15 +103,19 @@ export function checkActions(
 }
 
 /**
- * Suggests `failover` if the step labelled `read` is an optional broadcast by one selected member.
- * Devices can disagree on whether such a message was in time. With `failover` a majority decides
- * that, so shared functions may read it.
+ * Returns the advice for a shared function of `step`.
+ * @param read the name that it may not read, or `undefined` if it reaches nondeterministic code
+ * @param mayFailOver false for a date, which is not advised to read a step with `failover`
  */
-function failoverAdvice(read: string | undefined, steps: Steps<SourceCode>): string | undefined {
-  const step = allSteps(steps).find(({ label }) => label === read);
-  if (step?.verb !== "broadcast" || step.only === undefined) return undefined;
-  if (step.onTimeout === undefined || step.failover !== undefined) return undefined;
-  return `Give '${step.label}' the option failover: true, so that a majority of '${step.by}' decides whether it counts`;
+function adviceFor(
+  read: string | undefined,
+  step: GlobalStep<SourceCode>,
+  mayFailOver: boolean,
+  steps: Steps<SourceCode>,
+): string {
+  if (read === undefined || ["entropy", "epoch", "signal"].includes(read))
+    return nondeterminismAdvice;
+  return (mayFailOver ? failoverAdvice(read, steps) : undefined) ?? readAdvice(read, steps, step);
 }
 
 /**

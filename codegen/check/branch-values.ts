@@ -45,7 +45,7 @@ export function checkBranchValues(
           {
             ...({ code: "AURA1808", protocol: global.name, role, step: step.label } as const),
             what: `'${role}' does not observe every iteration of 'rec ${label}', so its '${name}' may be stale, but this shared computation reads it`,
-            todo: `Send '${role}' an event in each iteration, or let one role broadcast a value computed from '${name}'`,
+            todo: `Send '${role}' an empty message in each iteration, or let one role broadcast a value computed from '${name}', which the others must then trust`,
             places: [place],
           },
         ];

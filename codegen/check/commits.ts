@@ -4,9 +4,11 @@
  * point, a message with `commits: true`, exempts the side effects in its causal past. Without one,
  * a cancellation affects every earlier iteration too.
  */
-import { isCommitPoint } from "../../dsl/check/commits.ts";
+import { commitFaults, isCommitPoint } from "../../dsl/check/commits.ts";
 import {
   allSteps,
+  calleesIn,
+  canBeMissing,
   goesOn,
   isEventStep,
   ownerOf,
@@ -16,7 +18,7 @@ import {
   rolesAt,
 } from "../../dsl/model/global.ts";
 import type { GlobalStep, GlobalType, RolesOf, Steps } from "../../dsl/model/global.ts";
-import { isRace, rolesIn } from "../../dsl/model/races.ts";
+import { isRace, raceAround, rolesIn } from "../../dsl/model/races.ts";
 import { UNTIL_CANCELLED } from "../../dsl/model/stream.ts";
 import type { SourceCode } from "../read/source.ts";
 import type { Risk } from "./risks.ts";
@@ -34,8 +36,12 @@ interface RoleStep {
 /**
  * Returns a warning for each stream that repeats a side effect (a step with `once` or `undo`) from
  * which no chain of messages leads to a commit point.
+ * @param project the choreographies that are checked with `global`, which may call it
  */
-export function commitRisks(global: GlobalType<SourceCode>): readonly Risk[] {
+export function commitRisks(
+  global: GlobalType<SourceCode>,
+  project: readonly GlobalType<SourceCode>[],
+): readonly Risk[] {
   return allSteps(global.steps).flatMap((step): readonly Risk[] => {
     if (step.verb !== "rec" || step.atMost !== UNTIL_CANCELLED) return [];
     const repeated = stepsBeforeAgain(step.steps, [step.label], false);
@@ -47,7 +53,11 @@ export function commitRisks(global: GlobalType<SourceCode>): readonly Risk[] {
     );
     if (effect === undefined) return [];
     const [committer] = reaching;
-    const [cause, todo] = causeAndAdvice(effect.role, committer, global);
+    const [cause, advice] = causeAndAdvice(effect.role, committer, global);
+    const todo =
+      committer === undefined
+        ? (obstacleAdvice(step, repeated, global, project) ?? advice)
+        : advice;
     const what = `${cause}, so a cancellation or failure undoes or reports '${effect.step.label}' of earlier iterations too`;
     return [{ code: "AURA1431", step, what, todo }];
   });
@@ -75,6 +85,40 @@ function causeAndAdvice(
     `no message leads from ${sender} to a commit point`,
     `Put ${message} between that step and the commit point`,
   ];
+}
+
+/**
+ * Returns other advice if the rules would refuse `commits` on the last message of the stream's
+ * iterations, because of that message or of the stream's place.
+ * @param repeated the steps of the stream that another iteration can follow
+ */
+function obstacleAdvice(
+  stream: GlobalStep<unknown>,
+  repeated: Steps<unknown>,
+  global: GlobalType<unknown>,
+  project: readonly GlobalType<unknown>[],
+): string | undefined {
+  if (raceAround(stream, global.steps) !== undefined)
+    return "A race's block cannot commit, so put the race inside the stream, around its wait, and commit after that race";
+  for (const caller of project) {
+    const call = allSteps(caller.steps).find(
+      (step) =>
+        calleesIn([step]).some(({ name }) => name === global.name) &&
+        "callee" in step &&
+        (canBeMissing(step) || "each" in step || raceAround(step, caller.steps) !== undefined),
+    );
+    if (call !== undefined)
+      return `${caller.name} can continue without its call '${call.label}', which therefore cannot commit. Move the loop to ${caller.name}, call one iteration at a time, and commit after that call`;
+  }
+  const last = repeated.findLast((step) => isEventStep(step) || "callee" in step);
+  const canCommit =
+    last !== undefined &&
+    isEventStep(last) &&
+    commitFaults({ ...last, commits: true }, global).length === 0 &&
+    raceAround(last, global.steps) === undefined;
+  return canCommit
+    ? undefined
+    : "End each iteration with a new commit point: a required message of a single-device role, outside any race";
 }
 
 /**

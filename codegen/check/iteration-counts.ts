@@ -18,6 +18,7 @@ import { readsOf } from "../read/reads.ts";
 import { placeOfNode } from "../read/source.ts";
 import type { ProjectedRole } from "../read/source.ts";
 import { isCode } from "../read/option-text.ts";
+import { readAdvice } from "./read-advice.ts";
 
 /**
  * Reports the functions in one role's script that misuse `turn` or `last`:
@@ -52,7 +53,7 @@ export function checkIterationReads({
         if (atMost === undefined) {
           return problem(
             `'${role}' does not observe every iteration of 'rec ${label}', but this reads '${name}'`,
-            `Send '${role}' an event in each iteration, or do not read '${name}'`,
+            `Send '${role}' an empty message in each iteration, or do not read '${name}'`,
           );
         }
         if (name !== "last") return [];
@@ -60,7 +61,7 @@ export function checkIterationReads({
         if (unknown !== undefined) {
           return problem(
             `'${role}' reads 'last', which lists '${unknown}', but does not receive that step`,
-            `Send it to '${role}' too, or do not read 'last'`,
+            `Do not read 'last', or send '${unknown}' to '${role}' too, which reveals it to that role`,
           );
         }
         // `agreed` lists the steps of `last` whose values are equal on all devices.
@@ -69,7 +70,7 @@ export function checkIterationReads({
         if (view === undefined) return [];
         return problem(
           `this shared computation reads 'last', which lists '${view}', a View that can differ between devices`,
-          `Let one role broadcast a value computed from '${view}', and name that in last`,
+          `${readAdvice(view, global.steps)}. In last, list that step in place of '${view}'`,
         );
       },
     );

@@ -12,6 +12,7 @@ import { isUnbounded, lengthOf } from "../../dsl/model/length.ts";
 import { constantOf } from "./durations.ts";
 import { fieldOf, operationOf } from "./operations.ts";
 import { expressionOf } from "../read/source.ts";
+import { raceAround } from "../../dsl/model/races.ts";
 import type { Risk } from "./risks.ts";
 import { isCode } from "../read/option-text.ts";
 
@@ -129,7 +130,10 @@ function plainCallsThatLock({ steps, result }: Callee): readonly Risk[] {
       code: "AURA1532",
       step,
       what: `this call takes a lock with '${step.callee.name}', and nothing checks that it is released or that other roles wait for it`,
-      todo: "Use acquire and release",
+      todo:
+        raceAround(step, steps) === undefined
+          ? "Use acquire and release"
+          : "Use acquire before the race, and release after it",
     };
   });
 }

@@ -6,7 +6,8 @@
  * deposit. If that wait times out, the charge stays and the refund never runs. The check walks the
  * steps once for each role.
  */
-import { isCommitPoint } from "../../dsl/check/commits.ts";
+import { isCommitPoint, mayBeOptional } from "../../dsl/check/commits.ts";
+import { labelsReadBy } from "../../dsl/check/races.ts";
 import { isDated } from "../../dsl/model/dates.ts";
 import {
   allSteps,
@@ -18,6 +19,9 @@ import {
 } from "../../dsl/model/global.ts";
 import type { GlobalStep, GlobalType, Steps } from "../../dsl/model/global.ts";
 import { isInterrupting, isRace, openingSteps } from "../../dsl/model/races.ts";
+import { readsOf } from "../read/reads.ts";
+import type { SourceCode } from "../read/source.ts";
+import { commonCode } from "./actions.ts";
 import type { Risk } from "./risks.ts";
 
 type Step = GlobalStep<unknown>;
@@ -37,19 +41,23 @@ interface Surroundings {
    * gives other advice.
    */
   readonly firsts: ReadonlySet<Step>;
+  /** The labels of the steps that later steps or the result cannot do without. */
+  readonly needed: ReadonlySet<string | undefined>;
 }
 
 /**
  * Returns one warning for each step that can time out between a role's commit point and a later
  * side effect of that role.
  */
-export function payoutRisks({ roles, steps }: GlobalType<unknown>): readonly Risk[] {
+export function payoutRisks(global: GlobalType<SourceCode>): readonly Risk[] {
+  const { roles, steps } = global;
+  const needed = neededLabels(global);
   const firsts = new Set(
     allSteps(steps).flatMap((step) =>
       step.verb === "choice" ? step.branches.flatMap(openingSteps) : [],
     ),
   );
-  const risks = Object.keys(roles).flatMap((role) => risksIn(steps, { role, firsts }));
+  const risks = Object.keys(roles).flatMap((role) => risksIn(steps, { role, firsts, needed }));
   return risks.filter((risk) => risk === risks.find(({ step }) => step === risk.step));
 }
 
@@ -94,16 +102,27 @@ function risksAt(step: Step, context: Surroundings): readonly Risk[] {
   if (commit === undefined || skippedEffect === undefined || !canTimeOut(step, role)) return [];
   const skipped = skippedEffect === step ? "its side effect" : `'${skippedEffect.label}'`;
   const what = `its timeout ends the session without ${skipped}, and undoes nothing before the commit point '${commit.label}'`;
-  return [{ code: "AURA1432", step, what, todo: adviceFor(step, context) }];
+  return [{ code: "AURA1432", step, what, todo: adviceFor(step, context, skipped) }];
 }
 
-function adviceFor(step: Step, { role, firsts }: Surroundings): string {
-  if ("callee" in step)
-    return 'Make the steps of other roles in it optional, or give it onAbort: "absent"';
+function adviceFor(step: Step, { role, firsts, needed }: Surroundings, skipped: string): string {
   if (ownerOf(step) === role) return "Remove its until, so that it runs however late it is reached";
-  return firsts.has(step)
-    ? `Race its choice with a wait at '${role}'`
-    : `Make it optional, or race it with a wait at '${role}'`;
+  if (firsts.has(step) && !isCommitPoint(step)) return `Race its choice with a wait at '${role}'`;
+  if (!mayBeOptional(step) || needed.has(step.label))
+    return `It cannot be optional, so commit only after it, or move ${skipped} before it`;
+  const cost = `${skipped} can then run without it, and must check for that`;
+  return "callee" in step
+    ? `Make the steps of other roles in it optional, or give it onAbort: "absent"; ${cost}`
+    : `Make it optional, or race it with a wait at '${role}'; ${cost}`;
+}
+
+/** Returns the labels that must have an Agreed value, or whose events a later step reads. */
+function neededLabels({ steps, result }: GlobalType<SourceCode>): ReadonlySet<string | undefined> {
+  const read = allSteps(steps).flatMap((step) => [
+    ...labelsReadBy(step),
+    ...commonCode(step).flatMap((code) => [...readsOf(code).names.keys()]),
+  ]);
+  return new Set([result, ...read]);
 }
 
 /**

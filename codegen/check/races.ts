@@ -16,7 +16,7 @@ import type {
   Steps,
 } from "../../dsl/model/global.ts";
 import { canOutlast } from "../../dsl/model/length.ts";
-import { isInterrupting, isRace, openingSteps } from "../../dsl/model/races.ts";
+import { isInterrupting, isRace, openingSteps, takesPart } from "../../dsl/model/races.ts";
 import type { Risk } from "./risks.ts";
 
 type Block = Branch<unknown>;
@@ -28,7 +28,7 @@ export function raceRisks({ steps }: GlobalType<unknown>): readonly Risk[] {
       race.blocks.flatMap((block) => {
         const rivals = race.blocks.filter((other) => other !== block && !isInterrupting(other));
         return [
-          ...earlyTimeouts(block, rivals),
+          ...earlyTimeouts(block, rivals, race),
           ...openingSteps(block).flatMap((step) => lateTimeout(step, block, rivals, race)),
           ...optionalEnd(block),
         ];
@@ -41,7 +41,11 @@ export function raceRisks({ steps }: GlobalType<unknown>): readonly Risk[] {
  * can last longer. For example, a `Cancel` block would lose by timeout while the work that it
  * should cancel still runs. An explicit `within` is assumed to be intended.
  */
-function earlyTimeouts(block: Block, rivals: readonly Block[]): readonly Risk[] {
+function earlyTimeouts(
+  block: Block,
+  rivals: readonly Block[],
+  race: Race<unknown>,
+): readonly Risk[] {
   return firstSteps(block.steps).flatMap((step): Risk | [] => {
     if (!isEventStep(step) || step.isHeadWithin !== true || canBeMissing(step)) return [];
     if (isPolled(step, block)) return [];
@@ -60,9 +64,10 @@ function earlyTimeouts(block: Block, rivals: readonly Block[]): readonly Risk[] 
       code: "AURA1324",
       step,
       what: `its block loses after the header's within of ${amountText(step.within)}, although the block '${rival.label}' can last longer`,
-      todo: openingSteps(block).includes(step)
-        ? `Give it interrupts: true, which keeps it open while another block can end, or ${own}`
-        : `Give it ${own}`,
+      todo:
+        openingSteps(block).includes(step) && canInterrupt(block, race)
+          ? `Give it interrupts: true, which keeps it open while another block can end, or ${own}`
+          : `Give it ${own}`,
     };
   });
 }
@@ -90,9 +95,16 @@ function lateTimeout(
       code: "AURA1328",
       step,
       what: `its deadline keeps the race open after '${missed.label}' has timed out`,
-      todo: `Write interrupts: true in place of ${step.until === undefined ? "within" : "until"}, so that it closes with the other blocks`,
+      todo: canInterrupt(block, race)
+        ? `Write interrupts: true in place of ${step.until === undefined ? "within" : "until"}, so that it closes with the other blocks`
+        : `Shorten its deadline, or begin the block with an interrupt to '${race.first}'`,
     },
   ];
+}
+
+/** Returns whether AURA1326 allows `interrupts` on the block's first messages. */
+function canInterrupt(block: Block, { first }: Race<unknown>): boolean {
+  return openingSteps(block).every((step) => isEventStep(step) && takesPart([step], first, []));
 }
 
 /**

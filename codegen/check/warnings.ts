@@ -33,7 +33,7 @@ export function warningsIn(
     schemaWarnings,
     localTimeWarnings,
     durationWarnings,
-    stepWarnings,
+    (each: SourceChoreography) => stepWarnings(each, choreographies, displayPath),
   ];
   return [
     ...new Set(
@@ -67,6 +67,7 @@ export function requireReadableImports(
  */
 function stepWarnings(
   choreography: SourceChoreography,
+  project: readonly SourceChoreography[],
   displayPath: (path: string) => string,
 ): readonly string[] {
   const { global } = choreography;
@@ -85,7 +86,10 @@ function stepWarnings(
       ...raceRisks(global),
       ...lateInterruptRisks(global),
       ...streamRisks,
-      ...commitRisks(global),
+      ...commitRisks(
+        global,
+        project.map((each) => each.global),
+      ),
       ...payoutRisks(global),
       ...loopDateRisks(global),
       ...earlyDateRisks(global),

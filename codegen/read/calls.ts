@@ -179,7 +179,11 @@ export class Options {
     }
     if (Node.isNumericLiteral(value)) return value.getLiteralValue();
     if (name === "to" && Node.isArrayLiteralExpression(value)) {
-      throw refuse(value, "to takes one role's name", "Use broadcast, or a send for each receiver");
+      throw refuse(
+        value,
+        "to takes one role's name",
+        "Write a send for each receiver, or a broadcast, which every role reads",
+      );
     }
     if (Node.isArrayLiteralExpression(value)) {
       throw refuse(value, `the option '${name}' takes one value, not a list`, "Write one of them");

@@ -309,5 +309,11 @@ export function optionFault(
   const option = given.find((name) => !names.includes(name));
   if (option === undefined) return deadlineFault(given);
   const what = `'${option}' is not an option of ${verb}`;
-  return { what, todo: `Remove it, or use one of: ${names.join(", ")}`, option };
+  // Removing such an option would publish a payload that was meant for one receiver.
+  const isPublic = verb === "broadcast" || verb === "collect";
+  if (isPublic && ["to", "sealed", "encrypted"].includes(option)) {
+    const todo = `Use ${verb === "collect" ? "distribute" : "send"}, with sealed: true if it is private`;
+    return { what: `${what}, which every role reads`, todo, option };
+  }
+  return { what, todo: `Use one of: ${names.join(", ")}`, option };
 }

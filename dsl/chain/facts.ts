@@ -17,7 +17,7 @@
 import type { Agreed, Collected, View } from "../model/action.ts";
 import type { AnyEvent, EventType, NoPayload, PayloadOf, PayloadSchema } from "../model/event.ts";
 import type { AnyFacts, DeclaredAround, Fact, HeadType, OfPin } from "../model/global-type.ts";
-import type { OuterBuilderHint } from "../model/hints.ts";
+import type { OuterBuilderHint, ViewSentence } from "../model/hints.ts";
 import type { Everyone } from "../model/role.ts";
 import type { ResultLabel } from "../model/secret.ts";
 import type { Ended, SessionRest } from "../session/expect-type.ts";
@@ -189,11 +189,8 @@ export type AgreedContext<
  */
 export type NoView<_Sentence extends string, T> = { readonly [K in keyof T]: T[K] };
 
-type ViewSentence =
-  `a step at everyone reads only Agreed values, and this label is misspelt, private or a View, ${ViewRemedy}`;
-
 type FailoverSentence =
-  "a step at everyone reads only Agreed values, and this label is misspelt, private or a View: give an optional broadcast with only the option failover: true, so that a majority decides whether it counts";
+  "this label is misspelt, private or a View, and only Agreed values are here. Give an optional broadcast with only failover: true, so that a majority decides. For combines and pins, run aura check";
 
 type ViewRemedy =
   "which can differ between devices: let one role compute the value and broadcast it";

@@ -163,7 +163,7 @@ export type CalledLocksFault<Open, Declared, Called, Name extends string> = [
   ? never
   : [HeldTwice<Open, keyof Called>] extends [never]
     ? OrderFault<Declared, CalledFacts<Open, Extract<keyof Called, LockFacts>>>
-    : `${Name} takes the lock ${LockNames<HeldTwice<Open, keyof Called>>}, which is held here: release it before the call, or take it once`;
+    : `${Name} takes the lock ${LockNames<HeldTwice<Open, keyof Called>>}, which is held here: take it once, or release it before the call, which lets others in`;
 
 /** The locks held in `Open` that the callee, with the keys `Used`, acquires again. */
 type HeldTwice<Open, Used> =
@@ -176,7 +176,7 @@ type HeldTwice<Open, Used> =
  */
 export type LockToAcquire<Open extends string, Declared, Lock extends string> =
   HeldLock<Lock> extends Open
-    ? `the lock '${Lock}' is held already: release it first`
+    ? `the lock '${Lock}' is held already: take it once, or release it first, which lets others in`
     : [HeldIn<Open>] extends [never]
       ? Lock
       : [OrderFault<Declared, Above<Open, Lock>>] extends [never]

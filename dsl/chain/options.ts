@@ -13,7 +13,7 @@ import type { Accept, Awaitable, Collected, View } from "../model/action.ts";
 import type { DeadlineFaultOr, Lacking } from "../check/required-options.ts";
 import type { AnyEvent, InputOf, PayloadOf } from "../model/event.ts";
 import type { AnyFacts, HeadType, OfPin } from "../model/global-type.ts";
-import type { UnknownOption, WrittenAs } from "../model/hints.ts";
+import type { UnknownOption, WrittenAs, ViewSentence } from "../model/hints.ts";
 import type { NoView } from "./facts.ts";
 import type { Retry } from "../model/retry.ts";
 import type { Everyone } from "../model/role.ts";
@@ -225,10 +225,7 @@ type Until<H extends HeadType, Facts extends AnyFacts, Views, Given> = (
  */
 type WithAgreed<Common, Facts extends AnyFacts, Views> = [Views] extends [never]
   ? Common & Facts[Everyone]
-  : NoView<
-      "every device computes this, so it reads only Agreed values, and this label is misspelt, private or a View: let one role compute the value and broadcast it",
-      Common & AgreedOf<Facts[Everyone], Views>
-    >;
+  : NoView<ViewSentence, Common & AgreedOf<Facts[Everyone], Views>>;
 
 /**
  * The step values whose labels are not among `Views`, and which are therefore the same on every
@@ -248,7 +245,7 @@ type Receiver<
   By extends string,
   To extends string,
 > = string extends To
-  ? `to takes one role's name: use broadcast, or a send for each receiver${string}`
+  ? `to takes one role's name: write a send for each receiver, or broadcast, which every role reads${string}`
   : To extends Roles
     ? [By] extends [Exclude<To, Families>]
       ? `'${By}' cannot send to itself: name another role`

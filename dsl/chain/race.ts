@@ -116,7 +116,7 @@ type UnseenInterrupt<Step, First extends string> = string extends First
   : Step extends { readonly label: infer L extends string }
     ? ActsIn<Step, First, never> extends true
       ? never
-      : `'${First}' cannot see '${L}', which interrupts its race: send it to '${First}', or broadcast it`
+      : `'${First}' cannot see '${L}', which interrupts its race: move interrupts to a new first message to '${First}', or broadcast this one, which every role then reads`
     : never;
 
 /** The error message `Fault`, or `Else` if there is none. */

@@ -43,7 +43,8 @@ export const branchRules = Object.freeze({
     title: "A role whose behaviour depends on a choice learns the branch.",
     explanation:
       "The role acts differently in two branches, but no event shows it which was taken. Send " +
-      "it an event in both branches before they differ, or broadcast the decision.",
+      "it an empty message in both branches before they differ. A broadcast works too, but " +
+      "shows its payload to every role.",
   },
   AURA1305: {
     rule: "C3",

@@ -4,7 +4,9 @@
  */
 import { calleesIn, roleKind } from "../model/global.ts";
 import type { Acquire, Call, Release, RolesOf } from "../model/global.ts";
+import { stepsWithin } from "../model/nested-steps.ts";
 import { callOptionFaults, callOptionRules } from "./call-options.ts";
+import { mayBeOptional } from "./commits.ts";
 import { nearest } from "./problem.ts";
 import type { Fault } from "./problem.ts";
 
@@ -100,8 +102,14 @@ function mappingFaults<Code>(
   if (needed === "many" || kind === "one" || ("each" in step && step.each === ours)) return [];
   const what = `'${theirs}' of ${callee.name} is a single-device role, but '${ours}' is a family`;
   const each = `, or add each: "${ours}", atLeast and within for a session with each member`;
-  const todo = `Pass a single-device role${step.verb === "call" && !("each" in step) ? each : ""}`;
+  const todo = `Pass a single-device role${canTakeEach(step) ? each : ""}`;
   return [{ code: "AURA1503", what, todo, role: ours }];
+}
+
+/** Returns whether `each` could be added to the step without breaking AURA1412 or AURA1520. */
+function canTakeEach(step: Nested<unknown>): boolean {
+  if ("each" in step || Object.keys(step.roles).length === 1) return false;
+  return mayBeOptional(step) && !stepsWithin([step]).some((inner) => "lock" in inner);
 }
 
 function duplicatePlayerFaults<Code>({ roles, callee }: Nested<Code>): readonly Fault<Code>[] {

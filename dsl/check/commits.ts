@@ -3,8 +3,9 @@
  * side effects are never undone. A single device must send it, and the session must not be able to
  * continue without it.
  */
-import { allSteps, calleesIn, isEventStep, roleKind } from "../model/global.ts";
-import type { GlobalStep, RolesOf, Steps } from "../model/global.ts";
+import { isEventStep, roleKind } from "../model/global.ts";
+import type { GlobalStep, RolesOf } from "../model/global.ts";
+import { stepsWithin } from "../model/nested-steps.ts";
 import type { Fault } from "./problem.ts";
 
 export const commitRules = /* @__PURE__ */ Object.freeze({
@@ -33,13 +34,14 @@ export const commitRules = /* @__PURE__ */ Object.freeze({
   },
 } as const);
 
-/** Returns all of `steps`, including nested steps and those of their callees. */
-function stepsWithin(steps: Steps<unknown>): Steps<unknown> {
-  return [steps, ...calleesIn(steps).map((callee) => callee.steps)].flatMap(allSteps);
-}
-
 export function isCommitPoint(step: GlobalStep<unknown>): boolean {
   return isEventStep(step) && step.commits === true;
+}
+
+/** Returns whether the session may continue without `step`, as it may not if that is or calls a commit point. */
+export function mayBeOptional(step: GlobalStep<unknown>): boolean {
+  if (step.verb !== "call" && !isEventStep(step)) return false;
+  return !("interrupts" in step) && !stepsWithin([step]).some(isCommitPoint);
 }
 
 /**

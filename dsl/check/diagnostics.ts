@@ -74,15 +74,17 @@ const sourceRules = Object.freeze({
       "Every device runs the steps at everyone, and the functions for call parameters, " +
       "durations and counts, and must get the same value. These functions and their helpers " +
       "cannot use clocks, timers, Math.random, crypto, process, globalThis, the network, the " +
-      "locale, the time zone or mutable module state. Let one role compute the value and " +
-      "broadcast it.",
+      "locale, the time zone or mutable module state, and they read only Agreed values. To read " +
+      "an M-of-N collect, use combines if every quorum gives the same value, or else pins, whose " +
+      "sender chooses which contributions count. For randomness, use commit-reveal. One role can " +
+      "also broadcast the value, but every role then learns it and must trust that role.",
   },
   AURA1808: {
     rule: "source",
     title: "Only roles that observe every iteration read turn and last.",
     explanation:
-      "A role that takes part in only some iterations cannot count them. Send it an event in " +
-      "each iteration, or let another role send the value that it needs. last holds only " +
+      "A role that takes part in only some iterations cannot count them. Send it an empty message " +
+      "in each iteration, or let a role that it trusts send the value that it needs. last holds only " +
       "values that the role received, and only Agreed ones at everyone. For such a role a " +
       "branch's value may belong to another iteration, so steps at everyone cannot read it.",
   },

@@ -59,7 +59,7 @@ export const knowledgeRules = Object.freeze({
     title: "A role checks only events addressed to it.",
     explanation:
       "A send or distribute is for its receivers, and may be sealed. Check at a receiver, or " +
-      "broadcast the event.",
+      "broadcast the event, which reveals it to every role.",
   },
   AURA1206: {
     rule: "knowledge",
@@ -190,7 +190,7 @@ function checkFaults<Code>(
     source.by === step.at || receiversOf(source, Object.keys(roles)).includes(step.at);
   if (hasEvent) return [];
   const what = `'${step.at}' checks '${step.of}', which is not addressed to it`;
-  const todo = `Put the check at a receiver of '${step.of}', or broadcast it`;
+  const todo = `Put the check at a receiver of '${step.of}', or broadcast it, which reveals it to every role`;
   return [{ code: "AURA1205", what, todo, role: step.at, also }];
 }
 

@@ -331,7 +331,7 @@ class TimeWalk<Code> {
         }
       : {
           what: `${waits} falls further behind it in each iteration`,
-          todo: `Send '${role}' an event in each iteration, or make within cover all iterations`,
+          todo: `Send '${role}' an empty message in each iteration, or make within cover all iterations`,
         };
     const problem = problemAt<Code>(step, { code: "AURA1602", ...fault, role });
     this.found.set(step, { late, problem });

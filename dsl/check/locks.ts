@@ -13,6 +13,7 @@ import type {
   Release,
   Steps,
 } from "../model/global.ts";
+import { mayBeOptional } from "./commits.ts";
 import { problemAt } from "./problem.ts";
 import type { Fault, Part, Problem } from "./problem.ts";
 
@@ -21,8 +22,8 @@ export const lockRules = Object.freeze({
     rule: "C15",
     title: "A held lock is not acquired again.",
     explanation:
-      "Locks are not reentrant, so the second acquire would deadlock. Release the lock first, " +
-      "or acquire it once.",
+      "Locks are not reentrant, so the second acquire would deadlock. Acquire it once, or release " +
+      "it first, which lets another session take it in between.",
   },
   AURA1507: {
     rule: "C15",
@@ -186,7 +187,7 @@ class LockWalk<Code> {
       this.refuse(step, {
         code: "AURA1510",
         what: `${step.callee.name} can abort while the lock '${lock}' is held`,
-        todo: 'Call it before the lock is taken; or write onAbort: "absent", and release the lock after it',
+        todo: `Call it before the lock is taken, if it does not need the lock${mayBeOptional(step) ? '; or write onAbort: "absent", and release the lock after it' : ""}`,
         also: [acquireStep],
       });
     }
@@ -286,7 +287,7 @@ class LockWalk<Code> {
       this.refuse(step, {
         code: "AURA1506",
         what: `the lock '${step.lock}' is held already`,
-        todo: "Release it first, or take it once",
+        todo: "Take it once, or release it first, which lets another session take it in between",
         also: [acquireStep],
       });
       return held;
@@ -314,7 +315,7 @@ class LockWalk<Code> {
       this.refuse(step, {
         code: "AURA1506",
         what: `${step.callee.name} takes the lock '${lock}', which is held here`,
-        todo: "Release it before the call, or take it once",
+        todo: "Take it once, or release it before the call, which lets another session take it in between",
         also: [acquireStep],
       });
     }

@@ -102,7 +102,10 @@ function quorumFaults<Code>(
     {
       code: "AURA1019",
       what: `the session waits for ${says} in '${label}', but the step has atLeast: ${written}`,
-      todo: `Write atLeast: ${JSON.stringify(wanted)}, or leave '${quorum}' out of the session`,
+      todo:
+        quorum === "any"
+          ? "Leave 'any' out of the session, or write atLeast: 1, which lets any one member decide alone"
+          : `Write atLeast: "all", or leave 'all' out of the session`,
     },
   ];
 }
@@ -115,7 +118,7 @@ function implicitAnyFault<Code>({ label, by }: Collect<Code> | Distribute<Code>)
   return {
     code: "AURA1703",
     what: `atLeast is 1, so '${label}' continues with the first member of '${by}' to answer`,
-    todo: `Write '${label}{any p ∈ ${by}}' in the session if that is intended, or set atLeast to "all", 2 or more, or a parameter's name`,
+    todo: `Set atLeast to "all", 2 or more, or a parameter's name. If any one member may decide alone, write '${label}{any p ∈ ${by}}' in the session`,
   };
 }
 

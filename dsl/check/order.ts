@@ -8,6 +8,7 @@ import { canBeMissing, isEventStep } from "../model/global.ts";
 import type { Branch, Choice, GlobalStep, Parallel, Steps } from "../model/global.ts";
 import { wrongVerb } from "../session/faults.ts";
 import type { SessionBranch, SessionItem, SessionStep, SessionTree } from "../session/tree.ts";
+import { mayBeOptional } from "./commits.ts";
 import { longFormFaults } from "./long-form.ts";
 import { nearest, problemAt } from "./problem.ts";
 import type { Fault, Part, Problem } from "./problem.ts";
@@ -321,7 +322,7 @@ function markFault<Code>(step: GlobalStep<Code>, item: SessionStep): readonly Fa
     {
       code: "AURA1007",
       what: `'${marked}?' is optional${canBeOptional ? "" : `, but ${step.verb} always completes`}`,
-      todo: canBeOptional
+      todo: mayBeOptional(step)
         ? `Add ${option}: "absent", or write '${marked}' in the session`
         : `Write '${marked}' in the session`,
     },

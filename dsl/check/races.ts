@@ -5,7 +5,14 @@
  */
 import { allSteps, calleesIn, goesOn, partsOf, roleKind } from "../model/global.ts";
 import type { GlobalStep, GlobalType, Parallel, Race, Steps } from "../model/global.ts";
-import { interruptsOf, isInterrupting, isRace, openingSteps, takesPart } from "../model/races.ts";
+import {
+  interruptsOf,
+  isInterrupting,
+  isRace,
+  openingSteps,
+  raceAround,
+  takesPart,
+} from "../model/races.ts";
 import { everyone } from "../model/role.ts";
 import type { Conflict } from "../projection/conflict.ts";
 import { strideOf } from "../projection/race.ts";
@@ -119,7 +126,8 @@ export function checkRaces<Code>(global: GlobalType<Code>): readonly Problem<Cod
   const problems = races.flatMap((race) => [
     ...unseenEndings(race),
     ...unusableInterrupts(race),
-    ...unstoppableSteps(race),
+    // A step that leaves an inner race would still be in the outer one.
+    ...(raceAround(race, steps) === undefined ? unstoppableSteps(race) : []),
     ...readOutside(race, steps),
   ]);
   // Report a step only once, even if it is in nested races.
@@ -169,7 +177,7 @@ function unusableInterrupts<Code>(race: Race<Code>): readonly Problem<Code>[] {
         "interrupts" in step
           ? [
               `'${role}' cannot see '${step.label}', which interrupts its race`,
-              `Send it to '${role}', or broadcast it`,
+              `Move interrupts to a new first message to '${role}', or broadcast this one, which every role then reads`,
             ]
           : [
               `'${step.label}' does not interrupt, although another branch of its choice does`,
@@ -220,9 +228,15 @@ function unstoppableSteps<Code>(race: Race<Code>): readonly Problem<Code>[] {
     const isInLoop = allSteps([race]).some(
       (loop) => loop.verb === "rec" && allSteps(loop.steps).includes(step),
     );
+    const name = raceAround(
+      step,
+      race.blocks.flatMap(({ steps }) => steps),
+    )
+      ? `the outer race '${race.label}'`
+      : "the race";
     const todo = isInLoop
-      ? "Put the race inside the loop, around its wait, and this step after that race"
-      : `Move ${"commits" in step ? "commits to a message" : "it"} before or after the race`;
+      ? `Put ${name} inside the loop, around its wait, and this step after that race`
+      : `Move ${"commits" in step ? "commits to a message" : "it"} before or after ${name}`;
     return problemAt(step, { code: "AURA1322", what, todo });
   });
 }
@@ -269,7 +283,7 @@ function structuralKey(race: Race<unknown>): string {
  * Returns the label of the step whose events `step` reads through `of`, `combines` or `pins`. An
  * omitted option gives `""`.
  */
-function labelsReadBy(step: GlobalStep<unknown>): readonly string[] {
+export function labelsReadBy(step: GlobalStep<unknown>): readonly string[] {
   if (step.verb === "check") return [step.of];
   if (step.verb === "local") return [step.combines ?? ""];
   return step.verb === "broadcast" ? [step.pins ?? ""] : [];

@@ -21,7 +21,8 @@ export const riskRules = /* @__PURE__ */ Object.freeze({
       "A cancellation or one failed step ends a stream, and then undoes or reports the side " +
       "effects of its earlier iterations too. Steps with an undo also stay in memory until then. " +
       "Give the message that completes an iteration commits: true. It covers another role's side " +
-      "effects only if that role's messages lead to it.",
+      "effects only if that role's messages lead to it. A race's block and an optional call cannot " +
+      "commit, so put the race or the call inside the stream, and commit after it.",
   },
   AURA1432: {
     rule: "warning",
@@ -29,8 +30,8 @@ export const riskRules = /* @__PURE__ */ Object.freeze({
     explanation:
       'A timeout ends the session, also with onFailure: "stall". A payment before the commit ' +
       "point is then neither undone nor reported, and a later refund or payout never runs. Make " +
-      "another role's step optional, or race it with a wait, and give the paying role's own " +
-      "steps no until. If nothing is owed after such a timeout, write // @allow AURA1432 in the " +
+      "another role's step optional, or race it with a wait, and let the side effect check whether " +
+      "that step's value is missing. Give the paying role's own steps no until. If nothing is owed after such a timeout, write // @allow AURA1432 in the " +
       "step's options.",
   },
   AURA1530: {

@@ -113,7 +113,7 @@ function senderFaults<Code>(
     return faults.map((fault) => ({ ...fault, what, todo: onlyOfEveryone.todo }));
   }
   if (roleKind(by, global) !== "many") return faults;
-  const todo = `Add only to select one member of '${by}', or name a single-device role`;
+  const todo = `Add only to select one member of '${by}', who then acts for all, or name a single-device role`;
   return faults.map((fault) => ({ ...fault, todo }));
 }
 

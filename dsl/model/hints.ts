@@ -46,8 +46,11 @@ export type UnknownOption<
   Verb extends string,
   Known,
   Name extends string,
-> = `'${Name}' is not an option of ${Verb}${[Verb, Name] extends ["broadcast", "to" | "sealed"]
-  ? ": use send for one receiver"
+> = `'${Name}' is not an option of ${Verb}${[Verb, Name] extends [
+  "broadcast" | "collect",
+  "to" | "sealed" | "encrypted",
+]
+  ? `, which every role reads: use ${Verb extends "collect" ? "distribute" : "send"}, with sealed: true if it is private`
   : Instead<Synonyms[Name & keyof Synonyms] & Known>}`;
 
 type Instead<Name> = [Name] extends [never]
@@ -101,3 +104,7 @@ export type ExpectedSender<Expected, Families> = Expected | NeedsOnly<Expected &
 /** A hint that the compiler prints beside the first label of a part that has nested parts. */
 export type OuterBuilderHint =
   `inside a nested branch, block or loop, use that function's own parameter${string}`;
+
+/** The error for a value that a shared function cannot read. The compiler truncates a much longer one. */
+export type ViewSentence =
+  "this label is misspelt, private or a View, and only Agreed values are here. After an M-of-N collect, add a step with combines if all quorums give one value, or with pins, whose sender picks the quorum";

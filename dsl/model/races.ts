@@ -2,11 +2,22 @@
  * Queries about races: parallel blocks of which only the first to end counts. These queries are not
  * in `global.ts`, because all exports of that file are public.
  */
-import type { Branch, GlobalStep, Race } from "./global.ts";
+import { allSteps } from "./global.ts";
+import type { Branch, GlobalStep, Race, Steps } from "./global.ts";
 import { everyone } from "./role.ts";
 
 export function isRace<Code>(step: GlobalStep<Code>): step is Race<Code> {
   return step.verb === "parallel" && step.first !== undefined;
+}
+
+/** Returns the outermost race among `steps` that has `step` in one of its blocks. */
+export function raceAround<Code>(
+  step: GlobalStep<Code>,
+  steps: Steps<Code>,
+): Race<Code> | undefined {
+  return allSteps(steps)
+    .filter(isRace)
+    .find((race) => race !== step && allSteps([race]).includes(step));
 }
 
 /**

@@ -492,7 +492,7 @@ type CheckAt<Role extends string, L, G> =
   SiteAt<L, RoleView<G, Role>> extends infer S extends AnySite
     ? IsReceiver<S["step"], Role> extends true
       ? CheckOf<At<Of<G, "declared">, L>, L & string, ValuesKnownToReceiver<Role, L, G>>
-      : `${Role} receives nothing at '${L & string}': leave accept out`
+      : `${Role} receives nothing at '${L & string}': move accept to a role that does`
     : never;
 
 /**
@@ -740,7 +740,7 @@ export type Action<
       readonly run: Run<Context, Answer>;
       readonly accept?: IsReceiver<S["step"], P["role"]> extends true
         ? OnlyCheck<"", S, P>["accept"]
-        : `${P["role"]} receives nothing at '${S["step"]["label"]}': leave accept out`;
+        : `${P["role"]} receives nothing at '${S["step"]["label"]}': move accept to a role that does`;
       readonly undo?: (answer: Answer, call: Undone) => unknown;
     };
 

@@ -65,7 +65,7 @@ export function conflictAt<Code>(
   const todo =
     reason === "payload"
       ? "The two steps differ in their event or options, so give them different labels"
-      : `Let '${choice.by}' send '${role}' a message first in each branch`;
+      : `Let '${choice.by}' send '${role}' a message first in each branch, which tells it the decision and can be empty`;
   return { role, choice, branches, reason, nodes, what, todo };
 }
 

@@ -391,7 +391,7 @@ type DefiniteFault<Branches, Role extends string> = Role extends string
 export type MergeError<
   Role extends string,
   Why extends string,
-> = `'${Role}' cannot distinguish the branches: ${Why}. Let the decider send '${Role}' a message first in each branch`;
+> = `'${Role}' cannot distinguish the branches: ${Why}. Let the decider send '${Role}' a message first in each branch, which can be empty`;
 
 /**
  * A reminder that the merge of the choice `L` depends on later steps. The builder chain keeps it

@@ -7,6 +7,7 @@
  */
 import { allSteps, canBeMissing, goesOn, ownerOf, partsOf } from "../model/global.ts";
 import type { GlobalStep, GlobalType, Rec, Steps } from "../model/global.ts";
+import { stepsWithin } from "../model/nested-steps.ts";
 import { isRace } from "../model/races.ts";
 import { UNTIL_CANCELLED } from "../model/stream.ts";
 import type { ProjectedBody } from "./local.ts";
@@ -52,6 +53,7 @@ interface LoopSite<Code> {
   readonly isRaced?: boolean;
 }
 
+const RACE_ADVICE = "Put the race inside the stream, around its wait";
 const CALL_ADVICE = "Put the stream into a choreography of its own, and call that";
 
 /**
@@ -134,9 +136,12 @@ function obstacleAt<Code>(
   const heldLock = locks.find(
     (lock) => !before.some((step) => step.verb === "release" && step.lock === lock),
   );
+  // A callee in a race could not commit either, so a stream with side effects must leave the race.
+  const hasEffects = stepsWithin([rec]).some((step) => "once" in step || "undo" in step);
+  if (site.isRaced === true)
+    return { what: "it is inside a race", todo: hasEffects ? RACE_ADVICE : CALL_ADVICE };
   const what = [
     outer !== undefined && `it is inside 'rec ${outer}'`,
-    site.isRaced === true && "it is inside a race",
     isJoined && "steps follow its parallel block",
     later && `the stream '${later.rec.label}' follows it`,
     others.some((other) => other.rec.label === rec.label) && "several branches have it",

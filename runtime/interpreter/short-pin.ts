@@ -34,7 +34,7 @@ export function shortPin({ state, instruction }: Step): InstructionResult | unde
   // An `open` step may end without its message, so skip the pin. Otherwise the role must abort.
   if (instruction.open !== undefined) return { kind: "Overtaken" };
   const todo =
-    'Check the devices that are missing, or collect with atLeast: "all" to pin however many arrive';
+    'Check the devices that are missing. With atLeast: "all", this collect has no minimum, and the sender of the pin alone decides how many count';
   return {
     kind: "Failed",
     error: failed(state, { code: "Aborted", reason: "NoQuorum", what, todo }).error,

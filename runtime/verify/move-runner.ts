@@ -249,7 +249,10 @@ export class MoveRunner {
         const { label, kind } = instruction;
         if (this.#setting.isTracked(label)) {
           const what = `the result depends on '${label}', which differs from run to run`;
-          throw modelInputError(what, "Broadcast the value and return that step");
+          throw modelInputError(
+            what,
+            "Return another step, or let a role that the others trust broadcast the value",
+          );
         }
         if (kind === "GetCurrentEpoch") return { kind: "CurrentEpoch", epoch: 0 };
         return { kind: "LedgerState", state: { epoch: 0, nonce: 0, heads: [] } };

@@ -68,7 +68,7 @@ export const reachDevices: string = `Make sure that these devices are reachable.
  * them run.
  */
 export const disagreementAdvice =
-  "Check that schemas, until and steps at everyone do not depend on a library version, locale, time zone, clock or mutable state; or let one role compute the value and broadcast it";
+  "Check that schemas, until and steps at everyone do not depend on a library version, locale, time zone, clock or mutable state. If one role broadcasts the value instead, the others must trust it";
 
 /**
  * Says that devices computed different instants for the date `name`. The sentence has its own

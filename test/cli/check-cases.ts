@@ -105,7 +105,7 @@ export const fileCases: readonly FileCase[] = [
     path: "poll.ts",
     text: edited(["action: count", "acton: count"]),
     exit: 1,
-    says: "poll.ts:12:35: 'acton' is not an option of local. Remove it, or use one of: at, action, result, combines, unblinds, once, undo, retry. (AURA1020)",
+    says: "poll.ts:12:35: 'acton' is not an option of local. Use one of: at, action, result, combines, unblinds, once, undo, retry. (AURA1020)",
   },
   {
     code: "AURA1807",
@@ -113,7 +113,7 @@ export const fileCases: readonly FileCase[] = [
     path: "poll.ts",
     text: edited(["action: count", "action: () => Math.random()"]),
     exit: 1,
-    says: "poll.ts:12:49: step Count: this function must give the same result on every device, but it uses Math.random. Let one role compute it, and broadcast it. (AURA1807)",
+    says: "poll.ts:12:49: step Count: this function must give the same result on every device, but it uses Math.random. Compute it from params and Agreed values, with commit-reveal for randomness, or let one role broadcast it, which the others must then trust. (AURA1807)",
   },
   {
     code: "AURA1830",
@@ -129,7 +129,7 @@ export const fileCases: readonly FileCase[] = [
     path: "poll.ts",
     text: untold,
     exit: 1,
-    says: "poll.ts:18:53: step Count: 'voter' does not observe every iteration of 'rec Loop', but this reads 'turn'. Send 'voter' an event in each iteration, or do not read 'turn'. (AURA1808)",
+    says: "poll.ts:18:53: step Count: 'voter' does not observe every iteration of 'rec Loop', but this reads 'turn'. Send 'voter' an empty message in each iteration, or do not read 'turn'. (AURA1808)",
   },
   {
     code: "AURA1808",
@@ -137,7 +137,7 @@ export const fileCases: readonly FileCase[] = [
     path: "poll.ts",
     text: reading("Tell", '"voter"'),
     exit: 1,
-    says: "poll.ts:15:47: step Count: 'voter' reads 'last', which lists 'Tell', but does not receive that step. Send it to 'voter' too, or do not read 'last'. (AURA1808)",
+    says: "poll.ts:15:47: step Count: 'voter' reads 'last', which lists 'Tell', but does not receive that step. Do not read 'last', or send 'Tell' to 'voter' too, which reveals it to that role. (AURA1808)",
   },
   {
     code: "AURA1808",
@@ -145,7 +145,7 @@ export const fileCases: readonly FileCase[] = [
     path: "poll.ts",
     text: reading("Answer", "everyone"),
     exit: 1,
-    says: "poll.ts:15:48: step Count: this shared computation reads 'last', which lists 'Answer', a View that can differ between devices. Let one role broadcast a value computed from 'Answer', and name that in last. (AURA1808)",
+    says: "poll.ts:15:48: step Count: this shared computation reads 'last', which lists 'Answer', a View that can differ between devices. Read a step right after 'Answer' instead: a local step at everyone with combines: \"Answer\" if every quorum gives the same value, or a broadcast with pins: \"Answer\", whose sender chooses which contributions count. In last, list that step in place of 'Answer'. (AURA1808)",
   },
   {
     code: "AURA1808",
@@ -153,7 +153,7 @@ export const fileCases: readonly FileCase[] = [
     path: "poll.ts",
     text: blurred,
     exit: 1,
-    says: "poll.ts:22:46: step Count: 'voter' does not observe every iteration of 'rec Loop', so its 'Tell' may be stale, but this shared computation reads it. Send 'voter' an event in each iteration, or let one role broadcast a value computed from 'Tell'. (AURA1808)",
+    says: "poll.ts:22:46: step Count: 'voter' does not observe every iteration of 'rec Loop', so its 'Tell' may be stale, but this shared computation reads it. Send 'voter' an empty message in each iteration, or let one role broadcast a value computed from 'Tell', which the others must then trust. (AURA1808)",
   },
   {
     code: "AURA1516",

@@ -40,7 +40,7 @@ global protocol Shop(role Buyer, role Seller, role Shipper) {
 `;
 
 const untoldText =
-  "'shipper' cannot distinguish 'Order' from 'Leave': in the first it waits for Ship from seller, in the second it is done. Let 'buyer' send 'shipper' a message first in each branch. The local types of 'shipper': in 'Order', seller?Ship; in 'Leave', nothing.";
+  "'shipper' cannot distinguish 'Order' from 'Leave': in the first it waits for Ship from seller, in the second it is done. Let 'buyer' send 'shipper' a message first in each branch, which tells it the decision and can be empty. The local types of 'shipper': in 'Order', seller?Ship; in 'Leave', nothing.";
 
 describe("aura check", () => {
   it("accepts what is right", async () => {

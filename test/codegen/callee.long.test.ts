@@ -131,7 +131,7 @@ describe("a choreography of this package", () => {
   it("cannot take the lock that its caller holds", async () => {
     bench.write("reshare.ts", reshare);
     expect((await bench.aura("generate", "reshare.ts")).errors).toEqual([
-      "reshare.ts:17:9, protocol reshare, step Share: protected-resharing takes the lock 'resharing', which is held here. Release it before the call, or take it once. (AURA1506)",
+      "reshare.ts:17:9, protocol reshare, step Share: protected-resharing takes the lock 'resharing', which is held here. Take it once, or release it before the call, which lets another session take it in between. (AURA1506)",
     ]);
     bench.write("reshare.ts", reshare.replaceAll('lock: "resharing"', 'lock: "other"'));
     expect((await bench.aura("generate", "reshare.ts")).errors).toEqual([]);

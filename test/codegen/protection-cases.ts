@@ -98,7 +98,7 @@ export const protectionCases = [
       `.broadcast("Report", { by: "clerk" })`,
       `.broadcast("Refund", { by: "chair", once: true })`,
     ]),
-    says: "warning: poll.ts:8:12: step Report: its timeout ends the session without 'Refund', and undoes nothing before the commit point 'Begin'. Make it optional, or race it with a wait at 'chair'. (AURA1432)",
+    says: "warning: poll.ts:8:12: step Report: its timeout ends the session without 'Refund', and undoes nothing before the commit point 'Begin'. Make it optional, or race it with a wait at 'chair'; 'Refund' can then run without it, and must check for that. (AURA1432)",
   },
   {
     code: "AURA1432",

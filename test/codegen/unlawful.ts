@@ -80,7 +80,7 @@ export const unlawful: readonly Wrong[] = [
     name: "a family in the place of one",
     edits: [['by: "chair"', 'by: "voter"']],
     says: [
-      "poll.ts:10:14, protocol poll, step Ask: 'voter' is a family, but the step needs a single device. Add only to select one member of 'voter', or name a single-device role.",
+      "poll.ts:10:14, protocol poll, step Ask: 'voter' is a family, but the step needs a single device. Add only to select one member of 'voter', who then acts for all, or name a single-device role.",
     ],
   },
   {
@@ -101,7 +101,7 @@ export const unlawful: readonly Wrong[] = [
     name: "a View that everyone computes from",
     edits: [['count, combines: "Answer"', "({ Answer }) => Answer.length"]],
     says: [
-      "poll.ts:12:46, protocol poll, step Count: this function must give the same result on every device, but 'Answer' is not an Agreed value here. Let one role compute it, and broadcast it.",
+      "poll.ts:12:46, protocol poll, step Count: this function must give the same result on every device, but 'Answer' is not an Agreed value here. Add combines: \"Answer\" if every quorum gives the same value, or read a step right after 'Answer' instead: a broadcast with pins: \"Answer\", whose sender chooses which contributions count.",
     ],
   },
   {

@@ -128,7 +128,7 @@ export const unreadable: readonly Wrong[] = [
     name: "a misspelt option",
     edits: [['combines: "Answer" }', 'combine: "Answer" }']],
     says: [
-      "poll.ts:12:50: 'combine' is not an option of local. Remove it, or use one of: at, action, result, combines, unblinds, once, undo, retry.",
+      "poll.ts:12:50: 'combine' is not an option of local. Use one of: at, action, result, combines, unblinds, once, undo, retry.",
     ],
   },
   {
@@ -174,7 +174,9 @@ export const unreadable: readonly Wrong[] = [
   {
     name: "a list of receivers",
     edits: [['.broadcast("Ask", {', '.send("Ask", { to: ["chair", "voter"],']],
-    says: ["poll.ts:10:22: to takes one role's name. Use broadcast, or a send for each receiver."],
+    says: [
+      "poll.ts:10:22: to takes one role's name. Write a send for each receiver, or a broadcast, which every role reads.",
+    ],
   },
   {
     name: "a role that is not literal",

@@ -82,8 +82,7 @@ export const advice: Readonly<Record<DiagnosticCode, Advice>> = {
   AURA1018: ["Write what they have in common once: 'Ask . { Yes | No }'"],
   AURA1019: ['Write atLeast: "all"', ["leave 'all' out of the session", ["all p", "p"]]],
   AURA1020: [
-    "use one of: by, event, schema, payload, within, until, interrupts, onTimeout, accept",
-    ["Remove it", ["acept: isFair, ", ""]],
+    "Use one of: by, event, schema, payload, within, until, interrupts, onTimeout, accept",
   ],
   AURA1101: ["Declare at least one"],
   AURA1102: ["Rename the role"],
@@ -148,22 +147,7 @@ export const advice: Readonly<Record<DiagnosticCode, Advice>> = {
       ['.broadcast("No", { by: "chair", … })', '.send("No", { by: "chair", to: "clerk", … })'],
     ],
   ],
-  AURA1304: [
-    "send 'voter' a message first in each branch",
-    [
-      "send 'voter' a message first in each branch",
-      ["{ Yes .", "{ Yes . Told1 ."],
-      ["| No }", "| No . Told2 }"],
-      [
-        '"Yes", { by: "chair", to: "clerk", … })',
-        '"Yes", { by: "chair", to: "clerk", … }).send("Told1", { by: "chair", to: "voter", … })',
-      ],
-      [
-        '"No", { by: "chair", to: "clerk", … })',
-        '"No", { by: "chair", to: "clerk", … }).send("Told2", { by: "chair", to: "voter", … })',
-      ],
-    ],
-  ],
+  AURA1304: ["send 'voter' a message first in each branch"],
   AURA1305: ["send 'clerk' a message first in each branch"],
   AURA1306: ["send 'voter' a message first in each branch"],
   AURA1307: [
@@ -172,22 +156,7 @@ export const advice: Readonly<Record<DiagnosticCode, Advice>> = {
   ],
   AURA1308: ["give them different labels"],
   AURA1309: ["send 'voter' a message first in each branch"],
-  AURA1310: [
-    "send 'clerk' a message first in each branch",
-    [
-      "send 'clerk' a message first in each branch",
-      ["{ Pay .", "{ Pay . Told1 ."],
-      ["| Refuse .", "| Refuse . Told2 ."],
-      [
-        '"Pay", { by: "chair", to: "voter", … })',
-        '"Pay", { by: "chair", to: "voter", … }).send("Told1", { by: "chair", to: "clerk", … })',
-      ],
-      [
-        '"Refuse", { by: "chair", to: "voter", … })',
-        '"Refuse", { by: "chair", to: "voter", … }).send("Told2", { by: "chair", to: "clerk", … })',
-      ],
-    ],
-  ],
+  AURA1310: ["send 'clerk' a message first in each branch"],
   AURA1320: ["Pass '{ first: ROLE }' after the blocks"],
   AURA1321: ["End the block with a message to 'chair'"],
   AURA1322: [
@@ -291,8 +260,8 @@ export const advice: Readonly<Record<DiagnosticCode, Advice>> = {
   AURA1504: ["Map a different role to each"],
   AURA1505: ["Use a rec loop with atMost"],
   AURA1506: [
-    "Release it first",
-    ["take it once", [" . Retake", ""], ['.acquire("Retake", { lock: "keys", … })\n', ""]],
+    "release it first",
+    ["Take it once", [" . Retake", ""], ['.acquire("Retake", { lock: "keys", … })\n', ""]],
   ],
   AURA1507: ["Acquire it first"],
   AURA1508: ["Release it on every path"],
@@ -417,8 +386,8 @@ export const advice: Readonly<Record<DiagnosticCode, Advice>> = {
     ],
   ],
   AURA1703: [
-    "Write 'Bid{any p ∈ voter}' in the session",
-    ['set atLeast to "all"', ["atLeast: 1", 'atLeast: "all"']],
+    "write 'Bid{any p ∈ voter}' in the session",
+    ['Set atLeast to "all"', ["atLeast: 1", 'atLeast: "all"']],
     ["2 or more", ["atLeast: 1", "atLeast: 2"]],
     [
       "a parameter's name",
@@ -432,9 +401,12 @@ export const advice: Readonly<Record<DiagnosticCode, Advice>> = {
   AURA1804: ["Name a text file that can be read"],
   AURA1805: ["Name a file with export const"],
   AURA1806: ["Correct the Scribble source"],
-  AURA1807: ["Let one role compute it, and broadcast it"],
+  AURA1807: [
+    "read a step right after 'Answer' instead: a broadcast with pins",
+    ['Add combines: "Answer"', ["at: everyone,", 'at: everyone, combines: "Answer",']],
+  ],
   AURA1808: [
-    "Send 'voter' an event in each iteration",
+    "Send 'voter' an empty message in each iteration",
     ["do not read 'turn'", ["({ turn }) => turn", "() => 1"]],
   ],
   AURA1809: ["correct the import"],

@@ -70,7 +70,7 @@ describe("a chain", () => {
     const chain = open({ ...base, session: "Ask" });
     const misspelt = { acept: true };
     expect(() => chain.broadcast("Ask", { by: "chair", within: 5, ...misspelt })).toThrow(
-      "protocol poll, step Ask: 'acept' is not an option of broadcast. Remove it, or use one of: by, event, schema, payload, within, until, interrupts, onTimeout, accept, once, undo, retry, commits, only, pins, failover.",
+      "protocol poll, step Ask: 'acept' is not an option of broadcast. Use one of: by, event, schema, payload, within, until, interrupts, onTimeout, accept, once, undo, retry, commits, only, pins, failover.",
     );
     expect(() => chain.broadcast("Ask", { by: "chair", within: 5, verb: "local" })).toThrow(
       "'verb' is not an option of broadcast",

@@ -88,7 +88,7 @@ export const blockCases: readonly DiagnosticCase[] = [
       Yes: [s.send("Yes"), s.send("Ship", { by: "clerk", to: "voter" })],
       No: [s.send("No")],
     }),
-    says: "Yes | No, role voter: 'voter' cannot distinguish 'Yes' from 'No': in the first it waits for Ship from clerk, in the second it is done. Let 'chair' send 'voter' a message first in each branch. Also: Yes, No.",
+    says: "Yes | No, role voter: 'voter' cannot distinguish 'Yes' from 'No': in the first it waits for Ship from clerk, in the second it is done. Let 'chair' send 'voter' a message first in each branch, which tells it the decision and can be empty. Also: Yes, No.",
   },
   {
     code: "AURA1305",
@@ -97,7 +97,7 @@ export const blockCases: readonly DiagnosticCase[] = [
       Yes: [s.send("Yes", { to: "voter" }), s.send("Ship", { by: "clerk", to: "chair" })],
       No: [s.send("No", { to: "voter" }), s.send("Bill")],
     }),
-    says: "Yes | No, role clerk: 'clerk' cannot distinguish 'Yes' from 'No': in the first it sends Ship, in the second it waits for Bill from chair. Let 'chair' send 'clerk' a message first in each branch. Also: Yes, No.",
+    says: "Yes | No, role clerk: 'clerk' cannot distinguish 'Yes' from 'No': in the first it sends Ship, in the second it waits for Bill from chair. Let 'chair' send 'clerk' a message first in each branch, which tells it the decision and can be empty. Also: Yes, No.",
   },
   {
     code: "AURA1306",
@@ -106,7 +106,7 @@ export const blockCases: readonly DiagnosticCase[] = [
       Yes: [s.send("Yes"), s.send("Ship", { by: "clerk", to: "voter" })],
       No: [s.send("No"), s.send("Bill", { by: "chair", to: "voter" })],
     }),
-    says: "Yes | No, role voter: 'voter' cannot distinguish 'Yes' from 'No': in the first it waits for Ship from clerk, in the second it waits for Bill from chair. Let 'chair' send 'voter' a message first in each branch. Also: Yes, No.",
+    says: "Yes | No, role voter: 'voter' cannot distinguish 'Yes' from 'No': in the first it waits for Ship from clerk, in the second it waits for Bill from chair. Let 'chair' send 'voter' a message first in each branch, which tells it the decision and can be empty. Also: Yes, No.",
   },
   {
     code: "AURA1307",
@@ -142,7 +142,7 @@ export const blockCases: readonly DiagnosticCase[] = [
       Yes: [s.send("Yes"), s.local("Count", "voter")],
       No: [s.send("No"), s.local("Note", "voter")],
     }),
-    says: "Yes | No, role voter: 'voter' cannot distinguish 'Yes' from 'No': in the first it computes Count, in the second it computes Note. Let 'chair' send 'voter' a message first in each branch. Also: Yes, No.",
+    says: "Yes | No, role voter: 'voter' cannot distinguish 'Yes' from 'No': in the first it computes Count, in the second it computes Note. Let 'chair' send 'voter' a message first in each branch, which tells it the decision and can be empty. Also: Yes, No.",
   },
   {
     code: "AURA1310",
@@ -151,7 +151,7 @@ export const blockCases: readonly DiagnosticCase[] = [
       Yes: [s.send("Yes", { to: "voter" }), s.send("Ship", { by: "clerk", to: "voter" })],
       No: [s.send("No", { to: "voter" }), s.abort()],
     }),
-    says: "Yes | No, role clerk: 'clerk' cannot distinguish 'Yes' from 'No': in the first it sends Ship, in the second it waits for chair to abort. Let 'chair' send 'clerk' a message first in each branch. Also: Yes, No.",
+    says: "Yes | No, role clerk: 'clerk' cannot distinguish 'Yes' from 'No': in the first it sends Ship, in the second it waits for chair to abort. Let 'chair' send 'clerk' a message first in each branch, which tells it the decision and can be empty. Also: Yes, No.",
   },
   {
     code: "AURA1401",

@@ -238,7 +238,7 @@ export const diagnosticCases: readonly DiagnosticCase[] = [
     code: "AURA1105",
     name: "a family in the place of one",
     global: s.poll("Ask", [s.broadcast("Ask", { by: "voter" })]),
-    says: "Ask, role voter: 'voter' is a family, but the step needs a single device. Add only to select one member of 'voter', or name a single-device role.",
+    says: "Ask, role voter: 'voter' is a family, but the step needs a single device. Add only to select one member of 'voter', who then acts for all, or name a single-device role.",
   },
   {
     code: "AURA1105",
@@ -316,7 +316,7 @@ export const diagnosticCases: readonly DiagnosticCase[] = [
     code: "AURA1205",
     name: "a look for what is for another",
     global: s.poll("Tell . Seen", [s.send("Tell"), s.check("Seen", "voter", "Tell")]),
-    says: "Seen, role voter: 'voter' checks 'Tell', which is not addressed to it. Put the check at a receiver of 'Tell', or broadcast it. Also: Tell.",
+    says: "Seen, role voter: 'voter' checks 'Tell', which is not addressed to it. Put the check at a receiver of 'Tell', or broadcast it, which reveals it to every role. Also: Tell.",
   },
   {
     code: "AURA1206",
@@ -363,7 +363,7 @@ export const diagnosticCases: readonly DiagnosticCase[] = [
     code: "AURA1703",
     name: "a wait for whoever is first",
     global: s.poll("Answer*", [s.collect("Answer", { atLeast: 1 })]),
-    says: "Answer: atLeast is 1, so 'Answer' continues with the first member of 'voter' to answer. Write 'Answer{any p ∈ voter}' in the session if that is intended, or set atLeast to \"all\", 2 or more, or a parameter's name.",
+    says: "Answer: atLeast is 1, so 'Answer' continues with the first member of 'voter' to answer. Set atLeast to \"all\", 2 or more, or a parameter's name. If any one member may decide alone, write 'Answer{any p ∈ voter}' in the session.",
   },
   {
     code: "AURA1702",

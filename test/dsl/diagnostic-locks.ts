@@ -30,7 +30,7 @@ export const lockCases: readonly DiagnosticCase[] = [
     code: "AURA1506",
     name: "a lock that is taken twice",
     global: s.poll("Take . Retake . Give", [take, s.acquire("Retake", "keys"), give]),
-    says: "Retake: the lock 'keys' is held already. Release it first, or take it once. Also: Take.",
+    says: "Retake: the lock 'keys' is held already. Take it once, or release it first, which lets another session take it in between. Also: Take.",
   },
   {
     code: "AURA1506",
@@ -40,7 +40,7 @@ export const lockCases: readonly DiagnosticCase[] = [
       s.call("Sub", { callee: takesKeys }),
       s.release("Give", "keys"),
     ]),
-    says: "Sub: sub takes the lock 'keys', which is held here. Release it before the call, or take it once. Also: Take.",
+    says: "Sub: sub takes the lock 'keys', which is held here. Take it once, or release it before the call, which lets another session take it in between. Also: Take.",
   },
   {
     code: "AURA1507",
@@ -77,7 +77,7 @@ export const lockCases: readonly DiagnosticCase[] = [
       s.call("Sub", { callee: { ...s.sub, steps: [s.abort()] } }),
       give,
     ]),
-    says: `Sub: sub can abort while the lock 'keys' is held. Call it before the lock is taken; or write onAbort: "absent", and release the lock after it. Also: Take.`,
+    says: `Sub: sub can abort while the lock 'keys' is held. Call it before the lock is taken, if it does not need the lock; or write onAbort: "absent", and release the lock after it. Also: Take.`,
   },
   {
     code: "AURA1510",

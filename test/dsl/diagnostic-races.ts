@@ -48,7 +48,7 @@ export const raceCases: readonly DiagnosticCase[] = [
     global: s.poll("first ( Yes || Stop . No )", [
       race({ Yes, Stop: [{ ...stop("Stop"), verb: "send", to: "voter" }, ...No] }),
     ]),
-    says: "Stop: 'chair' cannot see 'Stop', which interrupts its race. Send it to 'chair', or broadcast it. Also: Yes || Stop.",
+    says: "Stop: 'chair' cannot see 'Stop', which interrupts its race. Move interrupts to a new first message to 'chair', or broadcast this one, which every role then reads. Also: Yes || Stop.",
   },
   {
     code: "AURA1326",

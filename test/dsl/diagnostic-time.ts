@@ -61,7 +61,7 @@ export const timeCases: readonly DiagnosticCase[] = [
       ),
       s.broadcast("Ask", { within: "60" }),
     ]),
-    says: "Ask, role voter: 'voter' waits 60 epochs for 'Ask', and 'chair' falls further behind it in each iteration. Send 'voter' an event in each iteration, or make within cover all iterations.",
+    says: "Ask, role voter: 'voter' waits 60 epochs for 'Ask', and 'chair' falls further behind it in each iteration. Send 'voter' an empty message in each iteration, or make within cover all iterations.",
   },
   {
     code: "AURA1602",

@@ -26,7 +26,12 @@ const inContract: readonly Edit[] = [
   ],
   ["two-receivers", 'to: "shop"', 'to: ["shop", "bank"]', "to takes one role's name"],
   ["no-receiver", 'to: "shop",', "", "add to, the role that receives", '.send("Cart"'],
-  ["broadcast-to", 'within: "5m"', 'to: "customer"', "use send for one receiver"],
+  [
+    "broadcast-to",
+    'within: "5m"',
+    'to: "customer"',
+    "use send, with sealed: true if it is private",
+  ],
   ["misspelt-role", 'by: "shop"', 'by: "shpo"', '"shpo"'],
   ["timeout-for-within", 'within: "5m"', 'timeout: "5m"', "write within"],
   ["duration-in-words", '"5m"', '"5 minutes"', "30s, 5m, 2h or 3d"],

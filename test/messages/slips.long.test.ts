@@ -70,9 +70,7 @@ describe("a slip in the options of a step", () => {
 
   it("is tried with every option that there is", () => {
     for (const verb of new Set(slips.map(({ name }) => name.split(" ")[0] ?? ""))) {
-      const known =
-        optionFault(verb, ["none"])?.todo.replace("Remove it, or use one of: ", "").split(", ") ??
-        [];
+      const known = optionFault(verb, ["none"])?.todo.replace("Use one of: ", "").split(", ") ?? [];
       const tried = slips.filter(({ name }) => name.startsWith(`${verb} with a misspelt`));
       const names = new Set(tried.map(({ name }) => name.split(" ").at(-1)));
       // A family has no right value of `commits` to start from.

@@ -238,7 +238,7 @@ function refuseUnused(
     const what = `${role} has no use for ${extra === "run" ? "an action" : `this ${extra}`} at '${label}'`;
     const todo =
       extra === "run"
-        ? `Remove it from ${path}: the step is another role's, has its code in the contract, or does not exist`
+        ? `Correct its name, or remove it from ${path}: the step is another role's, has its code in the contract, or does not exist`
         : "An entry holds the functions run and undo and the option retry at the role's own step, and accept where it receives";
     refuse(script, what, todo, label);
   }

@@ -23,7 +23,7 @@ export function requireAccountless(protocol: Pick<AnyProtocol, "name" | "scripts
     throw new ProtocolError({
       code: "InvalidInput",
       what: `'${step}' needs ${needs}, and parties share no account`,
-      todo: "Run this protocol between the devices of one account, or remove the step",
+      todo: "Run this protocol between the devices of one account, or remove the step if you can do without its protection",
       where: { protocol: protocol.name },
     });
   };

@@ -165,7 +165,7 @@ function missedQuorumError(
   const missing = calls.flatMap((call) => (call.isCompleted ? [] : call.member));
   const needed = `${need} of the ${calls.length} sessions of ${node.script.protocol} must complete`;
   const where = placeOf(stages.env, node.label);
-  const todo = `Check the devices of '${family}', or lower atLeast`;
+  const todo = `Check the devices of '${family}'. Lower atLeast only if fewer members may decide`;
   if (within === undefined) {
     const what = `${needed}, and too many have failed`;
     // A session is *uncounted* if it failed because a receiver continued without one of its

@@ -252,7 +252,7 @@ describe("branches that a role cannot tell apart", () => {
       role: "r",
       choice: { label: "A | B | E" },
       branches: [{ label: "A" }, { label: "E" }],
-      todo: "Let 'p' send 'r' a message first in each branch",
+      todo: "Let 'p' send 'r' a message first in each branch, which tells it the decision and can be empty",
     });
     expect(conflict?.choice).toBe(three);
     expect(conflict?.branches[1]).toBe(three.branches[2]);
