@@ -24,6 +24,7 @@ import { attempt } from "./read/steps.ts";
 import { leftFactoredChoice } from "./scribble/beginnings.ts";
 import { parseScribble } from "./scribble/parse.ts";
 import { readScribble } from "./scribble/read-scribble.ts";
+import { compilerHost } from "./files/compiler-host.ts";
 import { readSource } from "./files/text-file.ts";
 import { refuseClashes } from "./write/imports.ts";
 
@@ -54,7 +55,7 @@ export function openProject(): Project {
   const disk = project.getFileSystem();
   const readUtf8 = disk.readFileSync.bind(disk);
   // ts-morph recognises a missing file by the error of its own reader.
-  disk.readFileSync = (path) => (disk.fileExistsSync(path) ? readSource(path) : readUtf8(path));
+  disk.readFileSync = (path) => (compilerHost.fileExists(path) ? readSource(path) : readUtf8(path));
   return project;
 }
 

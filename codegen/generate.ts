@@ -10,7 +10,7 @@ import { hasScripts, ownCallees } from "./project/callees.ts";
 import { leakWarnings } from "./check/leaks.ts";
 import { compile, openProject, scriptsKey } from "./compile.ts";
 import type { Compilation } from "./compile.ts";
-import { hasLegacyScripts } from "./digest/legacy.ts";
+import { hasLegacyScripts, restoreLegacyDigest } from "./digest/legacy.ts";
 import {
   entriesOf,
   generatedIn,
@@ -28,6 +28,7 @@ import type { SourceChoreography } from "./read/choreography.ts";
 import { roleModulesOf } from "./role-modules.ts";
 import { declaringSources, importedChoreographies } from "./project/search.ts";
 import { explainedFileError, lookUp, makeFolder, onDisk, readSource } from "./files/text-file.ts";
+import { asInput, noteOutput } from "./files/inputs.ts";
 import { withResolvableImports } from "./project/turbopack.ts";
 import { warningsIn } from "./check/warnings.ts";
 import { isSameProgram, isSameText } from "./write/compare.ts";
@@ -126,6 +127,8 @@ interface GenerationRequest {
   readonly cwd: string;
   readonly check: boolean;
   readonly onFile?: OnFile | undefined;
+  /** The legacy digests that a watcher's runs have seen. This run adds to it. */
+  readonly legacyDigests?: Map<string, string>;
 }
 
 export interface Generation {
@@ -222,10 +225,13 @@ function needsWriting({ path, locals, choreographies }: Compiled): boolean {
  * `check`, it only compares.
  */
 export function generateAll(request: GenerationRequest): Generation {
-  const { folders, cwd, check } = request;
+  const { folders, cwd, check, legacyDigests } = request;
   const compiled = compileAll(request);
   const named = (path: string) => relative(cwd, path);
   const errorFree = compiled.filter(({ problems }) => problems.length === 0);
+  if (legacyDigests !== undefined)
+    for (const { choreographies } of errorFree)
+      for (const each of choreographies) restoreLegacyDigest(each, legacyDigests);
   const roles = errorFree.flatMap(({ locals }) => locals);
   const wanted = new Map([
     ...errorFree.flatMap(({ path, locals }) => filesToGenerate(path, locals)),
@@ -404,7 +410,7 @@ function updateFile(file: string, text: string, cwd: string, check: boolean): Ge
   const path = relative(cwd, file);
   return onDisk(path, () => {
     const wanted = withResolvableImports(file, text);
-    const found = existsSync(file) ? readSource(file) : "";
+    const found = asInput(file, existsSync) ? readSource(file) : "";
     if (check) {
       // With `check`, also accept `.js` imports, which earlier versions wrote in Next.js projects
       // too.
@@ -415,6 +421,7 @@ function updateFile(file: string, text: string, cwd: string, check: boolean): Ge
     if (isSameText(found, wanted)) return { path, status: "current" };
     makeFolder(dirname(file));
     writeFileSync(file, wanted);
+    noteOutput(file, wanted);
     return { path, status: "written" };
   });
 }
@@ -427,6 +434,7 @@ export function generatedFrom(source: string): readonly string[] {
 function removeStray(file: string, cwd: string, check: boolean): GenerateOutcome {
   const path = relative(cwd, file);
   if (check) return { path, status: "stray" };
-  onDisk(path, () => rmSync(file));
+  onDisk(path, () => rmSync(file, { force: true }));
+  noteOutput(file, undefined);
   return { path, status: "removed" };
 }

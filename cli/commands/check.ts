@@ -22,13 +22,15 @@ import type { SourceProblem } from "../../codegen/problem.ts";
 import { roleModulesOf } from "../../codegen/role-modules.ts";
 import type { OnFile } from "../../codegen/generate.ts";
 import { declaringSources } from "../../codegen/project/search.ts";
-import { lookUp, readText } from "../../codegen/files/text-file.ts";
+import { Inputs, asInput } from "../../codegen/files/inputs.ts";
+import { explainedFileError, lookUp, readText } from "../../codegen/files/text-file.ts";
 import { warningsIn } from "../../codegen/check/warnings.ts";
+import { errorMessage } from "../../dsl/support/built-ins.ts";
 import { secondsOf } from "../../dsl/model/duration.ts";
 import { allSteps } from "../../dsl/model/global.ts";
 import type { Steps } from "../../dsl/model/global.ts";
 import { isUnbounded, lengthOf } from "../../dsl/model/length.ts";
-import { followSources } from "../terminal/watch-folder.ts";
+import { Sources, followSources } from "../terminal/watch-folder.ts";
 import { withFileProgress } from "../terminal/progress.ts";
 
 const formats = ["text", "json", "tsc"] as const;
@@ -48,21 +50,10 @@ export const addCheck: AddCommand = (program, host, exit) => {
     .option("--watch", "check again after each change, until you press Ctrl+C")
     .action((files: readonly string[], { format: named, json, watch }: CheckOptions) => {
       const format = json === true ? "json" : named;
+      if (watch === true) return keepChecking(files, format, host);
       const reports = withFileProgress(host, (onFile) => checkFiles(files, host.cwd, onFile));
       for (const line of formatReports(reports, format)) host.out(line);
       warn(reports, host);
-      if (watch === true) {
-        const following = followSources(host.cwd, () => {
-          const found = checkFiles(files, host.cwd);
-          for (const line of [checkingLine, ...formatReports(found, format)]) host.out(line);
-          warn(found, host);
-          host.out(watchingLine);
-        });
-        // Announce watching only after the watcher has started, so that no save after the
-        // announcement is missed.
-        host.out(watchingLine);
-        return following;
-      }
       if (reports.length === 0) throw noneFound("check");
       if (reports.some(({ problems }) => problems.length > 0)) exit(1);
       if (reports.some(({ problems }) => problems.some(({ code }) => code === unreadableCode)))
@@ -70,6 +61,38 @@ export const addCheck: AddCommand = (program, host, exit) => {
       return undefined;
     });
 };
+
+/** Checks now and after each change, until the user presses Ctrl+C. */
+async function keepChecking(
+  files: readonly string[],
+  format: CheckOptions["format"],
+  host: CommandHost,
+): Promise<void> {
+  const sources = new Sources([host.cwd, ...files.map((file) => resolve(host.cwd, file))]);
+  const check = (onFile?: OnFile): readonly FileReport[] => {
+    sources.inputs = new Inputs();
+    return sources.inputs.record(() => checkFiles(files, host.cwd, onFile));
+  };
+  const print = (run: () => readonly FileReport[]): void => {
+    try {
+      const reports = run();
+      for (const line of formatReports(reports, format)) host.out(line);
+      warn(reports, host);
+    } catch (error) {
+      // Another tool may be replacing a file. Its next change starts another check.
+      host.error(errorMessage(explainedFileError(error, host.cwd)));
+    }
+  };
+  print(() => withFileProgress(host, check));
+  const following = followSources(sources, () => {
+    host.out(checkingLine);
+    print(check);
+    host.out(watchingLine);
+  });
+  // Announce watching only once Ctrl+C is handled.
+  host.out(watchingLine);
+  await following;
+}
 
 /** Prints warnings on stderr, so that stdout stays machine-readable in every format. */
 function warn(reports: readonly FileReport[], host: CommandHost): void {
@@ -177,7 +200,7 @@ function checkFile(
   nameOf: (path: string) => string,
 ): Omit<FileReport, "file"> {
   const places = [{ file: path, line: 1, column: 1 }] as const;
-  const text = readText(path);
+  const text = asInput(path, readText);
   const rejectedWith = (problems: readonly SourceProblem[]) => ({ problems, lengths: [] });
   if (typeof text !== "string") return rejectedWith([{ code: unreadableCode, ...text, places }]);
   // Scribble has no timeouts, so no durations are reported.

@@ -9,7 +9,7 @@ import type { AddCommand, CommandHost } from "../../codegen/command.ts";
 import { systemEntropy } from "../../runtime/index.ts";
 import type { WantedRuns } from "../explorer/page.ts";
 import { portNumber, replayCode } from "../flags/parsers.ts";
-import { followSources } from "../terminal/watch-folder.ts";
+import { Sources, followSources } from "../terminal/watch-folder.ts";
 import { untilInterrupted } from "../terminal/interrupt.ts";
 import { forceFlag, writeOutput } from "../output/write-file.ts";
 import { addPassphraseFlag } from "../flags/passphrase.ts";
@@ -61,13 +61,20 @@ async function servePage(protocol: string, flags: ExploreFlags, host: CommandHos
   const { openInBrowser, pageFor, startExplorer } = await import("../explorer/server.ts");
   const { followLedger } = await import("../explorer/live.ts");
   const { choreographyIn } = await import("../explorer/page.ts");
+  const { pageInputs } = await import("../explorer/inputs.ts");
   const { replay = [], run = [], port, open } = flags;
   const runs = [
     ...replay.flatMap((word) => ["--replay", word]),
     ...run.flatMap((from) => ["--run", from]),
     ...trialArguments(flags),
   ];
-  const server = await startExplorer(() => pageFor([protocol, ...runs]), port, systemEntropy);
+  const place = resolve(host.cwd, protocol);
+  const sources = flags.watch === true ? new Sources([folderOf(place)]) : undefined;
+  const makePage = () => {
+    if (sources !== undefined) sources.inputs = pageInputs(place, flags.actions ?? [], host.cwd);
+    return pageFor([protocol, ...runs], host.cwd);
+  };
+  const server = await startExplorer(makePage, port, systemEntropy);
   try {
     // With `--watch`, a build error is shown on the page until it is fixed. It ends the command
     // only without `--watch`, or with `--run`, since following a ledger needs a choreography that
@@ -78,9 +85,7 @@ async function servePage(protocol: string, flags: ExploreFlags, host: CommandHos
       return 2;
     }
     const watchers = [
-      flags.watch === true
-        ? followSources(folderOf(resolve(host.cwd, protocol)), server.update)
-        : untilInterrupted(),
+      sources === undefined ? untilInterrupted() : followSources(sources, server.update),
       ...run.map(async (from, at) => {
         const shown = choreographyIn(protocol, host.cwd);
         await followLedger(resolve(host.cwd, from), shown, (live) => server.show(at, live));

@@ -3,7 +3,7 @@
  * device is unaffected.
  */
 import { ProtocolError } from "../../dsl/index.ts";
-import { followSources } from "../terminal/watch-folder.ts";
+import { Sources, followSources } from "../terminal/watch-folder.ts";
 import type { Explored, ShownRun } from "./model.ts";
 import { ledgerFolder, signedRunIn } from "./receipt-in.ts";
 
@@ -31,7 +31,7 @@ export async function followLedger(
       if (last !== undefined) show({ ...last, broken: [error.what] });
     }
   };
-  const following = followSources(folder, read, /^events-/);
+  const following = followSources(new Sources([folder], /^events-/), read);
   read();
   await following;
 }

@@ -107,20 +107,25 @@ async function listen(server: Server, port: number): Promise<number> {
  * user's modules.
  * @param args the arguments of `aura explore`, without `--out`
  */
-export function pageFor(args: readonly string[]): Promise<BuiltPage> {
+export function pageFor(args: readonly string[], cwd: string): Promise<BuiltPage> {
   const main = fileURLToPath(new URL("../main.js", import.meta.url));
   const folder = mkdtempSync(join(tmpdir(), "aura-explore-"));
   const file = join(folder, "page.html");
   return new Promise((resolve) => {
-    execFile(process.execPath, [main, "explore", ...args, "--out", file], (error, _, stderr) => {
-      const failure = stderr.trim();
-      resolve(
-        error === null
-          ? { page: readFileSync(file, "utf8") }
-          : { page: errorPage(failure), failure },
-      );
-      rmSync(folder, { recursive: true });
-    });
+    execFile(
+      process.execPath,
+      [main, "explore", ...args, "--out", file],
+      { cwd },
+      (error, _, stderr) => {
+        const failure = stderr.trim() || (error?.message ?? "");
+        resolve(
+          error === null
+            ? { page: readFileSync(file, "utf8") }
+            : { page: errorPage(failure), failure },
+        );
+        rmSync(folder, { recursive: true });
+      },
+    );
   });
 }
 

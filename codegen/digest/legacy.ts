@@ -54,15 +54,35 @@ const outputCache = new WeakMap<SourceChoreography, LegacyDigestOutput>();
  * of fragments get none.
  */
 export function carriedLegacyDigest(choreography: SourceChoreography): LegacyDigestOutput {
-  if (
-    isBuiltIn(choreography.file) ||
-    choreography.instance ||
-    usesFeatureAfterFormat1(choreography.global)
-  )
-    return { legacy: undefined };
+  if (!hasFormat1(choreography)) return { legacy: undefined };
   const next = outputCache.get(choreography) ?? computeLegacyOutput(choreography);
   outputCache.set(choreography, next);
   return next;
+}
+
+/**
+ * Gives `choreography` the legacy digest that it had earlier with the same current digest. A watcher
+ * also generates from passing states, such as a half-written file or another branch, and each of
+ * those would otherwise drop the legacy digest for good.
+ * @param seen the legacy digests by file and current digest; this call adds to it
+ */
+export function restoreLegacyDigest(
+  choreography: SourceChoreography,
+  seen: Map<string, string>,
+): void {
+  if (!hasFormat1(choreography)) return;
+  const before = digestsInExistingScript(choreography);
+  if (before.legacy !== undefined) seen.set(`${choreography.file} ${before.digest}`, before.legacy);
+  const key = `${choreography.file} ${digestOf(choreography).digest}`;
+  const output = carriedLegacyDigest(choreography);
+  const legacy = seen.get(key) ?? output.legacy;
+  if (legacy === undefined) return;
+  seen.set(key, legacy);
+  outputCache.set(choreography, { ...output, legacy });
+}
+
+function hasFormat1({ file, instance, global }: SourceChoreography): boolean {
+  return !isBuiltIn(file) && instance === undefined && !usesFeatureAfterFormat1(global);
 }
 
 /**

@@ -2,7 +2,7 @@
  * Records the paths on which a run of the generator depends, so that a watcher knows when to run it
  * again. They include the paths that it looked for and did not find.
  */
-import { statSync } from "node:fs";
+import { readFileSync, statSync } from "node:fs";
 import { resolve } from "node:path";
 
 const FOLDER = "folder";
@@ -44,20 +44,21 @@ export class Inputs {
 
   /** The files that were found. */
   get files(): readonly string[] {
-    return this.#pathsWith((stamp) => stamp !== "" && stamp !== FOLDER);
+    return [...this.#fingerprints].flatMap(([path, stamp]) =>
+      stamp === "" || stamp === FOLDER ? [] : path,
+    );
   }
 
-  /** The files and folders that were not found. */
-  get missing(): readonly string[] {
-    return this.#pathsWith((stamp) => stamp === "");
+  has(path: string): boolean {
+    return this.#fingerprints.has(path);
   }
 
-  haveChanged(): boolean {
-    return [...this.#fingerprints].some(([path, stamp]) => fileFingerprint(path) !== stamp);
-  }
-
-  #pathsWith(test: (stamp: string) => boolean): readonly string[] {
-    return [...this.#fingerprints].flatMap(([path, stamp]) => (test(stamp) ? path : []));
+  /** @param current the fingerprints that other records have just looked up; this call adds to it */
+  haveChanged(current: Map<string, string> = new Map()): boolean {
+    return [...this.#fingerprints].some(([path, stamp]) => {
+      if (!current.has(path)) current.set(path, fileFingerprint(path));
+      return current.get(path) !== stamp;
+    });
   }
 }
 
@@ -73,12 +74,13 @@ export function asInput<T>(path: string, read: (path: string) => T): T {
 
 /**
  * Records the generator's own change of `path`, which must not make the run stale.
- * @param isIntact tells whether the file is still as the generator left it
+ * @param text what it wrote, or `undefined` if it removed the file
  */
-export function noteOutput(path: string, isIntact: () => boolean): void {
+export function noteOutput(path: string, text: string | undefined): void {
   if (recording === undefined) return;
   const stamp = fileFingerprint(path);
-  recording.set(resolve(path), isIntact() ? stamp : UNSTEADY);
+  const isIntact = text === undefined ? stamp === "" : readFileSync(path).equals(Buffer.from(text));
+  recording.set(resolve(path), isIntact ? stamp : UNSTEADY);
 }
 
 function note(path: string): void {

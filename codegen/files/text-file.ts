@@ -6,6 +6,7 @@ import { accessSync, constants, lstatSync, mkdirSync, readFileSync, statSync } f
 import { relative, resolve } from "node:path";
 import { isError } from "../../dsl/support/built-ins.ts";
 import { decodeText } from "./decode-text.ts";
+import { asInput } from "./inputs.ts";
 import { ProtocolError } from "../../dsl/errors/errors.ts";
 import { fileError, fileFault, makeFolders } from "../../dsl/errors/file-error.ts";
 import type { Fault } from "../../dsl/errors/file-error.ts";
@@ -14,7 +15,22 @@ const BROKEN_LINK = "it is a link that leads nowhere";
 
 /** Reads a TypeScript source file. As in the compiler, a malformed byte becomes U+FFFD. */
 export function readSource(path: string): string {
-  return decodeText(readFileSync(path));
+  return decodeText(asInput(path, (each) => readFileSync(each)));
+}
+
+/** Reads a source that was just listed. The text is empty if another tool has removed it since. */
+export function readListedSource(path: string): string {
+  try {
+    return readSource(path);
+  } catch (error) {
+    if (
+      isError(error) &&
+      "code" in error &&
+      ["ENOENT", "ENOTDIR", "EISDIR"].includes(String(error.code))
+    )
+      return "";
+    throw error;
+  }
 }
 
 /**

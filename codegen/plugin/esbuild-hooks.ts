@@ -2,28 +2,40 @@
  * Installs the plugin's esbuild hooks. esbuild does not tell a plugin whether it is in watch mode,
  * so the hooks always list the files to watch.
  */
-import { existsSync } from "node:fs";
-import { relative } from "node:path";
+import { existsSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { dirname, isAbsolute, join, relative } from "node:path";
+import { threadId } from "node:worker_threads";
 import type { PartialMessage, PluginBuild } from "esbuild";
 import { LiveScripts } from "./live-scripts.ts";
-import type { Failure } from "./live-scripts.ts";
+import type { BundlerResolve, Failure } from "./live-scripts.ts";
 import type { PluginOptions } from "./options.ts";
 import { lineAt } from "./sources.ts";
+import { poll } from "./watch.ts";
 
 export function esbuildHooks(build: PluginBuild, options: PluginOptions | undefined): void {
   const { absWorkingDir = process.cwd(), outdir, outfile, platform } = build.initialOptions;
   const outputs = [outdir, outfile].flatMap((path) => path ?? []);
   const scripts = new LiveScripts(absWorkingDir, options, outputs);
   let hasListedWatchFiles = false;
-  build.onStart(() => {
+  const reminder = new RebuildReminder(scripts);
+  build.onDispose(() => reminder.close());
+  const bundler: BundlerResolve = async (specifier, importer) => {
+    const from = { importer, resolveDir: dirname(importer) };
+    const { path } = await build.resolve(specifier, { ...from, kind: "import-statement" });
+    return isAbsolute(path) ? path : undefined;
+  };
+  build.onStart(async () => {
+    reminder.build = "running";
     // If the first refresh changed a script, an error or a warning, the generator has run. Refresh
     // again, because esbuild would miss a file that was saved meanwhile.
     const { changes, hasNews } = scripts.refresh();
     if (hasNews || changes.length > 0) scripts.refresh();
     hasListedWatchFiles = false;
+    const misresolved = await scripts.misresolved(bundler);
     return {
       errors: scripts.failures.map((failure) => messageOf(failure, scripts.root)),
-      warnings: scripts.warnings.map((text) => ({ text })),
+      warnings: [...scripts.warnings, ...misresolved].map((text) => ({ text })),
     };
   });
   // This hook only registers files to watch. Since it returns no contents, the next loader handles
@@ -35,7 +47,7 @@ export function esbuildHooks(build: PluginBuild, options: PluginOptions | undefi
     // this one's, which would loop.
     const sources = scripts.sources.filter((path) => /\.[cm]?tsx?$/.test(path));
     return {
-      watchFiles: [...new Set([...scripts.files, ...sources])],
+      watchFiles: [...new Set([...scripts.files, ...sources, reminder.file])],
       watchDirs: scripts.folders.filter(existsSync),
     };
   });
@@ -45,9 +57,9 @@ export function esbuildHooks(build: PluginBuild, options: PluginOptions | undefi
   if (isBrowser) build.initialOptions.metafile = true;
   build.onEnd(async ({ metafile, warnings }) => {
     const leakWarnings = isBrowser ? scripts.leaks(Object.keys(metafile?.inputs ?? {})) : [];
-    // esbuild misses a source that was saved before it began to watch it. Regenerating here changes
-    // the watched scripts, which starts the next build.
-    scripts.refresh();
+    // esbuild misses a source that was saved before it began to watch it.
+    const { changes, hasNews } = scripts.refresh();
+    reminder.build = hasNews || changes.length > 0 ? "outdated" : "current";
     // esbuild does not reliably print the warnings that `onEnd` returns, so add them to the build's
     // result and print them here.
     const messages = leakWarnings.map((text) => ({
@@ -61,6 +73,44 @@ export function esbuildHooks(build: PluginBuild, options: PluginOptions | undefi
     warnings.push(...messages);
     await print(messages, build);
   });
+}
+
+let reminders = 0;
+
+/**
+ * Writes a temporary file, which esbuild watches, after a change that esbuild would miss: a
+ * replaced link, or a file that appears where an import was looked for.
+ */
+class RebuildReminder {
+  readonly file = join(tmpdir(), `aura-watch-${process.pid}-${threadId}-${(reminders += 1)}`);
+  /** The state of the last build. It also counts as running once the next one has been asked for. */
+  build: "running" | "current" | "outdated" = "running";
+  readonly #stop: () => void;
+  #count = 0;
+
+  constructor(scripts: LiveScripts) {
+    this.#stop = poll(() => {
+      if (this.build === "outdated" || (this.build === "current" && scripts.hasChanged()))
+        this.#remind();
+    }, "unref");
+  }
+
+  close(): void {
+    this.#stop();
+    if (this.#count > 0) rmSync(this.file, { force: true });
+  }
+
+  #remind(): void {
+    try {
+      // The name is predictable, so never write through what another user may have put there.
+      rmSync(this.file, { force: true });
+      writeFileSync(this.file, String(this.#count + 1), { flag: "wx" });
+      this.#count += 1;
+    } catch {
+      // Without a temporary folder, only the changes that esbuild sees itself start a build.
+    }
+    this.build = "running";
+  }
 }
 
 async function print(warnings: PartialMessage[], build: PluginBuild): Promise<void> {

@@ -1,5 +1,5 @@
 /** Keeps a project's generated scripts current. The plugin and `aura generate --watch` are built on it. */
-import { realpathSync } from "node:fs";
+import { existsSync, realpathSync } from "node:fs";
 import { dirname, join, relative, resolve, sep } from "node:path";
 import { resolveSourceFiles, generateAll } from "../generate.ts";
 import type { GenerateOutcome, Generation } from "../generate.ts";
@@ -7,15 +7,18 @@ import { sourcesIn } from "../project/generated-files.ts";
 import { problemLines, withFiles } from "../problem.ts";
 import { packageFolder, projectFiles } from "../project/project-files.ts";
 import type { ProjectFiles } from "../project/project-files.ts";
+import { ImportCheck } from "../check/imports.ts";
+import { digestOf } from "../digest/digest.ts";
+import { Inputs, asInput } from "../files/inputs.ts";
 import { graphOf } from "../reach/graph.ts";
-import { generatedFolder } from "../read/source.ts";
 import { explainedFileError } from "../files/text-file.ts";
 import { ProtocolError } from "../../dsl/errors/errors.ts";
 import type { SourceLocation } from "../../dsl/errors/errors.ts";
 import type { PluginOptions } from "./options.ts";
 import { servedRoleWarnings, servedCode } from "./served-code.ts";
 import type { ServedCode } from "./served-code.ts";
-import { SourceIndex, fileFingerprint } from "./sources.ts";
+import { SourceIndex } from "./sources.ts";
+import type { SourceFacts } from "./sources.ts";
 
 /** An error that prevented scripts from being generated. */
 export interface Failure {
@@ -30,6 +33,9 @@ export interface Refreshed {
   /** True if the generator's failures or warnings have changed since the previous refresh. */
   readonly hasNews: boolean;
 }
+
+/** Returns the file to which a bundler resolves an import of the file `from`, if it finds one. */
+export type BundlerResolve = (specifier: string, from: string) => Promise<string | undefined>;
 
 const emptyGeneration: Generation = {
   outcomes: [],
@@ -55,8 +61,14 @@ export class LiveScripts {
    * The files with server-side actions. Computed by `leaks` on demand, and reset by each refresh.
    */
   #served: readonly ServedCode[] | undefined;
-  /** A fingerprint of the metadata of each file that the last generation read or wrote, by path. */
-  #fingerprints = new Map<string, string>();
+  /** The paths that the last generation read, wrote or looked for. */
+  #inputs = new Inputs();
+  /** What the last search for choreographies consulted: sources, and folders outside the root. */
+  #searched: { readonly facts: readonly SourceFacts[]; readonly outside: readonly string[] } = {
+    facts: [],
+    outside: [],
+  };
+  readonly #legacyDigests = new Map<string, string>();
   /** The paths of the choreographies and sources at the last generation, joined for comparison. */
   #listing: string | undefined;
 
@@ -73,7 +85,7 @@ export class LiveScripts {
 
   /** The generated files, and the files that they depend on. */
   get files(): readonly string[] {
-    return [...this.#fingerprints.keys()];
+    return this.#inputs.files;
   }
 
   /** The sources in which a choreography or a call of `serve` can appear. */
@@ -83,50 +95,58 @@ export class LiveScripts {
 
   /** The folders to watch for changes. */
   get folders(): readonly string[] {
-    return [...new Set([...this.#project.folders, ...this.files.map(dirname)])];
+    const read = this.files.map(dirname).filter((path) => !path.includes("node_modules"));
+    return [...new Set([...this.#project.folders, ...this.#searched.outside, ...read])];
+  }
+
+  /** Tells whether a file that the scripts depend on has changed, without listing any folder. */
+  hasChanged(): boolean {
+    const current = new Map<string, string>();
+    const all = [this.#inputs, ...this.#searched.facts.map(({ inputs }) => inputs)];
+    return all.some((inputs) => inputs.haveChanged(current));
   }
 
   /** Regenerates the scripts if any relevant file has changed since the last call. */
   refresh(): Refreshed {
     this.#served = undefined;
-    this.#project = projectFiles(packageFolder(this.root), this.#outputs);
-    if (!this.#project.folders.includes(this.root))
-      this.#project = projectFiles(this.root, this.#outputs);
     const before = JSON.stringify([this.failures, this.warnings]);
-    // Take the fingerprints before generating, so that a file that is saved meanwhile counts as
-    // changed.
-    const stamps = new Map(
-      [...this.sources, ...this.files].map((path) => [path, fileFingerprint(path)]),
-    );
-    let [paths, written]: (readonly string[])[] = [];
+    const inputs = new Inputs();
     try {
-      paths =
-        this.#options.files?.map((file) => resolve(this.root, file)) ??
-        this.#findChoreographyFiles();
-      // Compare the list of sources too, since a new file may resolve an import that was missing.
-      const listing = [...paths, "", ...this.sources].join("\n");
-      const areFilesUnchanged = [...this.#fingerprints].every(
-        ([path, stamp]) => stamps.get(path) === stamp,
-      );
-      if (areFilesUnchanged && listing === this.#listing) return { changes: [], hasNews: false };
-      this.#listing = listing;
-      written = this.#generate(paths);
+      if (!inputs.record(() => this.#generateIfChanged(inputs)))
+        return { changes: [], hasNews: false };
     } catch (thrown) {
+      // Any error can come from a file that another tool is replacing, so none ends the watching.
       const error = explainedFileError(thrown, this.root);
-      if (!(error instanceof ProtocolError)) throw error;
       this.#generation = emptyGeneration;
+      this.#searched = { ...this.#searched, facts: [] };
       this.#listing = undefined;
-      this.failures = [{ message: error.message }];
+      this.failures = [{ message: error instanceof ProtocolError ? error.message : String(error) }];
     }
-    const read = [...(paths ?? []), ...this.#dependencies()];
-    this.#fingerprints = new Map([
-      ...read.map((path) => [path, stamps.get(path) ?? fileFingerprint(path)] as const),
-      ...(written ?? []).map((path) => [path, fileFingerprint(path)] as const),
-    ]);
+    this.#inputs = inputs;
     return {
       changes: this.#generation.outcomes.filter(({ status }) => status !== "current"),
       hasNews: before !== JSON.stringify([this.failures, this.warnings]),
     };
+  }
+
+  /**
+   * Returns a warning for each import that the digests cover, if the bundler takes it from other
+   * code. Following the bundler would give other digests than `aura generate` does.
+   */
+  async misresolved(bundler: BundlerResolve): Promise<readonly string[]> {
+    const choreographies = new Set(this.#generation.locals.map(({ choreography }) => choreography));
+    const imports = [...choreographies].flatMap((each) => digestOf(each).imports);
+    const found = await Promise.all(
+      imports.map(async (each) => {
+        const path = await bundler(each.specifier, resolve(each.from.fileName))
+          .then((file) => (file === undefined ? file : realpathSync(file)))
+          // The bundler itself reports an import that it cannot resolve.
+          .catch(() => undefined);
+        const check = new ImportCheck(each, (file) => relative(this.root, file));
+        return path === undefined ? [] : check.bundledAs(path.replaceAll(sep, "/"));
+      }),
+    );
+    return [...new Set(found.flat())].filter((warning) => !this.warnings.includes(warning));
   }
 
   /**
@@ -144,6 +164,27 @@ export class LiveScripts {
   }
 
   /**
+   * @param inputs is being recorded
+   * @returns whether the generator ran
+   */
+  #generateIfChanged(inputs: Inputs): boolean {
+    this.#project = projectFiles(packageFolder(this.root), this.#outputs);
+    if (!this.#project.folders.includes(this.root))
+      this.#project = projectFiles(this.root, this.#outputs);
+    const paths =
+      this.#options.files?.map((file) => resolve(this.root, file)) ?? this.#findChoreographyFiles();
+    for (const path of paths) asInput(path, existsSync);
+    const listing = [...paths, "", ...this.sources].join("\n");
+    // The search reads the generated files, among which a checkout can leave a stray one.
+    const isListed =
+      listing === this.#listing && inputs.files.every((path) => this.#inputs.has(path));
+    if (isListed && !this.#inputs.haveChanged()) return false;
+    this.#listing = listing;
+    this.#generate(paths);
+    return true;
+  }
+
+  /**
    * Returns the choreography files under the root, and those elsewhere whose scripts the root's
    * sources import.
    */
@@ -152,12 +193,15 @@ export class LiveScripts {
     const factsOf = (path: string) => this.#index.factsOf(path);
     const own = this.sources.filter(isInside).map(factsOf);
     const used = new Set(own.flatMap(({ importsFrom }) => importsFrom));
-    const outside = [...used]
-      .filter((folder) => !isInside(join(folder, sep)) && !folder.includes("node_modules"))
-      .flatMap((folder) => projectFiles(folder).sources.filter((path) => dirname(path) === folder));
-    const declaring = [...own, ...outside.map(factsOf)].flatMap((facts) =>
-      facts.declaresChoreography ? facts.path : [],
+    const outside = [...used].filter(
+      (folder) => !isInside(join(folder, sep)) && !folder.includes("node_modules"),
     );
+    const others = outside.flatMap((folder) =>
+      projectFiles(folder).sources.filter((path) => dirname(path) === folder),
+    );
+    const facts = [...own, ...others.map(factsOf)];
+    this.#searched = { facts, outside };
+    const declaring = facts.flatMap((each) => (each.declaresChoreography ? each.path : []));
     return [...new Set([...declaring, ...this.#foldersUnderRoot().flatMap(sourcesIn)])].toSorted();
   }
 
@@ -165,11 +209,8 @@ export class LiveScripts {
     return this.#project.folders.filter((each) => join(each, sep).startsWith(join(this.root, sep)));
   }
 
-  /**
-   * Runs the generator on `files`, and records its failures.
-   * @returns the paths of the generated files
-   */
-  #generate(files: readonly string[]): readonly string[] {
+  /** Runs the generator on `files`, and records its failures. */
+  #generate(files: readonly string[]): void {
     const cwd = this.root;
     const isNamed = this.#options.files !== undefined;
     const named = (path: string) => relative(cwd, path);
@@ -177,24 +218,14 @@ export class LiveScripts {
     const folders = [
       ...new Set([...(isNamed ? [] : this.#foldersUnderRoot()), ...paths.map(dirname)]),
     ];
-    this.#generation = generateAll({ paths, folders, isNamed, cwd, check: false });
+    const legacyDigests = this.#legacyDigests;
+    this.#generation = generateAll({ paths, folders, isNamed, cwd, check: false, legacyDigests });
     this.failures = this.#generation.problems.map((problem) => ({
       message: problemLines(withFiles(problem, named)).join("\n"),
       place: problem.places[0],
     }));
-    return this.#generation.outcomes.map(({ path }) => resolve(cwd, path));
-  }
-
-  /** The modules that the choreographies import, and the files that configure how imports resolve. */
-  #dependencies(): readonly string[] {
-    const modules = this.#generation.sources
-      .flatMap((source) => graphOf(source).modules())
-      .map(({ fileName }) => resolve(fileName))
-      .filter((path) => !dirname(path).endsWith(`${sep}${generatedFolder}`));
-    const settings = [this.root, ...modules.map((path) => packageFolder(dirname(path)))].flatMap(
-      (folder) => [join(folder, "package.json"), join(folder, "tsconfig.json")],
-    );
-    return [...modules, ...settings];
+    // Reading the imported modules makes them inputs, also those that only a warning depends on.
+    for (const source of this.#generation.sources) graphOf(source).modules();
   }
 }
 

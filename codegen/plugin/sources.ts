@@ -2,9 +2,9 @@
  * A cache of facts about a project's source files, found by text search. A file is read again only
  * after it has changed.
  */
-import { existsSync, statSync } from "node:fs";
 import { dirname, resolve } from "node:path";
 import { declaresChoreography } from "../project/search.ts";
+import { Inputs, fileFingerprint } from "../files/inputs.ts";
 import { readText } from "../files/text-file.ts";
 import type { SourceLocation } from "../../dsl/errors/errors.ts";
 
@@ -12,6 +12,8 @@ export interface SourceFacts {
   readonly path: string;
   /** The file's fingerprint when it was read. */
   readonly stamp: string;
+  /** The other files that decide whether a call in this one is a choreography. */
+  readonly inputs: Inputs;
   readonly declaresChoreography: boolean;
   /** True if the file contains the word `serve`, and so may run a role on a server. */
   readonly mayServe: boolean;
@@ -21,31 +23,23 @@ export interface SourceFacts {
   readonly importsFrom: readonly string[];
 }
 
-/**
- * Returns a fingerprint of a file's metadata, which changes when the file is written, replaced or
- * deleted.
- */
-export function fileFingerprint(path: string): string {
-  if (!existsSync(path)) return "";
-  const found = statSync(path, { throwIfNoEntry: false });
-  return `${found?.ino} ${found?.mtimeMs} ${found?.ctimeMs} ${found?.size}`;
-}
-
 export class SourceIndex {
   readonly #known = new Map<string, SourceFacts>();
 
   factsOf(path: string): SourceFacts {
     const known = this.#known.get(path);
     const stamp = fileFingerprint(path);
-    if (known?.stamp === stamp) return known;
+    if (known?.stamp === stamp && !known.inputs.haveChanged()) return known;
     const read = readText(path);
     const text = typeof read === "string" ? read : "";
     const isJsOrTs = /\.[cm]?[jt]sx?$/.test(path);
     const imports = text.matchAll(/["'](\.[^"'\n]*)\/generated\/[^"'\n/]+["']/g);
+    const inputs = new Inputs();
     const facts = {
       path,
       stamp,
-      declaresChoreography: declaresChoreography(path, text),
+      inputs,
+      declaresChoreography: inputs.record(() => declaresChoreography(path, text)),
       mayServe: isJsOrTs && /\bserve\b/.test(text),
       importsFrom: [...imports].map(([, folder = ""]) => resolve(dirname(path), folder)),
     };

@@ -5,7 +5,7 @@
 import { basename, dirname, resolve } from "node:path";
 import type { VitePlugin } from "unplugin";
 import { generatedFolder } from "../read/source.ts";
-import type { Failure, LiveScripts, Refreshed } from "./live-scripts.ts";
+import type { BundlerResolve, Failure, LiveScripts, Refreshed } from "./live-scripts.ts";
 import { lineAt } from "./sources.ts";
 import { watchScripts } from "./watch.ts";
 
@@ -68,6 +68,12 @@ export class DevServer {
     if (this.#isBrowser) this.#warn(this.#scripts.leaks([id]));
   }
 
+  /** Warns if Vite takes an import of the generated module `id` from other code than its digest. */
+  async transforming(id: string, bundler: BundlerResolve): Promise<void> {
+    if (basename(dirname(id)) === generatedFolder)
+      this.#warn(await this.#scripts.misresolved(bundler));
+  }
+
   /**
    * Regenerates the scripts before Vite handles a change to `file`.
    * @returns an empty list of modules to update, while the overlay shows an error
@@ -75,7 +81,8 @@ export class DevServer {
    */
   async changed(file: string, read: () => unknown): Promise<[] | undefined> {
     if (!this.#scripts.files.includes(resolve(file))) return undefined;
-    await read();
+    // The file may be gone again, which the refresh then reports.
+    await Promise.resolve(read()).catch(() => undefined);
     this.#report(this.#scripts.refresh());
     return this.#hasFailed ? [] : undefined;
   }

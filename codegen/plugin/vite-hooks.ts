@@ -1,9 +1,10 @@
 /** The plugin's Vite hooks, for `vite build` and `vite dev`. */
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { isAbsolute, join } from "node:path";
 import type { VitePlugin } from "unplugin";
 import { LiveScripts } from "./live-scripts.ts";
+import type { BundlerResolve } from "./live-scripts.ts";
 import type { PluginOptions } from "./options.ts";
 import { DevServer, errorOf } from "./vite-dev.ts";
 import { watchScripts } from "./watch.ts";
@@ -11,11 +12,13 @@ import { watchScripts } from "./watch.ts";
 export function viteHooks(options: PluginOptions | undefined): Partial<VitePlugin> {
   let scripts: LiveScripts;
   let logError: (error: unknown) => void;
+  let cacheFolder = "";
   let isSsrBuild = false;
   let dev: DevServer | undefined;
   let trigger: RebuildTrigger | undefined;
   return {
-    configResolved({ root, build, logger }) {
+    configResolved({ root, build, logger, cacheDir }) {
+      cacheFolder = cacheDir;
       scripts = new LiveScripts(root, options, [build.outDir]);
       logError = (error) => logger.error(`[aura] ${String(error)}`);
       isSsrBuild = Boolean(build.ssr);
@@ -24,12 +27,13 @@ export function viteHooks(options: PluginOptions | undefined): Partial<VitePlugi
     configureServer(server) {
       dev = new DevServer(server, scripts);
     },
-    buildStart() {
+    async buildStart() {
       if (dev !== undefined) return;
       scripts.refresh();
       if (this.meta.watchMode)
         this.addWatchFile((trigger ??= rebuildTrigger(scripts, logError)).file);
-      for (const warning of scripts.warnings) this.warn(warning);
+      const misresolved = await scripts.misresolved(resolverOf(this, cacheFolder));
+      for (const warning of [...scripts.warnings, ...misresolved]) this.warn(warning);
       if (scripts.failures.length > 0) this.error(errorOf(scripts.failures));
     },
     resolveId(id, _importer, hookOptions) {
@@ -39,8 +43,9 @@ export function viteHooks(options: PluginOptions | undefined): Partial<VitePlugi
         dev === undefined || Reflect.get(hookOptions, "scan") === true ? [] : dev.failuresFor(id);
       if (failures.length > 0) this.error(errorOf(failures));
     },
-    transform(_code, id, hookOptions) {
+    async transform(_code, id, hookOptions) {
       if (hookOptions?.ssr !== true) dev?.loaded(id);
+      await dev?.transforming(id, resolverOf(this, cacheFolder));
     },
     async handleHotUpdate({ file, read }) {
       return dev?.changed(file, read);
@@ -57,6 +62,18 @@ export function viteHooks(options: PluginOptions | undefined): Partial<VitePlugi
       trigger?.close();
       trigger = undefined;
     },
+  };
+}
+
+interface Resolving {
+  resolve(specifier: string, from: string): Promise<{ readonly id: string } | null>;
+}
+
+/** Leaves out virtual modules, and the dependencies that Vite has bundled into `cacheFolder`. */
+function resolverOf(context: Resolving, cacheFolder: string): BundlerResolve {
+  return async (specifier, from) => {
+    const { id = "" } = (await context.resolve(specifier, from)) ?? {};
+    return isAbsolute(id) && !id.startsWith(cacheFolder) ? id.replace(/\?.*/, "") : undefined;
   };
 }
 

@@ -1,8 +1,8 @@
 /** The plugin's webpack hooks, for single builds and watch mode. */
-import { resolve } from "node:path";
+import { dirname, resolve } from "node:path";
 import type { WebpackCompiler } from "unplugin";
 import { LiveScripts } from "./live-scripts.ts";
-import type { Refreshed } from "./live-scripts.ts";
+import type { BundlerResolve, Refreshed } from "./live-scripts.ts";
 import type { PluginOptions } from "./options.ts";
 import { watchScripts } from "./watch.ts";
 
@@ -34,15 +34,23 @@ export function webpackHooks(compiler: WebpackCompiler, options: PluginOptions |
     stop?.();
     stop = undefined;
   });
-  hooks.thisCompilation.tap("aura", (compilation) => {
+  hooks.thisCompilation.tap("aura", (compilation, { normalModuleFactory }) => {
+    const resolver = normalModuleFactory.getResolver("normal", { dependencyType: "esm" });
+    const bundler: BundlerResolve = (specifier, from) =>
+      new Promise((found) =>
+        resolver.resolve({ issuer: from }, dirname(from), specifier, {}, (_, file) =>
+          found(typeof file === "string" ? file : undefined),
+        ),
+      );
     const errorOf = (text: string) => new webpack.WebpackError(`aura: ${text}`);
     compilation.errors.push(...scripts.failures.map(({ message }) => errorOf(message)));
-    compilation.hooks.finishModules.tap("aura", (modules) => {
+    compilation.hooks.finishModules.tapPromise("aura", async (modules) => {
       const { web, node } = compiler.options.externalsPresets;
       const files = [...modules].flatMap((module) => module.nameForCondition() ?? []);
       // Warn if a browser bundle includes a server-side role's actions.
       const leaks = web === true && node !== true ? scripts.leaks(files) : [];
-      compilation.warnings.push(...[...scripts.warnings, ...leaks].map(errorOf));
+      const misresolved = await scripts.misresolved(bundler);
+      compilation.warnings.push(...[...scripts.warnings, ...misresolved, ...leaks].map(errorOf));
     });
   });
 }

@@ -71,7 +71,11 @@ export function importsOf(path: string, resolver: Resolver): readonly string[] {
 }
 
 function modifiedAt(path: string): number {
-  return statSync(path, { throwIfNoEntry: false })?.mtimeMs ?? 0;
+  try {
+    return statSync(path).mtimeMs;
+  } catch {
+    return 0;
+  }
 }
 
 /** Returns whether compiling `source` gives the code in `built`, apart from comments and layout. */

@@ -5,7 +5,7 @@ import { basename, join } from "node:path";
 import { isError } from "../../dsl/support/built-ins.ts";
 import { instanceNames } from "./instance-search.ts";
 import { generatedFolder } from "../read/source.ts";
-import { readSource } from "../files/text-file.ts";
+import { readListedSource, readSource } from "../files/text-file.ts";
 import { generatedMark, sourceLine } from "../files/generated-mark.ts";
 
 /** A generated file, and the source that it names. */
@@ -23,7 +23,7 @@ export function generatedIn(folder: string): readonly Generated[] {
     .filter((name) => isTypeScript(name) || isScriptOfRoleD(name))
     .flatMap((name) => {
       const path = join(scripts, name);
-      const source = sourceLine.exec(readSource(path))?.[1];
+      const source = sourceLine.exec(readListedSource(path))?.[1];
       return source === undefined ? [] : [{ path, source: join(folder, basename(source)) }];
     });
 }
@@ -41,8 +41,8 @@ export function sourcesIn(folder: string): readonly string[] {
       (path) =>
         sources.includes(path) ||
         (/(?<!\.d)\.[cm]?tsx?$/.test(path) &&
-          (/=\s*(?:\w+\.)?choreography\(/.test(readSource(path)) ||
-            instanceNames(path, readSource(path)).length > 0)),
+          (/=\s*(?:\w+\.)?choreography\(/.test(readListedSource(path)) ||
+            instanceNames(path, readListedSource(path)).length > 0)),
     );
 }
 
@@ -91,7 +91,7 @@ export function entriesOf(folder: string): Dirent[] {
     return readdirSync(folder, { withFileTypes: true });
   } catch (error) {
     const code = isError(error) && "code" in error ? String(error.code) : "";
-    if (["ENOENT", "ENOTDIR", "EACCES", "EPERM"].includes(code)) return [];
+    if (["ENOENT", "ENOTDIR", "ELOOP", "EACCES", "EPERM"].includes(code)) return [];
     throw error;
   }
 }

@@ -20,6 +20,7 @@ interface Built {
 
 interface Settings extends PluginOptions {
   readonly forNode?: boolean;
+  readonly alias?: Record<string, string>;
 }
 
 interface Bundler {
@@ -48,6 +49,7 @@ function esbuildOptions(project: Workbench, settings: Settings, builds: Built[])
     entryPoints: ["src/page.ts"],
     outfile: "out/page.js",
     bundle: true,
+    alias: settings.alias ?? {},
     logLevel: "silent",
     ...(settings.forNode === true && { platform: "node" }),
     plugins: [forEsbuild(settings), record],
@@ -76,6 +78,7 @@ function viteConfig(project: Workbench, settings: Settings, warnings: string[]):
     configFile: false,
     customLogger: { ...vite.createLogger("silent"), warn: (text) => void warnings.push(text) },
     logLevel: "warn",
+    resolve: { alias: settings.alias ?? {} },
     plugins: [forVite(settings)],
     build: {
       outDir: "out",
@@ -122,6 +125,7 @@ function webpackCompiler(project: Workbench, settings: Settings): webpack.Compil
     context: project.folder,
     mode: "development",
     devtool: false,
+    resolve: { alias: settings.alias ?? {} },
     target: settings.forNode === true ? "node" : "web",
     entry: "./src/page.ts",
     output: { path: join(project.folder, "out"), filename: "page.js" },

@@ -3,15 +3,16 @@ import { describe, expect, it, onTestFinished } from "vitest";
 import aura from "../../../codegen/plugin/vite.ts";
 import { browserTest, openBrowser } from "../../browser.ts";
 import type { Workbench } from "../workbench.ts";
-import { deal, server, shop, stepLine } from "./shop.ts";
+import { deal, schemas, server, shop, stepLine } from "./shop.ts";
 
-async function viteDev({ folder }: Workbench) {
+async function viteDev({ folder }: Workbench, alias: Record<string, string> = {}) {
   const warnings: string[] = [];
   const dev = await createServer({
     root: folder,
     configFile: false,
     customLogger: { ...createLogger("silent"), warn: (text) => void warnings.push(text) },
     server: { host: "127.0.0.1", port: 0 },
+    resolve: { alias },
     optimizeDeps: { noDiscovery: true },
     plugins: [aura()],
   });
@@ -47,6 +48,16 @@ describe("vite dev", () => {
     await expectRefusal();
     // The scripts on disk are these already, so only the plugin can clear the overlay.
     await expectPage("21s");
+  });
+
+  it("warns of an alias that takes a schema from other code than the digest", async () => {
+    const project = shop({
+      "src/terms.ts": deal().replace("./schemas.ts", "rules"),
+      "node_modules/rules/index.js": schemas(),
+    });
+    const { dev, warnings } = await viteDev(project, { rules: `${project.folder}/src/schemas.ts` });
+    await dev.transformRequest("/src/generated/deal.protocol.ts");
+    expect(warnings).toEqual([expect.stringContaining("in the bundler it is src/schemas.ts")]);
   });
 
   it("follows changes after a restart", async () => {
