@@ -6,6 +6,7 @@ import { fleet } from "../../runtime/simulator/testing.ts";
 import { World } from "../hosts/device/world/world.ts";
 import { deal } from "./dealing/generated/deal.protocol.ts";
 import { nested } from "./dealing/generated/nested.protocol.ts";
+import { tallies } from "./dealing/generated/tallies.protocol.ts";
 
 type Check = (text: string) => Verdict | Promise<Verdict>;
 
@@ -62,6 +63,17 @@ it.each([
   const { own } = await errorsOf((text) => (text === "bad" ? Promise.reject(cause) : accepted));
   expect(own).toMatchObject({ code, reason, what: "no point", blamed: [], cause });
   expect(String(own)).toContain("Send a point (accept threw on the message that y sent at Part)");
+});
+
+it("names the author if a call with each misses its quorum", async () => {
+  const played = fleet("d", "x").play(tallies, {
+    participants: { dealer: "d", holder: ["x"] },
+    actions: {
+      dealer: { Ask: { Word: { accept: decode } } },
+      holder: { Ask: { Word: () => "bad" } },
+    },
+  });
+  await expect(played).rejects.toThrow("accept threw on the message that x sent at Word");
 });
 
 it("completes without the bad part if accept follows the advice", async () => {

@@ -59,7 +59,8 @@ export function rethrowAcceptError(cause: unknown, author: string, where: ErrorP
   const isPassedOn = REASONS_PASSED_ON.has(own?.reason);
   const error = new ProtocolError({
     code: own?.code ?? "ActionFailed",
-    ...(isPassedOn ? { reason: own?.reason, detail: own?.detail } : { reason: "ActionFailed" }),
+    reason: isPassedOn ? own?.reason : "ActionFailed",
+    detail: isPassedOn ? own?.detail : undefined,
     what: own?.what ?? sentence,
     todo: `${own === undefined ? "See this error's cause" : `${own.todo} (${sentence})`.trim()}; ${ACCEPT_ADVICE}`,
     where,
@@ -76,10 +77,10 @@ export function originalError(error: unknown): unknown {
   return error instanceof ProtocolError && acceptErrors.has(error) ? error.cause : error;
 }
 
-/** Adds the message's author and the advice to `cause`, the operator's text for `error`, if an `accept` threw it. */
-export function withAuthor(cause: string, error: unknown): string {
+/** Adds the message's author and the advice to `text`, if an `accept` threw `error`. It quotes nothing of that error. */
+export function withAuthor(text: string, error: unknown): string {
   const sentence = error instanceof ProtocolError ? acceptErrors.get(error) : undefined;
-  return sentence === undefined ? cause : `${cause} (${sentence}; ${ACCEPT_ADVICE})`;
+  return sentence === undefined ? text : `${text} (${sentence}; ${ACCEPT_ADVICE})`;
 }
 
 /**

@@ -31,6 +31,8 @@ export interface CallPlan
 /** A nested session that has been opened, with a function that aborts this device's role in it. */
 export interface OpenCallee {
   readonly env: RoleEnv;
+  /** The error with which this device's role in the session has failed, if it has. */
+  readonly failure: ProtocolError | undefined;
   abort(error: ProtocolError): unknown;
 }
 

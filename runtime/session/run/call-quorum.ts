@@ -14,6 +14,7 @@ import { nowOf } from "../../time/time-source.ts";
 import { abortedError } from "../../wait/aborts.ts";
 import { awaitReply } from "../receive/reply.ts";
 import type { ReplyLimit } from "../receive/reply.ts";
+import { withAuthor } from "../actions/own-error.ts";
 import { requiredOnServer } from "../role/overdue.ts";
 import { blockAt, placeOf } from "../role/role-env.ts";
 import type { MemberCall } from "./member-call.ts";
@@ -165,7 +166,8 @@ function missedQuorumError(
   const missing = calls.flatMap((call) => (call.isCompleted ? [] : call.member));
   const needed = `${need} of the ${calls.length} sessions of ${node.script.protocol} must complete`;
   const where = placeOf(stages.env, node.label);
-  const todo = `Check the devices of '${family}'. Lower atLeast only if fewer members may decide`;
+  const advice = `Check the devices of '${family}'. Lower atLeast only if fewer members may decide`;
+  const todo = calls.reduce((text, { failure }) => withAuthor(text, failure), advice);
   if (within === undefined) {
     const what = `${needed}, and too many have failed`;
     // A session is *uncounted* if it failed because a receiver continued without one of its

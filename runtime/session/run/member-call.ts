@@ -70,6 +70,11 @@ export class MemberCall {
     return this.end !== undefined && "isUncounted" in this.end;
   }
 
+  /** The error with which this device's role in the member's session has failed, if it has. */
+  get failure(): ProtocolError | undefined {
+    return this.#callee?.failure;
+  }
+
   /** True once the member has written an event in its session. */
   get hasJoined(): boolean {
     if (this.#callee === undefined) return false;

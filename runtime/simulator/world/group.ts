@@ -12,6 +12,7 @@ import { signatures } from "../../crypto/signature.ts";
 import { groupEventBytes } from "../../event/group-signed.ts";
 import type { GroupEvent, GroupSigned } from "../../event/group-signed.ts";
 import { getOrMake } from "../../get-or-make.ts";
+import { withAuthor } from "../../session/actions/own-error.ts";
 import { DRAFT_WAIT_EPOCHS, Drafts } from "../../session/send/draft-approval.ts";
 import type { ApprovalRequest, PollingGroup } from "../../session/send/group.ts";
 import type { Task } from "../../task.ts";
@@ -58,6 +59,7 @@ export class SimulatedGroup implements PollingGroup {
     const needed = Math.min(this.#threshold, players.length);
     if (needed === 1) return;
     const verdicts = new Map<string, Verdict>();
+    const thrown: unknown[] = [];
     if (judge !== event.author) verdicts.set(event.author, accepted);
     const missing = (): readonly string[] => players.filter((id) => !verdicts.has(id));
     const areEnough = (signers: readonly string[]): boolean =>
@@ -69,7 +71,7 @@ export class SimulatedGroup implements PollingGroup {
         code,
         reason: code === "Aborted" ? "Declined" : code,
         what,
-        todo: checkBeforeRepeat,
+        todo: withAuthor(checkBeforeRepeat, thrown[0]),
         where: wait.place,
         missing: silent,
       });
@@ -87,7 +89,7 @@ export class SimulatedGroup implements PollingGroup {
     const end = yield* waitFor({
       ...aborted,
       listen: (wake) => this.#subscribe(players, wake),
-      judge: () => this.#poll(event, missing(), verdicts),
+      judge: () => this.#poll(event, missing(), verdicts, thrown),
       check,
       deadline: wait.time.epoch() + DRAFT_WAIT_EPOCHS,
       atDeadline: () => failure("Timeout", `no answer from ${missing().join(", ")}`),
@@ -105,18 +107,20 @@ export class SimulatedGroup implements PollingGroup {
 
   /**
    * Asks each of the devices whether it accepts the unsigned event, and adds the answers that are
-   * ready to `verdicts`.
+   * ready to `verdicts`, and the errors of their checks to `thrown`.
    */
   *#poll(
     event: GroupEvent,
     devices: readonly string[],
     verdicts: Map<string, Verdict>,
+    thrown: unknown[],
   ): Task<void> {
     for (const id of devices) {
       try {
         const verdict = yield* this.draftsOf(id).verdictOn(event);
         if (verdict !== undefined) verdicts.set(id, verdict);
-      } catch {
+      } catch (error) {
+        thrown.push(error);
         verdicts.set(id, rejected("ActionFailed", "its accept threw"));
       }
     }

@@ -59,3 +59,18 @@ export const nested = choreography("nested", {
     params: () => ({}),
   })
   .returns("nothing");
+
+export const tallies = choreography("tallies", {
+  roles: { dealer: one, holder: many },
+  session: "Ask*",
+  within: "1m",
+})
+  .call("Ask", {
+    choreography: tell,
+    roles: { dealer: "holder", holder: "dealer" },
+    each: "holder",
+    atLeast: "all",
+    within: "5m",
+    params: () => ({}),
+  })
+  .returns("nothing");

@@ -38,6 +38,13 @@ describe("an event of the group", () => {
     expect(decreed.map(({ payload }) => payload)).toMatchObject([{ says: { text } }]);
   });
 
+  it("is refused with its author's name if accept throws", async () => {
+    const check = hear("Word", "chair", () => Promise.reject(new Error("no point")));
+    await expect(play([decree(say("Word", text))], [decree(check)])).rejects.toThrow(
+      /refused by bob.*accept threw on the message that alice sent at Word/,
+    );
+  });
+
   it("is written by each of a family", async () => {
     const { results, decreed } = await play(
       [decree(gather("Word", "crowd", "all"))],
