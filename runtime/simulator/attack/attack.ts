@@ -153,7 +153,11 @@ async function carryOut(plan: Plan, target: Target): Promise<Result> {
   if (!("cheater" in plan)) {
     const attacked = await runAttack(plan, plan, target);
     const forged = plan.forgedStep === undefined ? [] : [plan.forgedStep];
-    return judge({ ...known, attacked, forged, ...(plan.equivocates && { free: [] }) });
+    // A single peer sees only one version, which is like any other valid value.
+    if (plan.equivocates !== true || baseline.rolesOf.size === 2)
+      return judge({ ...known, attacked, forged });
+    const { advice: _, ...judgement } = judge({ ...known, attacked, forged, free: [] });
+    return judgement;
   }
   const cheater = new CheaterRun(plan.cheater);
   // The honest action may fail after an earlier cheat, and the cheater still needs a payload.

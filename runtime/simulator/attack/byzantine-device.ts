@@ -25,7 +25,7 @@ export class ByzantineDevice {
     this.others = world.devices.map(({ id }) => id).filter((id) => id !== keys.id);
   }
 
-  /** The session under attack. That of a call is known only once the device acts in it. */
+  /** The session under attack. That of a call or a segment is known only once the device acts in it. */
   get session(): Session {
     return this.#session;
   }
@@ -36,7 +36,7 @@ export class ByzantineDevice {
     return this.others.filter((id) => players.has(id));
   }
 
-  /** Makes a call's session the one under attack. */
+  /** Makes a nested session the one under attack. */
   enter(session: string): void {
     this.#session = sessionOn(this.ledger, session) ?? this.#session;
   }

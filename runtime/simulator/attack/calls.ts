@@ -1,4 +1,4 @@
-/** Applies the mutations to the scripts that a role calls, whose steps run in sessions of their own. */
+/** Applies the mutations to steps that run in sessions of their own: those of a call, or of a stream's segment. */
 import { allNodes, changedBody, isEventWrite } from "../../../dsl/projection/script.ts";
 import type { CallingNode, Script, ScriptNode } from "../../../dsl/projection/script.ts";
 import { calledScripts } from "../../monitor/local-types.ts";
@@ -9,7 +9,7 @@ import type { Attack, BaselineFacts, Mutation } from "./mutation.ts";
 /** Extends a mutation to the calls that the honest session reached, at any depth. */
 export function includingCalls(mutation: Mutation): Mutation {
   const extended: Mutation = (script, known) => [
-    ...mutation(script, known),
+    ...mutation(script, known).map((attack) => (script.streams ? inSegments(attack) : attack)),
     ...allNodes(script.steps).flatMap((node) => {
       if (node.instruction !== "RunSubProtocol") return [];
       const inner = factsIn(node, known);
@@ -34,6 +34,10 @@ function factsIn({ label, roles }: CallingNode, known: BaselineFacts): BaselineF
     roles: Object.keys(roles).filter((role) => known.roles.includes(roles[role] ?? "")),
     payloads: new Map(payloads),
   };
+}
+
+function inSegments(attack: Attack): Attack {
+  return { ...attack, change: (attacker) => followedBy(attacker, attack.change(attacker)) };
 }
 
 /** Turns an attack on a callee into one on its caller. */

@@ -141,8 +141,8 @@ function possibleHarmIn(
     if (bound.length === 0) return undefined;
     const checked = bound.filter(hasAccept);
     return checked.length > 0
-      ? [harm, `the accept check of ${checked.join(", ")} passed it`, freeAdvice(bound, trial)]
-      : ["unclear", `nothing checks ${bound.join(", ")}`, freeAdvice(bound, trial)];
+      ? [harm, `the accept check of ${checked.join(", ")} passed it`, freeAdvice(bound)]
+      : ["unclear", `nothing checks ${bound.join(", ")}`, freeAdvice(bound)];
   };
   // The simulator cancelled an unbounded loop, so there is no result to compare.
   if (ranUntilCancelled) return isBlamed ? undefined : passed("unclear");
@@ -170,9 +170,7 @@ function resultStep(scripts: readonly Script[]): string | undefined {
   return inner === undefined ? label : `${label}.${inner}`;
 }
 
-function freeAdvice(steps: readonly string[], { free = [] }: Trial): string {
-  if (steps.every((step) => free.includes(step)))
-    return "A party may choose a free value, but must send the same one to all";
+function freeAdvice(steps: readonly string[]): string {
   const list = steps.map((step) => `"${step}"`).join(", ");
   return `If the sender may choose any valid value at ${steps.join(", ")}, as for a nonce or a bid, add free: [${list}] to the trial. If earlier steps or its key determine the value, check that in accept instead`;
 }

@@ -71,8 +71,10 @@ export async function runSession(
   attacker?: string,
 ): Promise<SessionReport> {
   const { simulation } = world;
-  // Replay attacks need earlier sessions on the same ledger.
-  const roles = await simulation.start({ ...trial, parties: false }, threshold);
+  // The attacks write to the account's ledger, and replays need earlier sessions on it. A server
+  // implies a ledger of the session's own.
+  const { server: _, ...amongPeers } = trial;
+  const roles = await simulation.start({ ...amongPeers, parties: false }, threshold);
   const honest = roles.filter(({ place }) => place.device !== attacker);
   const isRunning = ({ end }: SimulatedRole): boolean => end === undefined;
   const { scheduler } = simulation;

@@ -19,6 +19,11 @@ it("gives a stream's listener its result although a peer goes silent at the end"
   expect(reports.map(({ harm }) => harm)).toEqual(["none"]);
 });
 
+it("equivocates inside a stream's segment", async () => {
+  const [report] = await attack(summing(3), { only: "double:" });
+  expect(report?.noticed.join()).toContain("Equivocation");
+});
+
 it("attacks a stream that has no exit", async () => {
   const reports = await attack(trialOf({ scripts: ticks.scripts, streamIterations: 3 }));
   expect(reports.map(({ outcome }) => outcome)).toContain("the simulator ended the stream");

@@ -129,6 +129,12 @@ describe("at a free step", () => {
     expect(await attack(trial, { only })).toMatchObject([{ harm: "bad" }]);
   });
 
+  it("two versions are one to a single peer", async () => {
+    const double = { only: "guest:double:Stay.Dispute", devices: 2 };
+    const [report] = await attack(rentalWith({ free }), double);
+    expect(report?.harm).toBe("none");
+  });
+
   it("equivocation is judged as at any step", async () => {
     const double = { only: "guest:double:Stay.Dispute" };
     const reports = await attack(rentalWith({ free }), double);
@@ -148,6 +154,11 @@ it.each([
   const [report] = await attack(rental, { only });
   expect(report?.noticed.join()).toContain(sign);
   expect(report?.harm).not.toBe("bad");
+});
+
+it("attacks a trial that has a server", async () => {
+  const [report] = await attack(rentalWith({ server: "alice" }), { only: "guest:usurp:Welcome" });
+  expect(report?.noticed.join()).toContain("NotItsStep");
 });
 
 describe("what is not attacked", () => {
