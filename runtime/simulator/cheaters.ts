@@ -64,6 +64,11 @@ export function freeStepsOf({ scripts, free = [] }: Naming): readonly string[] {
   });
 }
 
+/** Names a cheater in a sentence. */
+export function cheaterText(name: string): string {
+  return `the cheater '${printable(name)}'`;
+}
+
 function messagesIn(scripts: readonly Script[]): readonly string[] {
   const writes = scripts.flatMap((script) => namedNodes(script));
   return [...new Set(writes.filter(({ node }) => isEventWrite(node)).map(({ name }) => name))];

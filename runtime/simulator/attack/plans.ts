@@ -2,7 +2,7 @@
 import { isEventWrite } from "../../../dsl/projection/script.ts";
 import type { Script } from "../../../dsl/projection/script.ts";
 import { printable } from "../../event/show.ts";
-import { cheatersOf } from "../cheaters.ts";
+import { cheaterText, cheatersOf } from "../cheaters.ts";
 import type { Cheater } from "../cheaters.ts";
 import { namedNodes } from "../edit.ts";
 import type { Trial } from "../trial.ts";
@@ -116,7 +116,7 @@ function cheaterPlan(
   const steps = [...cheats.keys()];
   return {
     name: printable(`${role}:cheat:${name}`),
-    does: printable(`runs the cheater '${name}' at ${steps.join(", ")}`),
+    does: `runs ${cheaterText(name)} at ${steps.join(", ")}`,
     role,
     attacker: attackerAt(steps, players, baseline),
     cheater,

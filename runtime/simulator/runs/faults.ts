@@ -6,7 +6,9 @@
  */
 import type { Script } from "../../../dsl/projection/script.ts";
 import type { Notice } from "../../session/observe/notices.ts";
-import { mapPayloads } from "../edit.ts";
+import { CheaterRun, cheaterText } from "../cheaters.ts";
+import type { Cheater } from "../cheaters.ts";
+import { ignoringFailures, mapPayloads } from "../edit.ts";
 import { forgeriesOf } from "../lies.ts";
 import { Chance } from "../world/chance.ts";
 import { Hold, isAimedAt, isTriggered } from "./aims.ts";
@@ -201,12 +203,22 @@ export class Faults {
    * Wraps a device's script to corrupt payloads and to start the faults tied to its steps. Other
    * devices' scripts are returned unchanged.
    */
-  scriptOf(device: string, script: Script): Script {
+  scriptOf(device: string, given: Script, cheaters: readonly Cheater[]): Script {
     const deviceFaults = this.#scenario.faults.filter(
       ({ kind, step, devices }) =>
         devices.includes(device) && (kind === "corrupt" || step !== undefined),
     );
-    if (deviceFaults.length === 0) return script;
+    if (deviceFaults.length === 0) return given;
+    const script = cheaters
+      .filter(({ role }) => role === given.role)
+      .filter(({ role, name }) =>
+        deviceFaults.some(({ cheater }) => cheater?.role === role && cheater.name === name),
+      )
+      .reduce((changed, cheater) => {
+        const tell = (what: string): void =>
+          this.#onFault(device, `runs ${cheaterText(cheater.name)}, which ${what}`);
+        return new CheaterRun(cheater, tell).applyTo(ignoringFailures(changed, new Map()));
+      }, given);
     const chance = new Chance(this.#scenario.seed, "corrupt", device);
     return mapPayloads(script, ({ label: step, event }, honest) => {
       for (const fault of deviceFaults) {
@@ -230,7 +242,8 @@ export class Faults {
    * the device is not always caught at its first message.
    */
   #shouldCorrupt(fault: DeviceFault, step: string, chance: Chance): boolean {
-    if (fault.kind !== "corrupt" || !this.#active.has(fault)) return false;
+    if (fault.kind !== "corrupt" || fault.cheater !== undefined || !this.#active.has(fault))
+      return false;
     return fault.step === undefined ? chance.happens(0.5) : fault.step === step;
   }
 
@@ -292,6 +305,7 @@ export function faultyWorld(
   scenario: Scenario,
   onFault: FaultListener,
   options: ObservingOptions,
+  cheaters: readonly Cheater[] = [],
 ): { readonly world: Simulation; readonly faults: Faults; readonly heal: () => void } {
   const { seed, devices, network, faults } = scenario;
   const world: Simulation = new Simulation(seed, {
@@ -303,7 +317,7 @@ export function faultyWorld(
       injector.take(notice);
     },
     disks: faults.some(({ kind }) => kind === "crash" || kind === "disk" || kind === "full"),
-    scriptOf: (script, { id }) => injector.scriptOf(id, script),
+    scriptOf: (script, { id }) => injector.scriptOf(id, script, cheaters),
   });
   const injector = new Faults(world, scenario, onFault);
   world.addAccountWithDevices(devices);

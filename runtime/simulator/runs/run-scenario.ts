@@ -5,13 +5,16 @@
  * `Scenario.healed`. The network is then repaired, and every role of a *healthy* device, one that
  * is honest and has no permanent fault, must end.
  */
-import { isBytes } from "../../../dsl/support/built-ins.ts";
+import { isBytes, isDate } from "../../../dsl/support/built-ins.ts";
 import type { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { UNTIL_CANCELLED } from "../../../dsl/model/stream.ts";
 import type { Notice } from "../../session/observe/notices.ts";
 import type { SignedEvent } from "../../event/envelope.ts";
 import { openedStep, readRecord } from "../../event/record.ts";
 import { callSiteOf } from "../../event/session.ts";
+import { parseParams } from "../../origin/params.ts";
+import { isPlainObject } from "../../value/plain.ts";
+import { cheatersOf } from "../cheaters.ts";
 import { withLabel, writtenSteps } from "./aims.ts";
 import { Coverage } from "./coverage.ts";
 import { faultyWorld } from "./faults.ts";
@@ -116,7 +119,7 @@ export function runTwice(trial: Trial): RunScenario {
  */
 const STUCK_AFTER = 1000;
 
-/** A deadline further away than ten years counts as none. */
+/** A deadline further away than ten years counts as none. They count from the latest date in the params. */
 const MAX_WAIT = 10 * 365 * 86_400;
 
 /**
@@ -145,6 +148,7 @@ export async function runScenario(
       onError: (error, device) => onlooker?.error?.(world.scheduler.epoch, device, error),
       drawn: (device, bytes) => void observer.secrets.push({ device, bytes }),
     },
+    scenario.faults.some(({ cheater }) => cheater !== undefined) ? cheatersOf(trial) : [],
   );
   observer.world = world;
   observer.segments = faults.segments;
@@ -155,7 +159,7 @@ export async function runScenario(
   if (scenario.awaitsFaults === true)
     await world.run(roles, Math.max(0, ...scenario.faults.map(({ at }) => at)));
   heal();
-  const stuck = await runUntilEndedOrStuck(world, healthyRoles, faults);
+  const stuck = await runUntilEndedOrStuck(world, healthyRoles, faults, observer.latestDate);
   const { trace, blames, secrets, honest, replays } = observer;
   const ends = roles.flatMap(({ end }) => end ?? []);
   const healthy = world.devices.filter(({ id }) => healthyIds.includes(id));
@@ -206,6 +210,7 @@ async function runUntilEndedOrStuck(
   world: Simulation,
   roles: readonly SimulatedRole[],
   faults: Faults,
+  latestDate: number,
 ): Promise<readonly Waiter[]> {
   const isOver = () => roles.every(({ end }) => end !== undefined);
   for (;;) {
@@ -223,7 +228,8 @@ async function runUntilEndedOrStuck(
     // A step's deadline may be days away. It will still end its own wait, and thereby those of
     // other roles.
     const withDeadline = waiting.filter(
-      ({ since, epoch: end }) => end >= epoch - STUCK_AFTER && end - since <= MAX_WAIT,
+      ({ since, epoch: end }) =>
+        end >= epoch - STUCK_AFTER && end - Math.max(since, latestDate) <= MAX_WAIT,
     );
     if (stuck.length > 0 && withDeadline.length === 0) return stuck;
     if (waiting.length === 0) throw new TypeError("a role neither waits nor ends");
@@ -266,6 +272,8 @@ class RunObserver {
   readonly honest: ReadonlySet<string>;
   world: Simulation | undefined;
   segments: Segments | undefined;
+  /** The epoch of the latest date in the params. The clock starts in 1970, decades before a real date. */
+  latestDate = 0;
   readonly #onlooker: Onlooker | undefined;
 
   constructor(trial: Trial, scenario: Scenario, onlooker?: Onlooker) {
@@ -347,6 +355,7 @@ class RunObserver {
         this.secrets.push({ device, bytes: signing.secretKey });
       }
       const begun = (await trial.begin?.(setting)) ?? {};
+      this.latestDate = latestDateIn(trial, begun.params);
       const inputs: Begun["inputs"] = (device, time, keeper) => {
         const brought = begun.inputs?.(device, time, keeper) ?? {};
         this.secrets.push(...secretsIn(brought).map((bytes) => ({ device: device.id, bytes })));
@@ -359,6 +368,16 @@ class RunObserver {
     );
     return { ...trial, begin, scripts: Object.fromEntries(scripts) };
   }
+}
+
+function latestDateIn({ scripts }: Trial, params: unknown): number {
+  const parsed = parseParams(Object.values(scripts)[0]?.params, params);
+  const parts = new Set("value" in parsed ? [parsed.value] : []);
+  for (const part of parts)
+    if (Array.isArray(part) || isPlainObject(part))
+      for (const field of Object.values(part)) parts.add(field);
+  const epochs = [...parts].filter(isDate).map((date) => date.getTime() / 1000);
+  return Math.max(0, ...epochs.filter(Number.isFinite));
 }
 
 /**

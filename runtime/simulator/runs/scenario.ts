@@ -70,6 +70,8 @@ export interface DeviceFault {
   readonly step?: string;
   /** Starts the fault at a protocol step, instead of at the epoch `at`. */
   readonly aim?: Aim;
+  /** @internal For `corrupt`, the cheater of the trial that chooses the payloads. */
+  readonly cheater?: { readonly role: string; readonly name: string };
 }
 
 /** The seed, devices, network and faults of one simulated run. `swarm` generates one, and `runScenario` runs it. @tier everyday */
