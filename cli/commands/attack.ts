@@ -8,7 +8,6 @@ import { ABORTED_OUTCOME } from "../../runtime/simulator/attack/judge.ts";
 import { selected } from "../../runtime/simulator/attack/attack.ts";
 import type { Attacks } from "../../runtime/simulator/attack/attack.ts";
 import { counted } from "../../runtime/event/show.ts";
-import { expectCurrent } from "../loading/stale-scripts.ts";
 import { deviceCount } from "../flags/parsers.ts";
 import { batchOf, runAttacks } from "../jobs/attacks.ts";
 import { jobsOption } from "../jobs/jobs.ts";
@@ -33,10 +32,12 @@ export const addAttack: AddCommand = (program, host, exit) => {
     .option("--only <name>", "run only the attacks whose name contains this text")
     .addOption(jobsOption())
     .option("--json", "print a JSON list")
-    .action(async (protocol: string, flags: AttackFlags) => {
-      const { json, jobs, actions, params, ...options } = flags;
-      expectCurrent(protocol, host.cwd);
-      const setup = { trial: trialSource(protocol, host.cwd, { actions, params }), options };
+    .action(async (path: string, flags: AttackFlags) => {
+      const { json, jobs, actions: _actions, params: _params, protocol: _name, ...options } = flags;
+      const setup = {
+        trial: await trialSource(path, host.cwd, flags, (note) => host.error(note)),
+        options,
+      };
       const batch = await batchOf(setup);
       const reports = await withProgress(host.status, (progress) =>
         runAttacks(batch, setup, jobs, progress),
@@ -116,6 +117,6 @@ function summary(reports: readonly AttackReport[], { protocol, total, skipped }:
     ...(untested === 0 ? [] : [`${counted(untested, "cheater")} that tested nothing`]),
     ...(skipped.length === 0 ? [] : [`${skipped.length} of its steps or roles not attacked`]),
   ];
-  const part = reports.length < total ? `${reports.length} of ` : "";
-  return `${protocol}: ${part}${total} attacks: ${counts.join(", ")}. Replay one with --only <attack>.`;
+  const rest = reports.length < total ? ` --only left out ${total - reports.length}.` : "";
+  return `${protocol}: ${reports.length} attacks: ${counts.join(", ")}.${rest} Replay one with --only <attack>.`;
 }

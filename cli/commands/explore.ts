@@ -47,8 +47,9 @@ export const addExplore: AddCommand = (program, host, exit) => {
 
 async function writePage(protocol: string, flags: ExploreFlags, out: string, host: CommandHost) {
   const { explorerPage } = await import("../explorer/page.ts");
-  const { page, doubts } = await explorerPage(protocol, flags, host.cwd);
+  const { page, doubts, notes } = await explorerPage(protocol, flags, host.cwd);
   writeOutput(out, page, { cwd: host.cwd, force: flags.force, replaces: /^<!doctype html>/i });
+  for (const note of notes) host.error(note);
   for (const doubt of doubts) host.error(`The page is incomplete: ${doubt}`);
   host.out(`written: ${out}`);
 }
@@ -87,7 +88,7 @@ async function servePage(protocol: string, flags: ExploreFlags, host: CommandHos
     const watchers = [
       sources === undefined ? untilInterrupted() : followSources(sources, server.update),
       ...run.map(async (from, at) => {
-        const shown = choreographyIn(protocol, host.cwd);
+        const shown = choreographyIn(protocol, host.cwd, flags.protocol);
         await followLedger(resolve(host.cwd, from), shown, (live) => server.show(at, live));
       }),
     ];

@@ -21,6 +21,7 @@ import { untilInterrupted } from "../terminal/interrupt.ts";
 import { loadProtocol } from "../loading/load.ts";
 import type { ActionsByRole } from "../loading/contract-actions.ts";
 import { actionsToPlay } from "../loading/played-actions.ts";
+import { paramsFromJson, paramsNotes } from "../loading/json-params.ts";
 import { readJson } from "../flags/json.ts";
 import { Lobby } from "../run/lobby.ts";
 import { castOf, invalid } from "../run/seats.ts";
@@ -93,7 +94,11 @@ export const addRun: AddCommand = (program, host, exit) => {
           `Choose from ${Object.keys(protocol.roles).join(", ")}`,
         );
       requireAccountless(protocol);
-      if (params !== undefined) requireParams(protocol, params);
+      if (params !== undefined) {
+        requireParams(protocol, paramsOf(protocol, params));
+        const taker = { protocol: protocol.name, params: protocol.params };
+        for (const note of paramsNotes(taker, params)) host.error(note);
+      }
       const actions = await actionsToPlay(protocol, roles, { file, modules: flags.actions }, host);
       const interrupt = new AbortController();
       void untilInterrupted().then(() => interrupt.abort("its terminal was interrupted"));
@@ -162,12 +167,18 @@ async function startOrJoin(
     `Playing ${roles.join(", ")}. Waiting for ${others.join(", ") || "the session to start"}.`,
   );
   const cast = await lobby.until(() => castOf(protocol, lobby.entries, seat));
-  requireParams(protocol, cast.params);
-  if (cast.starter === seat.card) return home.start(protocol, { ...roleOptions, ...cast });
+  // The terminals exchange the params as JSON.
+  const opening = { ...cast, params: paramsOf(protocol, cast.params) };
+  requireParams(protocol, opening.params);
+  if (cast.starter === seat.card) return home.start(protocol, { ...roleOptions, ...opening });
   return lobby.until(() => {
     if (run !== undefined || !lobby.entries.includes(cast.starter)) return run;
     throw invalid("the first terminal left without starting the session", "See the error there");
   });
+}
+
+function paramsOf({ name, params }: AnyProtocol, json: unknown): unknown {
+  return paramsFromJson({ protocol: name, params }, json);
 }
 
 /** Prints the run's steps, and then its result or error. Returns true if it completed. */

@@ -3,14 +3,14 @@
  * properties that are violated. A *scenario* fixes one run's devices, faults and schedule. A
  * *trial* is the optional fixture that supplies params and inputs.
  */
-import { extname, resolve } from "node:path";
+import { basename, extname, resolve } from "node:path";
 import { InvalidArgumentError, Option } from "commander";
-import type { AddCommand } from "../../codegen/command.ts";
+import type { Command } from "commander";
+import type { AddCommand, CommandHost } from "../../codegen/command.ts";
 import * as simulator from "../../runtime/simulator/index.ts";
 import type { BrokenRuns, FaultKind, Report, RunScenario } from "../../runtime/simulator/index.ts";
 import type { Series, SwarmLimits } from "../../runtime/simulator/index.ts";
 import { choreographyFile } from "../explorer/file.ts";
-import { expectCurrent } from "../loading/stale-scripts.ts";
 import { MAX_RUNS, between, deviceCount, naturalNumber, replayCode } from "../flags/parsers.ts";
 import { jobsOption } from "../jobs/jobs.ts";
 import { batchOf, runScenarios } from "../jobs/scenarios.ts";
@@ -27,7 +27,7 @@ import {
 } from "../loading/scenario-text.ts";
 import { serverOption } from "../flags/server.ts";
 import { lanesOf } from "../terminal/table.ts";
-import { addTrialFlags, trialWords } from "../flags/trial.ts";
+import { addTrialFlags, shellWord, trialWords } from "../flags/trial.ts";
 import type { TrialFlags } from "../flags/trial.ts";
 
 interface SimulateOptions extends SwarmLimits, TrialFlags {
@@ -68,14 +68,15 @@ export const addSimulate: AddCommand = (program, host, exit) => {
     .addOption(serverOption())
     .addOption(jobsOption())
     .option("--json", "print one JSON object")
-    .action(async (protocol: string, options: SimulateOptions) => {
-      const setup = seriesSetupFromFlags(protocol, options, host.cwd);
+    .action(async (protocol: string, options: SimulateOptions, command: Command) => {
+      const setup = await seriesSetupFromFlags(protocol, options, host);
       const batch = await batchOf(setup);
       const { trial, runOne } = batch;
       if (setup.file !== undefined && setup.replay === undefined)
         requireKnownSteps(setup.file, trial, protocol);
       // Only random scenarios are shrunk. A scenario file or replay code is reported as given.
       const isRandom = setup.file === undefined && setup.replay === undefined;
+      if (!isRandom) for (const note of ignoredFlags(command, setup)) host.error(note);
       const { series, findings } = await withProgress(host.status, async (progress) => {
         const all = await runScenarios(batch, setup, options.jobs, progress);
         const unshrunk = all.broken.map((each) => ({ ...each, smallest: each.first }));
@@ -84,24 +85,14 @@ export const addSimulate: AddCommand = (program, host, exit) => {
           findings: isRandom ? await shrinkFindings(all, runOne, progress) : unshrunk,
         };
       });
-      const protocolPath = setup.trial.path;
-      const flags =
-        trialWords(options) + (options.server ? ` --server ${options.server.join()}` : "");
-      const replayCommand = (report: Report) =>
-        `aura simulate ${protocol}${flags} --replay ${encodeScenario(report.scenario)}`;
-      const source = choreographyFile(resolve(host.cwd, protocolPath));
-      // `aura explore` has no `--server` flag and would show a different run, so it is suggested
-      // only without that flag.
-      const canExplore = source !== undefined && options.server === undefined;
-      const exploreLines = ({ scenario }: Report): readonly string[] =>
-        canExplore
-          ? [`Explore: aura explore ${protocolPath}${flags} --replay ${encodeScenario(scenario)}`]
-          : [];
+      const { protocol: name, path, choreography } = setup.trial;
+      const source = choreography ?? choreographyFile(resolve(host.cwd, path), name);
+      const { replayCommand, exploreLines } = commandsFor(protocol, path, options, source);
       const lines =
         options.json === true
-          ? [asJson(series, findings, replayCommand)]
+          ? [asJson(name, series, findings, replayCommand)]
           : [
-              ...summary(protocol, series, isRandom),
+              ...summary(titleOf(protocol, name), series, isRandom),
               ...findings.flatMap((each) => findingLines(each, exploreLines, replayCommand)),
             ];
       for (const line of lines) host.out(line);
@@ -121,18 +112,73 @@ const violatesReasons = ({ property }: BrokenRuns): boolean => property === "rea
 const WRITE_TRIAL_ADVICE =
   "There is no trial, so the actions had neither params nor inputs. Write a trial.ts that gives them: docs/guides/testing.md";
 
-function seriesSetupFromFlags(
-  protocol: string,
+/**
+ * Returns the formatters of the commands that repeat a run.
+ * @param given the command's argument, which can be a scenario file for the protocol at `path`
+ * @param source the choreography's file, which the explorer needs
+ */
+function commandsFor(
+  given: string,
+  path: string,
   options: SimulateOptions,
-  cwd: string,
-): SeriesSetup {
-  const { runs, seed, replay, check = false, actions, params, server, ...limits } = options;
-  const file =
-    extname(protocol).toLowerCase() === ".toml" ? readScenario(protocol, cwd) : undefined;
-  const protocolPath = file?.protocol ?? protocol;
-  expectCurrent(protocolPath, cwd);
+  source: string | undefined,
+): {
+  readonly replayCommand: (report: Report) => string;
+  readonly exploreLines: (report: Report) => readonly string[];
+} {
+  const { server, check = false } = options;
+  const flags = trialWords(options);
+  const own = (server ? ` --server ${server.join()}` : "") + (check ? " --check" : "");
+  // `aura explore` has no `--server` flag and would show a different run, so it is suggested only
+  // without that flag.
+  const canExplore = source !== undefined && server === undefined;
+  const replay = ({ scenario }: Report): string => `--replay ${encodeScenario(scenario)}`;
   return {
-    trial: trialSource(protocolPath, cwd, { actions, params }),
+    replayCommand: (report) => `aura simulate ${shellWord(given)}${flags}${own} ${replay(report)}`,
+    exploreLines: (report) =>
+      canExplore ? [`Explore: aura explore ${shellWord(path)}${flags} ${replay(report)}`] : [],
+  };
+}
+
+/** Returns the path, with the name of the protocol that ran unless the path ends with that. */
+function titleOf(path: string, protocol: string): string {
+  const stem = basename(path, extname(path)).replace(/^builtin:|^\d+-/, "");
+  return stem === protocol ? path : `${path} (${protocol})`;
+}
+
+/** Names the flags for random scenarios that were given beside a scenario file or a replay code. */
+function ignoredFlags(command: Command, { replay }: SeriesSetup): readonly string[] {
+  const ignored = ["runs", "seed", "devices", "threshold", "faults", "aim", "strategy"]
+    .filter((name) => command.getOptionValueSource(name) === "cli")
+    .map((name) => `--${name}`);
+  const fixed = replay === undefined ? "the scenario file" : "the replay code";
+  return ignored.length === 0 ? [] : [`Ignoring ${ignored.join(", ")}: ${fixed} fixes the run.`];
+}
+
+async function seriesSetupFromFlags(
+  path: string,
+  options: SimulateOptions,
+  host: CommandHost,
+): Promise<SeriesSetup> {
+  const {
+    runs,
+    seed,
+    replay,
+    check = false,
+    actions,
+    params,
+    protocol,
+    server,
+    ...limits
+  } = options;
+  const file = extname(path).toLowerCase() === ".toml" ? readScenario(path, host.cwd) : undefined;
+  return {
+    trial: await trialSource(
+      file?.protocol ?? path,
+      host.cwd,
+      { actions, params, protocol },
+      (note) => host.error(note),
+    ),
     check,
     server,
     file,
@@ -175,14 +221,14 @@ async function shrinkFindings(
  * were never reached
  */
 function summary(
-  protocol: string,
+  title: string,
   { runs, ends, hasty, notReached }: Series,
   isRandomSeries: boolean,
 ): readonly string[] {
   const never = isRandomSeries ? notReached : [];
   const sorted = [...ends].toSorted(([, one], [, other]) => other - one);
   return [
-    `${protocol}: ${runs === 1 ? "1 run" : `${runs} runs`}. The roles ended with`,
+    `${title}: ${runs === 1 ? "1 run" : `${runs} runs`}. The roles ended with`,
     ...sorted.map(([end, count]) => `${String(count).padStart(8)}  ${end}`),
     ...never.map((end) => `${"never".padStart(8)}  ${end}`),
     ...[...hasty].map(
@@ -214,6 +260,7 @@ function findingLines(
 }
 
 function asJson(
+  protocol: string,
   { runs, ends, hasty, notReached }: Series,
   findings: readonly Finding[],
   replayCommand: (report: Report) => string,
@@ -231,7 +278,7 @@ function asJson(
     };
   });
   const counts = { ends: Object.fromEntries(ends), hasty: Object.fromEntries(hasty) };
-  return JSON.stringify({ runs, ...counts, notReached, broken }, undefined, 2);
+  return JSON.stringify({ protocol, runs, ...counts, notReached, broken }, undefined, 2);
 }
 
 function parseFaultKinds(text: string): readonly FaultKind[] {

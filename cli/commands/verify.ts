@@ -15,6 +15,7 @@ import type { Verification, VerifyOptions } from "../../runtime/verify/verify.ts
 import { ModelSetting, modelInputError } from "../../runtime/verify/model-setting.ts";
 import type { Timeouts } from "../../runtime/verify/model-setting.ts";
 import { encodeCounterexample } from "../explorer/counterexample.ts";
+import { shellWord } from "../flags/trial.ts";
 import { between } from "../flags/parsers.ts";
 import { forceFlag, writeOutput } from "../output/write-file.ts";
 import { withProgress } from "../terminal/progress.ts";
@@ -35,6 +36,8 @@ interface VerifyCommandOptions {
   /** The maximum number of states to explore per model. */
   readonly limit: number;
   readonly param: Readonly<Record<string, number>>;
+  /** The name of the only choreography to check. */
+  readonly protocol?: string;
   /** The roles that a server plays. */
   readonly server?: readonly string[];
   /** A file to write the first model to, in SPIN's language, instead of checking. */
@@ -81,6 +84,7 @@ export const addVerify: AddCommand = (program, host, exit) => {
       between(1, 999_999_999),
       200_000,
     )
+    .option("--protocol <name>", "check only this choreography of the file")
     .addOption(serverOption().conflicts("promela"))
     .option("--promela <file>", "write the first model for SPIN instead of checking")
     .option("--json", "print one JSON array")
@@ -95,11 +99,11 @@ export const addVerify: AddCommand = (program, host, exit) => {
       }
       if (compiled.problems.length > 0) return;
       const symbolic = new SymbolicScripts(project);
-      const protocols = compiled.choreographies.map((one) =>
-        symbolic.protocolOf(one, compiled.locals),
-      );
+      const all = compiled.choreographies.map((one) => symbolic.protocolOf(one, compiled.locals));
+      const protocols = withServerRoles(named(all, file, options), options);
       const [first] = protocols;
       if (first === undefined) throw noChoreography(file);
+      for (const note of leftOut(all, protocols, options)) host.error(note);
       const modelsFor = (one: SymbolicProtocol) => modelsByFamilySize(one, symbolic, options);
       if (options.promela !== undefined) {
         const target = options.promela;
@@ -114,7 +118,7 @@ export const addVerify: AddCommand = (program, host, exit) => {
         host.out(`written ${target}`);
         return;
       }
-      const models = withServerRoles(protocols, options).flatMap((one) =>
+      const models = protocols.flatMap((one) =>
         modelsFor(one).map((model) => ({ one, world: model })),
       );
       const results = await withProgress(host.status, (progress) =>
@@ -137,6 +141,36 @@ function timeoutsOption(): Option {
   )
     .choices(["none", "any", "late"])
     .default("any");
+}
+
+function named(
+  protocols: readonly SymbolicProtocol[],
+  file: string,
+  { protocol }: VerifyCommandOptions,
+): readonly SymbolicProtocol[] {
+  const found = protocols.filter(({ name }) => name === (protocol ?? name));
+  if (found.length > 0 || protocols.length === 0) return found;
+  const names = protocols.map(({ name }) => name).join(", ");
+  throw modelInputError(`${file} has no protocol '${protocol}'`, `Choose from ${names}`);
+}
+
+/** Names the file's choreographies that `--server` or `--promela` leaves out. */
+function leftOut(
+  all: readonly SymbolicProtocol[],
+  selected: readonly SymbolicProtocol[],
+  { protocol, promela }: VerifyCommandOptions,
+): readonly string[] {
+  if (protocol !== undefined) return [];
+  return promela === undefined
+    ? all
+        .filter((each) => !selected.includes(each))
+        .map(({ name }) => `${name} is not checked by itself: it lacks the roles of --server.`)
+    : all
+        .slice(1)
+        .map(
+          ({ name }) =>
+            `The model is of ${all[0]?.name}. For that of ${name}, add --protocol ${name}.`,
+        );
 }
 
 /**
@@ -237,7 +271,7 @@ function tableOf(results: readonly CheckedModel[], file: string): readonly strin
       shown.add(`${protocol} ${property}`);
       const title = `${protocol}: counterexample to "${broken}":`;
       const lines = steps.map((step, at) => `  ${at + 1}. ${step}`);
-      const see = `Explore: aura explore ${file} --replay ${encodeCounterexample({ protocol, devices, broken, steps: trace })}`;
+      const see = `Explore: aura explore ${shellWord(file)} --replay ${encodeCounterexample({ protocol, devices, broken, steps: trace })}`;
       return ["", title, ...lines, see, "", diagram.trimEnd()];
     }),
   );

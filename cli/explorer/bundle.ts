@@ -10,6 +10,7 @@ import { Resolver } from "../../codegen/reach/resolve.ts";
 import { readSource } from "../../codegen/files/text-file.ts";
 import { errorMessage } from "../../dsl/support/built-ins.ts";
 import { ProtocolError } from "../../dsl/index.ts";
+import type { TrialSource } from "../loading/load.ts";
 
 /** The package's root folder, with a trailing slash. */
 const packageRoot = fileURLToPath(new URL("../../../", import.meta.url));
@@ -17,17 +18,11 @@ const packageRoot = fileURLToPath(new URL("../../../", import.meta.url));
 /**
  * Returns the source of the worker script. Its entry point is generated: it imports the user's
  * modules, and passes them to `serve` in `worker.ts`.
- * @param modules the paths of the modules that export the protocol's scripts, or its trial
- * (simulation fixture)
- * @param actions the paths given with `--actions`
- * @param params the value of `--params`
  * @throws ProtocolError `InvalidInput` if the modules cannot be bundled for a browser
  */
-export async function bundleWorker(
-  modules: readonly string[],
-  actions: readonly string[],
-  params: unknown,
-): Promise<string> {
+export async function bundleWorker(source: TrialSource): Promise<string> {
+  const { modules, protocol, exported, params, cwd } = source;
+  const actions = source.actions.map((file) => resolve(cwd, file));
   // Import esbuild lazily, so that it is loaded only when a page is built.
   const { build } = await import("esbuild");
   const paths = [...modules, ...actions];
@@ -37,7 +32,7 @@ export async function bundleWorker(
   const lines = [
     `import { serve } from ${JSON.stringify(fileURLToPath(new URL("worker.js", import.meta.url)))};`,
     ...paths.map((path, at) => `import * as ${names[at]} from ${JSON.stringify(path)};`),
-    `serve([${own.join()}], { modules: [${actionNames.join()}], params: ${JSON.stringify(params)} }, globalThis);`,
+    `serve([${own.join()}], ${JSON.stringify({ protocol, exported })}, { modules: [${actionNames.join()}], params: ${JSON.stringify(params)} }, globalThis);`,
   ];
   try {
     const { outputFiles } = await build({

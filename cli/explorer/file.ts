@@ -1,24 +1,26 @@
 /** Locates the source file of a protocol's choreography. */
-import { dirname } from "node:path";
+import { basename, dirname } from "node:path";
 import { findChoreographies, searchChoreographies } from "../../codegen/generate.ts";
-import { instanceNames } from "../../codegen/project/instance-search.ts";
-import { lookUp, readSource } from "../../codegen/files/text-file.ts";
+import { generatedIn } from "../../codegen/project/generated-files.ts";
+import { lookUp } from "../../codegen/files/text-file.ts";
+import { declaresChoreography } from "../loading/find-trial.ts";
 
 /**
  * Returns the path of the choreography's file, or `undefined` if there is none.
  * @param place a folder, a choreography file, or a trial file, in which case its folder is searched
- * @returns the first match, if a folder has several
+ * @param name the protocol to prefer if a folder has several. Otherwise the first match is returned
  */
-export function choreographyFile(place: string): string | undefined {
+export function choreographyFile(place: string, name?: string): string | undefined {
   const found = lookUp(place, ".");
   if (found === undefined) return undefined;
-  if (found === "folder") return searchChoreographies([place])[0];
-  const text = readSource(place);
-  // A file defines a choreography directly, or by exporting a call of a fragment (a function that
-  // returns one).
-  const definesChoreography =
-    /\bchoreography\(/.test(text) || instanceNames(place, text).length > 0;
-  return definesChoreography
-    ? place
-    : findChoreographies(dirname(place)).find((path) => dirname(path) === dirname(place));
+  if (found !== "folder" && declaresChoreography(place)) return place;
+  const files =
+    found === "folder"
+      ? searchChoreographies([place])
+      : findChoreographies(dirname(place)).filter((path) => dirname(path) === dirname(place));
+  const isOfName = (file: string): boolean =>
+    generatedIn(dirname(file)).some(
+      ({ path, source }) => source === file && basename(path).startsWith(`${name}.`),
+    );
+  return (name === undefined ? undefined : files.find(isOfName)) ?? files[0];
 }

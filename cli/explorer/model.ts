@@ -3,7 +3,7 @@
  * simulator in the page.
  */
 
-import type { Scenario } from "../../runtime/simulator/runs/scenario.ts";
+import type { DeviceFault, Scenario } from "../../runtime/simulator/runs/scenario.ts";
 import { durationText } from "../output/duration.ts";
 
 /** Everything that the page shows: one choreography and its runs. */
@@ -131,6 +131,8 @@ export interface ShownRun {
   readonly epochMs?: number;
   /** The scenario that produced the run, if it was simulated. */
   readonly world?: PlayedWorld;
+  /** The trial's cheaters, which "What if" offers. */
+  readonly cheaters?: readonly NonNullable<DeviceFault["cheater"]>[];
 }
 
 /** A scenario to simulate, and the branch to force at each choice, keyed by the choice's label. */

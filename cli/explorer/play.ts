@@ -4,6 +4,7 @@
  * worker.
  */
 import type { Script } from "../../dsl/projection/script.ts";
+import { cheaterText, cheatersOf } from "../../runtime/simulator/cheaters.ts";
 import { forceBranches } from "../../runtime/simulator/edit.ts";
 import { runScenario } from "../../runtime/simulator/index.ts";
 import type { Scenario, Trial } from "../../runtime/simulator/index.ts";
@@ -29,7 +30,12 @@ export async function play(trial: Trial, world: PlayedWorld): Promise<ShownRun> 
       return play(trial, { ...world, usesPlaceholders: true });
     const run = await play(trial, { ...world, usesPlaceholders: false });
     const isUsable = trial.begin !== undefined || run.broken.length === 0;
-    return isUsable ? run : play(trial, { ...world, usesPlaceholders: true });
+    if (isUsable) return run;
+    const substitute = await play(trial, { ...world, usesPlaceholders: true });
+    return {
+      ...substitute,
+      title: `${substitute.title}, and with the real actions ${run.broken[0]}`,
+    };
   }
   if (!usesPlaceholders) requireActions(trial.scripts, Object.keys(trial.scripts));
   const { streamIterations } = trial;
@@ -43,12 +49,27 @@ export async function play(trial: Trial, world: PlayedWorld): Promise<ShownRun> 
   const recorder = new Recorder(new Cast(scripts, usesPlaceholders ? undefined : trial.server));
   const { broken } = await runScenario({ ...played, scripts }, scenario, recorder);
   const run = recorder.run(scenario.devices);
-  const placeholderReason = lacksActions
-    ? "there are no actions; pass --actions"
-    : "there is no trial.ts";
-  const note = usesPlaceholders ? [`placeholder payloads: ${placeholderReason}`] : [];
-  const title = [titleOf(scenario, run.lanes), ...quorumIn(run.waits), ...note].join("; ");
-  return { ...run, title, broken: broken.map(({ what }) => withDurations(what)), world };
+  const note = usesPlaceholders ? [`placeholder payloads: ${placeholderReason(trial)}`] : [];
+  const idle = idleCheaters(scenario, run.moments);
+  const title = [titleOf(scenario, run.lanes), ...quorumIn(run.waits), ...idle, ...note].join("; ");
+  const cheaters = cheatersOf(played).map(({ role, name }) => ({ role, name }));
+  const violations = broken.map(({ what }) => withDurations(what));
+  return { ...run, title, broken: violations, world, ...(cheaters.length > 0 && { cheaters }) };
+}
+
+function placeholderReason(trial: Trial): string {
+  if (rolesNeedingActions(trial.scripts).length > 0) return "there are no actions; pass --actions";
+  return missingParams(trial) === undefined
+    ? "there is no trial.ts"
+    : "there is no trial.ts or --params";
+}
+
+/** Names the scenario's cheaters that did nothing, so that the run is not taken for their defeat. */
+function idleCheaters({ faults }: Scenario, moments: ShownRun["moments"]): readonly string[] {
+  return faults
+    .flatMap(({ cheater }) => (cheater === undefined ? [] : cheaterText(cheater.name)))
+    .filter((cheater) => !moments.some(({ text }) => text.includes(cheater)))
+    .map((cheater) => `${cheater} never ran`);
 }
 
 /**

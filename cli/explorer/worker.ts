@@ -1,6 +1,6 @@
 /** The explorer page's web worker, which simulates each scenario that the page sends it. */
-import { byRole, outermost, scriptsIn, trialIn } from "../loading/module-exports.ts";
-import type { Exports } from "../loading/module-exports.ts";
+import { trialFrom } from "../loading/module-exports.ts";
+import type { Exports, TrialPlace } from "../loading/module-exports.ts";
 import { withAdditions } from "../loading/contract-actions.ts";
 import type { Additions } from "../loading/contract-actions.ts";
 import type { SimulatorAnswer, PlayedWorld } from "./model.ts";
@@ -16,11 +16,13 @@ interface Port {
  * Answers the page's simulation requests.
  * @param modules the modules that export the protocol's trial or scripts
  */
-export function serve(modules: readonly Exports[], additions: Additions, port: Port): void {
-  const [found = { scripts: byRole(outermost(scriptsIn(modules))) }] = modules.flatMap(
-    (exported) => trialIn(exported) ?? [],
-  );
-  const trial = withAdditions(found, additions);
+export function serve(
+  modules: readonly Exports[],
+  place: Omit<TrialPlace, "modules">,
+  additions: Additions,
+  port: Port,
+): void {
+  const trial = withAdditions(trialFrom(modules, place), additions);
   const failed = (error: unknown): SimulatorAnswer => ({ failed: String(error) });
   port.addEventListener("message", ({ data }) => {
     void play(trial, data)

@@ -6,6 +6,8 @@ import { Option } from "commander";
 import type { Command } from "commander";
 
 export interface TrialFlags {
+  /** The name of the protocol to run, if the path has several. */
+  readonly protocol?: string | undefined;
   readonly actions?: readonly string[] | undefined;
   /** The session's params, as JSON text or `@file`. */
   readonly params?: string | undefined;
@@ -21,12 +23,14 @@ export function actionsOption(): Option {
 export function addTrialFlags(command: Command): Command {
   return command
     .addOption(actionsOption())
-    .option("--params <json>", "the session's params, or @file, instead of the trial's");
+    .option("--params <json>", "the session's params, or @file, instead of the trial's")
+    .option("--protocol <name>", "the protocol to run, if there are several");
 }
 
 /** Converts the flags back to arguments, for passing to another command. */
-export function trialArguments({ actions = [], params }: TrialFlags): readonly string[] {
+export function trialArguments({ protocol, actions = [], params }: TrialFlags): readonly string[] {
   return [
+    ...(protocol === undefined ? [] : ["--protocol", protocol]),
     ...actions.flatMap((file) => ["--actions", file]),
     ...(params === undefined ? [] : ["--params", params]),
   ];
@@ -38,6 +42,11 @@ export function trialArguments({ actions = [], params }: TrialFlags): readonly s
  */
 export function trialWords(flags: TrialFlags): string {
   return trialArguments(flags)
-    .map((word) => (/^[\w@./-]+$/.test(word) ? ` ${word}` : ` '${word.replaceAll("'", "'\\''")}'`))
+    .map((word) => ` ${shellWord(word)}`)
     .join("");
+}
+
+/** Quotes a word for a shell, if it needs that. */
+export function shellWord(word: string): string {
+  return /^[\w@.:/-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`;
 }

@@ -4,10 +4,13 @@
  * code also runs in the explorer page.
  */
 import { ProtocolError } from "../../dsl/errors/errors.ts";
+import { printable } from "../../runtime/event/show.ts";
 import { withActions } from "../../runtime/simulator/trial.ts";
 import { hasPassedSteps } from "../../runtime/monitor/local-types.ts";
 import type { Trial } from "../../runtime/simulator/trial.ts";
 import { parse } from "../../runtime/value/parse.ts";
+import { isPlainObject } from "../../runtime/value/plain.ts";
+import { paramsFromJson } from "./json-params.ts";
 import type { Exports } from "./module-exports.ts";
 
 export type ActionsByRole = Readonly<Record<string, unknown>>;
@@ -16,6 +19,7 @@ export type ActionsByRole = Readonly<Record<string, unknown>>;
 export interface Additions {
   /** The modules loaded from `--actions`. */
   readonly modules: readonly Exports[];
+  /** The JSON value of `--params`. */
   readonly params?: unknown;
 }
 
@@ -24,12 +28,7 @@ export interface Additions {
  * one export per role.
  */
 export function actionsIn(exported: Exports, roles: readonly string[]): ActionsByRole {
-  // A CommonJS module's default export contains all its exports, including its own default.
-  const fallback = ownProperty(exported, "default");
-  const holders = [exported, fallback, ownProperty(fallback, "default")].flatMap((each) => [
-    ownProperty(each, "actions"),
-    each,
-  ]);
+  const holders = holdersIn(exported);
   return Object.fromEntries(
     roles.flatMap((role) => {
       const found = holders
@@ -38,6 +37,55 @@ export function actionsIn(exported: Exports, roles: readonly string[]): ActionsB
       return found === undefined ? [] : [[role, found]];
     }),
   );
+}
+
+/** Returns the objects in which a module can list actions by role. */
+function holdersIn(exported: Exports): readonly unknown[] {
+  // A CommonJS module's default export contains all its exports, including its own default.
+  const fallback = ownProperty(exported, "default");
+  return [exported, fallback, ownProperty(fallback, "default")].flatMap((each) => [
+    ownProperty(each, "actions"),
+    each,
+  ]);
+}
+
+/**
+ * Says which of the modules' objects of actions no role gets, as under a misspelt role, or in a
+ * module that a later one overrides.
+ */
+export function unusedActions(
+  files: readonly string[],
+  modules: readonly Exports[],
+  roles: readonly string[],
+): readonly string[] {
+  const used = new Set(Object.values(actionsInAll(modules, roles)).flatMap(stepEntriesIn));
+  return modules.flatMap((exported, at) => {
+    const unused = holdersIn(exported)
+      .flatMap((holder) => Object.entries(holder ?? {}))
+      .filter(([, value]) => {
+        const entries = stepEntriesIn(value);
+        return entries.length > 0 && !entries.some((entry) => used.has(entry));
+      });
+    return [...new Set(unused.map(([name]) => name))].map((name) => {
+      const why = roles.includes(name)
+        ? "other actions for that role take their place"
+        : `the roles are ${roles.join(", ")}`;
+      return printable(`The actions '${name}' in ${files[at]} are not used: ${why}.`);
+    });
+  });
+}
+
+/** Returns the entries of an object of actions. A step's label starts with a capital letter. */
+function stepEntriesIn(actions: unknown): readonly unknown[] {
+  if (!isPlainObject(actions)) return [];
+  return Object.entries(actions)
+    .filter(([label, entry]) => /^[A-Z]/.test(label) && isCode(entry))
+    .map(([, entry]) => entry);
+}
+
+function isCode(entry: unknown): boolean {
+  if (!isPlainObject(entry)) return typeof entry === "function";
+  return Object.values(entry).some((part) => typeof part === "function");
 }
 
 /**
@@ -54,9 +102,12 @@ export function actionsOfTrial({ contract }: Trial, roles: readonly string[]): A
 
 /**
  * Returns the trial with the command line's actions and params, which override its own.
- * @throws ProtocolError `InvalidInput` if the modules leave a step without an action
+ * @throws ProtocolError `InvalidInput` if the modules leave a step without an action, or the params
+ * are invalid
  */
-export function withAdditions(trial: Trial, { modules, params }: Additions): Trial {
+export function withAdditions(trial: Trial, { modules, params: json }: Additions): Trial {
+  const [script] = Object.values(trial.scripts);
+  const params = json === undefined || script === undefined ? json : paramsFromJson(script, json);
   const begin: Trial["begin"] = async (setting) => ({ ...(await trial.begin?.(setting)), params });
   const trialWithParams = params === undefined ? trial : { ...trial, begin };
   if (modules.length === 0) return trialWithParams;

@@ -33,8 +33,51 @@ function isTrial(value: unknown): value is Trial {
   return v.is(trialShape, value) && Object.keys(value.scripts).length > 0;
 }
 
-export function trialIn({ trial }: Exports): Trial | undefined {
-  return isTrial(trial) ? trial : undefined;
+/** Returns a module's trials, by the names of their exports. A protocol has a trial's shape, but is one only as `trial`. */
+export function trialsIn(exported: Exports): readonly (readonly [string, Trial])[] {
+  const all = Object.entries(exported).toSorted(([a], [b]) => +(b === "trial") - +(a === "trial"));
+  return all.flatMap(([name, value], at) =>
+    isTrial(value) &&
+    (name === "trial" || !isProtocol(value)) &&
+    all.findIndex(([, other]) => other === value) === at
+      ? [[name, value] as const]
+      : [],
+  );
+}
+
+/** Where a trial comes from, as plain data. */
+export interface TrialPlace {
+  /** The paths of the module that exports the trial, or else of the generated modules. */
+  readonly modules: readonly string[];
+  /** The name of the protocol that it runs. */
+  readonly protocol: string;
+  /** The name of the trial's export. Without one, the trial has only the protocol's scripts. */
+  readonly exported?: string;
+}
+
+/** Takes a trial from the loaded modules of its place. */
+export function trialFrom(
+  modules: readonly Exports[],
+  { protocol, exported }: Omit<TrialPlace, "modules">,
+): Trial {
+  const trial = exported === undefined ? undefined : modules[0]?.[exported];
+  if (isTrial(trial)) return trial;
+  if (exported !== undefined) throw new TypeError(`the export ${exported} is no longer a trial`);
+  const scripts = scriptsIn(modules).filter((script) => script.protocol === protocol);
+  return { scripts: Object.fromEntries(scripts.map((script) => [script.role, script])) };
+}
+
+const choreographyShape = v.looseObject({
+  name: v.string(),
+  session: v.string(),
+  steps: v.array(v.looseObject({ verb: v.string() })),
+});
+
+/** Returns the names of the choreographies that a module exports. */
+export function choreographyNames(exported: Exports): readonly string[] {
+  return Object.values(exported).flatMap((each) =>
+    v.is(choreographyShape, each) ? each.name : [],
+  );
 }
 
 /** Returns all scripts that the modules export, of any protocol. */
@@ -44,16 +87,13 @@ export function scriptsIn(modules: readonly Exports[]): readonly Scripts[string]
 
 /** Filters out the scripts of protocols that another of these scripts calls. */
 export function outermost(scripts: readonly Scripts[string][]): readonly Scripts[string][] {
+  // Compare digests, because a callee from another folder can have the name of a protocol here.
   const called = new Set(
     scripts
       .flatMap(({ steps }) => allNodes(steps))
-      .flatMap((node) => (node.instruction === "RunSubProtocol" ? node.script.protocol : [])),
+      .flatMap((node) => (node.instruction === "RunSubProtocol" ? node.script.digest : [])),
   );
-  return scripts.filter(({ protocol }) => !called.has(protocol));
-}
-
-export function byRole(scripts: readonly Scripts[string][]): Scripts {
-  return Object.fromEntries(scripts.map((script) => [script.role, script]));
+  return scripts.filter(({ digest }) => !called.has(digest));
 }
 
 export function isProtocol(value: unknown): value is AnyProtocol {

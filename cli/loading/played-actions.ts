@@ -2,12 +2,14 @@
  * Loads the actions (the functions that a contract leaves to its roles) for the roles that this
  * `aura run` process plays. The other roles run in other terminals.
  */
-import { relative } from "node:path";
+import { basename, dirname, relative, resolve } from "node:path";
 import type { CommandHost } from "../../codegen/command.ts";
 import type { AnyProtocol } from "../../runtime/session/parties/requirements.ts";
 import { takesActions } from "../../runtime/session/actions/empty-message.ts";
 import { bindRoles, requireNoPrompts } from "../../runtime/session/host/passed-actions.ts";
-import { loadActions, trialBeside } from "./load.ts";
+import { lookUp } from "../../codegen/files/text-file.ts";
+import { isTrialOf, passedOverNotes, trialsBeside } from "./find-trial.ts";
+import { loadActions } from "./load.ts";
 import { actionsInAll, actionsOfTrial, requireActions } from "./contract-actions.ts";
 import type { ActionsByRole } from "./contract-actions.ts";
 
@@ -50,14 +52,21 @@ export async function actionsToPlay(
  * has one for this contract.
  */
 async function fromTrial(
-  { name }: AnyProtocol,
+  { name, scripts }: AnyProtocol,
   roles: readonly string[],
   file: string,
   host: CommandHost,
 ): Promise<ActionsByRole> {
-  const found = await trialBeside(file, host.cwd);
-  const [script] = Object.values(found?.trial.contract?.scripts ?? {});
-  if (found === undefined || script?.protocol !== name) return {};
+  const place = resolve(host.cwd, file);
+  const beside = lookUp(file, host.cwd) === "folder" ? place : dirname(place);
+  const folder = basename(beside) === "generated" ? dirname(beside) : beside;
+  const trials = await trialsBeside(folder, host.cwd);
+  const found = trials.find((each) =>
+    Object.values(scripts).some((script) => isTrialOf(each, script, folder)),
+  );
+  if (found === undefined)
+    for (const note of passedOverNotes(trials, name, host.cwd)) host.error(note);
+  if (found?.trial.contract === undefined) return {};
   host.error(`Using the actions of ${relative(host.cwd, found.modules[0] ?? "")}.`);
   return actionsOfTrial(found.trial, roles);
 }

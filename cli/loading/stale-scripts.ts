@@ -3,18 +3,20 @@
  * choreography.
  */
 import { existsSync, statSync } from "node:fs";
-import { dirname, relative, resolve } from "node:path";
+import { basename, dirname, relative, resolve } from "node:path";
 import { openProject } from "../../codegen/compile.ts";
 import { hasCurrentFormat1Scripts } from "../../codegen/format1-scripts.ts";
 import { generate } from "../../codegen/generate.ts";
-import { sourcesIn } from "../../codegen/project/generated-files.ts";
+import { generatedIn, sourcesIn } from "../../codegen/project/generated-files.ts";
 import { readChoreographies } from "../../codegen/read/choreography.ts";
 import { requireReadableImports } from "../../codegen/check/warnings.ts";
 import { ProtocolError } from "../../dsl/index.ts";
+import { trialFileIn } from "./find-trial.ts";
+import { generatedImports } from "./generated-imports.ts";
 
 /**
- * Checks that the generated scripts beside `path` match their choreographies. Scripts in the older
- * format 1 pass if they still match their source. A path that does not exist passes too.
+ * Checks that the generated scripts that `path` stands for or imports match their choreographies.
+ * Scripts in the older format 1 pass if they still match their source. A path that does not exist passes too.
  * @throws ProtocolError `InvalidInput` if a script is out of date, or a choreography's own error if
  * it is invalid
  * @param path a folder, or a file in it, relative to `cwd`
@@ -22,8 +24,7 @@ import { ProtocolError } from "../../dsl/index.ts";
 export function expectCurrent(path: string, cwd: string): void {
   const place = resolve(cwd, path);
   if (!existsSync(place)) return;
-  const folder = statSync(place).isDirectory() ? place : dirname(place);
-  const files = sourcesIn(folder)
+  const files = sourcesUsedBy(place)
     .filter((file) => !hasCurrentFormat1Scripts(file))
     .map((file) => relative(cwd, file));
   if (files.length === 0) return;
@@ -46,4 +47,26 @@ export function expectCurrent(path: string, cwd: string): void {
     what: `${old.path} is out of date`,
     todo: `Run aura generate ${files.join(" ")}`,
   });
+}
+
+/**
+ * Returns the choreography files behind a folder or file: its own, and those whose scripts it or its
+ * trial imports. A choreography file does not depend on its other neighbours.
+ */
+function sourcesUsedBy(place: string): readonly string[] {
+  const isFolder = statSync(place).isDirectory();
+  const folder = isFolder ? place : dirname(place);
+  const beside = sourcesIn(folder);
+  const own = beside.includes(place) ? [place] : beside;
+  const trial = isFolder || own.includes(place) ? trialFileIn(folder) : place;
+  const scripts = generatedIn(folder).filter(({ source }) => own.includes(source));
+  const imported = generatedImports([...scripts.map(({ path }) => path), trial ?? place]);
+  // The scripts of a frozen version, which are in `_generated`, stay as they are.
+  const folders = imported
+    .map((file) => dirname(file))
+    .filter((each) => basename(each) === "generated");
+  const others = [...new Set(folders)]
+    .flatMap((each) => generatedIn(dirname(each)))
+    .filter(({ path, source }) => imported.includes(path) && existsSync(source));
+  return [...new Set([...own, ...others.map(({ source }) => source)])];
 }

@@ -17,7 +17,7 @@ describe("aura attack", () => {
       "  server:repeat:Reveal  evidence: WrongBranch          the honest result",
       "",
       expect.stringMatching(
-        /^lottery: 2 of \d+ attacks: 0 bad, 0 for you to judge\. Replay one with --only <attack>\.$/,
+        /^lottery: 2 attacks: 0 bad, 0 for you to judge\. --only left out \d+\. Replay one with --only <attack>\.$/,
       ),
     ]);
   });
@@ -62,5 +62,33 @@ describe("aura attack", () => {
     const { code, errors } = await aura(...args);
     expect(code).toBe(2);
     expect(errors.join("\n")).toMatch(message);
+  });
+});
+
+describe("aura attack, with a trial's cheaters", () => {
+  const rental = "test/runtime/simulator/attack/rental";
+
+  it("points to free, and lists the steps that it did not attack", async () => {
+    const { code, out } = await aura(rental, "--only", "cheat");
+    expect(code).toBe(1);
+    expect(out[1]).toMatch(/^BAD +guest:cheat:a refund /);
+    expect(out).toContainEqual(expect.stringContaining('add free: ["Stay.Dispute"] to the trial'));
+    expect(out).toContain("Refuse of host was not attacked: the honest run does not reach it.");
+    expect(out.at(-1)).toMatch(
+      /^rental: 2 attacks: 1 bad, .* 1 of its steps or roles not attacked/,
+    );
+  });
+
+  it("exits with 2 if one tested nothing", async () => {
+    const bench = workbench();
+    bench.write(
+      "idle.ts",
+      `import { rentalWith } from ${JSON.stringify(join(root, rental, "trial.ts"))};
+      export const trial = rentalWith({ cheaters: { host: { idle: { Code: (honest) => honest } } } });`,
+    );
+    const { code, out } = await bench.aura("attack", "idle.ts", "--only", "idle");
+    bench.close();
+    expect(code).toBe(2);
+    expect(out[1]).toMatch(/^ERROR +host:cheat:idle +not tested: the cheater returned the honest/);
   });
 });

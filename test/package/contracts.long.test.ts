@@ -7,7 +7,7 @@ import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { runInNewContext } from "node:vm";
-import { afterAll, beforeAll, expect, it } from "vitest";
+import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import type { Explored } from "../../cli/explorer/model.ts";
 import { faultFreeWorld } from "../../cli/explorer/play.ts";
 import { written } from "../codegen/scribble/corpus.ts";
@@ -85,6 +85,10 @@ it("a frozen contract runs, and keeps its digest", () => {
 /** What `aura explore` puts in its page. */
 async function explored(...args: readonly string[]) {
   expect((await aura("explore", "shop", ...args, "--out", "page.html")).stderr).toBe("");
+  return pageData();
+}
+
+function pageData() {
   const [, data = ""] =
     /Object\.assign\(globalThis, (\{"explored".*\})\)/.exec(bench.read("page.html")) ?? [];
   return runInNewContext(`(${data})`) as { explored: Explored; simulator: string };
@@ -107,11 +111,16 @@ it("explore reruns a contract in its page, with the modules and params that it w
   expect(stdout).toContain("Elm Street");
 });
 
-it("run takes one role from a module that holds a handle open, and the other from the trial", async () => {
+async function freePort(): Promise<string> {
   const probe = createServer().listen(0, "127.0.0.1");
   await once(probe, "listening");
   const port = String((probe.address() as AddressInfo).port);
   await once(probe.close(), "close");
+  return port;
+}
+
+it("run takes one role from a module that holds a handle open, and the other from the trial", async () => {
+  const port = await freePort();
   bench.write(
     "live.mjs",
     `setInterval(() => undefined, 1000);
@@ -123,4 +132,55 @@ it("run takes one role from a module that holds a handle open, and the other fro
   ]);
   expect([host.stdout, guest.stdout]).toEqual(["0\n", "0\n"]);
   expect(host.stderr).toContain(`Using the actions of ${join("poll", "trial.ts")}.`);
+});
+
+describe("with two contracts in one folder", () => {
+  const contract = (name: string) => `import { choreography, one } from "aura-choreography/dsl";
+import * as z from "zod";
+export const ${name} = choreography("${name}", { roles: { shop: one, buyer: one }, session: "Due", params: z.object({ at: z.date() }), within: "1m" })
+  .broadcast("Due", { by: "shop", schema: z.string(), payload: ({ params }) => "${name} " + params.at.getUTCFullYear() })
+  .returns("Due");`;
+  const params = ["--params", '{"at":"2030-06-01"}'];
+
+  beforeAll(async () => {
+    for (const name of ["order", "refund"]) bench.write(`two/${name}.ts`, contract(name));
+    bench.write(
+      "two/trial.ts",
+      `import { trialOf } from "aura-choreography/testing";
+import { order } from "./generated/order.protocol.js";
+import { refund } from "./generated/refund.protocol.js";
+export const trial = trialOf({ scripts: order.scripts });
+export const refunding = trialOf({ scripts: refund.scripts, cheaters: { shop: { late: { Due: (honest) => honest + " or later" } } } });`,
+    );
+    await succeed("generate", "two/order.ts", "two/refund.ts");
+  });
+
+  it("explore shows the named one, and its page runs that with a date and a cheater", async () => {
+    await aura("explore", "two", "--protocol", "refund", ...params, "--out", "page.html");
+    const { explored: shown, simulator } = pageData();
+    expect(shown).toMatchObject({ name: "refund", doubts: [] });
+    const { world, cheaters: [cheater] = [] } = shown.runs[0] ?? {};
+    const faults = [{ kind: "corrupt", devices: world?.scenario.devices, at: 0, cheater }];
+    const data = JSON.stringify({ ...world, scenario: { ...world?.scenario, faults } });
+    const worker = `globalThis.addEventListener = (_, hear) => hear({ data: ${data} });
+      globalThis.postMessage = (answer) => console.log(JSON.stringify(answer));`;
+    bench.write("worker.cjs", `${worker}\n${simulator}`);
+    expect(run(bench.folder, "worker.cjs").stdout).toContain("refund 2030 or later");
+  });
+
+  it("attack runs the named one and its cheater on several threads", async () => {
+    const { stdout } = await aura("attack", "two/refund.ts", ...params, "--jobs", "2", "--json");
+    const reports = JSON.parse(stdout) as readonly { name: string; protocol: string }[];
+    expect(new Set(reports.map(({ protocol }) => protocol))).toEqual(new Set(["refund"]));
+    expect(reports.map(({ name }) => name)).toContain("shop:cheat:late");
+  });
+
+  it("run passes a date between its terminals", async () => {
+    const terminal = ["run", "two/refund.ts", "--port", await freePort(), "--role"];
+    const ends = await Promise.all([
+      aura(...terminal, "shop"),
+      aura(...terminal, "buyer", ...params),
+    ]);
+    expect(ends.map(({ stdout }) => stdout)).toEqual(['"refund 2030"\n', '"refund 2030"\n']);
+  });
 });

@@ -34,7 +34,7 @@ export function WhatIf({ world, run, moment, choices, change }: WhatIfProps): JS
     change({ ...world, scenario: { ...scenario, faults: all, awaitsFaults: true } });
   const add = (fault: DeviceFault): void =>
     withFaults([...faults.filter((each) => faultText(each) !== faultText(fault)), fault]);
-  const offered = faultsAt(moment, [device]);
+  const offered = [...faultsAt(moment, [device]), ...cheatersIn(run, device)];
   return (
     <fieldset>
       <legend>What if …</legend>
@@ -111,8 +111,18 @@ function faultsAt(moment: Moment | undefined, devices: readonly string[]): reado
   ];
 }
 
-function faultText({ kind, devices, at, step, aim }: DeviceFault): string {
+/** Returns the trial's cheaters, each for the selected device if that plays its role, or else for the first that does. */
+function cheatersIn({ cheaters = [], lanes }: ShownRun, selected: string): readonly DeviceFault[] {
+  return cheaters.flatMap((cheater) => {
+    const players = lanes.filter(({ role }) => role === cheater.role).map(({ device }) => device);
+    const devices = players.includes(selected) ? [selected] : players.slice(0, 1);
+    return devices.length === 0 ? [] : [{ kind: "corrupt", devices, at: 0, cheater } as const];
+  });
+}
+
+function faultText({ kind, devices, at, step, aim, cheater }: DeviceFault): string {
   const who = devices.join(", ");
+  if (cheater !== undefined) return `${who} cheated: ${cheater.name}`;
   if (kind === "mute" && aim?.on === "write" && aim.deadlines === undefined)
     return `${who} went silent from ${aim.step} in iteration ${(aim.iteration ?? 0) + 1} on`;
   if (aim !== undefined) return `${who}: ${kind} at step ${aim.step}`;

@@ -19,6 +19,7 @@ import { trial as dkd } from "../../../protocols/dkd/trial.ts";
 import { makeReceipt } from "../../../runtime/index.ts";
 import { found } from "../../runtime/stage.ts";
 import { payment } from "../../runtime/receipt/scene.ts";
+import { rentalWith } from "../../runtime/simulator/attack/rental/trial.ts";
 
 const said = ({ moments, lanes }: ShownRun) =>
   moments.map(({ lane, text }) => `${lanes[lane]?.device} ${text}`);
@@ -284,4 +285,24 @@ it("reads a replay code of version 0.1.0", () => {
     { device: "host", kind: "reads", label: "Vote", from: ["voter 1", "voter 2"] },
     { device: "host", kind: "crashes" },
   ]);
+});
+
+it("offers a trial's cheaters, and plays one", async () => {
+  const world = faultFreeWorld(3);
+  const cheating = (host: string, name: string) => {
+    const faults = [
+      { kind: "corrupt", devices: [host], at: 0, cheater: { role: "host", name } } as const,
+    ];
+    return { ...world, scenario: { ...world.scenario, faults } };
+  };
+  const rental = rentalWith({
+    cheaters: { host: { pin: { Code: () => ({ pin: "0" }) }, no: { Refuse: () => "never" } } },
+  });
+  const run = await play(rental, { ...cheating("phone", "pin"), usesPlaceholders: false });
+  expect(run.cheaters?.map(({ name }) => name)).toEqual(["pin", "no"]);
+  expect(said(run)).toContain("phone runs the cheater 'pin', which replaces Code");
+  expect(said(run)).toContain("laptop blames phone: WrongPin");
+  expect((await play(rental, cheating("phone", "no"))).title).toContain(
+    "the cheater 'no' never ran",
+  );
 });
