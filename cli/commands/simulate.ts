@@ -92,7 +92,7 @@ export const addSimulate: AddCommand = (program, host, exit) => {
         options.json === true
           ? [asJson(name, series, findings, replayCommand)]
           : [
-              ...summary(titleOf(protocol, name), series, isRandom),
+              ...summary(protocol, name, series, isRandom),
               ...findings.flatMap((each) => findingLines(each, exploreLines, replayCommand)),
             ];
       for (const line of lines) host.out(line);
@@ -140,10 +140,10 @@ function commandsFor(
   };
 }
 
-/** Returns the path, with the name of the protocol that ran unless the path ends with that. */
-function titleOf(path: string, protocol: string): string {
+/** Names the protocol that ran, unless the path does. */
+function rolesOf(path: string, protocol: string): string {
   const stem = basename(path, extname(path)).replace(/^builtin:|^\d+-/, "");
-  return stem === protocol ? path : `${path} (${protocol})`;
+  return stem === protocol ? "The roles" : `The roles of ${protocol}`;
 }
 
 /** Names the flags for random scenarios that were given beside a scenario file or a replay code. */
@@ -221,14 +221,15 @@ async function shrinkFindings(
  * were never reached
  */
 function summary(
-  title: string,
+  path: string,
+  protocol: string,
   { runs, ends, hasty, notReached }: Series,
   isRandomSeries: boolean,
 ): readonly string[] {
   const never = isRandomSeries ? notReached : [];
   const sorted = [...ends].toSorted(([, one], [, other]) => other - one);
   return [
-    `${title}: ${runs === 1 ? "1 run" : `${runs} runs`}. The roles ended with`,
+    `${path}: ${runs === 1 ? "1 run" : `${runs} runs`}. ${rolesOf(path, protocol)} ended with`,
     ...sorted.map(([end, count]) => `${String(count).padStart(8)}  ${end}`),
     ...never.map((end) => `${"never".padStart(8)}  ${end}`),
     ...[...hasty].map(
