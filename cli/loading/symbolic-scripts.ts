@@ -141,8 +141,8 @@ export class SymbolicScripts {
         return { ...wait, within: symbolicAmount(node.within) };
       }
       case "Return": {
-        const { label } = node;
-        return label === undefined ? { instruction: "Return" } : { instruction: "Return", label };
+        const { label, ...end } = node;
+        return label === undefined ? end : { ...end, label };
       }
       default:
         return node;

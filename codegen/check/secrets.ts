@@ -32,7 +32,7 @@ export function checkSecrets({
       }
       if (step.label !== global.result) return [];
       const what = `the result '${step.label}' holds a secret, and results are stored`;
-      const todo = 'Use the secret in a local step, and return another step or "nothing"';
+      const todo = `Let its receiver keep it with returns({ ${step.to}: "${step.label}" })`;
       return [{ ...rule, what, todo, places: [endPlace] }];
     });
   if (params === undefined || !declaresSecret(params)) return inSteps;

@@ -43,7 +43,7 @@ export function hashOf(structure: object): string {
 
 /** Returns the JSON data to hash for `global`, with its user code represented by `code`. */
 export function structureOf(global: GlobalType<SourceCode>, code: CodeForms): object {
-  const { name, roles, session, abort, steps, result } = global;
+  const { name, roles, session, abort, steps, result, results } = global;
   return {
     name,
     roles: Object.entries(roles),
@@ -56,6 +56,7 @@ export function structureOf(global: GlobalType<SourceCode>, code: CodeForms): ob
     abort: code.event(abort),
     steps: steps.map((step) => structureOfStep(step, code)),
     result,
+    ...(results && { results: Object.entries(results) }),
   };
 }
 

@@ -13,7 +13,11 @@ export function drawSequence<Code>(global: GlobalType<Code>): string {
     return `participant ${participant(role)}${name === participant(role) ? "" : ` as ${name}`}`;
   });
   const end =
-    global.result === undefined ? [] : [noteOver(roles, `the result is ${global.result}`)];
+    global.result === undefined
+      ? Object.entries(global.results ?? {}).map(([role, label]) =>
+          noteOver([role], `its private result is ${label}`),
+        )
+      : [noteOver(roles, `the result is ${global.result}`)];
   const steps = drawSteps(global.steps, global.roles);
   const lines = [`title ${escaped(global.name)}`, ...participants, ...steps, ...end];
   return `${["sequenceDiagram", ...nested(lines)].join("\n")}\n`;

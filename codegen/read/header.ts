@@ -15,7 +15,7 @@ import { placeOfNode, refuse } from "./source.ts";
 import type { SourceCode } from "./source.ts";
 
 export interface SourceHeader {
-  readonly global: Omit<GlobalType<SourceCode>, "steps" | "result">;
+  readonly global: Omit<GlobalType<SourceCode>, "steps" | "result" | "results">;
   /** The position of the `session` option, which holds the session type. */
   readonly sessionPlace: SourceLocation;
   /** The schema of the choreography's params, if it has one. */
@@ -106,14 +106,21 @@ export function readRoles(
 const nothing = "nothing";
 
 export interface SourceEnd {
-  readonly result: { readonly result?: string };
+  readonly result: Pick<GlobalType<SourceCode>, "result" | "results">;
   readonly endPlace: SourceLocation;
 }
 
-/** The result that the chain's last call, `returns`, names. */
+/** The result, or the private results, that the chain's last call, `returns`, names. */
 export function readEnd(last: CallExpression): SourceEnd {
+  const given = argument(last, 0);
+  const endPlace = placeOfNode(given);
+  if (Node.isObjectLiteralExpression(given)) {
+    const labels = new Options(given);
+    const results = Object.fromEntries(labels.names.map((role) => [role, labels.text(role)]));
+    return { result: { results }, endPlace };
+  }
   const result = labelOf(last);
-  return { result: result === nothing ? {} : { result }, endPlace: placeOfNode(argument(last, 0)) };
+  return { result: result === nothing ? {} : { result }, endPlace };
 }
 
 /** Returns whether `call` is a `.returns(…)`, which ends a chain. */

@@ -129,8 +129,12 @@ function contextOf(
 }
 
 function stepValues(step: GlobalStep<unknown>, context: Value): Values {
-  if ("callee" in step)
-    return memberOf([contextOf(step.callee.steps, undefined)], step.callee.result);
+  if ("callee" in step) {
+    const { steps, result, results } = step.callee;
+    return (results === undefined ? [result] : Object.values(results)).flatMap((label) =>
+      memberOf([contextOf(steps, undefined)], label),
+    );
+  }
   if ("event" in step) {
     const payload = schemaValues(isCode(step.event) ? expressionOf(step.event) : undefined);
     const contribution: Value = (key) => (key === "payload" ? payload : []);

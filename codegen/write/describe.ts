@@ -63,7 +63,8 @@ export function describeNode(node: ProjectedNode<SourceCode>, steps: StepsByLabe
     case "AwaitAbort":
       return `Wait for ${node.from} to abort the session.`;
     case "Return":
-      return node.label === undefined ? "End without a result." : `The result is ${node.label}.`;
+      if (node.label === undefined) return "End without a result.";
+      return `The ${node.owners === undefined ? "" : "private "}result is ${node.label}.`;
   }
 }
 

@@ -7,6 +7,7 @@ import type { AmountFunction, Delay } from "../model/amount.ts";
 import type { AnyEvent, PayloadOf, PayloadSchema } from "../model/event.ts";
 import type { Choreography, ChoreographyType, HeadType } from "../model/global-type.ts";
 import type { OfChoreography, OfContract, OfRoles } from "../model/actions-option.ts";
+import type { Private, PrivateValue } from "../model/results.ts";
 import type { ActionsIn, WithUncounted } from "../projection/actions-type.ts";
 import type { Script, ScriptIn } from "../projection/script.ts";
 import type { Participants } from "../model/role.ts";
@@ -113,7 +114,7 @@ export interface ChoreographyNotProtocol<
     readonly params: H["params"];
     readonly participants: ParticipantsIn<H["common"]>;
     readonly device: Brought<H["own"]>;
-    readonly result: ValueUnder<Declared, Result>;
+    readonly result: ResultAt<Facts, Declared, Result, H["roles"]>;
     readonly actions: ActionsIn<ChoreographyType<H, Facts, Steps, Declared, Result>, never>;
   };
 }
@@ -126,12 +127,25 @@ export interface OnlyFor<Role> {
   readonly "~role"?: Role;
 }
 
+/**
+ * A phantom marker on a protocol with private results, which has the result's type for each role.
+ * @tier internal
+ */
+export interface WithResults<ByRole> {
+  readonly "~results"?: ByRole;
+}
+
+/** The result of a host that plays `Role`: its entry in `ByRole` if results are private, and otherwise `Result`. @tier internal */
+export type ResultFor<Result, ByRole, Role> = unknown extends ByRole
+  ? Result
+  : ByRole[Role & keyof ByRole];
+
 /** The type of the protocol that `aura generate` writes for one role of `G`. @tier internal */
 export type RoleProtocolOf<
   G,
   Role extends string,
   Uncounted extends string = never,
-> = OnlyFor<Role> & ProtocolWith<G, OfRoles<ActionsIn<G, Uncounted>, Role>, Uncounted>;
+> = OnlyFor<Role> & ProtocolWith<G, OfRoles<ActionsIn<G, Uncounted>, Role>, Uncounted, Role>;
 
 /**
  * The type of a generated module's outlines: the script of each role without its functions. A
@@ -180,24 +194,28 @@ interface WithAmounts<Amount> {
 /**
  * The `Protocol` type of the choreography `G`, with `Actions` as the type of its `actions` option.
  * The scripts carry `Actions` too (`OfContract`), because a simulation fixture has only the
- * scripts.
+ * scripts. `Played` are the roles whose code it has.
  */
-type ProtocolWith<G, Actions, Uncounted> =
-  G extends ChoreographyType<infer H, unknown, unknown, infer Declared, infer Result>
+type ProtocolWith<G, Actions, Uncounted, Played = string> =
+  G extends ChoreographyType<infer H, infer Facts, unknown, infer Declared, infer Result>
     ? Protocol<
         H["params"],
         ParticipantsIn<H["common"]>,
         Brought<H["own"]>,
-        ValueUnder<Declared, Result>,
+        ResultAt<Facts, Declared, Result, H["roles"] & Played>,
         H["input"],
         Actions
       > & {
         readonly scripts: {
           readonly [Role in H["roles"]]: ScriptIn<H["name"], Role> &
-            OfChoreography<WithUncounted<G, Uncounted>> &
             (unknown extends Actions ? unknown : OfContract<Actions>);
         };
-      }
+      } & {
+        // A member of its own, because the compiler abbreviates the later ones in its messages.
+        readonly scripts: Readonly<Record<H["roles"], OfChoreography<WithUncounted<G, Uncounted>>>>;
+      } & ([Result] extends [Private]
+          ? WithResults<{ readonly [Role in H["roles"]]: PrivateValue<Facts, Result, Role> }>
+          : unknown)
     : never;
 
 type ParticipantsIn<Context> = Context extends {
@@ -211,6 +229,11 @@ type ParticipantsIn<Context> = Context extends {
  * @tier internal
  */
 export type Brought<Context> = Context extends { readonly device: infer Device } ? Device : never;
+
+/** The result of a device that plays one of the roles `Role`. */
+type ResultAt<Facts, Declared, Result, Role> = [Result] extends [Private]
+  ? PrivateValue<Facts, Result, Role>
+  : ValueUnder<Declared, Result>;
 
 /**
  * The type of the value under the label `L`: a message's payload, or the value that a step

@@ -19,9 +19,10 @@ import { Pinned, hashesOf } from "../model/pinned.ts";
 import { everyone } from "../model/role.ts";
 import { UNTIL_CANCELLED } from "../model/stream.ts";
 import type { Roles } from "../model/role.ts";
+import { present } from "../support/defined-fields.ts";
 
 /** A global type that `returns` has not ended yet. */
-type UnfinishedType = Omit<GlobalType<unknown>, "result">;
+type UnfinishedType = Omit<GlobalType<unknown>, "result" | "results">;
 
 /** The options of any verb, untyped. */
 type StepOptions = Readonly<Record<string, unknown>>;
@@ -50,7 +51,7 @@ interface UntypedChain {
   acquire(label: string, options: UntypedCall): UntypedChain;
   release(label: string, options: UntypedCall): UntypedChain;
   abort(label: string, options: StepOptions): UntypedChain;
-  returns(label: string): GlobalType<unknown>;
+  returns(label: string | Readonly<Record<string, string>>): GlobalType<unknown>;
   /**
    * The steps added so far. The parent chain reads them from the chain that the callback of a
    * branch, block or loop body returns.
@@ -141,8 +142,8 @@ function extend(unfinished: UnfinishedType, within: unknown): UntypedChain {
       typeof label === "string"
         ? plainVerb("abort")(label, options)
         : plainVerb("abort")("abort", label),
-    returns: (label: string) =>
-      finish(label === nothing ? unfinished : { ...unfinished, result: label }),
+    returns: (label: string | Readonly<Record<string, string>>) =>
+      finish({ ...unfinished, ...resultFields(label) }),
     steps: unfinished.steps,
   });
 }
@@ -219,8 +220,15 @@ function pinFields({ pins }: StepOptions): StepOptions {
  */
 const nothing = "nothing";
 
-function calleeOf({ name, roles, result, steps }: GlobalType<unknown>): Callee {
-  return Object.freeze({ name, roles, steps, ...(result === undefined ? {} : { result }) });
+function resultFields(
+  label: string | Readonly<Record<string, string>>,
+): Pick<Callee, "result" | "results"> {
+  if (typeof label === "object") return { results: Object.freeze({ ...label }) };
+  return label === nothing ? {} : { result: label };
+}
+
+function calleeOf({ name, roles, result, results, steps }: GlobalType<unknown>): Callee {
+  return Object.freeze({ name, roles, steps, ...present({ result, results }) });
 }
 
 /**

@@ -27,6 +27,8 @@ import type { CallMarks, WithMember } from "../model/call-marks.ts";
 import type { Lacking } from "../check/required-options.ts";
 import type { IfContract } from "../projection/actions-type.ts";
 import type { Brought } from "../application/protocol.ts";
+import type { View } from "../model/action.ts";
+import type { NamedRole, Private, PrivateValue } from "../model/results.ts";
 import type { Everyone } from "../model/role.ts";
 import type { SessionRest } from "../session/expect-type.ts";
 import type { EachOptions, InputsOption, MemberResults } from "./call-options.ts";
@@ -54,13 +56,50 @@ type CallOption = "onAbort" | "inputs" | "each" | "atLeast" | "within" | "onTime
 
 type AnyChoreography = Choreography<HeadType, unknown, unknown, unknown, string>;
 
-/** The result type of the choreography `G`, or `undefined` if it returns nothing. */
-type ResultOf<G> =
+/**
+ * The result type of the choreography `G` for its roles `Role`, or `undefined` if it returns
+ * nothing to them.
+ */
+type ResultOf<G, Role = HeaderOf<G>["roles"]> =
   G extends ChoreographyType<infer _H, infer Facts extends AnyFacts, unknown, unknown, infer R>
-    ? R extends Nothing
-      ? undefined
-      : Facts[Everyone][R & keyof Facts[Everyone]]
+    ? [R] extends [Private]
+      ? View<PrivateValue<Facts, R, Role>>
+      : R extends Nothing
+        ? undefined
+        : Facts[Everyone][R & keyof Facts[Everyone]]
     : never;
+
+/** The roles of the choreography `G` that have a private result. */
+type OwnersIn<G> =
+  G extends ChoreographyType<HeadType, unknown, unknown, unknown, infer R> ? NamedRole<R> : never;
+
+/** `L` if the results of the callee `G` are private, which makes the call's value a View. */
+type PrivateCall<G, L> = [OwnersIn<G>] extends [never] ? never : L;
+
+/**
+ * The facts that the call `L` of `G` adds: its result for every role that takes part, or each
+ * private result for the role that plays its owner. `Absence` is `undefined` for an optional call.
+ */
+type CallFact<H extends HeadType, G, M extends RoleMap, L extends string, Absence = never> = [
+  OwnersIn<G>,
+] extends [never]
+  ? Fact<Audience<H, M[keyof M]>, LabelOfCall<G, L>, ResultOf<G> | Absence>
+  : { readonly [Role in OwnersIn<G> as M[Role]]: Known<L, ResultOf<G, Role> | Absence> };
+
+/**
+ * The facts that a call with `each` adds. The other roles get the list of their results. A member
+ * gets only its own private result, which is `undefined` if its session has failed.
+ */
+type EachFact<G, M extends RoleMap, L extends string, Each> = {
+  readonly [
+    Role in keyof M as M[Role] extends Each ? (Role extends OwnersIn<G> ? M[Role] : never) : M[Role]
+  ]: Known<
+    L,
+    M[Role] extends Each ? ResultOf<G, Role> | undefined : MemberResults<ResultOf<G, Role>>
+  >;
+};
+
+type RoleMap = Readonly<Record<string, string>>;
 
 /**
  * The label `L` under which later steps read the result of calling `G`, or `never` if `G` has no
@@ -264,7 +303,7 @@ export interface CallVerb<
    */
   <
     G extends AnyChoreography,
-    const M extends Readonly<Record<string, string>>,
+    const M extends RoleMap,
     const Given extends string,
     const L = Rest["label"],
     const Each extends string = never,
@@ -307,9 +346,9 @@ export interface CallVerb<
         Rest["next"],
         Facts &
           ([Each] extends [never]
-            ? Fact<Audience<H, M[keyof M]>, LabelOfCall<G, L>, ResultOf<G> | Rest["absence"]>
-            : Fact<Exclude<M[keyof M], Each>, L, MemberResults<ResultOf<G>>>),
-        Views | ([Each] extends [never] ? Rest["missing"] : L),
+            ? CallFact<H, G, M, L, Rest["absence"]>
+            : EachFact<G, M, L, Each>),
+        Views | ([Each] extends [never] ? Rest["missing"] | PrivateCall<G, L> : L),
         StepAfter<
           Steps,
           CallStep<
@@ -373,7 +412,7 @@ export interface AcquireVerb<
   <
     const Lock extends string,
     G extends AnyChoreography,
-    const M extends Readonly<Record<string, string>>,
+    const M extends RoleMap,
     const Given extends string,
     const L = Rest["label"],
   >(
@@ -392,8 +431,8 @@ export interface AcquireVerb<
     ? Chain<
         H,
         Rest["next"],
-        Facts & Fact<Audience<H, M[keyof M]>, LabelOfCall<G, L>, ResultOf<G>>,
-        Views,
+        Facts & CallFact<H, G, M, L>,
+        Views | PrivateCall<G, L>,
         StepAfter<Steps, CallStep<L, HeaderOf<G>, M, CommitMark<G>>, IfContract<G>>,
         Declared & Known<L, ResultOf<G>> & LocksCalled<Open, DeclaredOf<G>> & LockUse<Open, Lock>,
         Open | HeldLock<Lock> | LockHolder<Lock, Single<HolderOf<G, M> & H["ones"]>>
@@ -446,7 +485,7 @@ export interface ReleaseVerb<
   <
     const Lock extends string,
     G extends AnyChoreography,
-    const M extends Readonly<Record<string, string>>,
+    const M extends RoleMap,
     const Given extends string,
     const L = Rest["label"],
   >(
@@ -465,8 +504,8 @@ export interface ReleaseVerb<
     ? Chain<
         H,
         Rest["next"],
-        Facts & Fact<Audience<H, M[keyof M]>, LabelOfCall<G, L>, ResultOf<G>>,
-        Views,
+        Facts & CallFact<H, G, M, L>,
+        Views | PrivateCall<G, L>,
         StepAfter<Steps, CallStep<L, HeaderOf<G>, M, CommitMark<G>>, IfContract<G>>,
         Declared & Known<L, ResultOf<G>> & LocksCalled<Open, DeclaredOf<G>> & LockUse<never, Lock>,
         Exclude<Open, HeldLock<Lock> | LockHolder<Lock, string>>

@@ -53,6 +53,7 @@ import type {
 import type { LackingOf, SharedWithout } from "../check/required-options.ts";
 import type { AnySchema, ExpectedSender } from "../model/hints.ts";
 import type { ChoreographyNotProtocol } from "../application/protocol.ts";
+import type { ResultNamed } from "../model/results.ts";
 import type { Everyone } from "../model/role.ts";
 import type { SessionRest } from "../session/expect-type.ts";
 import type { AcquireVerb, CallVerb, ReleaseVerb } from "./call-verbs.ts";
@@ -105,6 +106,7 @@ import type {
 import type { LabelOfAbort, LabelOfAgain, LastLabel } from "./locks.ts";
 import type { ChoiceVerb, ParallelVerb, RecVerb } from "./part-verbs.ts";
 import type { ChainState } from "./parts.ts";
+import type { LabelsByRole, ResultsByRole } from "./results.ts";
 import type { Duration } from "../model/duration.ts";
 
 /**
@@ -636,7 +638,8 @@ export interface Chain<
   /**
    * Ends the choreography.
    *
-   * @param label the step whose value is the result, which must be `Agreed` and known to everyone; or `"nothing"`
+   * @param label the step whose value is the result, which must be `Agreed` and known to everyone; or `"nothing"`; or
+   *   private results, as in `{ guest: "Room" }`, which give each named role a value that it knows and the others `undefined`
    * @example
    * ```ts
    * import { choreography, one } from "aura-choreography";
@@ -650,11 +653,18 @@ export interface Chain<
    *   .returns("Room"); // each role's result is the number
    * ```
    */
-  returns<const L extends KnownTo<Facts, Everyone> | Nothing | AnyLabel>(
+  returns<const L extends KnownTo<Facts, Everyone> | Nothing | AnyLabel | LabelsByRole>(
     label:
-      | ("" extends L
-          ? Offered<Facts, Views>
-          : LastLabel<Steps, H, Open, LabelOfResult<Rest, Views, Facts[Everyone], L, Declared>>)
+      | ([L] extends [infer Label extends string]
+          ? "" extends Label
+            ? Offered<Facts, Views>
+            : LastLabel<
+                Steps,
+                H,
+                Open,
+                LabelOfResult<Rest, Views, Facts[Everyone], Label, Declared>
+              >
+          : LastLabel<Steps, H, Open, ResultsByRole<H, Rest, Facts, L>>)
       | (L & null),
-  ): ChoreographyNotProtocol<H, Facts, Steps, Declared, L>;
+  ): ChoreographyNotProtocol<H, Facts, Steps, Declared, ResultNamed<L>>;
 }

@@ -192,9 +192,6 @@ export type NoView<_Sentence extends string, T> = { readonly [K in keyof T]: T[K
 type FailoverSentence =
   "this label is misspelt, private or a View, and only Agreed values are here. Give an optional broadcast with only failover: true, so that a majority decides. For combines and pins, run aura check";
 
-type ViewRemedy =
-  "which can differ between devices: let one role compute the value and broadcast it";
-
 /**
  * The context of a `local` step's action. At `everyone` it holds only agreed values, plus the
  * collect named in `combines`. With `unblinds: true` it also has the device's private fields.
@@ -297,14 +294,14 @@ export type LabelOfResult<
   ? [L] extends [Nothing]
     ? L
     : [L] extends [Views]
-      ? `'${L}' is a View, ${ViewRemedy}`
+      ? `'${L}' is a View, which can differ between devices: let each keep its own with returns({ role: '${L}' }), or agree on a collect with combines or pins`
       : [L] extends [keyof Shared]
         ? Partial<Pick<Shared, L>> extends Pick<Shared, L>
           ? `~raced ${L}` extends keyof Declared
             ? `'${L}' is undefined if its block loses: return a step from before or after the race`
             : `'${L}' exists in only some branches: return a step from before or after the choice`
           : ResultLabel<L, Shared[L]>
-        : `'${L}' is not known to everyone: return the label of a step that everyone knows`
+        : `'${L}' is not known to everyone: let a role keep it with returns({ role: '${L}' }), or return a step that everyone knows`
   : `the session still expects the step '${Rest["label"]}'`;
 
 /** The argument of `returns` for a choreography without a result. @tier internal */

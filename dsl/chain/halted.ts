@@ -43,7 +43,7 @@ export interface Halted {
   acquire(label: string, options: HaltedOptions): Halted;
   release(label: string, options: HaltedOptions): Halted;
   abort(label: string, options: HaltedOptions): Halted;
-  returns(label: string): Choreography<HeadType, unknown, Nil, unknown, never>;
+  returns(label: string | object): Choreography<HeadType, unknown, Nil, unknown, never>;
 }
 
 /** Gives the callbacks of a mistaken call their parameter types, so that they report no further errors. */

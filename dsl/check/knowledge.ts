@@ -14,7 +14,7 @@ import { sameCode } from "../model/code.ts";
 import { allSteps, canBeMissing, isEventStep, receiversOf } from "../model/global.ts";
 import type { Broadcast, Check, GlobalStep, GlobalType, Local, Steps } from "../model/global.ts";
 import { isRace } from "../model/races.ts";
-import { knowledgeIn } from "../model/knowledge.ts";
+import { knowledgeIn, knownTo } from "../model/knowledge.ts";
 import type { KnownFacts } from "../model/knowledge.ts";
 import { everyone } from "../model/role.ts";
 import { problemAt } from "./problem.ts";
@@ -25,18 +25,21 @@ export const knowledgeRules = Object.freeze({
     rule: "knowledge",
     title: "The result is known to everyone.",
     explanation:
-      "All devices return the result, so it cannot be a value sent to or computed by one " +
-      "role. Return a broadcast, a collect of all, or a local step at everyone.",
+      "With returns(label), all devices return the value, so it cannot be one that only some " +
+      "roles know. returns({ role: label }) gives it to that role alone. Broadcast it only if " +
+      "it may be public: every device, and every reader of a receipt, then learns it.",
   },
   AURA1202: {
     rule: "C8",
     title: "The result is the same on all devices.",
     explanation:
       "A View can differ between devices. M-of-N collects, optional steps, per-receiver " +
-      "payloads and values computed by each family member are Views, and steps at everyone " +
-      "cannot read them. Let one role broadcast its conclusion, or collect from all. Quorum " +
-      "intersection is not checked: choose more than half to tolerate crashes, or more than " +
-      "two thirds for Byzantine devices.",
+      "payloads, values computed by each family member and a call's private results are Views. " +
+      "returns({ role: label }) lets each device keep its own. For one result from a collect, " +
+      "use combines if every quorum gives the same value, or collect from all, or let one role " +
+      "fix the contributions with pins, which lets it leave some out. Quorum intersection is " +
+      "not checked: choose more than half to tolerate crashes, or more than two thirds for " +
+      "Byzantine devices.",
   },
   AURA1203: {
     rule: "C8",
@@ -66,7 +69,8 @@ export const knowledgeRules = Object.freeze({
     title: "The result exists in every branch.",
     explanation:
       "A value from one branch is missing when another is taken. Return a value from before " +
-      "the choice or after it, or a label that every branch makes known to everyone.",
+      "the choice or after it, or one that everyone knows in every branch. A private result, " +
+      "returns({ role: label }), may be missing, and is then undefined.",
   },
   AURA1207: {
     rule: "C8",
@@ -74,6 +78,13 @@ export const knowledgeRules = Object.freeze({
     explanation:
       "Devices can hold different subsets of a collect. With pins, one role fixes the subset " +
       "for all. The collect must precede the pin on every path. An Agreed value needs no pin.",
+  },
+  AURA1208: {
+    rule: "knowledge",
+    title: "A private result is a value that its role knows.",
+    explanation:
+      "returns({ role: label }) names at least one role, and for each a value that the role " +
+      "computes, receives or sends to a single device. A role that is not named gets undefined.",
   },
   AURA1702: {
     rule: "C5b",
@@ -99,8 +110,8 @@ export function checkKnowledge<Code>(
     const faults = stepFaults(step, before.get(step) ?? new Map(), written.get(step), global);
     return faults.map((fault) => problemAt(step, fault));
   });
-  if (!complete || global.result === undefined) return problems;
-  const end = resultFaults<Code>(global.result, atEnd, Object.keys(global.roles), global.steps);
+  if (!complete) return problems;
+  const end = [...resultFaults(global, atEnd), ...privateResultFaults(global, atEnd)];
   return [...problems, ...end.map((fault) => problemAt<Code>("end", fault))];
 }
 
@@ -231,19 +242,28 @@ function combinesFaults<Code>(
  * on every path.
  */
 function resultFaults<Code>(
-  result: string,
+  { result, roles, steps }: GlobalType<Code>,
   known: KnownFacts,
-  roles: readonly string[],
-  steps: Steps<Code>,
 ): readonly Fault<Code>[] {
+  if (result === undefined) return [];
   const fact = known.get(result);
-  if (fact?.view === true) {
+  const named = allSteps(steps).filter(({ label }) => label === result);
+  const audience = Object.keys(roles).filter((role) => fact?.audience.includes(role) === true);
+  if (fact?.view === true && audience.length > 0) {
     const what = `the result '${result}' is a View, which can differ between devices`;
-    return [{ code: "AURA1202", what, todo: "Let one role compute the result and broadcast it" }];
+    const isQuorum =
+      !fact.optional && named.every((step) => step.verb === "collect" && !canBeMissing(step));
+    const todo = isQuorum
+      ? "Return a step at everyone with combines, if every quorum gives the same value. Otherwise return a broadcast with pins, whose sender can leave contributions out"
+      : keepAdvice(result, audience, named);
+    return [{ code: "AURA1202", what, todo }];
   }
-  if (fact === undefined || !roles.every((role) => fact.audience.includes(role))) {
+  if (fact === undefined || audience.length < Object.keys(roles).length) {
     const what = `the result '${result}' is not known to everyone`;
-    const todo = "Return the label of a broadcast, or of a local step at everyone";
+    const todo =
+      audience.length > 0
+        ? keepAdvice(result, audience, named)
+        : "Return a step whose value everyone knows";
     return [{ code: "AURA1201", what, todo }];
   }
   if (!fact.optional) return [];
@@ -251,4 +271,40 @@ function resultFaults<Code>(
   const what = `the result '${result}' ${isRaced ? "is undefined if its block loses" : "exists in only some branches"}`;
   const todo = `Return a step from before or after the ${isRaced ? "race" : "choice"}`;
   return [{ code: "AURA1206", what, todo }];
+}
+
+/** Advises private results. They hide nothing that a message has already put on the ledger. */
+function keepAdvice<Code>(label: string, roles: readonly string[], named: Steps<Code>): string {
+  const results = roles.map((role) => `${role}: "${label}"`).join(", ");
+  const isReadable = named.some((step) => "to" in step && step.sealed === undefined);
+  const seal = isReadable ? ". Without sealed: true, every participant can read the message" : "";
+  return `Let each role keep its own with returns({ ${results} })${seal}`;
+}
+
+/** Checks that each role in `returns({ … })` is declared, and knows its value. */
+function privateResultFaults<Code>(
+  { name, results, roles }: GlobalType<Code>,
+  known: KnownFacts,
+): readonly Fault<Code>[] {
+  if (results === undefined) return [];
+  if (Object.keys(results).length === 0) {
+    const todo = 'Write returns({ role: "Label" }), or returns("nothing")';
+    return [{ code: "AURA1208", what: "returns names no role", todo }];
+  }
+  return Object.entries(results).flatMap(([role, label]): readonly Fault<Code>[] => {
+    if (!Object.hasOwn(roles, role)) {
+      const todo = `Name one of: ${Object.keys(roles).join(", ")}`;
+      return [{ code: "AURA1104", what: `'${role}' is not a role of ${name}`, todo, role }];
+    }
+    const labels = knownTo([role], known);
+    if (labels.includes(label)) return [];
+    const leave = `'${role}' out, so that it has no result`;
+    const todo =
+      labels.length > 0
+        ? `Name one of its values (${labels.join(", ")}), or leave ${leave}`
+        : `Leave ${leave}`;
+    return [
+      { code: "AURA1208", what: `'${role}' does not know its result '${label}'`, todo, role },
+    ];
+  });
 }

@@ -165,6 +165,17 @@ export type View<T> = T extends Primitive
     ? (T & ViewMark) | (T & void)
     : T & (Primitive | ViewMark);
 
+/** The type `T` that an `Agreed<T>` or a `View<T>` marks. @tier internal */
+export type Unmarked<Value> = Value extends object
+  ? Value extends Primitive
+    ? never
+    : Value extends (infer T) & AgreedMark
+      ? T
+      : Value extends (infer T) & ViewMark
+        ? T
+        : Value
+  : Value;
+
 /** One family member's event in a `collect` or `distribute`. @tier advanced */
 export interface Contribution<Payload> {
   /** Device id of the author. */

@@ -193,7 +193,7 @@ export interface Race<Code> extends Parallel<Code> {
  * duration and the locks that it uses.
  * @tier internal
  */
-export type Callee = Pick<GlobalType<unknown>, "name" | "roles" | "result" | "steps">;
+export type Callee = Pick<GlobalType<unknown>, "name" | "roles" | "result" | "results" | "steps">;
 
 /** The fields of every step that calls another choreography. */
 interface Nested<Code> {
@@ -299,6 +299,11 @@ export interface GlobalType<Code> {
    * nothing.
    */
   readonly result?: string;
+  /**
+   * In place of `result`, the private results: for each role that has one, the label of its value.
+   * A device that plays several of these roles gets the first one's.
+   */
+  readonly results?: Readonly<Record<string, string>>;
 }
 
 /** @tier internal */

@@ -174,11 +174,7 @@ class KnowledgeWalk<Code> {
       case "call":
       case "acquire":
       case "release":
-        if ("each" in step) return { ...defaults, audience: collectorsOf(step), view: true };
-        return {
-          ...defaults,
-          audience: step.callee.result === undefined ? [] : Object.values(step.roles),
-        };
+        return { ...defaults, ...learnedFromCall(step) };
       default:
         return { ...defaults, ...this.#learnedFrom(step) };
     }
@@ -202,7 +198,11 @@ class KnowledgeWalk<Code> {
       }
       case "send":
         // Each member of a family receives a different event.
-        if (this.#kinds[step.to] === "many") return { audience, view: true };
+        if (this.#kinds[step.to] === "many") {
+          // A single device that sends to one selected member knows its payload.
+          const isKept = step.toOnly !== undefined && this.#kinds[step.by] === "one";
+          return { audience: isKept ? [step.by, step.to] : audience, view: true };
+        }
         // With `only`, one member sent the event, so the sending family as a whole does not know
         // it.
         return { audience: step.only === undefined ? [step.by, step.to] : [step.to] };
@@ -210,6 +210,21 @@ class KnowledgeWalk<Code> {
         return { audience, view: true };
     }
   }
+}
+
+/**
+ * Returns the roles that learn the value of a call. A private result is known only to the role that
+ * plays its owner, and is a View, since each such role has its own.
+ */
+function learnedFromCall<Code>(
+  step: Extract<GlobalStep<Code>, { verb: "call" | "acquire" | "release" }>,
+): Pick<KnownFact, "audience"> & Partial<KnownFact> {
+  const { result, results } = step.callee;
+  const owners = Object.keys(results ?? {}).flatMap((role) => step.roles[role] ?? []);
+  if ("each" in step)
+    return { audience: [...new Set([...collectorsOf(step), ...owners])], view: true };
+  if (results !== undefined) return { audience: owners, view: true };
+  return { audience: result === undefined ? [] : Object.values(step.roles) };
 }
 
 /** Joins the analysis results that two branches have for the same label. */

@@ -120,5 +120,5 @@ export interface ClearEvent {
 
 /** The argument of `returns`: `L`, or an error message if its value holds a secret. @tier internal */
 export type ResultLabel<L extends string, Value> = (Record<string, L> & {
-  readonly secret: `'${L}' holds a secret, and results are stored: use it in a local step, and return another`;
+  readonly secret: `'${L}' holds a secret, and results are stored: let a role keep it with returns({ role: '${L}' }), or return another step`;
 })[Secrecy<Value>];

@@ -129,6 +129,7 @@ export interface LocalAwaitAbort<From extends string> {
   readonly from: From;
 }
 
+/** The end of a role. `L` is the choreography's result, which may list private ones by role. */
 export interface LocalReturn<L extends string> {
   readonly instruction: "Return";
   readonly label: L;

@@ -226,7 +226,11 @@ export type ProjectedNode<Code> =
       readonly within: AmountCode<Code>;
       readonly delay?: Delay<AmountCode<Code>>;
     }
-  | { readonly instruction: "Return"; readonly label?: string };
+  | {
+      readonly instruction: "Return";
+      readonly label?: string;
+      readonly owners?: readonly string[];
+    };
 
 const maxTextLength = 120;
 

@@ -76,6 +76,7 @@ export type RoleIn<G> =
  * already checked in the choreography. Each member is evaluated lazily.
  */
 interface NamesOf<H extends HeadType, Facts, Declared, Role extends string> {
+  readonly role: Role;
   readonly amount: H["amount"] | Duration;
   readonly declared: Declared;
   readonly own: H["own"] &

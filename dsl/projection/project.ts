@@ -38,6 +38,7 @@ import { ProtocolError } from "../errors/errors.ts";
 import type { GlobalStep, GlobalType, Parallel, Rec } from "../model/global.ts";
 import { takesPart, isRace } from "../model/races.ts";
 import { knowledgeIn } from "../model/knowledge.ts";
+import { present } from "../support/defined-fields.ts";
 
 import { projectChoice } from "./choice.ts";
 import { withDelays } from "./delayed.ts";
@@ -75,8 +76,10 @@ export function projection<Code>(
   role: string,
   same: SameCode = sameCode,
 ): Projection<Code> {
-  const label = global.result;
-  const end = { instruction: "Return", ...(label === undefined ? {} : { label }) } as const;
+  const { result, results } = global;
+  const label = results !== undefined && Object.hasOwn(results, role) ? results[role] : result;
+  const owners = results && Object.keys(results);
+  const end = { instruction: "Return", ...present({ label, owners }) } as const;
   const knowledge = knowledgeIn(global);
   const env: Env<Code> = {
     global,

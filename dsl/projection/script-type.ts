@@ -47,6 +47,7 @@ import type {
   Then,
 } from "./local-type.ts";
 import type { EachIn, WithMember } from "../model/call-marks.ts";
+import type { NamedRole, Private, PrivateLabel } from "../model/results.ts";
 import type {
   AbortNode,
   AgainNode,
@@ -112,6 +113,7 @@ type Nodes<Body, C extends AnyContexts, Before extends readonly unknown[] = []> 
  * script is typed.
  */
 interface AnyContexts {
+  readonly role?: string;
   readonly amount: AnyAmount;
   readonly declared: unknown;
   readonly own: unknown;
@@ -204,11 +206,15 @@ interface NodeCases<Node, C extends AnyContexts> {
   Abort: Node extends LocalAbort ? AbortNode : never;
   AwaitAbort: Node extends LocalAwaitAbort<infer From> ? AwaitAbortNode<From, C["amount"]> : never;
   Return: Node extends LocalReturn<infer L>
-    ? [L] extends ["nothing"]
-      ? { readonly instruction: "Return"; readonly label?: never }
-      : ReturnNode<L>
+    ? [L] extends [Private]
+      ? ReturnOf<PrivateLabel<L, C["role"]>> & { readonly owners: readonly NamedRole<L>[] }
+      : ReturnOf<Exclude<L, "nothing">>
     : never;
 }
+
+type ReturnOf<L extends string> = [L] extends [never]
+  ? { readonly instruction: "Return"; readonly label?: never }
+  : ReturnNode<L>;
 
 /**
  * The fields of a call that depend on the option `each`, which runs one session of the callee per

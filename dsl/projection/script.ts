@@ -348,6 +348,8 @@ export interface AwaitAbortNode<From extends string, Within extends AnyAmount> {
 export interface ReturnNode<L extends string> {
   readonly instruction: "Return";
   readonly label: L;
+  /** Set if results are private: the roles that have one, in the order of `returns`. */
+  readonly owners?: readonly string[];
 }
 
 /** The local type of role `Role` in `Protocol`. @tier internal */
@@ -498,7 +500,7 @@ export type ScriptNode =
   | AbortNode
   | AwaitAbortNode<string, AnyAmount>
   | ReturnNode<string>
-  | { readonly instruction: "Return"; readonly label?: never };
+  | (Omit<ReturnNode<string>, "label"> & { readonly label?: never });
 
 /** Any local script: data that the interpreter runs. @tier advanced */
 export interface Script {

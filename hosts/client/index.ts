@@ -6,7 +6,13 @@ import type { ProtocolError } from "../../dsl/errors/errors.ts";
 import type { OfRoles, Passing } from "../../dsl/model/actions-option.ts";
 import type { HistoryEntry, HistoryIn } from "../../dsl/application/history.ts";
 import type { Prompt, PromptsIn, Values, ValuesIn } from "../../dsl/application/prompt.ts";
-import type { GivenParams, OnlyFor, Protocol } from "../../dsl/application/protocol.ts";
+import type {
+  GivenParams,
+  OnlyFor,
+  Protocol,
+  ResultFor,
+  WithResults,
+} from "../../dsl/application/protocol.ts";
 import type { Participants } from "../../dsl/model/role.ts";
 import type { Receipt } from "../../runtime/receipt/receipt.ts";
 import type { Orphan } from "../../runtime/session/journal/orphan.ts";
@@ -184,14 +190,18 @@ export function connect<
   Needed = RequiredIn<
     ConnectOptions<ParamsIn<Room, Params, Input>, Who, Inputs, OfRoles<Actions, Role>>
   >,
+  ByRole = unknown,
 >(
-  protocol: Generated<Protocol<Params, Who, Inputs, Result, Input, Actions> & OnlyFor<Own>, Digest>,
+  protocol: Generated<
+    Protocol<Params, Who, Inputs, Result, Input, Actions> & OnlyFor<Own> & WithResults<ByRole>,
+    Digest
+  >,
   options: Complete<Needed, Given> &
     NoInfer<ConnectOptions<ParamsIn<Room, Params, Input>, Who, Inputs, OfRoles<Actions, Role>>> &
     Playing<Role, Own> &
     InRoom<Room>,
 ): ConnectedRun<
-  Result,
+  ResultFor<Result, ByRole, Role>,
   Params,
   Who,
   PromptsIn<OfRoles<Actions, Role>>,

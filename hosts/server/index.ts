@@ -7,7 +7,13 @@ import { ProtocolError } from "../../dsl/errors/errors.ts";
 import type { OfRoles } from "../../dsl/model/actions-option.ts";
 import type { HistoryEntry, HistoryIn } from "../../dsl/application/history.ts";
 import type { PromptsIn } from "../../dsl/application/prompt.ts";
-import type { GivenParams, OnlyFor, Protocol } from "../../dsl/application/protocol.ts";
+import type {
+  GivenParams,
+  OnlyFor,
+  Protocol,
+  ResultFor,
+  WithResults,
+} from "../../dsl/application/protocol.ts";
 import type { Participants } from "../../dsl/model/role.ts";
 import { systemEntropy as random } from "../../runtime/crypto/system-entropy.ts";
 import type { AnyProtocol } from "../../runtime/session/parties/requirements.ts";
@@ -124,14 +130,18 @@ export function serve<
     RoleSettings<Params, Who, Inputs, Result, unknown, OfRoles<Actions, Role>, unknown> &
       MaybeClients<Who, unknown, Http>
   >,
+  ByRole = unknown,
 >(
-  protocol: Generated<Protocol<Params, Who, Inputs, Result, Input, Actions> & OnlyFor<Own>, Digest>,
+  protocol: Generated<
+    Protocol<Params, Who, Inputs, Result, Input, Actions> & OnlyFor<Own> & WithResults<ByRole>,
+    Digest
+  >,
   options: Complete<Needed, Given> &
     RoleSettings<
       NoInfer<Params>,
       NoInfer<Who>,
       NoInfer<Inputs>,
-      NoInfer<Result>,
+      NoInfer<ResultFor<Result, ByRole, Role>>,
       User,
       NoInfer<OfRoles<Actions, Role>> | KeepDurations<Written>,
       IfListed<OfRoles<NoInfer<Actions>, NoInfer<Role>>, Written>
@@ -142,7 +152,7 @@ export function serve<
 ): WorkflowService<
   Params,
   Who,
-  Result,
+  ResultFor<Result, ByRole, Role>,
   PromptsIn<OfRoles<Actions, Role>>,
   User,
   GivenParams<Params, Input>,
@@ -151,8 +161,8 @@ export function serve<
 /**
  * Implements the signature above, whose type parameters are all inferred:
  * - From the protocol: `Params`, `Input` (the params before parsing), `Who` (the participants),
- *   `Inputs` (private inputs), `Result`, `Actions`, and `Own` (the roles that it was generated
- *   for).
+ *   `Inputs` (private inputs), `Result`, `ByRole` (each role's private result), `Actions`, and
+ *   `Own` (the roles that it was generated for).
  * - From the options: `Role` (the server's roles), `User` (the result of `authenticate`), `Written`
  *   (the type of `actions`) and `Http` (the type of `server`).
  * - For compiler messages: `Given` and `Needed` are the names of the passed and the required

@@ -29,6 +29,11 @@ export interface ScriptFacts {
    * called scripts.
    */
   readonly withCalled: ScriptBody;
+  /**
+   * If results are private, the roles that have one, in the order of `returns`. Such a result is
+   * never hashed or compared.
+   */
+  readonly resultOwners: readonly string[] | undefined;
 }
 
 const known = new WeakMap<ScriptBody, ScriptFacts>();
@@ -48,6 +53,11 @@ export function scriptFacts({ steps }: Pick<Script, "steps">): ScriptFacts {
           ? [node, ...scriptFacts(node.script).withCalled]
           : node,
       ),
+      resultOwners: nodes.find((node) => node.instruction === "Return")?.owners,
     };
   });
+}
+
+export function hasPrivateResults(script: Pick<Script, "steps">): boolean {
+  return scriptFacts(script).resultOwners !== undefined;
 }

@@ -13,6 +13,7 @@ import type { HistoryIn } from "../../dsl/application/history.ts";
 import type { PromptsIn, ValuesIn } from "../../dsl/application/prompt.ts";
 import type { GivenParams, Protocol } from "../../dsl/application/protocol.ts";
 import type { Participants } from "../../dsl/model/role.ts";
+import { scriptFacts } from "../interpreter/script-facts.ts";
 import type { Joining } from "../session/host/run.ts";
 import type { Notice } from "../session/observe/notices.ts";
 import type { AccountKeeper } from "../membership/keeper.ts";
@@ -103,7 +104,10 @@ type IdsIn<Players> = Players extends readonly (infer Id extends string)[] ? Id 
 
 /** The result of a fleet's `play`. @tier everyday */
 export interface Played<Result> {
-  /** The session's result, which is the same on all devices. */
+  /**
+   * The session's result, which is the same on all devices. If results are private, it is that of the first role in
+   * `returns`. The runs of `start` have each device's.
+   */
   readonly result: Result;
   /** The session's duration in simulated epochs. */
   readonly epochs: number;
@@ -271,7 +275,10 @@ async function play(
   if (errors[0] !== undefined) throw withOrigin(errors[0], errors);
   if (ends.length < roles.length) throw hangError(simulation.waiting(), protocol.name);
   requireOneResult(ends, protocol);
-  const [{ result, blamed = [] } = { result: undefined }] = ends;
+  const [owner] = Object.values(protocol.scripts).flatMap(
+    (each) => scriptFacts(each).resultOwners ?? [],
+  );
+  const { result, blamed = [] } = ends.find(({ role }) => role === owner) ?? ends[0] ?? {};
   return { result, epochs: simulation.scheduler.epoch, blamed, events };
 }
 

@@ -7,6 +7,7 @@
  */
 import { start } from "../interpreter/interpreter.ts";
 import { addresseesAt } from "../interpreter/request.ts";
+import { hasPrivateResults } from "../interpreter/script-facts.ts";
 import { readsOf } from "./history.ts";
 import { Planner, subsets } from "./moves.ts";
 import type { Condition } from "./condition.ts";
@@ -192,7 +193,8 @@ export class Automaton {
     }
     runner.releaseLocks(heldSlot(""));
     if (end.kind === "Return") {
-      const results = end.label === undefined ? [] : [end.result];
+      const isCompared = end.label !== undefined && !hasPrivateResults(place.state.script);
+      const results = isCompared ? [end.result] : [];
       const ending = { kind: "returned", results } as const;
       runner.acts.push({ kind: "returns", text: "completes" });
       return this.intern({ ending, written: [...runner.written], heard: [] });

@@ -328,7 +328,7 @@ function trackedLabelsIn(
   );
   const results = (steps: ScriptBody) =>
     allNodes(steps).flatMap((node) =>
-      node.instruction === "Return" && node.label !== undefined ? [node.label] : [],
+      node.instruction === "Return" && node.owners === undefined ? (node.label ?? []) : [],
     );
   for (const { steps } of scripts) results(steps).forEach((label) => tracked.add(label));
   for (const { node, protocol } of nodes) {

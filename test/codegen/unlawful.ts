@@ -73,7 +73,7 @@ export const unlawful: readonly Wrong[] = [
     edits: [["at: everyone", 'at: "nowhere"']],
     says: [
       "poll.ts:12:10, protocol poll, step Count: 'nowhere' is not a role of poll. Name one of: chair, voter.",
-      "poll.ts:13:12, protocol poll: the result 'Count' is not known to everyone. Return the label of a broadcast, or of a local step at everyone.",
+      "poll.ts:13:12, protocol poll: the result 'Count' is not known to everyone. Return a step whose value everyone knows.",
     ],
   },
   {
@@ -94,7 +94,7 @@ export const unlawful: readonly Wrong[] = [
     name: "a View that is returned",
     edits: [['.returns("Count")', '.returns("Answer")']],
     says: [
-      "poll.ts:13:12, protocol poll: the result 'Answer' is a View, which can differ between devices. Let one role compute the result and broadcast it.",
+      "poll.ts:13:12, protocol poll: the result 'Answer' is a View, which can differ between devices. Return a step at everyone with combines, if every quorum gives the same value. Otherwise return a broadcast with pins, whose sender can leave contributions out.",
     ],
   },
   {
@@ -108,14 +108,14 @@ export const unlawful: readonly Wrong[] = [
     name: "a result that not everyone knows",
     edits: [['at: everyone, action: count, combines: "Answer"', 'at: "chair", action: count']],
     says: [
-      "poll.ts:13:12, protocol poll: the result 'Count' is not known to everyone. Return the label of a broadcast, or of a local step at everyone.",
+      `poll.ts:13:12, protocol poll: the result 'Count' is not known to everyone. Let each role keep its own with returns({ chair: "Count" }).`,
     ],
   },
   {
     name: "a result that no step gives",
     edits: [['.returns("Count")', '.returns("Nothing")']],
     says: [
-      "poll.ts:13:12, protocol poll: the result 'Nothing' is not known to everyone. Return the label of a broadcast, or of a local step at everyone.",
+      "poll.ts:13:12, protocol poll: the result 'Nothing' is not known to everyone. Return a step whose value everyone knows.",
     ],
   },
   {

@@ -99,11 +99,18 @@ export const advice: Readonly<Record<DiagnosticCode, Advice>> = {
       ['send("Ask", { by: "chair", to: "chair",', 'local("Ask", { at: "chair",'],
     ],
   ],
-  AURA1201: [
-    "of a local step at everyone",
-    ["Return the label of a broadcast", ['local("Count", { at:', 'broadcast("Count", { by:']],
+  AURA1201: ['returns({ chair: "Count" })'],
+  AURA1202: [
+    "return a broadcast with pins",
+    [
+      "a step at everyone with combines",
+      ['"Answer*"', '"Answer* . Some"'],
+      [
+        '.returns("Answer")',
+        '.local("Some", { at: everyone, combines: "Answer", … })\n.returns("Some")',
+      ],
+    ],
   ],
-  AURA1202: ["Let one role compute the result and broadcast it"],
   AURA1203: ["Name a collect"],
   AURA1204: ["Name a broadcast"],
   AURA1205: [
@@ -123,6 +130,7 @@ export const advice: Readonly<Record<DiagnosticCode, Advice>> = {
     ],
   ],
   AURA1207: ["Name one that comes before the pin"],
+  AURA1208: ["Name one of its values", ["leave 'clerk' out", [', clerk: "Count"', ""]]],
   AURA1301: [
     "remove it from the session",
     [

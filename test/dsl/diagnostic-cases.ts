@@ -262,19 +262,39 @@ export const diagnosticCases: readonly DiagnosticCase[] = [
     code: "AURA1201",
     name: "a result that two roles know",
     global: s.poll("Tell", [s.send("Tell")], { result: "Tell" }),
-    says: "end: the result 'Tell' is not known to everyone. Return the label of a broadcast, or of a local step at everyone.",
+    says: `end: the result 'Tell' is not known to everyone. Let each role keep its own with returns({ chair: "Tell", clerk: "Tell" }). Without sealed: true, every participant can read the message.`,
   },
   {
     code: "AURA1202",
     name: "a View as the result",
     global: s.poll("Answer*", [s.collect("Answer", { atLeast: 2 })], { result: "Answer" }),
-    says: "end: the result 'Answer' is a View, which can differ between devices. Let one role compute the result and broadcast it.",
+    says: "end: the result 'Answer' is a View, which can differ between devices. Return a step at everyone with combines, if every quorum gives the same value. Otherwise return a broadcast with pins, whose sender can leave contributions out.",
   },
   {
     code: "AURA1202",
     name: "what may be missing as the result",
     global: s.poll("Ask?", [s.broadcast("Ask", { onTimeout: "absent" })], { result: "Ask" }),
-    says: "end: the result 'Ask' is a View, which can differ between devices. Let one role compute the result and broadcast it.",
+    says: `end: the result 'Ask' is a View, which can differ between devices. Let each role keep its own with returns({ chair: "Ask", clerk: "Ask", voter: "Ask" }).`,
+  },
+  {
+    code: "AURA1208",
+    name: "a private result that its role does not know",
+    global: s.poll("Ask . Tell", [ask, s.send("Tell")], {
+      results: { clerk: "Tell", voter: "Tell" },
+    }),
+    says: "end, role voter: 'voter' does not know its result 'Tell'. Name one of its values (Ask), or leave 'voter' out, so that it has no result.",
+  },
+  {
+    code: "AURA1208",
+    name: "private results without a role",
+    global: s.poll("Ask", [ask], { results: {} }),
+    says: `end: returns names no role. Write returns({ role: "Label" }), or returns("nothing").`,
+  },
+  {
+    code: "AURA1104",
+    name: "a private result of an undeclared role",
+    global: s.poll("Ask", [ask], { results: { constructor: "Ask" } }),
+    says: "end, role constructor: 'constructor' is not a role of poll. Name one of: chair, clerk, voter.",
   },
   {
     code: "AURA1203",

@@ -54,7 +54,7 @@ export async function entryForUser(
   return {
     id,
     since,
-    // Every role knows the params and the result.
+    // Every role knows the params, and a result that is listed.
     params: details.params,
     ...("result" in details && { result: details.result }),
     users: details.users,

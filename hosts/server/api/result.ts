@@ -6,6 +6,7 @@ import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { Notifier } from "../../../runtime/time/notifier.ts";
 import { isSignal } from "../../../runtime/time/signals.ts";
 import { waitUntil } from "../../../runtime/time/wait-until.ts";
+import { restore } from "../../../runtime/value/snapshot.ts";
 import { secondAfter } from "../../wire/seconds.ts";
 import {
   requireOptions,
@@ -41,6 +42,7 @@ export async function resultOf(
   const outcome = outcomeOf(manifest, context.served.name, context.served.scripts);
   if (outcome.error !== undefined) throw outcome.error;
   if ("result" in outcome) return outcome.result;
+  if (manifest.privateResult !== undefined) return restore(manifest.privateResult);
   throw new ProtocolError({
     code: "InvalidState",
     what: `session ${quoted(id)} has completed, but the server has not kept its result`,

@@ -211,6 +211,7 @@ export interface SessionDetails<Params, Who, Result, User> {
   /** The users named in `service.start`, with later reassignments applied. */
   readonly users: UsersByRole<Who, User>;
   readonly endedAt?: Date;
+  /** The result, unless results are private. */
   readonly result?: Result;
   readonly error?: ProtocolError;
   /** The message of the error that an action or `save` threw, if the session has failed. A list for a `user` omits it. */
@@ -307,7 +308,8 @@ export interface Workflows<Given, Who, Result, Asked, User> {
   /**
    * Resolves with the session's result, now or when it ends, or rejects with its error. `signal`
    * cancels only this wait. It rejects with `InvalidState` if the result is not plain data, or the
-   * server has no role.
+   * server has no role. If results are private, it is that of the server's first role in `returns`,
+   * so show it only to that role's user.
    */
   result(id: string, options?: { readonly signal?: AbortSignal | undefined }): Promise<Result>;
 }

@@ -6,6 +6,7 @@
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { SignedEvent } from "../../../runtime/event/envelope.ts";
 import { getOrMake } from "../../../runtime/get-or-make.ts";
+import { hasPrivateResults } from "../../../runtime/interpreter/script-facts.ts";
 import { isRefusal } from "../../../runtime/session/actions/step-stall.ts";
 import { abortCauseOf } from "../../../runtime/session/role/abort-record.ts";
 import { causeOf, Reported } from "../../../runtime/session/journal/cause.ts";
@@ -138,10 +139,11 @@ export class ApplicationCalls {
     // A result may derive from sealed (encrypted) messages, and would outlive the erasure of their
     // keys. So store it only without them, or if the application starts or answers the session, and
     // so needs it for `service.result`.
-    const storesResult =
-      isWorkflow(replica.draft) || !isSealed(Object.values(protocol?.scripts ?? {}));
+    const scripts = Object.values(protocol?.scripts ?? {});
+    const storesResult = isWorkflow(replica.draft) || !isSealed(scripts);
+    const field = scripts.some(hasPrivateResults) ? "privateResult" : "result";
     const snapshot = storesResult && snapshotOf(result);
-    if (typeof snapshot === "string") replica.update(withResult(snapshot));
+    if (typeof snapshot === "string") replica.update(withResult(snapshot, field));
     if (settings.save === undefined || before.isSaved === true) return;
     // Reset the state, since this may be a retry of a failed call.
     this.save = "unused";

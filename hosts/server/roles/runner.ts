@@ -404,7 +404,9 @@ export class RoleRunner {
       hang: this.#shared.timeline.hang,
       stalls: this.#stallReport(activity),
       stallPeriods: this.#shared.timeline.stalls.periods,
-      hasLeadCompleted: replica.draft.result !== undefined && this.#recordedEnd() === "completed",
+      hasLeadCompleted:
+        (replica.draft.result ?? replica.draft.privateResult) !== undefined &&
+        this.#recordedEnd() === "completed",
     };
   }
 

@@ -57,6 +57,8 @@ export interface Manifest {
   readonly reports?: readonly StoredReport[] | undefined;
   /** The serialized result of the server's roles, if it is kept. */
   readonly result?: string | undefined;
+  /** In place of `result`, a private one. It has its own field so that no release lists it. */
+  readonly privateResult?: string | undefined;
   /** True if the server's roles have completed, as opposed to aborted. */
   readonly isCompleted?: boolean | undefined;
   /** The error with which the session failed. Its users may see it. */

@@ -32,8 +32,8 @@ const UNEXPLAINED_ABORT: Ending = {
   why: "a party has aborted it, as its receipt shows",
 };
 
-export function withResult(result: string): Change {
-  return (manifest) => ({ ...manifest, result });
+export function withResult(result: string, field: "result" | "privateResult"): Change {
+  return (manifest) => ({ ...manifest, [field]: result });
 }
 
 export function withError(error: ProtocolError): Change {
@@ -135,7 +135,12 @@ export function withOutcome(
   const isExplainedByEnding =
     ending !== undefined && ending.reason === (error?.reason ?? ending.reason);
   const cause = isExplainedByEnding ? errorForEnding(ending) : (error ?? (end && storedError(end)));
-  return { ...manifest, result: undefined, error: cause ?? errorForEnding(UNEXPLAINED_ABORT) };
+  return {
+    ...manifest,
+    result: undefined,
+    privateResult: undefined,
+    error: cause ?? errorForEnding(UNEXPLAINED_ABORT),
+  };
 }
 
 export function errorForEnding({ code = "Aborted", reason, why }: Ending): StoredError {
@@ -157,7 +162,7 @@ export function isDecided(manifest: Manifest): boolean {
   );
 }
 
-/** Reads the result or error of a session that is decided or not open. */
+/** Reads the result or error of a session that is decided or not open. It omits a private result. */
 export function outcomeOf(
   manifest: Manifest,
   protocol: string,

@@ -199,6 +199,7 @@ const manifest = v.object({
   expired: v.optional(names),
   reports: v.optional(v.array(report)),
   result: text,
+  privateResult: text,
   isCompleted: flag,
   error: v.optional(error),
   cause: text,

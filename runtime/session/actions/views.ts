@@ -7,8 +7,10 @@ import type { AnyAccept, Awaitable, Uncounted, Verdict } from "../../../dsl/mode
 import { nodeOf } from "../../interpreter/frames.ts";
 import { callAuthor } from "../../interpreter/instruction.ts";
 import type { Action, Facts, Step } from "../../interpreter/instruction.ts";
+import { scriptFacts } from "../../interpreter/script-facts.ts";
 import { dependsOnTiming, quorumOf } from "../../interpreter/wait-rule.ts";
 import { andThen, isPromise } from "../../task.ts";
+import type { RoleEnv } from "../role/role-env.ts";
 import { watchReads } from "./reads.ts";
 
 /** A verdict that blames nobody, with an explanation for the error. */
@@ -31,6 +33,22 @@ export class Views {
     const node = nodeOf(step.state.frames);
     if (node?.label !== undefined && !("failover" in node) && producesView(step))
       this.labels.add(node.label);
+  }
+
+  /**
+   * Marks a call's private result as a View if it may rest on a value that differs between honest
+   * devices. No peer has that result to compare, as it would a shared one before it is blamed.
+   */
+  recordCall(label: string, callee: { readonly env: RoleEnv; readonly views: Views }): void {
+    const { script, computed } = callee.env;
+    const end = scriptFacts(script).nodes.find((node) => node.instruction === "Return");
+    if (end?.owners === undefined || end.label === undefined) return;
+    const isComputed =
+      computed.labels.has(end.label) ||
+      (computed.labels.size > 0 && computed.derived.has(end.label));
+    // The later segments of a stream track their values themselves, so assume the worst.
+    if (callee.views.labels.has(end.label) || isComputed || script.streams !== undefined)
+      this.labels.add(label);
   }
 
   /** Wraps a role's local action, so that its result counts as a View if it reads one. */

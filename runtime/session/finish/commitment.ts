@@ -79,10 +79,10 @@ function mayDependOnSecrets({ steps, recursions = [] }: Script): boolean {
 
 /**
  * Returns the labels of the values that a node reads, if its outcome is compared between devices:
- * the script's result, a computation or choice that every role makes, or a call's params.
+ * a result that is not private, a computation or choice that every role makes, or a call's params.
  */
 function labelsRead(node: ScriptNode): readonly string[] {
-  if (node.instruction === "Return") return [node.label ?? ""];
+  if (node.instruction === "Return") return node.owners === undefined ? [node.label ?? ""] : [];
   if (node.instruction === "Compute") return [...(node.given ?? []), node.combines ?? ""];
   if (node.instruction === "RunSubProtocol") return node.given ?? [];
   return node.instruction === "Branch" && node.decide !== undefined ? (node.given ?? []) : [];

@@ -18,6 +18,7 @@ import {
   confirmedStep,
 } from "../../event/record.ts";
 import type { Commitment } from "../../event/record.ts";
+import { hasPrivateResults } from "../../interpreter/script-facts.ts";
 import { ownEnd } from "../../ledger/role-records.ts";
 import type { Task } from "../../task.ts";
 import { nowOf } from "../../time/time-source.ts";
@@ -40,7 +41,7 @@ import type { ResultCheck } from "./result-check.ts";
 import { save } from "./save.ts";
 import { awaitsCommitment, endsWithSteps } from "./server-rule.ts";
 import type { Siblings } from "./siblings.ts";
-import { awaitSiblings } from "./siblings.ts";
+import { awaitSiblings, hostResult } from "./siblings.ts";
 import { stayForVetoes } from "./veto.ts";
 
 /** The state that is needed to complete a role whose script has returned. */
@@ -115,11 +116,14 @@ export function* complete(
   const step = returned.label ?? completedStep(name);
   yield* role.collectors.judgeRemaining();
   const commitment = yield* commit(role, returned);
+  if (caller === undefined) options.siblings?.results.set(name, returned.result);
   // A role that is replayed after its completion keeps its result.
   if (caller === undefined && !ownEnd(env).isCompleted) {
     const error = yield* awaitOutcome(role, step, commitment, options);
     if (error !== undefined) throw abort.abort(error);
-    if (options.save !== undefined) yield* save(abort, step, () => options.save?.(returned.result));
+    const kept = hostResult(env, returned.result, options.siblings);
+    if (options.save !== undefined && kept !== undefined)
+      yield* save(abort, step, () => options.save?.(kept.result));
   } else if (!ownEnd(env).isCompleted) {
     const hold = role.hold();
     if (hold?.needsRecord === true) writeConfirmed(role, commitment);
@@ -201,7 +205,10 @@ function* commit(
 ): Task<Commitment | undefined> {
   try {
     yield* env.secret.journal.flush();
-    const commitment = yield* results.commit(result, label);
+    // Even a hash of a private result would let a reader of the ledger test guesses.
+    const commitment = yield* hasPrivateResults(env.script)
+      ? results.commit(undefined, undefined)
+      : results.commit(result, label);
     if (commitment !== undefined && ownEnd(env).afterLastStep === undefined)
       yield* results.writeExact(commitment, writer);
     return commitment;

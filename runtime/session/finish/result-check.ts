@@ -206,7 +206,7 @@ export class ResultCheck {
       throw new ProtocolError({
         code: "InvalidInput",
         what: "the result holds a secret, and results are stored",
-        todo: "Use it in a local step, and return another",
+        todo: "Let a role keep it with returns({ role: label }), or return another step",
         where: placeOf(this.#env, label ?? ""),
       });
     }

@@ -5,12 +5,17 @@
  * application's `save`, and another then abort the session.
  */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
+import type { Script } from "../../../dsl/projection/script.ts";
+import { membersOf } from "../../event/session.ts";
+import type { Session } from "../../event/session.ts";
+import { scriptFacts } from "../../interpreter/script-facts.ts";
 import { causalRecords } from "../../ledger/role-records.ts";
 import type { Task } from "../../task.ts";
 import { Notifier } from "../../time/notifier.ts";
 import { abortWatch } from "../../wait/aborts.ts";
 import { waitFor } from "../../wait/watch.ts";
 import { isDispensableRole, isOptionalRole, requiredRoles } from "../role/required-roles.ts";
+import type { RoleEnv } from "../role/role-env.ts";
 import type { RoleAbort } from "./abort.ts";
 import { isServer, isServerAlone } from "./server-rule.ts";
 import type { Role } from "./role-progress.ts";
@@ -33,6 +38,8 @@ type Stage = "running" | "returned" | "following" | "ready" | { readonly error: 
  * while another can still fail.
  */
 export class Siblings {
+  /** The result of each role whose script has returned. */
+  readonly results = new Map<string, unknown>();
   readonly #stages = new Map<string, Stage>();
   readonly #returned = new Set<string>();
   readonly #changes = new Notifier();
@@ -64,6 +71,33 @@ export class Siblings {
       throw error;
     }
   }
+}
+
+/**
+ * Returns the role whose private result a device gets: the first in `returns` that it plays.
+ * Returns `undefined` if all of its roles have the same result.
+ */
+export function resultRole(
+  script: Script,
+  { participants }: Session,
+  device: string,
+): string | undefined {
+  const { resultOwners = [] } = scriptFacts(script);
+  return resultOwners.find((role) => membersOf(participants, role).includes(device));
+}
+
+/**
+ * Returns the result that a role passes to `save`, which is that of its host. Returns `undefined`
+ * if that is the private result of a sibling that is still running, and will save it itself.
+ */
+export function hostResult(
+  { script, session, device }: RoleEnv,
+  own: unknown,
+  siblings: Siblings | undefined,
+): { readonly result: unknown } | undefined {
+  const role = resultRole(script, session, device.id);
+  if (role === undefined || siblings === undefined) return { result: own };
+  return siblings.results.has(role) ? { result: siblings.results.get(role) } : undefined;
 }
 
 /**

@@ -27,7 +27,7 @@ import type { TimeSource } from "../../time/time-source.ts";
 import { waitUntil } from "../../time/wait-until.ts";
 import type { Backlog } from "../../wait/backlog.ts";
 import { redacted } from "../../value/loggable.ts";
-import { Siblings } from "../finish/siblings.ts";
+import { Siblings, resultRole } from "../finish/siblings.ts";
 import { Effects } from "../journal/effects.ts";
 import type { Hosting } from "../journal/hosting.ts";
 import type { OrphanHandlers } from "../journal/orphan.ts";
@@ -228,7 +228,7 @@ export class SessionHost {
     session: Session,
     options: RunOptions<Result>,
   ): PromptingRun<Result, PromptsIn<Actions>, ValuesIn<Actions>, HistoryIn<Actions>>;
-  // The implementation is untyped: every role returns the result of the protocol.
+  // The implementation is untyped: the roles' scripts return the result of the protocol.
   play(protocol: Versioned, session: Session, options: RunOptions<unknown>): PromptingRun<unknown> {
     const { inputs, signal, save, onOrphan, untilExpiry, sleepsSince, actions } = options;
     const { scripts } = protocol;
@@ -284,8 +284,11 @@ export class SessionHost {
       },
       own,
     );
+    const role = own[0] && resultRole(own[0], session, device.id);
     const result = running
-      .then((outcomes) => Object.values(outcomes)[0]?.result)
+      .then(
+        (outcomes) => (role === undefined ? Object.values(outcomes)[0] : outcomes[role])?.result,
+      )
       .finally(() => {
         this.playing.delete(session.id);
         if (options.progress === undefined) progress.end();
@@ -307,7 +310,7 @@ export class SessionHost {
   }
 
   /**
-   * Wraps `save` so that this device's roles, which have the same result, share one call. The
+   * Wraps `save` so that this device's roles, which save the same result, share one call. The
    * operator's retry repeats a failed call.
    */
   #sharedSave(

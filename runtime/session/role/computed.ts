@@ -13,7 +13,7 @@ import { sentParams } from "../../event/session.ts";
 import type { Session } from "../../event/session.ts";
 import type { ComputedDate } from "../../interpreter/dates.ts";
 import type { Facts, Knowledge } from "../../interpreter/instruction.ts";
-import { scriptFacts } from "../../interpreter/script-facts.ts";
+import { hasPrivateResults, scriptFacts } from "../../interpreter/script-facts.ts";
 import type { Describer, Description } from "../../value/exact.ts";
 import { isCopyOf } from "../../value/plain.ts";
 import { fromWire } from "../../value/wire.ts";
@@ -73,7 +73,10 @@ export class ComputedValues {
     for (const node of this.#nodes) {
       // Only a step that every role evaluates lists the values that it is `given`.
       const isShared = node.instruction === "Compute" && node.given !== undefined;
-      if (isShared || node.instruction === "RunSubProtocol") this.labels.add(node.label);
+      // A call's private result is never hashed: no other role has it to compare.
+      const isSharedResult =
+        node.instruction === "RunSubProtocol" && !hasPrivateResults(node.script);
+      if (isShared || isSharedResult) this.labels.add(node.label);
     }
     // The params count as computed only if the schema has changed them from those that the opener
     // sent.

@@ -8,6 +8,7 @@ import { addressedStep } from "../../event/addressed.ts";
 import { membersOf } from "../../event/session.ts";
 import type { InstructionResult, InterpreterState } from "../../interpreter/instruction.ts";
 import { instructionOf } from "../../interpreter/request.ts";
+import { hasPrivateResults } from "../../interpreter/script-facts.ts";
 import type { Task } from "../../task.ts";
 import { restore } from "../../value/snapshot.ts";
 import type { CallPlan, RunCallee } from "../calls/calls.ts";
@@ -57,7 +58,10 @@ export function* runWithOptions(
   if (!isMember || own === undefined)
     return yield* collectCalls({ stages, node, state, family: each }, calls, call.iteration);
   const end = yield* own.run();
-  return end.kind === "Failed" ? end : { kind: "SubProtocol", result: undefined };
+  if (end.kind === "Failed") return end;
+  // A member keeps only a private result. A shared one is for the roles that collect.
+  const isKept = end.kind === "SubProtocol" && hasPrivateResults(node.script);
+  return { kind: "SubProtocol", result: isKept ? end.result : undefined };
 }
 
 /**
@@ -93,7 +97,9 @@ function* withInputs(
   limit?: InputsInterrupter,
 ): Task<CallPlan | Failed> {
   if (node.inputs === undefined) return plan;
-  const action = limit?.wrap(node.inputs) ?? node.inputs;
+  const inputs = limit?.wrap(node.inputs) ?? node.inputs;
+  // A private result that derives from a View is one too.
+  const action = hasPrivateResults(node.script) ? stages.views.track(node.label, inputs) : inputs;
   const { session, secret } = stages.env;
   const { label, facts } = stepNameAndFacts(plan);
   const known = { facts: { ...state.facts, ...facts }, turns: state.turns };

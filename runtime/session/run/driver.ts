@@ -445,6 +445,7 @@ function* runCallee(
     // with its peers.
     env.blocks.get(call.label)?.onLoss(() => forgetCallee(stages, own));
     calls.locks.record(session, result);
+    stages.views.recordCall(call.label, own);
     return { kind: "SubProtocol", result };
   } catch (thrown) {
     if (!(thrown instanceof ProtocolError)) throw thrown;

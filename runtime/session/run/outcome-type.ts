@@ -130,13 +130,20 @@ type ValueOf<Node> = Node extends {
     ? Node extends { readonly each: string }
       ? Node extends { readonly atLeast: unknown }
         ? readonly { readonly member: string; readonly result: ResultOf<S> }[]
-        : undefined
+        : PrivateResultOf<S> | undefined
       : ResultOf<S> | IfAbsent<Node>
     : Node extends { readonly event: infer E extends AnyEvent }
       ? Node extends { readonly instruction: "AwaitThreshold" } | { readonly collected: true }
         ? Collected<PayloadOf<E>>
         : PayloadOf<E> | IfAbsent<Node>
       : unknown;
+
+/** The result of script `S` if it is private, and otherwise `never`. */
+type PrivateResultOf<S extends Script> = [
+  Extract<Always<S["steps"][number]> | Perhaps<S["steps"][number]>, { readonly owners: object }>,
+] extends [never]
+  ? never
+  : ResultOf<S>;
 
 /** Adds `undefined` for a node that can end without a value. */
 type IfAbsent<Node> = Node extends

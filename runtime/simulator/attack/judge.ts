@@ -9,7 +9,7 @@ import { present } from "../../../dsl/support/defined-fields.ts";
 import type { SignedEvent } from "../../event/envelope.ts";
 import { show } from "../../event/show.ts";
 import { namedNodes } from "../edit.ts";
-import { differing } from "../runs/properties.ts";
+import { differing, namesResult } from "../runs/properties.ts";
 import type { End, Trial } from "../trial.ts";
 import { isStreamCut } from "../world/streams.ts";
 
@@ -112,7 +112,9 @@ function certainHarmIn(
   );
   if (failed !== undefined) return ["bad", `${failed.device} failed without blaming anyone`];
   if (innocent !== undefined) return ["bad", `${innocent} is honest but was blamed`];
-  const results = ends.map(({ device, result }) => ({ device, value: result }));
+  const results = ends
+    .filter(({ role }) => namesResult(trial, role))
+    .map(({ device, result }) => ({ device, value: result }));
   if (differing("result", results).length > 0)
     return ["bad", "honest devices have different results"];
   const broken = trial.holds?.(ends, attacked.events);
@@ -147,27 +149,38 @@ function possibleHarmIn(
   // The simulator cancelled an unbounded loop, so there is no result to compare.
   if (ranUntilCancelled) return isBlamed ? undefined : passed("unclear");
   if (returned < ends.length) return ["unclear", "the others aborted"];
-  const result = resultStep(Object.values(trial.scripts));
-  // If the result has its own `accept` check, any result that passes is valid.
-  if (isBlamed || (!forged.includes(result ?? "") && hasAccept(result))) return undefined;
+  const results = resultSteps(Object.values(trial.scripts));
+  // If a result has its own `accept` check, any value that passes is valid.
+  const isChecked = (step: string): boolean => !forged.includes(step) && hasAccept(step);
+  if (isBlamed || (results.length > 0 && results.every(isChecked))) return undefined;
   // Without a result, the roles' step values are compared. Those may legitimately differ unless a
   // payload was forged.
-  if (result === undefined && forged.length === 0) return undefined;
-  const text = result === undefined ? factsText : resultText;
-  const before = new Map(honest.map((end) => [deviceAndRole(end), text(end)]));
-  if (ends.every((end) => text(end) === before.get(deviceAndRole(end)))) return undefined;
+  if (results.length === 0 && forged.length === 0) return undefined;
+  if (isAsBefore(ends, honest, results.length === 0 ? factsText : resultText)) return undefined;
   return forged.length === 0 ? ["unclear", "nobody noticed"] : passed("bad");
 }
 
-/** Names the step whose value the scripts return. For a call, that is the step that its callee returns. */
-function resultStep(scripts: readonly Script[]): string | undefined {
-  const nodes = scripts.flatMap(({ steps }) => allNodes(steps));
-  const label = nodes.find(({ instruction }) => instruction === "Return")?.label;
-  const called = nodes.flatMap((node) =>
-    node.instruction === "RunSubProtocol" && node.label === label ? node.script : [],
-  );
-  const inner = called.length === 0 ? undefined : resultStep(called);
-  return inner === undefined ? label : `${label}.${inner}`;
+/** Checks whether each role has the same `text` as in the session without the attack. */
+function isAsBefore(
+  ends: readonly End[],
+  honest: readonly End[],
+  text: (end: End) => string,
+): boolean {
+  const before = new Map(honest.map((end) => [deviceAndRole(end), text(end)]));
+  return ends.every((end) => text(end) === before.get(deviceAndRole(end)));
+}
+
+/** Names the step whose value each script returns. For a call, that is the step that its callee returns. */
+function resultSteps(scripts: readonly Script[]): readonly string[] {
+  return scripts.flatMap(({ steps }) => {
+    const nodes = allNodes(steps);
+    const label = nodes.find(({ instruction }) => instruction === "Return")?.label;
+    const called = nodes.flatMap((node) =>
+      node.instruction === "RunSubProtocol" && node.label === label ? node.script : [],
+    );
+    const inner = resultSteps(called);
+    return inner.length === 0 ? (label ?? []) : inner.map((step) => `${label}.${step}`);
+  });
 }
 
 function freeAdvice(steps: readonly string[]): string {
@@ -181,13 +194,12 @@ function freeAdvice(steps: readonly string[]): string {
  */
 function describeOutcome({ attacked: { ends }, honest }: AttackCase): string {
   const returned = ends.filter(({ error }) => error === undefined);
-  const [first] = returned;
-  if (first === undefined)
+  if (returned.length === 0)
     return ends.some(wasCancelledBySimulator) ? "the simulator ended the stream" : ABORTED_OUTCOME;
-  const [before] = honest;
-  const isSame = before !== undefined && resultText(first) === resultText(before);
-  const result =
-    first.result === undefined ? "returned" : isSame ? "the honest result" : "another result";
+  const compared = isAsBefore(returned, honest, resultText)
+    ? "the honest result"
+    : "another result";
+  const result = returned.every((end) => end.result === undefined) ? "returned" : compared;
   return returned.length === ends.length
     ? result
     : `${result} for ${returned.length} of ${ends.length}`;

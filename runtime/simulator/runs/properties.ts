@@ -164,10 +164,11 @@ function thrownText(thrown: unknown): string {
     : "an object that is not an Error";
 }
 
-/** Checks whether the role's script returns a named value as the session's result. */
+/** Checks whether the role's script returns a named value that all devices must agree on. */
 export function namesResult({ scripts }: Trial, role: string): boolean {
   return allNodes(scripts[role]?.steps ?? []).some(
-    ({ instruction, label }) => instruction === "Return" && label !== undefined,
+    (node) =>
+      node.instruction === "Return" && node.label !== undefined && node.owners === undefined,
   );
 }
 

@@ -22,8 +22,8 @@ describe("checkGlobal", () => {
   });
 
   it.each(diagnosticCases)("says of $name what a person can read", ({ says, global }) => {
-    // A notation that is quoted may have brackets; nothing else has.
-    const own = says.replaceAll(/(?<!\w)'[^']*'/g, "");
+    // A quoted notation and a call of `returns` may have brackets; nothing else has.
+    const own = says.replaceAll(/(?<!\w)'[^']*'|returns\(\{[\w":, ]+\}\)/g, "");
     expect(own).not.toMatch(/\[object|undefined|=>|[{}]|NaN/);
     expect(checkGlobal(global).every(({ todo }) => /^[A-Z]/.test(todo))).toBe(true);
   });
