@@ -133,7 +133,7 @@ function endsDiffer(
   reference: Reference,
 ): string | undefined {
   const isOver = reference.exit === "abort";
-  for (const { device, error, result, facts = {} } of ends) {
+  for (const { device, role, error, result, facts = {} } of ends) {
     if (error !== undefined && !(isOver && error.code === "Aborted")) {
       return `${device} gave up: ${error.message}`;
     }
@@ -141,7 +141,11 @@ function endsDiffer(
     if (isOver) return `${device} returned, though the session is given up`;
     const known = reference.known(device);
     const all = Object.keys(known).map((label) => [label, facts[label], known[label]] as const);
-    const returned = ["the result", result, known[global.result ?? ""]] as const;
+    const returned = [
+      "the result",
+      result,
+      known[global.results?.[role] ?? global.result ?? ""],
+    ] as const;
     const other = [returned, ...all].find(([, a, b]) => valueText(a) !== valueText(b));
     if (other === undefined) continue;
     const [what, value, right] = other;

@@ -9,6 +9,7 @@ import type { Branch, GlobalStep, GlobalType, Steps } from "../../dsl/model/glob
 import { Pinned, hashesOf } from "../../dsl/model/pinned.ts";
 import { knowledgeIn } from "../../dsl/model/knowledge.ts";
 import { everyone } from "../../dsl/model/role.ts";
+import { present } from "../../dsl/support/defined-fields.ts";
 import { GaveUp, Said } from "../runtime/scripts.ts";
 import { digest, oneOf } from "./digest.ts";
 
@@ -101,8 +102,8 @@ export function choice(by: string, ...branches: readonly List[]): Step {
 
 /** Everybody plays the role of the same name. */
 export function call(label: string, global: Global): Step {
-  const { name, roles, result, steps } = global;
-  const callee = { name, roles, steps, ...(result === undefined ? {} : { result }) };
+  const { name, roles, result, results, steps } = global;
+  const callee = { name, roles, steps, ...present({ result, results }) };
   const players = Object.fromEntries(Object.keys(roles).map((role) => [role, role]));
   const params = once("params", () => ({}));
   return { verb: "call", label, choreography: global, callee, roles: players, params };
@@ -125,7 +126,7 @@ export function withEach(step: Step): Step {
 export function globalOf(
   roles: Global["roles"],
   steps: List,
-  more: Partial<Pick<Global, "name" | "result">> = {},
+  more: Partial<Pick<Global, "name" | "result" | "results">> = {},
 ): Global {
   const own = steps.map(ownStep);
   return { name: "fuzz", roles, session: notationOf(own), abort: GaveUp, steps: own, ...more };

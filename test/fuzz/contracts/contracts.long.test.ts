@@ -7,6 +7,7 @@ import { join } from "node:path";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { generate } from "../../../codegen/generate.ts";
 import { checkGlobal } from "../../../dsl/check/check.ts";
+import { knowledgeIn, knownTo } from "../../../dsl/model/knowledge.ts";
 import type { Trial } from "../../../runtime/simulator/index.ts";
 import { withActions } from "../../../runtime/simulator/trial.ts";
 import { Chance } from "../../../runtime/simulator/world/chance.ts";
@@ -33,10 +34,23 @@ const count = Number(process.env["PROGRAMS"] ?? sized(6, 300));
 const folder = mkdtempSync(join(root, ".fuzz-"));
 afterAll(() => rmSync(folder, { recursive: true }));
 
+/** Most roles return any value that they know, also one that may be missing. */
+function withPrivateResults(drawn: Global, seed: number): Global {
+  const { result: _, ...global } = drawn;
+  const [chance, { atEnd }] = [new Chance(seed, "results"), knowledgeIn(global)];
+  const results = Object.keys(global.roles).flatMap((role) => {
+    const labels = knownTo([role], atEnd);
+    const label = labels[chance.below(labels.length + 1)];
+    return label === undefined ? [] : [[role, label] as const];
+  });
+  return { ...global, results: Object.fromEntries(results) };
+}
+
 function programsFrom(first: number): readonly Program[] {
   const programs: Program[] = [];
   for (let seed = first, found = 0; found < count; seed += 1) {
-    const global = found % 3 === 2 ? randomCaller(seed) : randomChoreography(seed);
+    const drawn = found % 3 === 2 ? randomCaller(seed) : randomChoreography(seed);
+    const global = found % 2 === 1 ? withPrivateResults(drawn, seed) : drawn;
     if (checkGlobal(global).length > 0 || isBlurred(global)) continue;
     found += 1;
     for (const style of [new Style(seed, false), new Style(seed, true)]) {
