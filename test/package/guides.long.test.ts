@@ -1,7 +1,8 @@
 /**
  * The programs of the tutorial and the guides, each page in a new project with the packed package. A block marked
  * `mts NAME.ts` is a file, and one marked `text NAME.js` is what that program prints. `diff NAME.ts` is a
- * mistake, whose error is in the next `text tsc`. `sh run` is an `npx` command that must succeed. Reads dist/.
+ * mistake, whose error is in the next `text tsc`. `sh run` is an `npx` command that must succeed, and
+ * `text aura` a part of what it prints. Reads dist/.
  */
 import { execFile } from "node:child_process";
 import { mkdirSync, mkdtempSync, readFileSync, readdirSync, rmSync, writeFileSync } from "node:fs";
@@ -71,6 +72,7 @@ it.each([
   const blocks = readFileSync(page, "utf8").matchAll(/```(mts|text|js|diff|sh) (\S+)\n(.*?)```/gs);
   let compiled = false;
   let errors = "";
+  let printed = "";
   const compile = () => {
     if (!compiled) expect(tsc(versions[version], project)).toBe("");
     compiled = true;
@@ -90,7 +92,10 @@ it.each([
     } else if (language === "sh") {
       if (file !== "run") continue;
       const [, name = "", ...args] = text.trim().split(" ");
-      await node(project, join(folder, "node_modules", commands[name] ?? name), ...args);
+      const command = join(folder, "node_modules", commands[name] ?? name);
+      printed = (await node(project, command, ...args)).stdout;
+    } else if (file === "aura") {
+      expect(printed.replaceAll(/ +/g, " ")).toContain(text.replaceAll(/ +/g, " "));
     } else if (file === "tsc") {
       expect(errors.slice(0, text.length)).toBe(text);
     } else {
