@@ -142,8 +142,8 @@ function commandsFor(
 
 /** Names the protocol that ran, unless the path does. */
 function rolesOf(path: string, protocol: string): string {
-  const stem = basename(path, extname(path)).replace(/^builtin:|^\d+-/, "");
-  return stem === protocol ? "The roles" : `The roles of ${protocol}`;
+  const words = basename(path, extname(path)).replace("builtin:", "");
+  return `-${words}-`.includes(`-${protocol}-`) ? "The roles" : `The roles of ${protocol}`;
 }
 
 /** Names the flags for random scenarios that were given beside a scenario file or a replay code. */

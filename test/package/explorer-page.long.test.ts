@@ -25,6 +25,7 @@ const pages: Readonly<Record<string, readonly string[]>> = {
   dkd: ["protocols/dkd"],
   recovery: ["protocols/recovery"],
   "two-buyer": ["test/fixtures/protocols/two-buyer"],
+  rental: ["test/runtime/simulator/attack/rental"],
   counterexample: link.split(" "),
 };
 const fileOf = (name: string): string => join(folder, `${name}.html`);
@@ -97,6 +98,13 @@ it("says of dkd what it is for, and why a device waits, as one steps through", a
   await page.evaluate(() => dispatchEvent(new Event("aura:reload")));
   await page.reload();
   expect(await page.getByRole("slider").inputValue()).toBe("14");
+});
+
+it("runs a cheater of the trial", async () => {
+  const page = await open("rental");
+  await page.getByRole("button", { name: "host cheated: another pin" }).click();
+  await page.getByText("runs the cheater 'another pin'").first().waitFor();
+  expect(await page.getByRole("button", { name: /^Undo: host cheated/ }).count()).toBe(1);
 });
 
 it("has a timeline on a phone that is no higher than its screen", async () => {
