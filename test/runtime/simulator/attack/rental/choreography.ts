@@ -1,7 +1,7 @@
 /** A rental with a sealed secret, a branch that honest runs do not take, and a called contract that has a loop. */
-import * as z from "zod";
 import { accepted, choreography, many, one, rejected } from "../../../../../dsl/index.ts";
-import { secret } from "../../../../../runtime/schema.ts";
+import type { Secret } from "../../../../../dsl/model/secret.ts";
+import { integer, record, secret, text } from "../../../../../runtime/schema.ts";
 
 export const stay = choreography("stay", {
   roles: { tenant: many, owner: one },
@@ -17,7 +17,7 @@ export const stay = choreography("stay", {
           b
             .broadcast("Charge", {
               by: "owner",
-              schema: z.int(),
+              schema: integer(),
               payload: () => 100,
               accept: (cents) => (cents === 100 ? accepted : rejected("WrongPrice", "not 100")),
             })
@@ -28,7 +28,7 @@ export const stay = choreography("stay", {
   )
   .collect("Dispute", {
     by: "tenant",
-    schema: z.object({ cents: z.int() }),
+    schema: record<{ cents: number }>({ cents: integer() }),
     atLeast: "all",
     accept: ({ cents }) => (cents >= 0 ? accepted : rejected("Negative", "below zero")),
   })
@@ -42,7 +42,7 @@ export const rental = choreography("rental", {
   .send("Code", {
     by: "host",
     to: "guest",
-    schema: z.object({ pin: secret(z.string()) }),
+    schema: record<{ pin: Secret<string> }>({ pin: secret(text()) }),
     sealed: true,
     accept: ({ pin }, { self }) =>
       pin.reveal() === `pin of ${self}` ? accepted : rejected("WrongPin", "not this guest's"),
@@ -52,7 +52,7 @@ export const rental = choreography("rental", {
     decide: () => "Welcome",
     branches: {
       Welcome: (b) => b.broadcast("Welcome", { by: "host" }),
-      Refuse: (b) => b.broadcast("Refuse", { by: "host", schema: z.string(), payload: () => "no" }),
+      Refuse: (b) => b.broadcast("Refuse", { by: "host", schema: text(), payload: () => "no" }),
     },
   })
   .call("Stay", {

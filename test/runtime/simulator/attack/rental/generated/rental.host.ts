@@ -13,7 +13,7 @@ interface ExpectedScriptType extends ScriptOf<typeof rental, "host"> {}
 export const host = {
   protocol: "rental",
   role: "host",
-  digest: "3e4e2f6245cd9b1a0d47b91ef2bcd464f169ba99263137c0504f0b1432815578",
+  digest: "207d8b977bbd482ccb5bc473849c6d0d8fc89e82cb7a81c1d92a1ee851a586a3",
   format: 2,
   abort: stepEvents.abort,
   steps: [

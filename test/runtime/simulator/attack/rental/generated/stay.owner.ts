@@ -12,7 +12,7 @@ interface ExpectedScriptType extends ScriptOf<typeof stay, "owner"> {}
 export const owner = {
   protocol: "stay",
   role: "owner",
-  digest: "ef8bb208c697fee300b205cb30628d2ee08aa6503de81d6f949a7a41cf33b993",
+  digest: "c35e11a08201fc8f2a31c50c7e575470e0426a0588ffababd770afdafc729f8c",
   format: 2,
   abort: stepEvents.abort,
   steps: [

@@ -6,7 +6,7 @@ import type { Outlines } from "../../../../../../dsl/index.ts";
 
 const head = {
   protocol: "stay",
-  digest: "ef8bb208c697fee300b205cb30628d2ee08aa6503de81d6f949a7a41cf33b993",
+  digest: "c35e11a08201fc8f2a31c50c7e575470e0426a0588ffababd770afdafc729f8c",
   format: 2,
   abort: stepEvents.abort,
   outline: true,
