@@ -102,11 +102,18 @@ export class ImportCheck {
       // An import that one project cannot resolve is an error of that project's compiler.
       return found.kind === "missing" ? [] : this.#compare(fileOf(found), where, todo);
     };
-    const projects = others.flatMap(({ path, options: rival }) =>
+    // tsx, esbuild and Next.js ignore references, and apply the nearest tsconfig.json.
+    const nearest = resolver.configs
+      .around(this.#from)
+      .slice(0, 1)
+      .filter(
+        (each) => each !== own && resolver.isRedirected(specifier, this.#from, [each.options]),
+      );
+    const projects = [...others, ...nearest].flatMap(({ path, options: rival }) =>
       compareWith(
         rival,
         `with ${this.#displayPath(path)}`,
-        "Include the importing file in exactly one project, or give them all the same paths and customConditions",
+        "Give both tsconfigs the same paths and customConditions",
       ),
     );
     if (this.#digested === undefined) return projects;

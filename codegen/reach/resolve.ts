@@ -52,7 +52,8 @@ export class Resolver {
   readonly #resolved = new Map<string, Resolution>();
 
   resolve(specifier: string, from: string): Resolution {
-    const key = `${from}\0${specifier}`;
+    const projects = this.configs.governing(from).map(({ path }) => path);
+    const key = [specifier, posix.dirname(from), ...projects].join("\0");
     const resolution =
       this.#resolved.get(key) ?? resolveWith(this.#optionsFor(from), specifier, from);
     this.#resolved.set(key, resolution);
@@ -83,12 +84,20 @@ export class Resolver {
     return manifest?.includes(`"${packageName}":`) === true ? path : undefined;
   }
 
-  /** Returns whether a tsconfig's `paths`, `baseUrl` or `customConditions` decide where an import leads. */
-  isRedirected(specifier: string, from: string): boolean {
-    const plain = this.#optionsFor(from).map(({ moduleResolution }) =>
-      present({ moduleResolution }),
+  /**
+   * Returns whether a tsconfig's `paths`, `baseUrl` or `customConditions` decide where an import leads.
+   * @param candidates the options to try; by default, those of the projects of `from`
+   */
+  isRedirected(
+    specifier: string,
+    from: string,
+    candidates: readonly ts.CompilerOptions[] = this.#optionsFor(from),
+  ): boolean {
+    const plain = candidates.map(({ moduleResolution }) => present({ moduleResolution }));
+    return (
+      fileOf(resolveWith(plain, specifier, from)) !==
+      fileOf(resolveWith(candidates, specifier, from))
     );
-    return fileOf(resolveWith(plain, specifier, from)) !== fileOf(this.resolve(specifier, from));
   }
 
   /** The options of the projects that govern `from`, and then of the others, for imports that those miss. */

@@ -79,7 +79,7 @@ const doubts: Readonly<Record<string, Doubt>> = {
   "two projects that include the contract and disagree": {
     files: { ...twoProjects, "app/tsconfig.node.json": {} },
     says: `from app/other.ts, but with app/tsconfig.node.json it is ${built}`,
-    remedy: { "app/tsconfig.node.json": { exclude: ["src"] } },
+    remedy: { "app/tsconfig.node.json": aliased },
   },
   "two projects that disagree, if neither includes the contract": {
     files: {
@@ -88,7 +88,16 @@ const doubts: Readonly<Record<string, Doubt>> = {
       "app/tsconfig.node.json": { include: ["server"] },
     },
     says: "but with app/tsconfig.node.json it is",
-    remedy: { "app/tsconfig.app.json": { ...aliased, include: ["pages", "src"] } },
+    remedy: { "app/tsconfig.node.json": { ...aliased, include: ["server"] } },
+  },
+  "an alias that only the root of the references has": {
+    files: {
+      "app/tsconfig.json": { ...solution("./tsconfig.app.json"), ...aliased },
+      "app/tsconfig.app.json": {},
+      "app/other.ts": limit(3),
+    },
+    says: `from ${built}, but with app/tsconfig.json it is app/other.ts`,
+    remedy: { "app/tsconfig.app.json": aliased },
   },
   "other code for browsers": {
     files: {
