@@ -22,6 +22,7 @@ const SUBJECTS: Readonly<Record<string, readonly string[]>> = {
   "docs/guides/contacts.md": ACCOUNTS,
   "docs/guides/nextjs.md": WEB,
   "docs/guides/sessions.md": ACCOUNTS,
+  "docs/guides/set-intersection.md": [...ACCOUNTS, "./testing"],
   "docs/guides/side-effects.md": [...HOSTS, ROOT],
   "docs/guides/versions.md": WEB,
   "docs/guides/web.md": WEB,
