@@ -18,7 +18,8 @@ import {
   rolesAt,
 } from "../../dsl/model/global.ts";
 import type { GlobalStep, GlobalType, RolesOf, Steps } from "../../dsl/model/global.ts";
-import { isRace, raceAround, rolesIn } from "../../dsl/model/races.ts";
+import { stepsWithin } from "../../dsl/model/nested-steps.ts";
+import { isRace, raceAround, raceInsideAdvice, rolesIn } from "../../dsl/model/races.ts";
 import { UNTIL_CANCELLED } from "../../dsl/model/stream.ts";
 import type { SourceCode } from "../read/source.ts";
 import type { Risk } from "./risks.ts";
@@ -48,15 +49,14 @@ export function commitRisks(
     const inside = stepsWithRoles(repeated, Object.keys(global.roles), (role) => role);
     const reaching = rolesReachingCommit(inside);
     const effect = inside.find(
-      (each) =>
-        ("once" in each.step || "undo" in each.step) && !reachesCommitPoint(each, inside, reaching),
+      (each) => hasEffect(each.step) && !reachesCommitPoint(each, inside, reaching),
     );
     if (effect === undefined) return [];
     const [committer] = reaching;
     const [cause, advice] = causeAndAdvice(effect.role, committer, global);
     const todo =
       committer === undefined
-        ? (obstacleAdvice(step, repeated, global, project) ?? advice)
+        ? (placeAdvice(step, global, project) ?? messageAdvice(repeated, global) ?? advice)
         : advice;
     const what = `${cause}, so a cancellation or failure undoes or reports '${effect.step.label}' of earlier iterations too`;
     return [{ code: "AURA1431", step, what, todo }];
@@ -87,19 +87,17 @@ function causeAndAdvice(
   ];
 }
 
-/**
- * Returns other advice if the rules would refuse `commits` on the last message of the stream's
- * iterations, because of that message or of the stream's place.
- * @param repeated the steps of the stream that another iteration can follow
- */
-function obstacleAdvice(
+/** Where to commit. If a wait came first, a cancellation during it would undo the side effects. */
+const COMMIT_AT_ONCE = "right after an iteration's side effects, before any wait";
+
+/** Returns other advice if the stream is in a place where nothing may commit. */
+function placeAdvice(
   stream: GlobalStep<unknown>,
-  repeated: Steps<unknown>,
   global: GlobalType<unknown>,
   project: readonly GlobalType<unknown>[],
 ): string | undefined {
   if (raceAround(stream, global.steps) !== undefined)
-    return "A race's block cannot commit, so put the race inside the stream, around its wait, and commit after that race";
+    return `A race's block cannot commit. ${raceInsideAdvice(stream)}. Outside that race, commit ${COMMIT_AT_ONCE}`;
   for (const caller of project) {
     const call = allSteps(caller.steps).find(
       (step) =>
@@ -108,17 +106,36 @@ function obstacleAdvice(
         (canBeMissing(step) || "each" in step || raceAround(step, caller.steps) !== undefined),
     );
     if (call !== undefined)
-      return `${caller.name} can continue without its call '${call.label}', which therefore cannot commit. Move the loop to ${caller.name}, call one iteration at a time, and commit after that call`;
+      return `${caller.name} can continue without its call '${call.label}', which therefore cannot commit. Move the loop and any wait to ${caller.name}, call one iteration at a time outside any race, and commit right after that call`;
   }
+  return undefined;
+}
+
+/**
+ * Returns other advice if the last message of an iteration cannot commit, or if a wait or a race
+ * separates it from a side effect.
+ * @param repeated the steps of the stream that another iteration can follow
+ */
+function messageAdvice(repeated: Steps<unknown>, global: GlobalType<unknown>): string | undefined {
+  if (!Object.keys(global.roles).some((role) => roleKind(role, global) === "one"))
+    return `A family cannot commit, so declare a single-device role, and let it broadcast with commits: true ${COMMIT_AT_ONCE}`;
+  const steps = repeated.flatMap((step) => ("callee" in step ? stepsWithin([step]) : step));
   const last = repeated.findLast((step) => isEventStep(step) || "callee" in step);
   const canCommit =
     last !== undefined &&
     isEventStep(last) &&
     commitFaults({ ...last, commits: true }, global).length === 0 &&
-    raceAround(last, global.steps) === undefined;
+    raceAround(last, global.steps) === undefined &&
+    !steps
+      .slice(steps.findIndex(hasEffect), steps.indexOf(last))
+      .some((step) => step.verb === "wait" || isRace(step));
   return canCommit
     ? undefined
-    : "End each iteration with a new commit point: a required message of a single-device role, outside any race";
+    : `Commit ${COMMIT_AT_ONCE}, with a required message of a single-device role outside any race`;
+}
+
+function hasEffect(step: GlobalStep<unknown>): boolean {
+  return "once" in step || "undo" in step;
 }
 
 /**

@@ -11,6 +11,7 @@ import {
   isRace,
   openingSteps,
   raceAround,
+  raceInsideAdvice,
   takesPart,
 } from "../model/races.ts";
 import { everyone } from "../model/role.ts";
@@ -225,8 +226,8 @@ function unstoppableSteps<Code>(race: Race<Code>): readonly Problem<Code>[] {
     const found = [step, ...called].find((each) => "lock" in each || "commits" in each);
     if (found === undefined) return [];
     const what = `'${step.label}' ${"lock" in found ? "uses a lock" : "commits"} in a block that can lose its race`;
-    const isInLoop = allSteps([race]).some(
-      (loop) => loop.verb === "rec" && allSteps(loop.steps).includes(step),
+    const loop = allSteps([race]).find(
+      (each) => each.verb === "rec" && allSteps(each.steps).includes(step),
     );
     const name = raceAround(
       step,
@@ -234,8 +235,8 @@ function unstoppableSteps<Code>(race: Race<Code>): readonly Problem<Code>[] {
     )
       ? `the outer race '${race.label}'`
       : "the race";
-    const todo = isInLoop
-      ? `Put ${name} inside the loop, around its wait, and this step after that race`
+    const todo = loop
+      ? `${raceInsideAdvice(loop, name)}, and keep this step and the side effects before it together, outside that race`
       : `Move ${"commits" in step ? "commits to a message" : "it"} before or after ${name}`;
     return problemAt(step, { code: "AURA1322", what, todo });
   });

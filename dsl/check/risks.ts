@@ -20,9 +20,10 @@ export const riskRules = /* @__PURE__ */ Object.freeze({
     explanation:
       "A cancellation or one failed step ends a stream, and then undoes or reports the side " +
       "effects of its earlier iterations too. Steps with an undo also stay in memory until then. " +
-      "Give the message that completes an iteration commits: true. It covers another role's side " +
-      "effects only if that role's messages lead to it. A race's block and an optional call cannot " +
-      "commit, so put the race or the call inside the stream, and commit after it.",
+      "Give commits: true to a message right after the side effects: a cancellation during a wait " +
+      "between them would still undo them. It covers another role's side effects only if that " +
+      "role's messages lead to it. A race's block and an optional call cannot commit, so put the " +
+      "race or the call inside the stream, and the commit point outside the race or the call.",
   },
   AURA1432: {
     rule: "warning",

@@ -20,6 +20,12 @@ export function raceAround<Code>(
     .find((race) => race !== step && allSteps([race]).includes(step));
 }
 
+/** Returns the advice for a loop that cannot stay in a block of `race`. */
+export function raceInsideAdvice(loop: GlobalStep<unknown>, race = "the race"): string {
+  const hasWait = allSteps([loop]).some(({ verb }) => verb === "wait");
+  return `Put ${race} inside the loop, around ${hasWait ? "its" : "a new"} wait`;
+}
+
 /**
  * Returns the block's first step, or the first step of each branch if the block opens with a
  * choice.

@@ -8,7 +8,7 @@
 import { allSteps, canBeMissing, goesOn, ownerOf, partsOf } from "../model/global.ts";
 import type { GlobalStep, GlobalType, Rec, Steps } from "../model/global.ts";
 import { stepsWithin } from "../model/nested-steps.ts";
-import { isRace } from "../model/races.ts";
+import { isRace, raceInsideAdvice } from "../model/races.ts";
 import { UNTIL_CANCELLED } from "../model/stream.ts";
 import type { ProjectedBody } from "./local.ts";
 import { projection } from "./project.ts";
@@ -53,7 +53,6 @@ interface LoopSite<Code> {
   readonly isRaced?: boolean;
 }
 
-const RACE_ADVICE = "Put the race inside the stream, around its wait";
 const CALL_ADVICE = "Put the stream into a choreography of its own, and call that";
 
 /**
@@ -139,7 +138,7 @@ function obstacleAt<Code>(
   // A callee in a race could not commit either, so a stream with side effects must leave the race.
   const hasEffects = stepsWithin([rec]).some((step) => "once" in step || "undo" in step);
   if (site.isRaced === true)
-    return { what: "it is inside a race", todo: hasEffects ? RACE_ADVICE : CALL_ADVICE };
+    return { what: "it is inside a race", todo: hasEffects ? raceInsideAdvice(rec) : CALL_ADVICE };
   const what = [
     outer !== undefined && `it is inside 'rec ${outer}'`,
     isJoined && "steps follow its parallel block",

@@ -97,6 +97,13 @@ describe("a shared function that reads an M-of-N collect", () => {
 const optional = 'onTimeout: "absent"';
 const endless = stream(charge() + tell("Paid") + sleep("Rest"));
 const quit = send("Quit", "clerk", "chair", "interrupts: true");
+const commitAtOnce = "Commit right after an iteration's side effects, before any wait";
+const monthly = (paid: string): Program => [
+  "rec Next { Charge . Paid . first ( Rest || Quit ) . { Go . Next | Stop } }",
+  `.rec("Next", { until: "cancelled" }, (l) => l${charge() + paid + race({ Rest: sleep("Rest"), Quit: quit })}.choice("Go | Stop", { by: "chair", branches: { Go: (b) => b${tell("Go")}.again("Next"), Stop: (b) => b${tell("Stop")} } }))`,
+];
+const dues = (roles: string, session: string, steps: string) =>
+  `export const dues = choreography("dues", { roles: { ${roles} }, session: "rec Next { ${session} . Next }", within: 10 })${stream(part("once: true").replace("atLeast: 2", 'atLeast: "all"') + steps)}.returns("nothing");`;
 const rounds = (last: string, steps: string) =>
   `.rec("Next", { until: "cancelled", last: type<{ ${last}: unknown }>() }, (l) => l${steps}${shared("Use", "last")}.again("Next"))`;
 const payout = (step: string) => charge() + commit + step + charge("Refund");
@@ -156,11 +163,57 @@ it.each<[string, Program, string | RegExp, ...Program[]]>([
       "first ( rec Next { Charge . Paid . Rest . Next } || Quit )",
       race({ Charge: endless, Quit: quit }),
     ],
-    /Put the race inside the stream, around its wait\..*\n.*put the race inside the stream, around its wait, and commit after that race/,
+    /Put the race inside the loop, around its wait\..*\n.*around its wait\. Outside that race, commit right after an iteration's side effects, before any wait/,
+    monthly(commit),
     [
       "rec Next { first ( Rest || Quit ) . { Go . Charge . Paid . Next | Stop } }",
       `.rec("Next", { until: "cancelled" }, (l) => l${race({ Rest: sleep("Rest"), Quit: quit })}.choice("Go | Stop", { by: "chair", branches: { Go: (b) => b${tell("Go") + charge() + commit}.again("Next"), Stop: (b) => b${tell("Stop")} } }))`,
     ],
+  ],
+  [
+    "a stream without a wait in a race",
+    [
+      "first ( rec Next { Charge . Paid . Next } || Quit )",
+      race({ Charge: stream(charge() + tell("Paid")), Quit: quit }),
+    ],
+    /around a new wait\. \(AURA1430\)\n.*around a new wait\./,
+    monthly(commit),
+  ],
+  [
+    "a stream that commits in a race",
+    [
+      "first ( rec Next { Charge . Paid . Rest . Next } || Quit )",
+      race({ Charge: stream(charge() + commit + sleep("Rest")), Quit: quit }),
+    ],
+    "around its wait, and keep this step and the side effects before it together, outside that race",
+    monthly(commit),
+  ],
+  [
+    "a stream whose last message follows a race",
+    monthly(tell("Paid")),
+    commitAtOnce,
+    monthly(commit),
+  ],
+  [
+    "a stream whose last message follows a wait",
+    ["rec Next { Charge . Rest . Go . Next }", stream(charge() + sleep("Rest") + tell("Go"))],
+    commitAtOnce,
+    [
+      "rec Next { Charge . Paid . Rest . Go . Next }",
+      stream(charge() + commit + sleep("Rest") + tell("Go")),
+    ],
+  ],
+  [
+    "a stream that waits before its side effect",
+    ["rec Next { Rest . Charge . Paid . Next }", stream(sleep("Rest") + charge() + tell("Paid"))],
+    "Give the message that completes an iteration commits: true",
+    ["rec Next { Rest . Charge . Paid . Next }", stream(sleep("Rest") + charge() + commit)],
+  ],
+  [
+    "a stream of a family alone",
+    ["Hi", tell("Hi"), dues("voter: many", "Part*", "")],
+    "declare a single-device role, and let it broadcast with commits: true right after",
+    ["Hi", tell("Hi"), dues("voter: many, chair: one", "Part* . Paid", commit)],
   ],
   [
     "a stream in an optional call",
@@ -169,10 +222,10 @@ it.each<[string, Program, string | RegExp, ...Program[]]>([
       callSub('onAbort: "absent"'),
       callee("rec Next { Charge . Paid . Rest . Next }", endless),
     ],
-    "Move the loop to poll, call one iteration at a time, and commit after that call",
+    "Move the loop and any wait to poll, call one iteration at a time outside any race, and commit right after that call",
     [
-      "rec Next { Sub? . Paid . Next }",
-      stream(callSub('onAbort: "absent"') + commit),
+      "rec Next { Sub? . Paid . Rest . Next }",
+      stream(callSub('onAbort: "absent"') + commit + sleep("Rest")),
       callee("Charge", charge()),
     ],
   ],
@@ -185,8 +238,8 @@ it.each<[string, Program, string | RegExp, ...Program[]]>([
   ).map(([name, session, step]): [string, Program, string, Program] => [
     `a stream whose last message ${name}`,
     [`rec Next { Charge . ${session} . Next }`, stream(charge() + step)],
-    "End each iteration with a new commit point",
-    [`rec Next { Charge . ${session} . Paid . Next }`, stream(charge() + step + commit)],
+    commitAtOnce,
+    [`rec Next { Charge . Paid . ${session} . Next }`, stream(charge() + commit + step)],
   ]),
   [
     "a commit point in nested races",
