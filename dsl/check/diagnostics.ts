@@ -103,9 +103,10 @@ const sourceRules = Object.freeze({
     rule: "source",
     title: "A secret travels only in sealed steps.",
     explanation:
-      "Every member can read params and unsealed payloads, and results are stored. A schema " +
+      "Every member can read params and unsealed payloads, and a shared result is stored. A schema " +
       "with secret(…) therefore needs send or distribute with sealed: true, and cannot be " +
-      "that of the params or of the result.",
+      "that of the params or of returns(label). A private result, returns({ role: label }), " +
+      "may hold a secret.",
   },
 } as const);
 
