@@ -35,7 +35,8 @@ export const knowledgeRules = Object.freeze({
     explanation:
       "A View can differ between devices. M-of-N collects, optional steps, per-receiver " +
       "payloads, values computed by each family member and a call's private results are Views. " +
-      "returns({ role: label }) lets each device keep its own. For one result from a collect, " +
+      "returns({ role: label }) lets each device keep its own, and they are not compared. " +
+      "For one result from a collect, " +
       "use combines if every quorum gives the same value, or collect from all, or let one role " +
       "fix the contributions with pins, which lets it leave some out. Quorum intersection is " +
       "not checked: choose more than half to tolerate crashes, or more than two thirds for " +
@@ -46,7 +47,9 @@ export const knowledgeRules = Object.freeze({
     title: "The combines option names an earlier M-of-N collect.",
     explanation:
       "combines asserts that every quorum gives the same value, as in Lagrange interpolation, " +
-      "so a step at everyone may read it. The collect must precede the step on every path. " +
+      "so a step at everyone may read it. The collect must precede the step on every path. Every " +
+      "role reads a collect: for a private value, use a sealed distribute and a step at its " +
+      "receiver, which needs no combines. " +
       "With unblinds: true the action also receives self, device and entropy, to remove a " +
       "blinding that cancels out.",
   },
@@ -149,7 +152,19 @@ function pinFaults<Code>(
     return fact.inBranch ? differingCollectFaults(pins, steps) : [];
   }
   const what = `'${pins}' is not an M-of-N collect that everyone knows here`;
-  return [{ code: "AURA1207", what, todo: "Name one that comes before the pin" }];
+  const todo = addressedAdvice(pins, "pins", steps) ?? "Name one that comes before the pin";
+  return [{ code: "AURA1207", what, todo }];
+}
+
+/** Returns the advice for an `option` that names a `distribute`, which may be sealed. */
+function addressedAdvice<Code>(
+  label: string,
+  option: string,
+  steps: Steps<Code>,
+): string | undefined {
+  const source = allSteps(steps).find((step) => step.label === label);
+  if (source?.verb !== "distribute") return undefined;
+  return `Leave ${option} out, and read '${label}' in a step at '${source.to}'. A collect in its place would reveal the contributions, and any value computed from them, to every role`;
 }
 
 /**
@@ -220,15 +235,22 @@ function combinesFaults<Code>(
     const what = "unblinds requires combines";
     return [{ code: "AURA1203", what, todo: "Name the collect in combines, or remove unblinds" }];
   }
+  const options = unblinds === undefined ? "combines" : "combines and unblinds";
   if (at !== everyone) {
     if (!Object.hasOwn(roles, at)) return [];
     const what = `'${at}' uses combines on '${combines}', which is only for steps at everyone`;
-    return [{ code: "AURA1203", what, todo: "Write at: everyone, or leave combines out" }];
+    const share =
+      known.get(combines)?.collected === true
+        ? ", or write at: everyone if every role may learn the step's value"
+        : "";
+    return [{ code: "AURA1203", what, todo: `Leave ${options} out${share}` }];
   }
   const fact = known.get(combines);
   if (fact?.collected !== true || fact.optional) {
     const what = `'${combines}' is not a collect that comes before this step`;
-    const todo = "Name a collect whose every quorum gives the same value";
+    const todo =
+      addressedAdvice(combines, options, steps) ??
+      "Name a collect whose every quorum gives the same value";
     return [{ code: "AURA1203", what, todo }];
   }
   const also = allSteps(steps).filter((each) => each.label === combines && canBeMissing(each));
@@ -251,18 +273,21 @@ function resultFaults<Code>(
   const audience = Object.keys(roles).filter((role) => fact?.audience.includes(role) === true);
   if (fact?.view === true && audience.length > 0) {
     const what = `the result '${result}' is a View, which can differ between devices`;
-    const isQuorum =
-      !fact.optional && named.every((step) => step.verb === "collect" && !canBeMissing(step));
-    const todo = isQuorum
-      ? "Return a step at everyone with combines, if every quorum gives the same value. Otherwise return a broadcast with pins, whose sender can leave contributions out"
-      : keepAdvice(result, audience, named);
+    const keep = `${keepAdvice(result, audience, named)}. Devices do not compare such results`;
+    const pinning = "whose sender can leave contributions out";
+    const isCollect = !fact.optional && named.every((step) => step.verb === "collect");
+    const todo = !isCollect
+      ? `Let ${keep}`
+      : named.some(canBeMissing)
+        ? `Return a broadcast with pins: "${result}", ${pinning}. Or let ${keep}`
+        : `Return a step at everyone with combines, if every quorum gives the same value. Otherwise return a broadcast with pins, ${pinning}`;
     return [{ code: "AURA1202", what, todo }];
   }
   if (fact === undefined || audience.length < Object.keys(roles).length) {
     const what = `the result '${result}' is not known to everyone`;
     const todo =
       audience.length > 0
-        ? keepAdvice(result, audience, named)
+        ? `Let ${keepAdvice(result, audience, named)}`
         : "Return a step whose value everyone knows";
     return [{ code: "AURA1201", what, todo }];
   }
@@ -278,7 +303,7 @@ function keepAdvice<Code>(label: string, roles: readonly string[], named: Steps<
   const results = roles.map((role) => `${role}: "${label}"`).join(", ");
   const isReadable = named.some((step) => "to" in step && step.sealed === undefined);
   const seal = isReadable ? ". Without sealed: true, every participant can read the message" : "";
-  return `Let each role keep its own with returns({ ${results} })${seal}`;
+  return `each role keep its own with returns({ ${results} })${seal}`;
 }
 
 /** Checks that each role in `returns({ … })` is declared, and knows its value. */

@@ -104,6 +104,18 @@ const monthly = (paid: string): Program => [
 ];
 const dues = (roles: string, session: string, steps: string) =>
   `export const dues = choreography("dues", { roles: { ${roles} }, session: "rec Next { ${session} . Next }", within: 10 })${stream(part("once: true").replace("atLeast: 2", 'atLeast: "all"') + steps)}.returns("nothing");`;
+const dealt = part('sealed: true, to: "chair"').replace("collect", "distribute");
+const useAtChair = (options = "") => shared("Use", "Part", options).replace("everyone", '"chair"');
+const beside = (session: string, steps: string): Program => [
+  `first ( Ask . Done || ${session} )`,
+  race({ Ask: send("Ask", "clerk", "chair") + tell("Done"), [session.split(" ")[0] ?? ""]: steps }),
+];
+const hint = (options = "") => send("Hint", "clerk", "voter", options);
+const visit = (roles: string, steps: string) =>
+  `export const sub = choreography("sub", { roles: { ${roles} }, session: "Hi", within: 10 })${steps}.returns("nothing");`;
+const callAs = (roles: string, options = "") => callSub(options).replace('chair: "chair"', roles);
+const pair = "chair: one, clerk: one";
+const locking = `export const sub = choreography("sub", { roles: { chair: one, voter: many }, session: "Take . Give", within: 10 })${acquire() + release()}.returns("nothing");`;
 const rounds = (last: string, steps: string) =>
   `.rec("Next", { until: "cancelled", last: type<{ ${last}: unknown }>() }, (l) => l${steps}${shared("Use", "last")}.again("Next"))`;
 const payout = (step: string) => charge() + commit + step + charge("Refund");
@@ -115,6 +127,12 @@ it.each<[string, Program, string | RegExp, ...Program[]]>([
     ["Part*? . Use", part(optional) + shared("Use", "Part")],
     /here\. Read a step right after 'Part' instead: a broadcast with pins/,
     ["Part*? . Fixed . Use", part(optional) + pin + shared("Use", "Fixed")],
+  ],
+  [
+    "a result from a collect that can end without its quorum",
+    ["Part*?", part(optional), "", "Part"],
+    /Return a broadcast with pins: "Part", whose sender can leave contributions out\. Or let each role keep .*Devices do not compare such results/,
+    ["Part*? . Fixed", part(optional) + pin, "", "Fixed"],
   ],
   [
     "a collect in a race",
@@ -155,8 +173,32 @@ it.each<[string, Program, string | RegExp, ...Program[]]>([
     "a sealed collect",
     ["Part*", part("sealed: true")],
     "which every role reads. Use distribute, with sealed: true if it is private",
-    ["Part*", part('sealed: true, to: "chair"').replace("collect", "distribute")],
+    ["Part*", dealt],
   ],
+  [
+    "a collect that one role combines",
+    ["Part* . Use", part() + useAtChair('combines: "Part"')],
+    "Leave combines out, or write at: everyone if every role may learn the step's value",
+    ["Part* . Use", part() + useAtChair()],
+    ["Part* . Use", part() + shared("Use", "Part", 'combines: "Part"')],
+  ],
+  [
+    "a sealed distribute that its receiver combines",
+    ["Part* . Use", dealt + useAtChair('combines: "Part", unblinds: true')],
+    "Leave combines and unblinds out. (AURA1203)",
+    ["Part* . Use", dealt + useAtChair()],
+  ],
+  ...(
+    [
+      ["combines", "Use", shared("Use", "Part", 'combines: "Part"')],
+      ["pins", "Fixed", pin],
+    ] as const
+  ).map(([option, label, step]): [string, Program, string, Program] => [
+    `a sealed distribute in ${option}`,
+    [`Part* . ${label}`, dealt + step],
+    `Leave ${option} out, and read 'Part' in a step at 'chair'. A collect in its place would reveal the contributions, and any value computed from them, to every role`,
+    ["Part* . Use", dealt + useAtChair()],
+  ]),
   [
     "a stream with side effects in a race",
     [
@@ -291,6 +333,42 @@ it.each<[string, Program, string | RegExp, ...Program[]]>([
       }),
     ],
   ],
+  [
+    "a long deadline of a message to the arbiter",
+    beside("Quit", send("Quit", "clerk", "chair", "within: 99")),
+    "Write interrupts: true in place of within",
+    beside("Quit", quit),
+  ],
+  [
+    "a long deadline of a message that the arbiter cannot see",
+    beside("Hint . Bye", hint("within: 99") + send("Bye", "clerk", "chair")),
+    "Shorten its deadline, or begin the block with an interrupt to 'chair'. (AURA1328)",
+    beside("Hint . Bye", hint("within: 10") + send("Bye", "clerk", "chair")),
+    beside("Quit . Hint . Bye", quit + hint("within: 99") + send("Bye", "clerk", "chair")),
+  ],
+  [
+    "a family in a callee's single-device role",
+    ["Sub", callAs('chair: "chair", clerk: "voter"'), visit(pair, tell("Hi"))],
+    'Pass a single-device role, or add each: "voter", atLeast and within',
+    ["Sub", callAs('chair: "chair", clerk: "clerk"'), visit(pair, tell("Hi"))],
+    [
+      "Sub*",
+      callAs('chair: "chair", clerk: "voter"', 'each: "voter", atLeast: 2, within: 30'),
+      visit(pair, tell("Hi")),
+    ],
+  ],
+  ...(
+    [
+      ["has no other role", "", plainSub],
+      ["commits", ', clerk: "clerk"', visit(pair, tell("Hi", "commits: true"))],
+      ["takes a lock", ', voter: "clerk"', locking],
+    ] as const
+  ).map(([name, others, sub]): [string, Program, string, Program] => [
+    `a family in a single-device role of a callee that ${name}`,
+    ["Sub", callAs(`chair: "voter"${others}`), sub],
+    "Pass a single-device role. (AURA1503)",
+    ["Sub", callAs(`chair: "chair"${others}`), sub],
+  ]),
   [
     "a call that takes a lock in a race",
     ["first ( Take || Due )", race({ Take: call("Take", "takeLock"), Due: sleep("Due") })],

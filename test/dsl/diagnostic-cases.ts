@@ -274,7 +274,7 @@ export const diagnosticCases: readonly DiagnosticCase[] = [
     code: "AURA1202",
     name: "what may be missing as the result",
     global: s.poll("Ask?", [s.broadcast("Ask", { onTimeout: "absent" })], { result: "Ask" }),
-    says: `end: the result 'Ask' is a View, which can differ between devices. Let each role keep its own with returns({ chair: "Ask", clerk: "Ask", voter: "Ask" }).`,
+    says: `end: the result 'Ask' is a View, which can differ between devices. Let each role keep its own with returns({ chair: "Ask", clerk: "Ask", voter: "Ask" }). Devices do not compare such results.`,
   },
   {
     code: "AURA1208",
@@ -309,7 +309,7 @@ export const diagnosticCases: readonly DiagnosticCase[] = [
       s.collect("Answer", { atLeast: 2 }),
       s.local("Count", "chair", { combines: "Answer" }),
     ]),
-    says: "Count: 'chair' uses combines on 'Answer', which is only for steps at everyone. Write at: everyone, or leave combines out.",
+    says: "Count: 'chair' uses combines on 'Answer', which is only for steps at everyone. Leave combines out, or write at: everyone if every role may learn the step's value.",
   },
   {
     code: "AURA1203",
