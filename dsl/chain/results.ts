@@ -3,7 +3,8 @@ import type { AnyFacts, HeadType } from "../model/global-type.ts";
 import type { Ended, SessionRest } from "../session/expect-type.ts";
 import type { KnownTo } from "./facts.ts";
 
-export type LabelsByRole = Readonly<Record<string, string>>;
+/** Accepts any value, so that `OwnLabel` can report a wrong one at its role. */
+export type LabelsByRole = Readonly<Record<string, unknown>>;
 
 /**
  * The argument of `returns` for the private results `M`: `M` if the session type has ended and each
@@ -34,4 +35,6 @@ type OwnLabel<Known extends string, Role extends string, L> = "" extends L
     ? L
     : L extends "nothing"
       ? `leave '${Role}' out: a role that is not named gets undefined`
-      : `'${Role}' does not know '${L & string}': return a value that it computes or receives`;
+      : L extends string
+        ? `'${Role}' does not know '${L}': return a value that it computes or receives`
+        : `write one label for each role: to return several values, gather them in a local step at '${Role}'`;

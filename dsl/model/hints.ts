@@ -107,4 +107,4 @@ export type OuterBuilderHint =
 
 /** The error for a value that a shared function cannot read. The compiler truncates a much longer one. */
 export type ViewSentence =
-  "this label is misspelt, private or a View, and only Agreed values are here. After an M-of-N collect, add a step with combines if all quorums give one value, or with pins, whose sender picks the quorum";
+  "this label is misspelt, private or a View, and only Agreed values are here. Read a distribute at its receiver. After a collect, add a step with combines if all quorums give one value, or with pins, whose sender picks the quorum";

@@ -38,6 +38,8 @@ expectError(ended.returns({ r: "B" }));
 expectError(ended.returns({ everyone: "C" }));
 expectError(ended.returns({}));
 expectError(ended.returns(["B"]));
+expectError(ended.returns({ p: "A", q: ["A", "B"] }));
+expectError(ended.returns({ p: "A", q: undefined }));
 expectError(open.returns({ q: "A" }));
 
 // In a call, only the role that plays the owner knows it, and no shared code may read it.

@@ -24,3 +24,14 @@ const called = choreography("caller", { ...head, session: "Inner . Note" }).call
 });
 called.local("Note", { at: "buyer", action: ({ Inner }) => Inner }); // mistake
 called.local("Note", { at: everyone, action: ({ Inner }) => Inner }); // mistake
+
+ended.returns({ buyer: "Ask", seller: ["Ask", "Think"] }); // mistake
+
+const dealt = choreography("dealt", { ...head, session: "Part*" }).distribute("Part", {
+  by: "witness",
+  to: "buyer",
+  atLeast: 2,
+  sealed: true,
+  ...said,
+});
+dealt.returns("Part"); // mistake
