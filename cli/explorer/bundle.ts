@@ -21,7 +21,7 @@ const packageRoot = fileURLToPath(new URL("../../../", import.meta.url));
  * @throws ProtocolError `InvalidInput` if the modules cannot be bundled for a browser
  */
 export async function bundleWorker(source: TrialSource): Promise<string> {
-  const { modules, protocol, exported, params, cwd } = source;
+  const { modules, protocol, exported, params, roles, cwd } = source;
   const actions = source.actions.map((file) => resolve(cwd, file));
   // Import esbuild lazily, so that it is loaded only when a page is built.
   const { build } = await import("esbuild");
@@ -32,7 +32,7 @@ export async function bundleWorker(source: TrialSource): Promise<string> {
   const lines = [
     `import { serve } from ${JSON.stringify(fileURLToPath(new URL("worker.js", import.meta.url)))};`,
     ...paths.map((path, at) => `import * as ${names[at]} from ${JSON.stringify(path)};`),
-    `serve([${own.join()}], ${JSON.stringify({ protocol, exported })}, { modules: [${actionNames.join()}], params: ${JSON.stringify(params)} }, globalThis);`,
+    `serve([${own.join()}], ${JSON.stringify({ protocol, exported })}, { modules: [${actionNames.join()}], ...${JSON.stringify({ params, roles })} }, globalThis);`,
   ];
   try {
     const { outputFiles } = await build({

@@ -41,8 +41,8 @@ export async function firstRun(trial: Trial, isContract: boolean): Promise<Shown
  * on. They get the names of `aura simulate` (alice, bob and so on) if those run out, or if the
  * trial's `server` is one of the latter.
  */
-function defaultScenario({ scripts, server }: Trial): PlayedWorld {
-  const families = familiesIn(scripts).size;
+function defaultScenario({ scripts, roles, server }: Trial): PlayedWorld {
+  const families = familiesIn(scripts, roles).size;
   const count = Math.max(3, Object.keys(scripts).length - families + Math.min(families, 1));
   const world = faultFreeWorld(count);
   const simulated = deviceNames(count);

@@ -4,6 +4,7 @@
  * code also runs in the explorer page.
  */
 import { ProtocolError } from "../../dsl/errors/errors.ts";
+import { present } from "../../dsl/support/defined-fields.ts";
 import { printable } from "../../runtime/event/show.ts";
 import { withActions } from "../../runtime/simulator/trial.ts";
 import { hasPassedSteps } from "../../runtime/monitor/local-types.ts";
@@ -15,12 +16,14 @@ import type { Exports } from "./module-exports.ts";
 
 export type ActionsByRole = Readonly<Record<string, unknown>>;
 
-/** The actions and params that command-line flags add to a trial (a simulation fixture). */
+/** The actions, params and roles that a command adds to a trial (a simulation fixture). */
 export interface Additions {
   /** The modules loaded from `--actions`. */
   readonly modules: readonly Exports[];
   /** The JSON value of `--params`. */
   readonly params?: unknown;
+  /** The roles of the generated protocol, which a trial seldom lists. */
+  readonly roles?: Trial["roles"] | undefined;
 }
 
 /**
@@ -105,7 +108,11 @@ export function actionsOfTrial({ contract }: Trial, roles: readonly string[]): A
  * @throws ProtocolError `InvalidInput` if the modules leave a step without an action, or the params
  * are invalid
  */
-export function withAdditions(trial: Trial, { modules, params: json }: Additions): Trial {
+export function withAdditions(
+  own: Trial,
+  { modules, params: json, roles: kinds }: Additions,
+): Trial {
+  const trial = { ...present({ roles: kinds }), ...own };
   const [script] = Object.values(trial.scripts);
   const params = json === undefined || script === undefined ? json : paramsFromJson(script, json);
   const begin: Trial["begin"] = async (setting) => ({ ...(await trial.begin?.(setting)), params });

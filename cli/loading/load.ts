@@ -27,6 +27,8 @@ export interface TrialSource extends TrialPlace {
   readonly params: unknown;
   /** The file that declares the protocol's choreography, if it is known. */
   readonly choreography: string | undefined;
+  /** The roles of the protocol that was generated from that file. */
+  readonly roles: Trial["roles"];
 }
 
 /**
@@ -55,18 +57,23 @@ export async function trialSource(
       note(`${script.protocol} declares no params, so it has no use for --params.`);
     else for (const each of paramsNotes(script, params)) note(each);
   }
-  return { ...place, path, cwd, actions, params, choreography };
+  const generated =
+    choreography === undefined
+      ? []
+      : await generatedProtocols(dirname(choreography), choreography, cwd);
+  const protocol = generated.find(({ digest }) => digest === script?.digest);
+  return { ...place, path, cwd, actions, params, choreography, roles: protocol?.roles };
 }
 
 /** Loads a trial, with the actions and params from `--actions` and `--params` in place of its own. */
 export async function loadTrial(
   path: string,
   cwd: string,
-  { protocol, actions = [], params }: Partial<TrialSource> = {},
+  { protocol, actions = [], params, roles }: Partial<TrialSource> = {},
 ): Promise<Trial> {
   const { trial } = await findTrial(path, cwd, protocol);
   const modules = await loadActions(actions, Object.keys(trial.scripts), cwd);
-  return withAdditions(trial, { modules, params });
+  return withAdditions(trial, { modules, params, roles });
 }
 
 /**
@@ -119,12 +126,13 @@ export async function loadProtocol(
     ...choreographyNames(exported),
     ...(isFolder ? [] : instanceNames(place, readSource(place))),
   ]);
-  const protocols = Object.values(exported).filter(isProtocol);
-  const modules = isFolder ? generatedModules(place) : generatedModules(dirname(place), place);
-  for (const file of modules.filter((each) => each.endsWith(".protocol.ts"))) {
-    const found = Object.values(await importFile(file, cwd)).filter(isProtocol);
-    protocols.push(...found.filter((each) => isFolder || declared.has(each.name)));
-  }
+  const generated = isFolder
+    ? await generatedProtocols(place, undefined, cwd)
+    : await generatedProtocols(dirname(place), place, cwd);
+  const protocols = [
+    ...Object.values(exported).filter(isProtocol),
+    ...generated.filter((each) => isFolder || declared.has(each.name)),
+  ];
   const [protocol, other] = protocols.filter((each) => each.name === (name ?? each.name));
   if (protocol !== undefined && other === undefined) return protocol;
   if (protocols.length === 0)
@@ -136,4 +144,18 @@ export async function loadProtocol(
     `${path} has these protocols: ${protocols.map((each) => each.name).join(", ")}`,
     "Choose one with --protocol",
   );
+}
+
+/** Loads the protocols that were generated in `folder`, or from one `file` in it. */
+async function generatedProtocols(
+  folder: string,
+  file: string | undefined,
+  cwd: string,
+): Promise<readonly AnyProtocol[]> {
+  const protocols: AnyProtocol[] = [];
+  for (const module of generatedModules(folder, file).filter((each) =>
+    each.endsWith(".protocol.ts"),
+  ))
+    protocols.push(...Object.values(await importFile(module, cwd)).filter(isProtocol));
+  return protocols;
 }

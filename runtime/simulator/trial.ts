@@ -20,6 +20,9 @@ import { cheatersOf, freeStepsOf } from "./cheaters.ts";
 import type { CheatersOf, MessageNames } from "./cheaters-type.ts";
 import type { ActionsOfScripts, InputsOf, ParamsOf } from "./needs-type.ts";
 
+/** The kind of each role, as in a generated protocol's `roles`. */
+type RoleKinds = Readonly<Record<string, "one" | "many">>;
+
 /** The simulated devices and account that a trial's `begin` receives. @tier advanced */
 export interface Setting {
   readonly devices: readonly Device[];
@@ -31,6 +34,8 @@ export interface Setting {
    * reproducible.
    */
   readonly random: RandomBytes;
+  /** The trial's `roles`, if it has them. */
+  readonly roles?: RoleKinds;
 }
 
 /**
@@ -73,6 +78,11 @@ export type End<Scripts extends ScriptsByRole = ScriptsByRole> = {
 export interface TrialFor<Scripts extends ScriptsByRole> {
   /** The local scripts of all roles. */
   readonly scripts: Scripts;
+  /**
+   * The protocol's `roles`, for the default participants: the scripts do not show whether a role that
+   * only receives is a family. The `aura` command supplies them.
+   */
+  readonly roles?: RoleKinds;
   /** Set this if the participants share no account. The session then gets a private ledger. */
   readonly parties?: boolean;
   /**
@@ -164,10 +174,10 @@ export function withActions(scripts: ScriptsByRole, actions: unknown): ScriptsBy
  */
 export function participantsOf(
   scripts: ScriptsByRole,
-  { devices }: Pick<Setting, "devices">,
+  { devices, roles }: Pick<Setting, "devices" | "roles">,
 ): Participants {
   const ids = devices.map(({ id }) => id);
-  const families = familiesIn(scripts);
+  const families = familiesIn(scripts, roles);
   const single = Object.keys(scripts).filter((role) => !families.has(role));
   const left = ids.slice(single.length);
   const family = left.length === 0 ? ids : left;
@@ -180,10 +190,12 @@ export function participantsOf(
 }
 
 /**
- * Infers from the scripts which roles are families, played by several devices. A family that only
- * receives looks like a single-device role.
+ * Returns the roles that are families, played by several devices. Without `roles` they are inferred
+ * from the scripts, which can be wrong for a role that only receives.
  */
-export function familiesIn(scripts: ScriptsByRole): ReadonlySet<string> {
+export function familiesIn(scripts: ScriptsByRole, roles?: RoleKinds): ReadonlySet<string> {
+  if (roles !== undefined)
+    return new Set(Object.keys(scripts).filter((role) => roles[role] === "many"));
   const nodes = Object.values(scripts).flatMap(({ role, steps }) =>
     allNodes(steps).map((node) => ({ node, role })),
   );

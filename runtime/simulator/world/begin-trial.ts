@@ -3,6 +3,7 @@
  * and inputs.
  */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
+import { present } from "../../../dsl/support/defined-fields.ts";
 import type { Device } from "../../event/device.ts";
 import { openSession } from "../../origin/new-session.ts";
 import type { Session } from "../../event/session.ts";
@@ -45,8 +46,9 @@ export interface Begun {
  * @throws ProtocolError `InvalidInput` if the threshold is out of range; also the errors of
  * `openSession` and of the trial's `begin`
  */
-export async function beginTrial(trial: Trial, setting: Setting, ledger?: Ledger): Promise<Begun> {
-  const { scripts, begin } = trial;
+export async function beginTrial(trial: Trial, world: Setting, ledger?: Ledger): Promise<Begun> {
+  const { scripts, roles, begin } = trial;
+  const setting = { ...world, ...present({ roles }) };
   const { devices, roster, threshold, random } = setting;
   if (threshold < 1 || threshold > devices.length) {
     throw new ProtocolError({
