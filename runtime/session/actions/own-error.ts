@@ -83,6 +83,12 @@ export function withAuthor(text: string, error: unknown): string {
   return sentence === undefined ? text : `${text} (${sentence}; ${ACCEPT_ADVICE})`;
 }
 
+/** Returns advice for the author of a protocol, if an `accept` threw `error`. */
+export function acceptAdvice(error: ProtocolError | undefined): string | undefined {
+  if (error === undefined || !acceptErrors.has(error)) return undefined;
+  return `An accept threw at ${error.where.step}: ${ACCEPT_ADVICE}`;
+}
+
 /**
  * Checks whether an error came from a user's function, and not from the runtime itself. Anything
  * that is not a `ProtocolError` counts as the user's.

@@ -367,3 +367,8 @@ export function disagreement(
     where,
   });
 }
+
+/** Checks whether `error` is the `Disagreement` of `device` with `other` and nobody else. */
+export function differsOnlyFrom(error: ProtocolError, device: string, other: string): boolean {
+  return error.what === disagreement(device, [other], error.where).what;
+}

@@ -149,7 +149,8 @@ interface Target {
 /** Runs one attack or cheater, and judges it. */
 async function carryOut(plan: Plan, target: Target): Promise<Result> {
   const { trial, baseline, free } = target;
-  const known = { trial, honest: baseline.ends, attacker: plan.attacker, free };
+  const origin = "cheater" in plan ? "trial" : "built-in";
+  const known = { trial, honest: baseline.ends, attacker: plan.attacker, free, origin } as const;
   if (!("cheater" in plan)) {
     const attacked = await runAttack(plan, plan, target);
     const forged = plan.forgedStep === undefined ? [] : [plan.forgedStep];

@@ -7,11 +7,13 @@ import type { Script } from "../../../dsl/projection/script.ts";
 import type { Blame, ProtocolErrorCode } from "../../../dsl/errors/errors.ts";
 import { present } from "../../../dsl/support/defined-fields.ts";
 import type { SignedEvent } from "../../event/envelope.ts";
-import { show } from "../../event/show.ts";
+import { acceptAdvice } from "../../session/actions/own-error.ts";
+import { differsOnlyFrom } from "../../session/finish/result-check.ts";
 import { namedNodes } from "../edit.ts";
 import { differing, namesResult } from "../runs/properties.ts";
 import type { End, Trial } from "../trial.ts";
 import { isStreamCut } from "../world/streams.ts";
+import { changeOf } from "./changes.ts";
 
 /** The `outcome` of an attack after which every honest role aborted. Programs compare it. */
 export const ABORTED_OUTCOME = "given up";
@@ -69,6 +71,8 @@ export interface AttackCase {
   readonly forged: readonly string[];
   /** The names of the steps at which this attack may send any valid value. */
   readonly free: readonly string[];
+  /** Who wrote the attack. A trial's author means each cheater to be caught. */
+  readonly origin: "built-in" | "trial";
 }
 
 /** Classifies an attacked session by comparing it with the honest one. */
@@ -87,7 +91,7 @@ export function judge(attackCase: AttackCase): Judgement {
 }
 
 /** The severity of an attack's harm, the reason for it, and any advice. */
-type Finding = readonly [Harm, string, string?];
+type Finding = readonly [Harm, string, (string | undefined)?];
 
 /**
  * Error codes that peers can cause without provable misbehaviour, for example by silence or by
@@ -106,11 +110,15 @@ function certainHarmIn(
   );
   if (stuck.length > 0) return ["bad", `${stuck.join(", ")} never ended`];
   // A bad payload must be rejected by a check that blames its author, and must not cause any other
-  // error.
+  // error. A false commitment to the computed values cannot be proved, and does what an abort does.
   const failed = ends.find(
-    ({ error }) => error?.blamed.length === 0 && !causedByOthers.has(error.code),
+    ({ device, error }) =>
+      error?.blamed.length === 0 &&
+      !causedByOthers.has(error.code) &&
+      !differsOnlyFrom(error, device, attacker),
   );
-  if (failed !== undefined) return ["bad", `${failed.device} failed without blaming anyone`];
+  if (failed !== undefined)
+    return ["bad", `${failed.device} failed without blaming anyone`, acceptAdvice(failed.error)];
   if (innocent !== undefined) return ["bad", `${innocent} is honest but was blamed`];
   const results = ends
     .filter(({ role }) => namesResult(trial, role))
@@ -128,46 +136,48 @@ function certainHarmIn(
  * free step is no finding.
  */
 function possibleHarmIn(
-  { trial, attacked, honest, forged, free }: AttackCase,
+  { trial, attacked, honest, forged, free, origin }: AttackCase,
   isBlamed: boolean,
 ): Finding | undefined {
   const { ends } = attacked;
   const returned = ends.filter(({ error }) => error === undefined).length;
   const ranUntilCancelled = ends.length > 0 && ends.every(wasCancelledBySimulator);
   if (returned === 0 && !ranUntilCancelled) return undefined;
-  const nodes = Object.values(trial.scripts).flatMap((script) => namedNodes(script));
+  // A check that only the attacker would run protects nobody.
+  const nodes = Object.values(trial.scripts)
+    .filter(({ role }) => ends.some((end) => end.role === role))
+    .flatMap((script) => namedNodes(script));
   const hasAccept = (step: string | undefined): boolean =>
     nodes.some(({ name, node }) => name === step && "accept" in node);
   const bound = forged.filter((step) => !free.includes(step));
+  const ifBound = (harm: Harm, why: string): Finding | undefined =>
+    bound.length === 0 ? undefined : [harm, why, freeAdvice(bound)];
   const passed = (harm: Harm): Finding | undefined => {
-    if (bound.length === 0) return undefined;
     const checked = bound.filter(hasAccept);
     return checked.length > 0
-      ? [harm, `the accept check of ${checked.join(", ")} passed it`, freeAdvice(bound)]
-      : ["unclear", `nothing checks ${bound.join(", ")}`, freeAdvice(bound)];
+      ? ifBound(harm, `the accept check of ${checked.join(", ")} passed it`)
+      : ifBound("unclear", `nothing checks ${bound.join(", ")}`);
   };
   // The simulator cancelled an unbounded loop, so there is no result to compare.
   if (ranUntilCancelled) return isBlamed ? undefined : passed("unclear");
   if (returned < ends.length) return ["unclear", "the others aborted"];
   const results = resultSteps(Object.values(trial.scripts));
-  // If a result has its own `accept` check, any value that passes is valid.
-  const isChecked = (step: string): boolean => !forged.includes(step) && hasAccept(step);
-  if (isBlamed || (results.length > 0 && results.every(isChecked))) return undefined;
   // Without a result, the roles' step values are compared. Those may legitimately differ unless a
   // payload was forged.
   if (results.length === 0 && forged.length === 0) return undefined;
-  if (isAsBefore(ends, honest, results.length === 0 ? factsText : resultText)) return undefined;
-  return forged.length === 0 ? ["unclear", "nobody noticed"] : passed("bad");
-}
-
-/** Checks whether each role has the same `text` as in the session without the attack. */
-function isAsBefore(
-  ends: readonly End[],
-  honest: readonly End[],
-  text: (end: End) => string,
-): boolean {
-  const before = new Map(honest.map((end) => [deviceAndRole(end), text(end)]));
-  return ends.every((end) => text(end) === before.get(deviceAndRole(end)));
+  const change = changeOf(results.length === 0 ? "facts" : "result", ends, honest);
+  if (change === "same") return undefined;
+  // Leaving out a rejected payload may change the result, but so may a second one that was used.
+  if (isBlamed)
+    return forged.length < 2
+      ? undefined
+      : ifBound("unclear", `it was blamed, but its ${bound.join(" or ")} may have been used`);
+  // If a result has its own `accept` check, any value that passes is valid.
+  const isChecked = (step: string): boolean => !forged.includes(step) && hasAccept(step);
+  if (results.length > 0 && results.every(isChecked))
+    return origin === "trial" ? passed("unclear") : undefined;
+  if (forged.length === 0) return change === "other" ? ["unclear", "nobody noticed"] : undefined;
+  return passed(change === "other" ? "bad" : "unclear");
 }
 
 /** Names the step whose value each script returns. For a call, that is the step that its callee returns. */
@@ -188,6 +198,12 @@ function freeAdvice(steps: readonly string[]): string {
   return `If the sender may choose any valid value at ${steps.join(", ")}, as for a nonce or a bid, add free: [${list}] to the trial. If earlier steps or its key determine the value, check that in accept instead`;
 }
 
+const changeTexts = {
+  same: "the honest result",
+  other: "another result",
+  unknown: "a result that cannot be compared",
+} as const;
+
 /**
  * Says in a few words how many honest roles returned, and whether with the same result as without
  * the attack.
@@ -196,9 +212,7 @@ function describeOutcome({ attacked: { ends }, honest }: AttackCase): string {
   const returned = ends.filter(({ error }) => error === undefined);
   if (returned.length === 0)
     return ends.some(wasCancelledBySimulator) ? "the simulator ended the stream" : ABORTED_OUTCOME;
-  const compared = isAsBefore(returned, honest, resultText)
-    ? "the honest result"
-    : "another result";
+  const compared = changeTexts[changeOf("result", returned, honest)];
   const result = returned.every((end) => end.result === undefined) ? "returned" : compared;
   return returned.length === ends.length
     ? result
@@ -248,26 +262,6 @@ function wasCancelledBySimulator({ error }: End): boolean {
   return error !== undefined && isStreamCut(error);
 }
 
-function deviceAndRole({ device, role }: End): string {
-  return `${device} ${role}`;
-}
-
 function blamesOfEnd({ blamed = [], error }: End): readonly Blame[] {
   return [...blamed, ...(error?.blamed ?? [])];
-}
-
-function resultText({ result }: End): string {
-  return textOf(result);
-}
-
-function factsText({ facts }: End): string {
-  return textOf(facts);
-}
-
-/**
- * Formats a value for comparison, without event hashes: they depend on timing, and so differ
- * between runs.
- */
-function textOf(value: unknown): string {
-  return show(value).replaceAll(/\bhash: "[0-9a-f]{64}"/g, "");
 }
