@@ -184,3 +184,16 @@ export const refunding = trialOf({ scripts: refund.scripts, cheaters: { shop: { 
     expect(ends.map(({ stdout }) => stdout)).toEqual(['"refund 2030"\n', '"refund 2030"\n']);
   });
 });
+
+it("says so if a command waits for a promise that never settles", async () => {
+  bench.write(
+    "stalled.ts",
+    `import { trialOf } from "aura-choreography/testing";
+    import { whole } from "./whole/generated/whole.protocol.js";
+    export const trial = trialOf({ scripts: whole.scripts, begin: () => new Promise(() => undefined) });`,
+  );
+  await expect(aura("attack", "stalled.ts")).rejects.toMatchObject({
+    code: 2,
+    stderr: expect.stringContaining("a promise that never settles"),
+  });
+});
