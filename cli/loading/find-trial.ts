@@ -11,7 +11,7 @@ import { instanceNames } from "../../codegen/project/instance-search.ts";
 import type { Script } from "../../dsl/projection/script.ts";
 import type { Trial } from "../../runtime/simulator/trial.ts";
 import { builtInFolder, isBuiltIn } from "./built-in.ts";
-import { generatedImports } from "./generated-imports.ts";
+import { generatedImports, importedFiles, isFile } from "./generated-imports.ts";
 import { importFile, unusable } from "./import-file.ts";
 import { choreographyNames, outermost, scriptsIn, trialFrom, trialsIn } from "./module-exports.ts";
 import type { TrialPlace } from "./module-exports.ts";
@@ -71,15 +71,25 @@ async function amongGenerated(named: NamedPlace, cwd: string): Promise<FoundTria
   const loaded = await Promise.all(modules.map((each) => importFile(each, cwd)));
   const scripts = scriptsIn(loaded).filter(({ protocol }) => declared?.includes(protocol) ?? true);
   const trials = await trialsBeside(folder, cwd);
+  const unloaded = unloadedTrialNotes(folder, cwd);
+  const withNotes = (found: FoundTrial, notes: readonly string[] = []): FoundTrial => ({
+    ...found,
+    notes: [...notes, ...unloaded, ...found.notes],
+  });
   if (scripts.length === 0) {
     // The scripts of a re-exported choreography, or those written by hand, are not in this folder.
     const isOwn = file !== undefined && declaresChoreography(file);
     const usable = trials.filter(
       ({ protocol }) => !isOwn && (declared?.includes(protocol) ?? true),
     );
-    if (usable.length > 0) return chosen(usable, [], named);
+    if (usable.length > 0) return withNotes(chosen(usable, [], named));
     throw file === undefined
-      ? unusable(`${shown} has neither a trial nor generated scripts`, "Run aura generate first")
+      ? unusable(
+          `${shown} has neither a trial nor generated scripts`,
+          unloaded.length > 0
+            ? "Name the trial's file, since only trial.ts or trial.js is loaded by default"
+            : "Run aura generate first",
+        )
       : unusable(`${shown} has no generated scripts`, `Run aura generate ${shown}`);
   }
   const bare = [...new Set(scripts.map(({ protocol }) => protocol))].map((protocol) => {
@@ -97,7 +107,7 @@ async function amongGenerated(named: NamedPlace, cwd: string): Promise<FoundTria
   const found = chosen(offered, bare.filter(isWanted), named);
   const passedOver =
     found.exported === undefined ? passedOverNotes(trials, found.protocol, cwd) : [];
-  return { ...found, notes: [...passedOver, ...found.notes] };
+  return withNotes(found, passedOver);
 }
 
 /**
@@ -172,6 +182,24 @@ export function isTrialOf({ trial, modules }: FoundTrial, script: Script, folder
 
 export function trialFileIn(folder: string): string | undefined {
   return ["trial.ts", "trial.js"].map((name) => join(folder, name)).find(existsSync);
+}
+
+/** Names the files of a folder, such as `trial.mts` or `order.trial.ts`, that run only if a command is given their path. */
+export function unloadedTrialNotes(folder: string, cwd: string): readonly string[] {
+  const used = trialFileIn(folder);
+  const isLoaded = (file: string): boolean =>
+    used !== undefined && (file === used || importedFiles([used]).includes(file));
+  const isCompiled = (file: string): boolean =>
+    /jsx?$/.test(file) && existsSync(file.replace(/js(x?)$/, "ts$1"));
+  return readdirSync(folder)
+    .filter((name) => /(?:^|\.)trial\.[cm]?[jt]sx?$/.test(name))
+    .map((name) => join(folder, name))
+    .filter((file) => isFile(file) && !isCompiled(file) && !isLoaded(file))
+    .filter((file) => !declaresChoreography(file))
+    .map(
+      (file) =>
+        `${relative(cwd, file)} is not used: only trial.ts or trial.js is loaded by default. Pass its path, or export its trial from trial.ts.`,
+    );
 }
 
 /** Loads the trials that a folder's `trial.ts` exports. */

@@ -8,22 +8,25 @@ import { Resolver, fileOf } from "../../codegen/reach/resolve.ts";
 
 /** Returns the generated files among `modules` and among the user's files that they import, at any depth. */
 export function generatedImports(modules: readonly string[]): readonly string[] {
+  return importedFiles(modules).filter(
+    (file) =>
+      /^_?generated$/.test(basename(dirname(file))) && generatedMarkLine.test(readSource(file)),
+  );
+}
+
+/** Returns `modules` and the user's files that they import, at any depth. */
+export function importedFiles(modules: readonly string[]): readonly string[] {
   const files = new Set(modules.filter(isFile));
   const resolver = new Resolver();
-  const generated: string[] = [];
-  for (const file of files) {
-    const text = readSource(file);
-    if (/^_?generated$/.test(basename(dirname(file))) && generatedMarkLine.test(text))
-      generated.push(file);
-    for (const { fileName } of ts.preProcessFile(text, true, true).importedFiles) {
+  for (const file of files)
+    for (const { fileName } of ts.preProcessFile(readSource(file), true, true).importedFiles) {
       const found = fileOf(resolver.resolve(fileName, file.replaceAll("\\", "/")));
       if (found !== undefined && isFile(found)) files.add(resolve(found));
     }
-  }
-  return generated;
+  return [...files];
 }
 
-function isFile(path: string): boolean {
+export function isFile(path: string): boolean {
   try {
     return statSync(path).isFile();
   } catch {

@@ -8,7 +8,7 @@ import type { AnyProtocol } from "../../runtime/session/parties/requirements.ts"
 import { takesActions } from "../../runtime/session/actions/empty-message.ts";
 import { bindRoles, requireNoPrompts } from "../../runtime/session/host/passed-actions.ts";
 import { lookUp } from "../../codegen/files/text-file.ts";
-import { isTrialOf, passedOverNotes, trialsBeside } from "./find-trial.ts";
+import { isTrialOf, passedOverNotes, trialsBeside, unloadedTrialNotes } from "./find-trial.ts";
 import { loadActions } from "./load.ts";
 import { actionsInAll, actionsOfTrial, requireActions } from "./contract-actions.ts";
 import type { ActionsByRole } from "./contract-actions.ts";
@@ -65,7 +65,11 @@ async function fromTrial(
     Object.values(scripts).some((script) => isTrialOf(each, script, folder)),
   );
   if (found === undefined)
-    for (const note of passedOverNotes(trials, name, host.cwd)) host.error(note);
+    for (const note of [
+      ...passedOverNotes(trials, name, host.cwd),
+      ...unloadedTrialNotes(folder, host.cwd),
+    ])
+      host.error(note);
   if (found?.trial.contract === undefined) return {};
   host.error(`Using the actions of ${relative(host.cwd, found.modules[0] ?? "")}.`);
   return actionsOfTrial(found.trial, roles);

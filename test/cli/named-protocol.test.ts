@@ -39,6 +39,14 @@ const files = {
   "old/fine.ts": head + saying("fine", 5),
   "far/outer.ts": `${head}import { order as inner } from "../old/order.ts";\n${caller}`,
   "far/order.trial.ts": trials(trial("trial", "order", "", "../old")),
+  "mts/order.ts": head + saying("order", 5),
+  "mts/trial.mts": trials(trial("trial", "order", 'holds: () => "never"')),
+  "parts/order.ts": head + saying("order", 5),
+  "parts/trial.ts": 'export { trial } from "./order.trial.ts";',
+  "parts/order.trial.ts": trials(trial("trial", "order")),
+  "parts/order.trial.js": "",
+  "parts/other.trial.mjs": "",
+  "only/order.trial.ts": trials(trial("trial", "order", "", "../two")),
   "dated/stay.ts": `${head}export const stay = choreography("stay", { roles: { guest: one, host: one }, session: "Stay . Bill", params: z.object({ checkOut: z.date() }), within: "1m" })
   .wait("Stay", { at: "host", until: ({ params }) => params.checkOut })
   .broadcast("Bill", { by: "host", schema: z.int(), payload: () => 1 })
@@ -79,6 +87,10 @@ describe("aura simulate", () => {
     ["old/order.ts", 2, "", /is out of date/],
     ["far/outer.ts", 2, "", /is out of date/],
     ["far/order.trial.ts", 2, "", /is out of date\. Run aura generate .*old.order\.ts/],
+    ["mts/order.ts", 0, "a result", /^mts.trial\.mts is not used: .* Pass its path/],
+    ["mts/trial.mts", 1, "never", /^$/],
+    ["parts", 0, "a result", /^parts.other\.trial\.mjs is not used: .*$/],
+    ["only", 2, "", /Name the trial's file/],
     ["two/order.ts --params {}", 0, "a result", /order declares no params/],
   ])("%s", async (args, code, out, errors) => {
     expect(await said("simulate", ...args.split(" "), ...calm)).toEqual({
