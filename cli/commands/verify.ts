@@ -21,6 +21,7 @@ import { forceFlag, writeOutput } from "../output/write-file.ts";
 import { withProgress } from "../terminal/progress.ts";
 import type { ProgressLine } from "../terminal/progress.ts";
 import { serverOption } from "../flags/server.ts";
+import { reexportNotes } from "../loading/reexports.ts";
 import { SymbolicScripts } from "../loading/symbolic-scripts.ts";
 import type { SymbolicProtocol } from "../loading/symbolic-scripts.ts";
 import { aligned } from "../terminal/table.ts";
@@ -98,6 +99,8 @@ export const addVerify: AddCommand = (program, host, exit) => {
         exit(2);
       }
       if (compiled.problems.length > 0) return;
+      const isWanted = (name: string): boolean => name === (options.protocol ?? name);
+      for (const note of reexportNotes(file, host.cwd, isWanted)) host.error(note);
       const symbolic = new SymbolicScripts(project);
       const all = compiled.choreographies.map((one) => symbolic.protocolOf(one, compiled.locals));
       const protocols = withServerRoles(named(all, file, options), options);

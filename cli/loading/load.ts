@@ -16,6 +16,7 @@ import { paramsNotes } from "./json-params.ts";
 import { choreographyNames, isProtocol } from "./module-exports.ts";
 import type { Exports, TrialPlace } from "./module-exports.ts";
 import { mayNeedTrial } from "./needs-trial.ts";
+import { reexportNotes } from "./reexports.ts";
 import { expectCurrent } from "./stale-scripts.ts";
 
 /** The location and flags of a trial, as plain data that can be sent to a worker thread. */
@@ -45,7 +46,18 @@ export async function trialSource(
   const { actions = [] } = flags;
   const params = readJson("--params", flags.params, cwd);
   expectCurrent(path, cwd);
-  const { trial, notes, ...place } = await findTrial(path, cwd, flags.protocol);
+  const noteReexports = (running?: string): void => {
+    const isSkipped = (name: string): boolean =>
+      name !== running && name === (flags.protocol ?? name);
+    for (const each of reexportNotes(path, cwd, isSkipped)) note(each);
+  };
+  const { trial, notes, ...place } = await findTrial(path, cwd, flags.protocol).catch(
+    (error: unknown) => {
+      noteReexports();
+      throw error;
+    },
+  );
+  noteReexports(place.protocol);
   for (const each of notes) note(each);
   const choreography = sourceOf(place);
   const roles = Object.keys(trial.scripts);

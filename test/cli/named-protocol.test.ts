@@ -47,6 +47,7 @@ const files = {
   "parts/order.trial.js": "",
   "parts/other.trial.mjs": "",
   "only/order.trial.ts": trials(trial("trial", "order", "", "../two")),
+  "mixed/own.ts": `${head}export { refund as repay } from "../two/refund.js";\n${saying("own", 5)}`,
   "dated/stay.ts": `${head}export const stay = choreography("stay", { roles: { guest: one, host: one }, session: "Stay . Bill", params: z.object({ checkOut: z.date() }), within: "1m" })
   .wait("Stay", { at: "host", until: ({ params }) => params.checkOut })
   .broadcast("Bill", { by: "host", schema: z.int(), payload: () => 1 })
@@ -58,6 +59,7 @@ beforeAll(async () => {
   const sources = Object.keys(files).filter((path) => !path.includes("trial"));
   const { code, errors } = await bench.aura("generate", ...sources);
   if (code !== 0) throw new Error(errors.join("\n"));
+  bench.write("mixed/index.ts", 'export * from "../two/refund.ts";');
   bench.write("old/order.ts", head + saying("order", 6));
   bench.write("two/order2.ts", head + saying("order", -5));
 }, 60_000);
@@ -168,3 +170,21 @@ it("aura verify says which choreography it writes for SPIN", async () => {
   expect(out).toContain('"outer"');
   expect(out).not.toContain('"protocol": "inner"');
 });
+
+describe.each([["simulate", ...calm], ["verify"]])(
+  "aura %s and a re-export",
+  (command, ...flags) => {
+    const note = /^refund is not tested: .* only re-exports it\. Name two.refund\.ts, which/;
+    it.each([
+      ["mixed/own.ts", 0, note],
+      ["mixed/own.ts --protocol own", 0, /^$/],
+      ["mixed/own.ts --protocol refund", 2, note],
+      ["mixed/index.ts", 2, note],
+    ])("%s", async (args, code, errors) => {
+      expect(await said(command, ...args.split(" "), ...flags)).toMatchObject({
+        code,
+        errors: expect.stringMatching(errors),
+      });
+    });
+  },
+);
