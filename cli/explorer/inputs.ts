@@ -15,7 +15,9 @@ export function pageInputs(place: string, actions: readonly string[], cwd: strin
   const resolver = new Resolver();
   inputs.record(() => {
     const source = sourceOrPlace(place);
-    const trials = ["trial.ts", "trial.js"].map((name) => resolve(dirname(source), name));
+    const trials = [dirname(source), place].flatMap((folder) =>
+      ["trial.ts", "trial.js"].map((name) => resolve(folder, name)),
+    );
     const entries = [place, source, ...trials, ...actions.map((file) => resolve(cwd, file))];
     const files = new Set(
       entries.filter((path) => asInput(path, existsSync)).map((path) => path.replaceAll(sep, "/")),

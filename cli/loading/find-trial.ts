@@ -241,11 +241,16 @@ export function generatedModules(folder: string, file?: string): readonly string
 
 /** Returns the file that declares a found trial's choreography, if its generated scripts name one. */
 export function sourceOf({ modules, protocol }: TrialPlace): string | undefined {
+  return importedSources(modules, `${protocol}.`)[0];
+}
+
+/** Returns the choreography files behind the generated files that `modules` import, whose names start with `prefix`. */
+export function importedSources(modules: readonly string[], prefix = ""): readonly string[] {
   return generatedImports(modules)
-    .filter((file) => basename(file).startsWith(`${protocol}.`))
+    .filter((file) => basename(file).startsWith(prefix))
     .flatMap((file) => generatedIn(dirname(dirname(file))).filter(({ path }) => path === file))
     .map(({ source }) => source)
-    .find(existsSync);
+    .filter(existsSync);
 }
 
 /** Checks whether a file defines a choreography, directly or by exporting a call of a fragment (a function that returns one). */

@@ -1,5 +1,6 @@
 /** The commands run the protocol that was named, and say what they pass over. */
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { choreographyIn } from "../../cli/explorer/page.ts";
 import { workbench } from "../codegen/workbench.ts";
 
 const bench = workbench();
@@ -48,6 +49,10 @@ const files = {
   "parts/other.trial.mjs": "",
   "only/order.trial.ts": trials(trial("trial", "order", "", "../two")),
   "mixed/own.ts": `${head}export { refund as repay } from "../two/refund.js";\n${saying("own", 5)}`,
+  "apart/trial.ts": trials(
+    trial("other", "order", "", "../two"),
+    trial("trial", "refund", "", "../two"),
+  ),
   "dated/stay.ts": `${head}export const stay = choreography("stay", { roles: { guest: one, host: one }, session: "Stay . Bill", params: z.object({ checkOut: z.date() }), within: "1m" })
   .wait("Stay", { at: "host", until: ({ params }) => params.checkOut })
   .broadcast("Bill", { by: "host", schema: z.int(), payload: () => 1 })
@@ -186,5 +191,12 @@ describe.each([["simulate", ...calm], ["verify"]])(
         errors: expect.stringMatching(errors),
       });
     });
+  },
+);
+
+it.each(["apart", "apart/trial.ts"])(
+  "aura explore %s finds the choreography by the trial's imports",
+  (path) => {
+    expect(choreographyIn(path, bench.folder, "refund").name).toBe("refund");
   },
 );
