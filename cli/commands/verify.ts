@@ -9,10 +9,11 @@ import { compile, openProject } from "../../codegen/compile.ts";
 import { resolveSourceFiles, noChoreography } from "../../codegen/generate.ts";
 import { onDisk } from "../../codegen/files/text-file.ts";
 import { errorOf, withFiles } from "../../codegen/problem.ts";
+import { allNodes } from "../../dsl/projection/script.ts";
 import { promelaOf } from "../../runtime/verify/promela.ts";
 import { SUCCESSFUL_RUN, verifierOf } from "../../runtime/verify/verify.ts";
 import type { Verification, VerifyOptions } from "../../runtime/verify/verify.ts";
-import { ModelSetting, modelInputError } from "../../runtime/verify/model-setting.ts";
+import { ModelSetting, modelInputError, withCalled } from "../../runtime/verify/model-setting.ts";
 import type { Timeouts } from "../../runtime/verify/model-setting.ts";
 import { encodeCounterexample } from "../explorer/counterexample.ts";
 import { shellWord } from "../flags/trial.ts";
@@ -107,6 +108,7 @@ export const addVerify: AddCommand = (program, host, exit) => {
       const [first] = protocols;
       if (first === undefined) throw noChoreography(file);
       for (const note of leftOut(all, protocols, options)) host.error(note);
+      for (const note of unusedParams(protocols, options)) host.error(note);
       const modelsFor = (one: SymbolicProtocol) => modelsByFamilySize(one, symbolic, options);
       if (options.promela !== undefined) {
         const target = options.promela;
@@ -174,6 +176,29 @@ function leftOut(
           ({ name }) =>
             `The model is of ${all[0]?.name}. For that of ${name}, add --protocol ${name}.`,
         );
+}
+
+/** Names each `--param` that no quorum or loop bound reads. A computed quorum has the name of its step. */
+function unusedParams(
+  protocols: readonly SymbolicProtocol[],
+  { param }: VerifyCommandOptions,
+): readonly string[] {
+  const amounts = withCalled(protocols.flatMap(({ scripts }) => Object.values(scripts))).flatMap(
+    ({ steps, recursions = [] }) => [
+      ...recursions.map(({ atMost }) => atMost),
+      ...allNodes(steps).map((node) => {
+        if (!("atLeast" in node)) return node.instruction === "Loop" ? node.atMost : undefined;
+        return typeof node.atLeast === "function" ? node.label : node.atLeast;
+      }),
+    ],
+  );
+  const known = [...new Set(amounts)]
+    .filter((each) => typeof each === "string")
+    .filter((each) => each !== "all");
+  const choice = known.length === 0 ? "" : ` Choose from ${known.join(", ")}.`;
+  return Object.keys(param)
+    .filter((name) => !known.includes(name))
+    .map((name) => `--param ${name} is not used: no quorum or loop bound has that name.${choice}`);
 }
 
 /**

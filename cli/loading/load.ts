@@ -15,7 +15,7 @@ import { importFile, unusable } from "./import-file.ts";
 import { paramsNotes } from "./json-params.ts";
 import { choreographyNames, isProtocol } from "./module-exports.ts";
 import type { Exports, TrialPlace } from "./module-exports.ts";
-import { mayNeedTrial } from "./needs-trial.ts";
+import { mayDeclare } from "./needs-trial.ts";
 import { reexportNotes } from "./reexports.ts";
 import { expectCurrent } from "./stale-scripts.ts";
 
@@ -65,7 +65,7 @@ export async function trialSource(
   for (const each of unusedActions(actions, modules, roles)) note(each);
   const [script] = Object.values(trial.scripts);
   if (params !== undefined && script !== undefined) {
-    if (script.params === undefined && !mayNeedTrial(trial, choreography))
+    if (script.params === undefined && !mayDeclare(trial, choreography, ["params"]))
       note(`${script.protocol} declares no params, so it has no use for --params.`);
     else for (const each of paramsNotes(script, params)) note(each);
   }

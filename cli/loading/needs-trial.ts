@@ -11,7 +11,16 @@ import type { Trial } from "../../runtime/simulator/trial.ts";
  * Returns true unless `file` shows that the protocol takes neither params nor private inputs. They
  * are declared as `params` and `device` in its header, the options of `choreography(name, {…})`.
  */
-export function mayNeedTrial({ scripts }: Trial, file: string | undefined): boolean {
+export function mayNeedTrial(trial: Trial, file: string | undefined): boolean {
+  return mayDeclare(trial, file, ["params", "device"]);
+}
+
+/** Returns true unless `file` shows that the protocol's header has none of these fields. */
+export function mayDeclare(
+  { scripts }: Trial,
+  file: string | undefined,
+  fields: readonly string[],
+): boolean {
   if (file === undefined) return true;
   const [script] = Object.values(scripts);
   const source = ts.createSourceFile(file, readSource(file), ts.ScriptTarget.Latest, true);
@@ -21,7 +30,7 @@ export function mayNeedTrial({ scripts }: Trial, file: string | undefined): bool
       return false;
     if (header === undefined || !ts.isObjectLiteralExpression(header)) return false;
     const keys = new Set(header.properties.map((each) => keyOf(each.name)));
-    // A spread has the key `undefined`, and may declare `params` or `device`.
-    return keys.has("session") && !["params", "device", undefined].some((key) => keys.has(key));
+    // A spread has the key `undefined`, and may declare any field.
+    return keys.has("session") && ![...fields, undefined].some((key) => keys.has(key));
   });
 }

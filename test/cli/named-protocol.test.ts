@@ -6,7 +6,7 @@ import { workbench } from "../codegen/workbench.ts";
 const bench = workbench();
 afterAll(() => bench.close());
 
-const head = `import { choreography, one } from "aura-choreography/dsl";\nimport * as z from "zod";\n`;
+const head = `import { choreography, many, one, type } from "aura-choreography/dsl";\nimport * as z from "zod";\n`;
 /** A protocol whose only step is `Say`. Every run fails if `cents` is negative. */
 const saying = (name: string, cents?: number, params = "") =>
   `export const ${name} = choreography("${name}", { roles: { shop: one, buyer: one }, session: "Say", within: "1m", ${params} })
@@ -53,6 +53,12 @@ const files = {
     trial("other", "order", "", "../two"),
     trial("trial", "refund", "", "../two"),
   ),
+  "inputs/order.ts": head + saying("order", 5, "device: type<{ pin: number }>()"),
+  "poll/poll.ts": `${head}export const poll = choreography("poll", { roles: { chair: one, voter: many }, session: "First* . Second* . Third*", params: type<{ quorum: number }>(), within: "1m" })
+  .collect("First", { by: "voter", atLeast: 2, schema: z.int(), payload: () => 1 })
+  .collect("Second", { by: "voter", atLeast: "quorum", schema: z.int(), payload: () => 1 })
+  .collect("Third", { by: "voter", atLeast: ({ params }) => params.quorum, schema: z.int(), payload: () => 1 })
+  .returns("nothing");`,
   "dated/stay.ts": `${head}export const stay = choreography("stay", { roles: { guest: one, host: one }, session: "Stay . Bill", params: z.object({ checkOut: z.date() }), within: "1m" })
   .wait("Stay", { at: "host", until: ({ params }) => params.checkOut })
   .broadcast("Bill", { by: "host", schema: z.int(), payload: () => 1 })
@@ -98,6 +104,7 @@ describe("aura simulate", () => {
     ["mts/trial.mts", 1, "never", /^$/],
     ["parts", 0, "a result", /^parts.other\.trial\.mjs is not used: .*$/],
     ["only", 2, "", /Name the trial's file/],
+    ["inputs/order.ts --params {}", 0, "a result", /order declares no params/],
     ["two/order.ts --params {}", 0, "a result", /order declares no params/],
   ])("%s", async (args, code, out, errors) => {
     expect(await said("simulate", ...args.split(" "), ...calm)).toEqual({
@@ -200,3 +207,13 @@ it.each(["apart", "apart/trial.ts"])(
     expect(choreographyIn(path, bench.folder, "refund").name).toBe("refund");
   },
 );
+
+it("aura verify names a --param that the model does not read", async () => {
+  const params = ["quorum=2", "Third=2", "qorum=2"].flatMap((each) => ["--param", each]);
+  const small = ["--devices", "2", "--faults", "0", "--timeouts", "none"];
+  expect(await said("verify", "poll/poll.ts", ...params, ...small)).toMatchObject({
+    code: 0,
+    errors:
+      "--param qorum is not used: no quorum or loop bound has that name. Choose from quorum, Third.",
+  });
+});
