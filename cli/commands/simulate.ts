@@ -7,9 +7,10 @@ import { basename, extname, resolve } from "node:path";
 import { InvalidArgumentError, Option } from "commander";
 import type { Command } from "commander";
 import type { AddCommand, CommandHost } from "../../codegen/command.ts";
+import { hasStream } from "../../runtime/monitor/local-types.ts";
 import * as simulator from "../../runtime/simulator/index.ts";
 import type { BrokenRuns, FaultKind, Report, RunScenario } from "../../runtime/simulator/index.ts";
-import type { Series, SwarmLimits } from "../../runtime/simulator/index.ts";
+import type { Series, SwarmLimits, Trial } from "../../runtime/simulator/index.ts";
 import { choreographyFile } from "../explorer/file.ts";
 import { MAX_RUNS, between, deviceCount, naturalNumber, replayCode } from "../flags/parsers.ts";
 import { jobsOption } from "../jobs/jobs.ts";
@@ -96,6 +97,7 @@ export const addSimulate: AddCommand = (program, host, exit) => {
               ...findings.flatMap((each) => findingLines(each, exploreLines, replayCommand)),
             ];
       for (const line of lines) host.out(line);
+      if (isRandom) for (const note of unfinishedNotes(series, trial)) host.error(note);
       const lacksFixture = trial.begin === undefined;
       const mayLackInputs =
         lacksFixture && options.json !== true && series.broken.some(violatesReasons);
@@ -111,6 +113,18 @@ export const addSimulate: AddCommand = (program, host, exit) => {
 const violatesReasons = ({ property }: BrokenRuns): boolean => property === "reasons";
 const WRITE_TRIAL_ADVICE =
   "There is no trial, so the actions had neither params nor inputs. Write a trial.ts that gives them: docs/guides/testing.md";
+
+/** Warns if a series passed although no role returned in any run. A stream need not return. */
+function unfinishedNotes({ ends, broken }: Series, { scripts }: Trial): readonly string[] {
+  if (broken.length > 0 || ends.has("a result")) return [];
+  const infeasible = [...ends.keys()].filter((end) => end.startsWith("Infeasible at "));
+  if (infeasible.length < ends.size && Object.values(scripts).some(hasStream)) return [];
+  const remedy =
+    infeasible.length > 0
+      ? "A family may be smaller than its step's atLeast: raise --devices, or set participants in the trial."
+      : "Raise --runs, pass --faults none, or give params and actions with which the protocol completes.";
+  return [`No run returned a result, so any steps after those failures were not tested. ${remedy}`];
+}
 
 /**
  * Returns the formatters of the commands that repeat a run.

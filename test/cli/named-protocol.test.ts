@@ -105,6 +105,13 @@ describe("aura simulate", () => {
     ["parts", 0, "a result", /^parts.other\.trial\.mjs is not used: .*$/],
     ["only", 2, "", /Name the trial's file/],
     ["inputs/order.ts --params {}", 0, "a result", /order declares no params/],
+    [
+      'poll --params {"quorum":2} --devices 2',
+      0,
+      "Infeasible at First",
+      /^No run returned a result.* raise --devices/,
+    ],
+    ['poll --params {"quorum":2} --devices 3', 0, "a result", /^$/],
     ["two/order.ts --params {}", 0, "a result", /order declares no params/],
   ])("%s", async (args, code, out, errors) => {
     expect(await said("simulate", ...args.split(" "), ...calm)).toEqual({
