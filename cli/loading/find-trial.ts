@@ -13,13 +13,21 @@ import type { Trial } from "../../runtime/simulator/trial.ts";
 import { builtInFolder, isBuiltIn } from "./built-in.ts";
 import { generatedImports, importedFiles, isFile } from "./generated-imports.ts";
 import { importFile, unusable } from "./import-file.ts";
-import { choreographyNames, outermost, scriptsIn, trialFrom, trialsIn } from "./module-exports.ts";
+import {
+  choreographyNames,
+  fieldAdvice,
+  outermost,
+  scriptsIn,
+  trialFrom,
+  trialsIn,
+  unknownFields,
+} from "./module-exports.ts";
 import type { TrialPlace } from "./module-exports.ts";
 
 /** A trial, with the place from which another thread can load it. */
 export interface FoundTrial extends TrialPlace {
   readonly trial: Trial;
-  /** Sentences on the trials and protocols that were passed over. */
+  /** Sentences on the trials, fields and protocols that were passed over. */
   readonly notes: readonly string[];
 }
 
@@ -136,6 +144,7 @@ function chosen(
   const others = name === undefined ? names.filter((each) => each !== found.protocol) : [];
   const spare = trials.filter((each) => each.protocol === found.protocol && each !== found);
   const notes = [
+    ...found.notes,
     ...others.map(
       (each) => `${shown} also has ${each}, which does not run. Add --protocol ${each} for that.`,
     ),
@@ -211,7 +220,11 @@ export async function trialsBeside(folder: string, cwd: string): Promise<readonl
 async function trialsOf(file: string, cwd: string): Promise<readonly FoundTrial[]> {
   const trials = trialsIn(await importFile(file, cwd)).map(([exported, trial]) => {
     const protocol = Object.values(trial.scripts)[0]?.protocol ?? "";
-    return { trial, modules: [file], protocol, exported, notes: [] };
+    const notes = unknownFields(trial).map(
+      (field) =>
+        `The field '${field}' of the trial in ${relative(cwd, file)} is not used. ${fieldAdvice(field)}`,
+    );
+    return { trial, modules: [file], protocol, exported, notes };
   });
   if (trials.length > 0) return trials;
   throw unusable(

@@ -4,6 +4,7 @@
  * scripts too, with its roles and its digest (version hash).
  */
 import * as v from "valibot";
+import { nearest } from "../../dsl/check/problem.ts";
 import { allNodes } from "../../dsl/projection/script.ts";
 import type { Trial } from "../../runtime/simulator/trial.ts";
 import type { AnyProtocol } from "../../runtime/session/parties/requirements.ts";
@@ -43,6 +44,31 @@ export function trialsIn(exported: Exports): readonly (readonly [string, Trial])
       ? [[name, value] as const]
       : [],
   );
+}
+
+const trialFields = Object.keys({
+  scripts: true,
+  contract: true,
+  parties: true,
+  server: true,
+  streamIterations: true,
+  begin: true,
+  holds: true,
+  cheaters: true,
+  free: true,
+} satisfies Record<keyof Trial, true>);
+
+/** Returns the fields of a trial that nothing reads. The CLI loads a trial without checking its types. */
+export function unknownFields(trial: Trial): readonly string[] {
+  return isProtocol(trial) ? [] : Object.keys(trial).filter((key) => !trialFields.includes(key));
+}
+
+/** Says what to do about one of {@link unknownFields}. */
+export function fieldAdvice(field: string): string {
+  if (field === "actions") return "Pass the trial to trialOf, which binds them.";
+  const fields = ["actions", ...trialFields.filter((each) => each !== "contract")];
+  const meant = nearest(field, fields);
+  return meant === undefined ? `A trial has ${fields.join(", ")}.` : `Did you mean '${meant}'?`;
 }
 
 /** Where a trial comes from, as plain data. */

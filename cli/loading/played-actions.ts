@@ -64,6 +64,7 @@ async function fromTrial(
   const found = trials.find((each) =>
     Object.values(scripts).some((script) => isTrialOf(each, script, folder)),
   );
+  for (const note of found?.notes ?? []) host.error(note);
   if (found === undefined)
     for (const note of [
       ...passedOverNotes(trials, name, host.cwd),

@@ -59,6 +59,9 @@ const files = {
   .collect("Second", { by: "voter", atLeast: "quorum", schema: z.int(), payload: () => 1 })
   .collect("Third", { by: "voter", atLeast: ({ params }) => params.quorum, schema: z.int(), payload: () => 1 })
   .returns("nothing");`,
+  "typo/trial.ts": trials(trial("trial", "order", "cheater: {}, colour: 1, free: []", "../two")),
+  "plain/trial.ts": `import { order } from "../two/generated/order.protocol.ts";
+export const trial = { scripts: order.scripts, actions: {} };`,
   "dated/stay.ts": `${head}export const stay = choreography("stay", { roles: { guest: one, host: one }, session: "Stay . Bill", params: z.object({ checkOut: z.date() }), within: "1m" })
   .wait("Stay", { at: "host", until: ({ params }) => params.checkOut })
   .broadcast("Bill", { by: "host", schema: z.int(), payload: () => 1 })
@@ -112,6 +115,13 @@ describe("aura simulate", () => {
       /^No run returned a result.* raise --devices/,
     ],
     ['poll --params {"quorum":2} --devices 3', 0, "a result", /^$/],
+    [
+      "typo",
+      0,
+      "a result",
+      /^The field 'cheater' .* Did you mean 'cheaters'\?\n.*'colour' .* A trial has .*$/,
+    ],
+    ["plain", 0, "a result", /^The field 'actions' .* Pass the trial to trialOf/],
     ["two/order.ts --params {}", 0, "a result", /order declares no params/],
   ])("%s", async (args, code, out, errors) => {
     expect(await said("simulate", ...args.split(" "), ...calm)).toEqual({
