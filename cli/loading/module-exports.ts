@@ -48,6 +48,7 @@ export function trialsIn(exported: Exports): readonly (readonly [string, Trial])
 
 const trialFields = Object.keys({
   scripts: true,
+  roles: true,
   contract: true,
   parties: true,
   server: true,
