@@ -5,6 +5,7 @@ import { compilerHost } from "../files/compiler-host.ts";
 import {
   compilesTo,
   importsOf,
+  jsonIn,
   newerSource,
   packageAround,
   sourceOfBuilt,
@@ -82,7 +83,7 @@ export class ImportCheck {
     const configs = this.#import.resolver.configs.around(this.#from);
     const folder = this.#digested === undefined ? undefined : packageAround(this.#digested);
     const manifests = (folder === undefined ? [] : [`${folder}/package.json`])
-      .filter((path) => !isJson(path))
+      .filter((path) => jsonIn(path) === undefined)
       .map((path) => ({ path, fault: "is not JSON" }));
     return [...configs, ...manifests].flatMap(({ path, fault }) =>
       fault === undefined
@@ -191,13 +192,4 @@ export class ImportCheck {
 
 function originOf(path: string): string {
   return sourceOfBuilt(path) ?? path;
-}
-
-function isJson(path: string): boolean {
-  try {
-    JSON.parse(compilerHost.readFile(path) ?? "");
-    return true;
-  } catch {
-    return false;
-  }
 }

@@ -1,4 +1,4 @@
-/** Relates a workspace package's built JavaScript to its sources, and detects a build that is out of date. */
+/** Relates a workspace package's built files to its sources, and detects a build that is out of date. */
 import { statSync } from "node:fs";
 import { posix } from "node:path";
 import { ts } from "ts-morph";
@@ -7,22 +7,29 @@ import { compilerHost } from "../files/compiler-host.ts";
 import { fileOf } from "../reach/resolve.ts";
 import type { Resolver } from "../reach/resolve.ts";
 
-const javaScriptEnding = /\.[cm]?js$/;
+const builtEnding = /\.(?:[cm]?js|json)$/;
 /** The usual output folders of bundlers, which no tsconfig names. */
 const outputFolder = /^(?:dist|lib|build|out)\/(?:(?:esm?|[cm]js|node|browser)\/)?/;
 
 /** Returns the file from which `path` was built, or `undefined` if it does not look like output. */
 export function sourceOfBuilt(path: string): string | undefined {
-  if (!javaScriptEnding.test(path)) return undefined;
-  const stem = path.replace(javaScriptEnding, "");
+  if (!builtEnding.test(path)) return undefined;
+  const stem = path.replace(builtEnding, "");
   // An output folder can have a package.json that only sets the module type.
   const inner = packageAround(stem);
   const folders = inner === undefined ? [] : [inner, packageAround(inner) ?? []].flat();
   const stems = folders.flatMap((folder) => sourceStems(stem, folder));
+  const exists = (each: string): boolean => each !== path && compilerHost.fileExists(each);
+  if (path.endsWith(".json")) return stems.map((each) => `${each}.json`).find(exists);
+  // A bundle and its chunks need not have the name of their entry.
+  const entries = folders
+    .filter((folder) => stem.startsWith(`${folder}/dist/`))
+    .map((folder) => `${folder}/src/index`);
+  const all = [...stems, ...entries];
   return [
-    ...[stem, ...stems].flatMap((each) => [".ts", ".tsx", ".mts", ".cts"].map((end) => each + end)),
-    ...stems.filter((each) => each.includes("/src/")).map((each) => `${each}.js`),
-  ].find((each) => each !== path && compilerHost.fileExists(each));
+    ...[stem, ...all].flatMap((each) => [".ts", ".tsx", ".mts", ".cts"].map((end) => each + end)),
+    ...all.filter((each) => each.includes("/src/")).map((each) => `${each}.js`),
+  ].find(exists);
 }
 
 /** The folder of the package.json nearest to `path`. */
@@ -41,12 +48,7 @@ function sourceStems(stem: string, folder: string): readonly string[] {
   );
   const inside = posix.relative(folder, stem);
   const usual = outputFolder.test(inside) ? roots : [];
-  return [
-    ...configured,
-    ...usual.map((root) => `${root}/${inside.replace(outputFolder, "")}`),
-    // A bundle and its chunks need not have the name of their entry.
-    ...(inside.startsWith("dist/") ? [`${folder}/src/index`] : []),
-  ];
+  return [...configured, ...usual.map((root) => `${root}/${inside.replace(outputFolder, "")}`)];
 }
 
 /**
@@ -70,6 +72,15 @@ export function importsOf(path: string, resolver: Resolver): readonly string[] {
     .importedFiles.flatMap(({ fileName }) => fileOf(resolver.resolve(fileName, path)) ?? []);
 }
 
+/** Returns the JSON in `path` without its layout, or `undefined` if the file holds no JSON. */
+export function jsonIn(path: string): string | undefined {
+  try {
+    return JSON.stringify(JSON.parse(compilerHost.readFile(path) ?? ""));
+  } catch {
+    return undefined;
+  }
+}
+
 function modifiedAt(path: string): number {
   try {
     return statSync(path).mtimeMs;
@@ -80,6 +91,7 @@ function modifiedAt(path: string): number {
 
 /** Returns whether compiling `source` gives the code in `built`, apart from comments and layout. */
 export function compilesTo(source: string, built: string, options: ts.CompilerOptions): boolean {
+  if (built.endsWith(".json")) return jsonIn(source) === jsonIn(built);
   const text = compilerHost.readFile(built) ?? "";
   const isModule = ts.isExternalModule(ts.createSourceFile(built, text, ts.ScriptTarget.Latest));
   const module = isModule ? ts.ModuleKind.ESNext : ts.ModuleKind.CommonJS;

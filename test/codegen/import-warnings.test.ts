@@ -17,6 +17,13 @@ const stale = {
   says: `${built} is older than its source rules/src/index.ts`,
   remedy: { [built]: limit(1) },
 };
+const fromJson = 'import limits from "./limits.json";\nexport const MAX = limits.MAX;';
+const withJson: Files = {
+  "rules/src/index.ts": fromJson,
+  "rules/src/limits.json": '{ "MAX": 1 }',
+  [built]: fromJson,
+  "rules/dist/limits.json": { MAX: 2 },
+};
 const aliased = { compilerOptions: { paths: { rules: ["./other.ts"] } } };
 const twoProjects = {
   "app/tsconfig.json": solution("./tsconfig.app.json", "./tsconfig.node.json"),
@@ -46,6 +53,12 @@ const doubts: Readonly<Record<string, Doubt>> = {
     aged: [built, "rules/dist/limits.js"],
     says: "rules/dist/limits.js is older than its source rules/src/limits.ts",
     remedy: { "rules/dist/limits.js": limit(1) },
+  },
+  "an old copy of a JSON file": {
+    files: withJson,
+    aged: [built, "rules/dist/limits.json"],
+    says: "rules/dist/limits.json is older than its source rules/src/limits.json",
+    remedy: { "rules/dist/limits.json": { MAX: 1 } },
   },
   "a bundle that is older than one of its modules": {
     files: {
