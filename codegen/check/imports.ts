@@ -3,9 +3,10 @@ import { ts } from "ts-morph";
 import { digestOf } from "../digest/digest.ts";
 import { compilerHost } from "../files/compiler-host.ts";
 import {
-  compilesTo,
-  importsOf,
+  filesOfBuild,
+  isCompiledSource,
   jsonIn,
+  matchesSource,
   newerSource,
   packageAround,
   sourceOfBuilt,
@@ -26,6 +27,11 @@ export function importWarnings(
   displayPath: DisplayPath,
 ): readonly string[] {
   const { unread, imports } = digestOf(choreography);
+  const entries = imports.flatMap(({ from, file }) =>
+    file === undefined || packageAround(file.fileName) === packageAround(from.fileName)
+      ? []
+      : file.fileName,
+  );
   return [
     ...unread.map(({ use, cause }) =>
       warningAt(
@@ -35,7 +41,9 @@ export function importWarnings(
         displayPath,
       ),
     ),
-    ...imports.flatMap((each) => new ImportCheck(each, displayPath).warnings(choreography.file)),
+    ...imports.flatMap((each) =>
+      new ImportCheck(each, displayPath).warnings(choreography.file, entries),
+    ),
   ];
 }
 
@@ -59,10 +67,13 @@ export class ImportCheck {
     this.#displayPath = displayPath;
   }
 
-  /** @param contract the path of the choreography whose digest followed the import */
-  warnings(contract: string): readonly string[] {
+  /**
+   * @param contract the path of the choreography whose digest followed the import
+   * @param entries the files through which this digest enters other packages
+   */
+  warnings(contract: string, entries: readonly string[]): readonly string[] {
     const digested = this.#digested;
-    const stale = digested === undefined ? [] : this.#staleBuild(digested);
+    const stale = digested === undefined ? [] : this.#staleBuild(digested, entries);
     if (this.#import.specifier.startsWith(".")) return stale;
     return [...this.#brokenSettings(), ...stale, ...this.#rivals(contract)];
   }
@@ -161,20 +172,25 @@ export class ImportCheck {
 
   /** Checks a build that the digest does not read, and so also the files that it imports. */
   #staleBuilds(entry: string): readonly string[] {
-    const files = new Set([entry]);
-    for (const file of files)
-      if (sourceOfBuilt(file) !== undefined)
-        for (const path of importsOf(file, this.#import.resolver)) files.add(path);
-    return [...files].flatMap((file) => this.#staleBuild(file));
+    const files = filesOfBuild(entry, this.#import.resolver);
+    return files.flatMap((file) => this.#staleBuild(file, [entry]));
   }
 
-  #staleBuild(built: string): readonly string[] {
+  /** @param entries are compared in place of `built` if they import it, since a chunk has no source of its own */
+  #staleBuild(built: string, entries: readonly string[]): readonly string[] {
     const { resolver } = this.#import;
     const source = sourceOfBuilt(built);
     const newer = source === undefined ? undefined : newerSource(built, source, resolver);
-    if (source === undefined || newer === undefined) return [];
+    if (newer === undefined) return [];
     // A checkout or a comment makes a source newer too, and an incremental build then writes nothing.
-    if (compilesTo(source, built, resolver.configs.governing(source)[0]?.options ?? {})) return [];
+    if (isCompiledSource(built, resolver)) return [];
+    const importers = entries.filter(
+      (entry) =>
+        packageAround(entry) === packageAround(built) &&
+        filesOfBuild(entry, resolver).includes(built),
+    );
+    const compared = importers.length > 0 ? importers : [built];
+    if (compared.every((entry) => matchesSource(entry, resolver))) return [];
     const what = `${this.#displayPath(built)} is older than its source ${this.#displayPath(newer)}`;
     return [
       this.#warning(

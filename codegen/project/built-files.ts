@@ -1,6 +1,8 @@
 /** Relates a workspace package's built files to its sources, and detects a build that is out of date. */
 import { statSync } from "node:fs";
+import { createRequire } from "node:module";
 import { posix } from "node:path";
+import type * as Esbuild from "esbuild";
 import { ts } from "ts-morph";
 import { optionsIn } from "./builds.ts";
 import { compilerHost } from "../files/compiler-host.ts";
@@ -89,9 +91,55 @@ function modifiedAt(path: string): number {
   }
 }
 
-/** Returns whether compiling `source` gives the code in `built`, apart from comments and layout. */
-export function compilesTo(source: string, built: string, options: ts.CompilerOptions): boolean {
+/** Returns `entry` and the files that it imports, directly or through other built files. */
+export function filesOfBuild(entry: string, resolver: Resolver): readonly string[] {
+  const files = new Set([entry]);
+  for (const file of files)
+    if (sourceOfBuilt(file) !== undefined)
+      for (const path of importsOf(file, resolver)) files.add(path);
+  return [...files];
+}
+
+/**
+ * Returns whether `entry` and the files that it imports are known to hold the code of their sources.
+ * This is false for a build that cannot be compared, such as a minified one.
+ */
+export function matchesSource(entry: string, resolver: Resolver): boolean {
+  const source = sourceOfBuilt(entry);
+  if (source === undefined) return true;
+  if (filesOfBuild(entry, resolver).every((file) => isCompiledSource(file, resolver))) return true;
+  try {
+    return bundleOf(entry) === bundleOf(source);
+  } catch {
+    return false;
+  }
+}
+
+/** Returns the code that `entry` takes from its own package, without types, comments and layout. */
+function bundleOf(entry: string): string | undefined {
+  // Most runs compare no bundles, so esbuild is loaded on demand.
+  const load: (name: string) => typeof Esbuild = createRequire(import.meta.url);
+  return load("esbuild").buildSync({
+    entryPoints: [entry],
+    bundle: true,
+    packages: "external",
+    platform: "neutral",
+    minifyWhitespace: true,
+    legalComments: "none",
+    logLevel: "silent",
+    write: false,
+  }).outputFiles[0]?.text;
+}
+
+/**
+ * Returns whether compiling the source of `built` gives its code, apart from comments and layout. A
+ * file that is no build passes.
+ */
+export function isCompiledSource(built: string, resolver: Resolver): boolean {
+  const source = sourceOfBuilt(built);
+  if (source === undefined) return true;
   if (built.endsWith(".json")) return jsonIn(source) === jsonIn(built);
+  const options = resolver.configs.governing(source)[0]?.options ?? {};
   const text = compilerHost.readFile(built) ?? "";
   const isModule = ts.isExternalModule(ts.createSourceFile(built, text, ts.ScriptTarget.Latest));
   const module = isModule ? ts.ModuleKind.ESNext : ts.ModuleKind.CommonJS;

@@ -155,6 +155,25 @@ describe("the generator", () => {
       "only comments and types have changed since the build",
       { "rules/src/index.ts": "/** The limit. */\nexport const MAX: number = 2;" },
     ],
+    [
+      "a bundle has the code of its sources",
+      {
+        "rules/src/index.ts": 'export * from "./limits.js";',
+        "rules/src/limits.ts": limit(2),
+        [built]: "// src/limits.ts\nvar MAX = 2;\nexport { MAX };",
+      },
+    ],
+    [
+      "a bundle and its chunk have the code of their source",
+      {
+        [built]: 'import { M as MAX } from "./chunk.js";\nexport { MAX };',
+        "rules/dist/chunk.js": "var MAX = 1;\nexport { MAX as M };",
+      },
+    ],
+    [
+      "a JSON file differs from its copy only in layout",
+      { ...withJson, "rules/dist/limits.json": { MAX: 1 } },
+    ],
     ["the application runs the source", { "app/tsconfig.json": fromSource }],
     [
       "a tsconfig has an option of a newer compiler",
@@ -173,7 +192,7 @@ export const bid = choreography("bid", { roles: { a: one, b: one }, session: "Bi
     ],
   ])("is silent if %s", (_, files) => {
     const project = workspace(files);
-    project.age(built);
+    for (const name of project.list("rules/dist")) project.age(`rules/dist/${name}`);
     expect(project.generate()).toEqual([]);
   });
 });
