@@ -5,6 +5,7 @@ import { compilerHost } from "../files/compiler-host.ts";
 import {
   filesOfBuild,
   isCompiledSource,
+  isCompilerOutput,
   jsonIn,
   matchesSource,
   newerSource,
@@ -87,6 +88,7 @@ export class ImportCheck {
       isInOtherPackage(path, this.#from) ? undefined : path,
       "in the bundler",
       "Give the tsconfig the bundler's aliases as paths, and its conditions as customConditions",
+      () => true,
     );
   }
 
@@ -158,12 +160,27 @@ export class ImportCheck {
     ];
   }
 
-  /** A source and its builds count as the same code while those builds are current. */
-  #compare(rival: string | undefined, where: string, todo: string): readonly string[] {
+  /**
+   * A source and its builds count as the same code while those builds are current.
+   * @param mustMatch selects the builds for which a later date is not enough. By default those of
+   * tsc, since a package's own bundler may write code that cannot be compared.
+   */
+  #compare(
+    rival: string | undefined,
+    where: string,
+    todo: string,
+    mustMatch: (built: string) => boolean = isCompilerOutput,
+  ): readonly string[] {
     const digested = this.#digested;
     if (rival === digested) return [];
-    if (rival !== undefined && digested !== undefined && originOf(rival) === originOf(digested))
-      return this.#staleBuilds(rival);
+    if (rival !== undefined && digested !== undefined && originOf(rival) === originOf(digested)) {
+      const stale = this.#staleBuilds(rival);
+      if (stale.length > 0) return stale;
+      const builds = [rival, digested].filter(mustMatch);
+      if (builds.every((built) => matchesSource(built, this.#import.resolver))) return [];
+      const old = this.#staleBuilds(digested);
+      if (old.length > 0) return old;
+    }
     const named = (path: string | undefined): string =>
       path === undefined ? "an installed package" : this.#displayPath(path);
     const what = `the digest takes "${this.#import.specifier}" from ${named(digested)}, but ${where} it is ${named(rival)}`;

@@ -4,7 +4,7 @@ import { createRequire } from "node:module";
 import { posix } from "node:path";
 import type * as Esbuild from "esbuild";
 import { ts } from "ts-morph";
-import { optionsIn } from "./builds.ts";
+import { emits, optionsIn } from "./builds.ts";
 import { compilerHost } from "../files/compiler-host.ts";
 import { fileOf } from "../reach/resolve.ts";
 import type { Resolver } from "../reach/resolve.ts";
@@ -89,6 +89,14 @@ function modifiedAt(path: string): number {
   } catch {
     return 0;
   }
+}
+
+/** Returns whether `path` is in a folder to which a tsconfig of its package emits JavaScript. */
+export function isCompilerOutput(path: string): boolean {
+  const folder = packageAround(path);
+  return (folder === undefined ? [] : optionsIn(folder))
+    .filter(emits)
+    .some(({ outDir }) => outDir !== undefined && path.startsWith(`${outDir}/`));
 }
 
 /** Returns `entry` and the files that it imports, directly or through other built files. */

@@ -42,6 +42,15 @@ const doubts: Readonly<Record<string, Doubt>> = {
     files: { "rules/package.json": manifest("rules", { types: "./src/index.ts" }) },
     ...stale,
   },
+  "a later build of other code that runs while the digest reads the types": {
+    files: {
+      "rules/package.json": manifest("rules", { types: "./src/index.ts" }),
+      "rules/tsconfig.json": { compilerOptions: { outDir: "dist" } },
+    },
+    aged: ["rules/src/index.ts"],
+    says: `from rules/src/index.ts, but at run time it is ${built}`,
+    remedy: { [built]: limit(1) },
+  },
   "an old build behind a file of re-exports": {
     files: {
       "rules/package.json": manifest("rules", { types: "./src/index.ts" }),

@@ -2,6 +2,7 @@ import { join } from "node:path";
 import { describe, expect, it } from "vitest";
 import { LiveScripts } from "../../../codegen/plugin/live-scripts.ts";
 import type { PluginOptions } from "../../../codegen/plugin/options.ts";
+import { fromSource, limit, workspace } from "../workspace.ts";
 import { deal, schemas, server, shop } from "./shop.ts";
 
 const unchanged = { changes: [], hasNews: false };
@@ -54,6 +55,25 @@ describe("the scripts of a project", () => {
     scripts.refresh();
     expect(project.list("src/generated")).toContain("deal.protocol.ts");
     expect(scripts.leaks(["../src/generated/deal.shop.ts"])).toHaveLength(1);
+  });
+});
+
+describe("a bundler that takes a package from", () => {
+  it.each([
+    ["its source, while the digest reads its build", "rules/src/index.ts", {}],
+    ["its build, while the digest reads its source", "rules/dist/index.js", fromSource],
+  ])("%s, causes a warning until they match", async (_, bundled, tsconfig) => {
+    const project = workspace({ "app/tsconfig.json": tsconfig });
+    project.age("rules/src/index.ts");
+    const scripts = new LiveScripts(project.folder);
+    scripts.refresh();
+    const warnings = () =>
+      scripts.misresolved(async (specifier) =>
+        specifier === "rules" ? join(project.folder, bundled) : undefined,
+      );
+    expect(await warnings()).toEqual([expect.stringContaining("but in the bundler it is")]);
+    project.write("rules/dist/index.js", limit(1));
+    expect(await warnings()).toEqual([]);
   });
 });
 
