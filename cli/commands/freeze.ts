@@ -33,6 +33,6 @@ export const addFreeze: AddCommand = (program, host) => {
       host.out(
         "Each copy has its own module state: use --share for a module that must exist only once.",
       );
-      for (const warning of warnings) host.error(`warning: ${warning}.`);
+      for (const warning of warnings) host.error(`warning: ${warning}`);
     });
 };

@@ -17,22 +17,23 @@ import { generatedImports } from "./generated-imports.ts";
 /**
  * Checks that the generated scripts that `path` stands for or imports match their choreographies.
  * Scripts in the older format 1 pass if they still match their source. A path that does not exist passes too.
+ * @returns the generator's warnings that a digest may cover other code than the application runs
  * @throws ProtocolError `InvalidInput` if a script is out of date, or a choreography's own error if
  * it is invalid
  * @param path a folder, or a file in it, relative to `cwd`
  */
-export function expectCurrent(path: string, cwd: string): void {
+export function expectCurrent(path: string, cwd: string): readonly string[] {
   const place = resolve(cwd, path);
-  if (!existsSync(place)) return;
+  if (!existsSync(place)) return [];
   const files = sourcesUsedBy(place)
     .filter((file) => !hasCurrentFormat1Scripts(file))
     .map((file) => relative(cwd, file));
-  if (files.length === 0) return;
-  const { outcomes, refused } = generate({ files, cwd, check: true });
+  if (files.length === 0) return [];
+  const { outcomes, refused, warnings = [] } = generate({ files, cwd, check: true });
   const [problem] = refused;
   if (problem !== undefined) throw problem;
   const old = outcomes.find(({ status }) => status !== "current");
-  if (old === undefined) return;
+  if (old === undefined) return warnings.filter((each) => each.endsWith("(AURA1809)"));
   // An unreadable import also makes scripts look stale. Report it first, since regenerating would
   // record a wrong digest.
   const project = openProject();

@@ -20,6 +20,7 @@ import { generatedFolder } from "../read/source.ts";
 import { roleProtocolFile } from "../files/script-names.ts";
 import { makeFolder, onDisk } from "../files/text-file.ts";
 import { withResolvableImports } from "../project/turbopack.ts";
+import { importWarnings } from "../check/imports.ts";
 import { requireReadableImports } from "../check/warnings.ts";
 import { Copies } from "./copy.ts";
 import { javaScriptToConvert, isJavaScript } from "./javascript.ts";
@@ -56,12 +57,7 @@ interface Frozen {
  * @throws ProtocolError if the version exists, the scripts are not current, or the copy could behave differently
  */
 export function freeze({ file, version, share, cwd: workingFolder }: FreezeOptions): Frozen {
-  if (!/^\w[\w.-]*$/.test(version)) {
-    throw invalid(
-      `'${version}' cannot name a version`,
-      "Use letters, digits, '.', '-' and '_', as in v1",
-    );
-  }
+  requireVersionName(version);
   const cwd = realpathSync(workingFolder);
   const displayPath = (path: string): string => relative(cwd, path);
   const real = (path: string): string =>
@@ -120,10 +116,24 @@ export function freeze({ file, version, share, cwd: workingFolder }: FreezeOptio
     entry: displayPath(entry),
     copied: sources.map((each) => displayPath(each.path)).sort(),
     isContract: choreographies.some(({ global }) => hasPassedAction(global.steps)),
-    warnings: sources.flatMap((each) =>
-      warningsOf(each, toConvert.includes(each)).map((text) => `${displayPath(each.path)} ${text}`),
-    ),
+    warnings: [
+      ...new Set(choreographies.flatMap((each) => importWarnings(each, displayPath))),
+      ...sources.flatMap((each) =>
+        warningsOf(each, toConvert.includes(each)).map(
+          (text) => `${displayPath(each.path)} ${text}.`,
+        ),
+      ),
+    ],
   };
+}
+
+function requireVersionName(version: string): void {
+  if (!/^\w[\w.-]*$/.test(version)) {
+    throw invalid(
+      `'${version}' cannot name a version`,
+      "Use letters, digits, '.', '-' and '_', as in v1",
+    );
+  }
 }
 
 /**

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { fromSource, limit, manifest, solution, workspace } from "./workspace.ts";
+import { bid, fromSource, limit, manifest, solution, workspace } from "./workspace.ts";
 import type { Files } from "./workspace.ts";
 
 interface Doubt {
@@ -204,4 +204,18 @@ export const bid = choreography("bid", { roles: { a: one, b: one }, session: "Bi
     for (const name of project.list("rules/dist")) project.age(`rules/dist/${name}`);
     expect(project.generate()).toEqual([]);
   });
+});
+
+it.each([
+  ["simulate", "--runs", "1"],
+  ["attack", "--jobs", "1"],
+  ["freeze", "--as", "v1"],
+])("aura %s repeats the generator's warning of an old build", async (command, ...flags) => {
+  const project = workspace({
+    "app/src/bid.ts": bid.replace("(MAX))", "(MAX)), payload: () => 1"),
+  });
+  project.age(built);
+  const [warning] = project.generate();
+  const { errors } = await project.aura(command, "app/src/bid.ts", ...flags);
+  expect(errors.filter((each) => each.includes("AURA1809"))).toEqual([`warning: ${warning}`]);
 });
