@@ -146,7 +146,8 @@ export class LiveScripts {
         return path === undefined ? [] : check.bundledAs(path.replaceAll(sep, "/"));
       }),
     );
-    return [...new Set(found.flat())].filter((warning) => !this.warnings.includes(warning));
+    const reported = new Set(this.warnings.map(withoutPlace));
+    return [...new Set(found.flat())].filter((warning) => !reported.has(withoutPlace(warning)));
   }
 
   /**
@@ -227,6 +228,11 @@ export class LiveScripts {
     // Reading the imported modules makes them inputs, also those that only a warning depends on.
     for (const source of this.#generation.sources) graphOf(source).modules();
   }
+}
+
+/** The generator and a bundler can reach one stale file through different imports. */
+function withoutPlace(warning: string): string {
+  return warning.replace(/^.*?:\d+:\d+: /, "");
 }
 
 function validateOptions(options: PluginOptions): PluginOptions {

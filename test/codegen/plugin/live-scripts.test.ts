@@ -75,6 +75,23 @@ describe("a bundler that takes a package from", () => {
     project.write("rules/dist/index.js", limit(1));
     expect(await warnings()).toEqual([]);
   });
+
+  it("its source adds nothing to the generator's warning of an old module", async () => {
+    const project = workspace({
+      "rules/src/index.ts": 'export * from "./limits.js";',
+      "rules/dist/index.js": 'export * from "./limits.js";',
+      "rules/src/limits.ts": limit(1),
+      "rules/dist/limits.js": limit(2),
+    });
+    project.age("rules/dist/limits.js");
+    const scripts = new LiveScripts(project.folder);
+    scripts.refresh();
+    expect(scripts.warnings).toEqual([expect.stringContaining("is older than its source")]);
+    const source = join(project.folder, "rules/src/index.ts");
+    expect(
+      await scripts.misresolved(async (specifier) => (specifier === "rules" ? source : undefined)),
+    ).toEqual([]);
+  });
 });
 
 /** Those of `modules` that cause a warning in a browser bundle. */
