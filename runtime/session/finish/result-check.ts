@@ -352,6 +352,9 @@ function devicesOf(peers: readonly Peer[]): readonly string[] {
   return [...new Set(peers.map(({ device }) => device))].sort();
 }
 
+/** For each error that `disagreement` has made, the other devices. */
+const differingDevices = new WeakMap<ProtocolError, readonly string[]>();
+
 /**
  * Builds the `Disagreement` error. It names the devices and never the values, which may be secret.
  */
@@ -360,15 +363,17 @@ export function disagreement(
   others: readonly string[],
   where: ErrorPlace,
 ): ProtocolError {
-  return new ProtocolError({
+  const error = new ProtocolError({
     code: "Disagreement",
     what: `${device} computed other agreed values than ${others.join(", ")}`,
     todo: disagreementAdvice,
     where,
   });
+  differingDevices.set(error, others);
+  return error;
 }
 
-/** Checks whether `error` is the `Disagreement` of `device` with `other` and nobody else. */
-export function differsOnlyFrom(error: ProtocolError, device: string, other: string): boolean {
-  return error.what === disagreement(device, [other], error.where).what;
+/** Checks whether `error` is a `Disagreement` with `other` and nobody else. */
+export function differsOnlyFrom(error: ProtocolError, other: string): boolean {
+  return differingDevices.get(error)?.every((device) => device === other) ?? false;
 }

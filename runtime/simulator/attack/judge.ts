@@ -112,10 +112,10 @@ function certainHarmIn(
   // A bad payload must be rejected by a check that blames its author, and must not cause any other
   // error. A false commitment to the computed values cannot be proved, and does what an abort does.
   const failed = ends.find(
-    ({ device, error }) =>
+    ({ error }) =>
       error?.blamed.length === 0 &&
       !causedByOthers.has(error.code) &&
-      !differsOnlyFrom(error, device, attacker),
+      !differsOnlyFrom(error, attacker),
   );
   if (failed !== undefined)
     return ["bad", `${failed.device} failed without blaming anyone`, acceptAdvice(failed.error)];
