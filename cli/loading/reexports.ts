@@ -5,14 +5,14 @@ import { openProject } from "../../codegen/compile.ts";
 import { readChoreographies } from "../../codegen/read/choreography.ts";
 import { importedFiles, isFile } from "./generated-imports.ts";
 
-export interface Reexport {
+interface Reexport {
   /** The protocol's name. */
   readonly name: string;
   /** The path of the file that declares it. */
   readonly file: string;
 }
 
-export function reexportsOf(path: string): readonly Reexport[] {
+function reexportsOf(path: string): readonly Reexport[] {
   if (!isFile(path)) return [];
   const project = openProject();
   const source = project.addSourceFileAtPath(path);
