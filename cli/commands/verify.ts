@@ -4,7 +4,7 @@
  */
 import { relative } from "node:path";
 import { Option } from "commander";
-import type { AddCommand } from "../../codegen/command.ts";
+import type { AddCommand, CommandHost } from "../../codegen/command.ts";
 import { compile, openProject } from "../../codegen/compile.ts";
 import { resolveSourceFiles, noChoreography } from "../../codegen/generate.ts";
 import { onDisk } from "../../codegen/files/text-file.ts";
@@ -111,16 +111,7 @@ export const addVerify: AddCommand = (program, host, exit) => {
       for (const note of unusedParams(protocols, options)) host.error(note);
       const modelsFor = (one: SymbolicProtocol) => modelsByFamilySize(one, symbolic, options);
       if (options.promela !== undefined) {
-        const target = options.promela;
-        const text = modelsFor(first).map((model) =>
-          promelaOf(new ModelSetting(first.scripts, model), options.faults[0] ?? 0),
-        );
-        writeOutput(target, text[0] ?? "", {
-          cwd: host.cwd,
-          force: options.force,
-          replaces: /^active proctype world/m,
-        });
-        host.out(`written ${target}`);
+        writePromela(first, modelsFor(first), options.promela, options, host);
         return;
       }
       const models = protocols.flatMap((one) =>
@@ -138,6 +129,19 @@ export const addVerify: AddCommand = (program, host, exit) => {
       }
     });
 };
+
+/** Writes the first of `models` for SPIN. */
+function writePromela(
+  { scripts }: SymbolicProtocol,
+  models: readonly Model[],
+  target: string,
+  { faults, force }: VerifyCommandOptions,
+  host: CommandHost,
+): void {
+  const text = models.map((model) => promelaOf(new ModelSetting(scripts, model), faults[0] ?? 0));
+  writeOutput(target, text[0] ?? "", { cwd: host.cwd, force, replaces: /^active proctype world/m });
+  host.out(`written ${target}`);
+}
 
 function timeoutsOption(): Option {
   return new Option(
