@@ -294,7 +294,7 @@ export type LabelOfResult<
   ? [L] extends [Nothing]
     ? L
     : [L] extends [Views]
-      ? `'${L}' is a View, which can differ between devices: let each keep its own with returns({ role: '${L}' }), which is not compared${L extends keyof Shared ? ", or agree on a collect with combines or pins" : ""}`
+      ? `'${L}' is a View, which can differ between devices: let each keep its own with returns({ role: '${L}' }), which is not compared. Only a collect can take combines or pins instead`
       : [L] extends [keyof Shared]
         ? Partial<Pick<Shared, L>> extends Pick<Shared, L>
           ? `~raced ${L}` extends keyof Declared
