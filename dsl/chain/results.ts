@@ -8,7 +8,8 @@ export type LabelsByRole = Readonly<Record<string, unknown>>;
 
 /**
  * The argument of `returns` for the private results `M`: `M` if the session type has ended and each
- * role knows its value, and otherwise error messages.
+ * role knows its value, and otherwise error messages. While an editor completes a label, `M` is no
+ * object, and a message would be offered as a completion.
  */
 export type ResultsByRole<
   H extends HeadType,
@@ -23,7 +24,9 @@ export type ResultsByRole<
           ? OwnLabel<KnownTo<Facts, Role>, Role, M[Role]>
           : `'${Role & string}' is not a role of ${H["name"]}: name one of its roles`;
       }
-  : `the session still expects the step '${Rest["label"]}'`;
+  : [M] extends [object]
+    ? `the session still expects the step '${Rest["label"]}'`
+    : never;
 
 /**
  * `L` if it is among the labels that `Role` knows, and otherwise an error message. An empty string

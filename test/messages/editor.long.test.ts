@@ -43,6 +43,11 @@ const places: readonly (readonly [string, string, readonly string[]])[] = [
     ["Ask", "Tell", "Yes", ...known],
   ],
   ["results that all know", `${told}.returns("|")`, ["Ask", "nothing"]],
+  [
+    "private results",
+    `${choice(`${yes}.local("Count", { at: "clerk", action: () => 1 }), ${no}`)}.returns({ voter: "|" })`,
+    ["Ask", "No", "Yes"],
+  ],
 ];
 
 describe("an editor completes", () => {
