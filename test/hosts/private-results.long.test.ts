@@ -5,6 +5,7 @@ import { ask } from "../../index.ts";
 import type { Prompt } from "../../index.ts";
 import type { Secret } from "../../runtime/schema.ts";
 import { fleet } from "../../runtime/simulator/testing.ts";
+import { ballot } from "../contracts/results/generated/ballot.protocol.ts";
 import { deal } from "../contracts/results/generated/deal.protocol.ts";
 import { deeds } from "../contracts/results/generated/deeds.protocol.ts";
 import { handover } from "../contracts/results/generated/handover.protocol.ts";
@@ -118,6 +119,63 @@ describe.each([["memory", it], ...ANY_STORE] as const)(
         expect(entry).toMatchObject({ id: "s" });
         expect(entry).not.toHaveProperty("result");
       }
+    });
+
+    /** Starts a ballot in which ann is the first member, and lets `voters` vote. */
+    async function ballotOf(voters: readonly string[], voter: object = {}) {
+      const saved: unknown[] = [];
+      const office = await officeOf(store, ballot, {
+        actions: { voter: { Vote: ask, Stub: ask, ...voter }, clerk: { Filed: ask } },
+        save: (result: unknown) => void saved.push(result),
+      });
+      await office.service.start({ id: "s", users: { clerk: "cy", voter: ["ann", "bo", "di"] } });
+      const answer = async (user: string, step: string, value: unknown): Promise<void> => {
+        await office.cluster.pass();
+        await office.service.answer("s", step, value, { user });
+        await office.cluster.pass();
+        await office.restart();
+      };
+      for (const user of voters) await answer(user, "Vote", 1);
+      const outcome = async (): Promise<unknown> => {
+        await office.cluster.pass(60);
+        return [await office.service.result("s"), saved];
+      };
+      return { office, saved, answer, outcome };
+    }
+
+    test.each([
+      ["before", ["bo", "ann", "cy"]],
+      ["after", ["cy", "bo", "ann"]],
+    ])("gives the first member's result, if it returns %s the single role", async (_, users) => {
+      const { saved, answer, outcome } = await ballotOf(["ann", "bo"]);
+      for (const user of users) {
+        expect(saved).toEqual([]);
+        await (user === "cy" ? answer(user, "Filed", 7) : answer(user, "Stub", `stub of ${user}`));
+      }
+      expect(await outcome()).toEqual(["stub of ann", ["stub of ann"]]);
+    });
+
+    test("gives the result of a first member that has not voted, and waits for the server's end", async () => {
+      const Stub = { run: () => "stub", undo: () => undefined };
+      const { answer, outcome } = await ballotOf(["bo", "di"], { Stub });
+      await answer("cy", "Filed", 7);
+      expect(await outcome()).toEqual(["stub", ["stub"]]);
+    });
+
+    test("gives no other member's result if the first one leaves", async () => {
+      const { office, answer, outcome } = await ballotOf(["bo", "di"]);
+      await answer("bo", "Stub", "stub of bo");
+      await answer("cy", "Filed", 7);
+      await office.service.leave("s", { user: "ann" });
+      expect(await outcome()).toEqual([undefined, [undefined]]);
+    });
+
+    test("can be cancelled while it waits for the first member", async () => {
+      const { office, saved, answer, outcome } = await ballotOf(["ann", "bo"]);
+      await answer("cy", "Filed", 7);
+      await office.service.cancel("s");
+      await expect(outcome()).rejects.toMatchObject({ reason: "Cancelled" });
+      expect(saved).toEqual([]);
     });
   },
 );

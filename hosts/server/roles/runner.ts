@@ -40,6 +40,8 @@ import { SessionBookkeeper } from "./bookkeeper.ts";
 import { SEALING_SECRET } from "./devices.ts";
 import { ResumeFailure } from "./failures.ts";
 import { reportLeftovers } from "./leftovers.ts";
+import { followMember } from "./member-result.ts";
+import type { FollowedMember } from "./member-result.ts";
 import { ServerParty } from "./party.ts";
 import type { PartyEnd } from "./party.ts";
 import { SessionPrompts } from "./prompts.ts";
@@ -74,6 +76,7 @@ export class RoleRunner {
   readonly #bookkeeper: SessionBookkeeper;
   /** The timeline and other state that all of the server's parties share. */
   readonly #shared: SharedRun;
+  readonly #memberResult: FollowedMember | undefined;
   readonly #lead: ServerParty;
   readonly #parties: readonly ServerParty[];
   /** Fires when this process stops the roles without recording an end. */
@@ -125,6 +128,7 @@ export class RoleRunner {
     const common = { ...scope, application, backlog, abandoned: this.#abandoning.signal };
     // Every party listens to these signals, so turn off Node's warning about too many listeners.
     if (ids.length > 1) setMaxListeners(0, scope.off, common.abandoned, this.#leadEnd.signal);
+    this.#memberResult = followMember(scope);
     const createParty = (id: string): ServerParty => new ServerParty(id, common, this.#hosting(id));
     this.#lead = createParty(SERVER);
     this.#parties = ids.map((id) => (id === SERVER ? this.#lead : createParty(id)));
@@ -349,6 +353,7 @@ export class RoleRunner {
         else {
           if (end !== undefined) for (const each of this.#parties) each.cancel(end);
           if (party === this.#lead) fire(this.#leadEnd);
+          if (!this.#scope.off.aborted) this.#memberResult?.onStop(party.id);
         }
         return end;
       });
@@ -498,6 +503,7 @@ export class RoleRunner {
       decider: "server",
       server: SERVER,
       leadEnd: party === SERVER ? undefined : this.#leadEnd.signal,
+      memberResult: this.#memberResult,
       serverState: () => (this.#application.isSaveInDoubt ? "unknown" : undefined),
       passedUndos: (client) => replica.draft.seats.find(({ id }) => id === client)?.passedUndos,
       isOffline: (client) =>

@@ -22,7 +22,7 @@ import { hasPrivateResults } from "../../interpreter/script-facts.ts";
 import { ownEnd } from "../../ledger/role-records.ts";
 import type { Task } from "../../task.ts";
 import { nowOf } from "../../time/time-source.ts";
-import { abortedError } from "../../wait/aborts.ts";
+import { abortedError, abortWatch } from "../../wait/aborts.ts";
 import { waitFor } from "../../wait/watch.ts";
 import type { Notices } from "../observe/notices.ts";
 import type { Collectors } from "../receive/collectors.ts";
@@ -39,7 +39,7 @@ import type { EndRecords } from "./end-records.ts";
 import { COMPARE_WITHIN } from "./result-check.ts";
 import type { ResultCheck } from "./result-check.ts";
 import { save } from "./save.ts";
-import { awaitsCommitment, endsWithSteps } from "./server-rule.ts";
+import { awaitsCommitment, endsWithSteps, isServer, memberResultOf } from "./server-rule.ts";
 import type { Siblings } from "./siblings.ts";
 import { awaitSiblings, hostResult } from "./siblings.ts";
 import { stayForVetoes } from "./veto.ts";
@@ -117,6 +117,7 @@ export function* complete(
   yield* role.collectors.judgeRemaining();
   const commitment = yield* commit(role, returned);
   if (caller === undefined) options.siblings?.results.set(name, returned.result);
+  if (caller === undefined) memberResultOf(env)?.offer(env.device.id, returned.result);
   // A role that is replayed after its completion keeps its result.
   if (caller === undefined && !ownEnd(env).isCompleted) {
     const error = yield* awaitOutcome(role, step, commitment, options);
@@ -163,8 +164,31 @@ function* awaitOutcome(
     (yield* confirm(role, label, commitment, hold?.needsRecord === true, confirmWithin)) ??
     (yield* stayWhileVetoPossible(role, label, options)) ??
     (hold && (yield* answeringRequests(env, hold.wait(label, onFollowing), record))) ??
+    (yield* awaitMemberResult(role, label, record)) ??
     (siblings && (yield* awaitSiblings(role, siblings, label, record)))
   );
+}
+
+/**
+ * Keeps a server's own role from saving until the member whose result it saves has returned or
+ * stopped. Returns the error if the session fails meanwhile.
+ * @param record records that this role's script has returned, which the member may wait for
+ */
+function* awaitMemberResult(
+  role: Finishing,
+  label: string,
+  record: () => void,
+): Task<ProtocolError | undefined> {
+  const member = memberResultOf(role.env);
+  if (member === undefined || !isServer(role.env) || member.read() !== undefined) return undefined;
+  record();
+  const end = yield* waitFor({
+    ...abortWatch(role.abort.waitAt(label)),
+    check: () => role.abort.failure ?? finalAbort(role, label) ?? (member.read() && "over"),
+    listen: member.watch,
+    isPassive: true,
+  });
+  return end === "over" ? undefined : end;
 }
 
 /**

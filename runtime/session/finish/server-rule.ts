@@ -14,7 +14,7 @@ import type { RoleEnd } from "../../ledger/role-records.ts";
 import type { AbortCause } from "../../wait/aborts.ts";
 import { sessionOn } from "../journal/opened-session.ts";
 import type { Hosting } from "../journal/hosting.ts";
-import type { ServerState } from "../journal/hosting.ts";
+import type { MemberResult, ServerState } from "../journal/hosting.ts";
 import type { RoleEnv } from "../role/role-env.ts";
 import { abortCauseOf } from "../role/abort-record.ts";
 import { ledgerViewOf } from "./ledger-view.ts";
@@ -39,6 +39,10 @@ export function serverRoles({ session: { participants }, hosting }: ServedEnv): 
 
 export function isServer({ device, hosting }: Pick<RoleEnv, "device" | "hosting">): boolean {
   return device.id === hosting.rule.server;
+}
+
+export function memberResultOf({ hosting: { rule } }: ServedEnv): MemberResult | undefined {
+  return rule.decider === "server" ? rule.memberResult : undefined;
 }
 
 /** Checks whether the server plays every role, so that no other party waits for a record. */

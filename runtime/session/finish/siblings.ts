@@ -17,7 +17,7 @@ import { waitFor } from "../../wait/watch.ts";
 import { isDispensableRole, isOptionalRole, requiredRoles } from "../role/required-roles.ts";
 import type { RoleEnv } from "../role/role-env.ts";
 import type { RoleAbort } from "./abort.ts";
-import { isServer, isServerAlone } from "./server-rule.ts";
+import { isServer, isServerAlone, memberResultOf } from "./server-rule.ts";
 import type { Role } from "./role-progress.ts";
 import { errorOfAbortRecord } from "./role-progress.ts";
 
@@ -91,10 +91,13 @@ export function resultRole(
  * if that is the private result of a sibling that is still running, and will save it itself.
  */
 export function hostResult(
-  { script, session, device }: RoleEnv,
+  env: RoleEnv,
   own: unknown,
   siblings: Siblings | undefined,
 ): { readonly result: unknown } | undefined {
+  const { script, session, device } = env;
+  const member = memberResultOf(env);
+  if (member !== undefined && isServer(env)) return member.read();
   const role = resultRole(script, session, device.id);
   if (role === undefined || siblings === undefined) return { result: own };
   return siblings.results.has(role) ? { result: siblings.results.get(role) } : undefined;

@@ -33,6 +33,17 @@ export interface ServerRule {
    * stopped, and the member stays in the session until then.
    */
   readonly leadEnd?: AbortSignal | undefined;
+  /** Set on a server whose result is the private one of a family member that it plays. */
+  readonly memberResult?: MemberResult | undefined;
+}
+
+/** Carries a member's private result to the server's own roles, which save it. */
+export interface MemberResult {
+  /** Called whenever the script of one of the server's parties has returned. */
+  readonly offer: (party: string, result: unknown) => void;
+  /** Returns `undefined` while the member's script is running. */
+  readonly read: () => { readonly result: unknown } | undefined;
+  readonly watch: (wake: () => void) => () => void;
 }
 
 /**

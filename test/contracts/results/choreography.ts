@@ -127,3 +127,15 @@ export const deeds = choreography("deeds", {
     accept: (deed, { Computed }) => kept(deed, Computed),
   })
   .returns("nothing");
+
+/** The family is named first, and either role can be the last to finish. */
+export const ballot = choreography("ballot", {
+  roles: { clerk: one, voter: many },
+  session: "Vote* . Closed . Stub . Filed",
+  within: "7d",
+})
+  .collect("Vote", { by: "voter", atLeast: 2, schema: z.int() })
+  .broadcast("Closed", { by: "clerk", schema: z.int(), payload: () => 1 })
+  .local("Stub", { at: "voter", result: type<string>() })
+  .local("Filed", { at: "clerk", result: type<number>() })
+  .returns({ voter: "Stub", clerk: "Filed" });
