@@ -153,7 +153,8 @@ describe("aura attack, judging a private result", () => {
       export const trial = { scripts: ${name}.scripts, cheaters: { a: { own: { ${cheats} } } } };`,
     );
     const { out } = await bench.aura("attack", file, "--json", "--only", "a:cheat:own", ...args);
-    return JSON.parse(out.join(""))[0];
+    const reports: unknown = JSON.parse(out.join(""));
+    return Array.isArray(reports) ? (reports as readonly unknown[])[0] : reports;
   }
   const WRONG = 'Key: () => "wrong"';
 
