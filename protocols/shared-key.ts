@@ -3,32 +3,13 @@
  * key by hash, and each device compares that hash with the package that it holds.
  */
 import { ProtocolError } from "../dsl/index.ts";
+import type { PublicPackage } from "../dsl/index.ts";
 import type { GroupKey } from "../runtime/account/constitution.ts";
 import { equalBytes, labelled } from "../runtime/crypto/hash.ts";
 import { verifyingShareAt } from "../runtime/crypto/secret-sharing.ts";
 import { bytes, list, number, record, text } from "../runtime/schema.ts";
 
-/**
- * The public description of one sharing of a key: its holders, their public shares and the
- * threshold.
- * @tier advanced
- */
-export type PublicPackage = {
-  /** Hex id of the account that owns the key. */
-  readonly account: string;
-  /** The key's name within the account, such as `dkd` or `sig`. */
-  readonly keyset: string;
-  /** The number of shares needed to use the key. */
-  readonly threshold: number;
-  /** Device ids, in the order of their shares: the first is member 1. */
-  readonly members: readonly string[];
-  /** The public key: 32 bytes, a ristretto255 element. */
-  readonly groupKey: Uint8Array;
-  /** The polynomial's coefficients times the base element; the first is the public key. */
-  readonly commitments: readonly Uint8Array[];
-  /** Each member's share times the base element. */
-  readonly verifyingShares: readonly Uint8Array[];
-};
+export type { PublicPackage };
 
 /**
  * One member's secret share, with the public package. Both are type aliases because a key store's

@@ -528,6 +528,8 @@ export interface Script {
    * With `false`, a role that resumes does not call the functions whose answers are in its journal.
    */
   readonly rerun?: false;
+  /** The names of the threshold keys in the choreography's header, if it has any. */
+  readonly keys?: readonly string[];
   readonly steps: readonly ScriptNode[];
   /**
    * Set if the script lacks its role's code. A device can use it to track that role's steps, but

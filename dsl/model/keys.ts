@@ -1,0 +1,58 @@
+/** The threshold keys that a choreography names in its header, as its functions read them from `keys`. */
+import type { Agreed } from "./action.ts";
+
+/**
+ * The public description of one sharing of a key: its holders, their public shares and the
+ * threshold.
+ * @tier everyday
+ */
+export type PublicPackage = {
+  /** Hex id of the account that owns the key. */
+  readonly account: string;
+  /** The key's name within the account, such as `dkd` or `sig`. */
+  readonly keyset: string;
+  /** The number of shares needed to use the key. */
+  readonly threshold: number;
+  /** Device ids, in the order of their shares: the first is member 1. */
+  readonly members: readonly string[];
+  /** The public key: 32 bytes, a ristretto255 element. */
+  readonly groupKey: Uint8Array;
+  /** The polynomial's coefficients times the base element; the first is the public key. */
+  readonly commitments: readonly Uint8Array[];
+  /** Each member's share times the base element. */
+  readonly verifyingShares: readonly Uint8Array[];
+};
+
+/**
+ * A threshold key as every function of a choreography reads it, such as `keys.vault`. A `holder` is the id of a
+ * participant, such as `self` or `author`. The calls throw `InvalidInput` for a participant without a share.
+ * @tier everyday
+ */
+export interface SharedKey {
+  /** The sharing that the session's opening record pins. */
+  readonly publicPackage: Agreed<PublicPackage>;
+  /** Returns the number of the holder's share, from 1: its x-coordinate on the polynomial. */
+  readonly memberNumber: (holder: string) => number;
+  /** Returns the holder's share times the base element: 32 bytes, a ristretto255 element. */
+  readonly verifyingShare: (holder: string) => Uint8Array;
+  /**
+   * Returns the holder's Lagrange coefficient at 0 within a quorum that includes it: a list of ids, or the value of a
+   * `collect`. It throws for a quorum below the threshold.
+   */
+  readonly lagrange: (
+    holder: string,
+    quorum: readonly (string | { readonly author: string })[],
+  ) => bigint;
+}
+
+/** A threshold key as a role's own actions read it. @tier everyday */
+export interface HeldKey extends SharedKey {
+  /**
+   * This device's secret share: a scalar, 32 bytes little endian. Each read loads it from the key store. It ends the role
+   * with the reason `StaleKey` if the key has been reshared, and fails on a device that holds no share.
+   */
+  readonly share: Uint8Array;
+}
+
+/** The keys of the built-in protocols, which a choreography cannot name. @tier internal */
+export const BUILT_IN_KEYS = ["sig", "dkd", "link"] as const;
