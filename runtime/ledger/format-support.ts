@@ -4,7 +4,8 @@
  *
  * A device advertises its format with one signed event in a reserved session. A format 1 device
  * treats that as a step of a session that nobody opened: it stores and forwards the event, computes
- * the same state hash, and never compacts it.
+ * the same state hash, and never compacts it. From version 0.5 on, the event's payload also names the
+ * device's release, for features that need no new format. Earlier releases ignore the payload.
  *
  * Advertisements reach replicas at different times. Use them to decide what to write, never to
  * judge a peer's event.
@@ -24,11 +25,14 @@ export { FORMAT_SESSION };
 const TYPE = "SupportFormat";
 
 /**
- * The step name of this release's advertisement, which signals that it can read `SessionComputed`
- * records. Earlier releases advertise under the step {@link TYPE}. They read only an
+ * The step name of an advertisement that signals that its device can read `SessionComputed`
+ * records. Version 0.2 advertises under the step {@link TYPE}. Its devices read only an
  * advertisement's type and its iteration, which holds the format number, so they understand both.
  */
 const WITH_COMPUTED = "SupportFormat.computed";
+
+/** The release that this device advertises: 5 stands for version 0.5. Raise it with a feature that peers must ask for. */
+const RELEASE = 5;
 
 const singleProcessLedgers = new WeakSet<Ledger>();
 
@@ -70,6 +74,20 @@ function advertisedSteps(ledger: Ledger, device: string): readonly string[] {
   return events.map(({ step }) => step);
 }
 
+/** The newest release that the device has advertised to this replica, such as 5 for version 0.5; 0 for any earlier one. */
+export function releaseOf(ledger: Ledger, device: string): number {
+  if (singleProcessLedgers.has(ledger)) return RELEASE;
+  return ledger
+    .events({ session: FORMAT_SESSION, type: TYPE, authors: [device] })
+    .reduce((newest, { payload }) => Math.max(newest, releaseIn(payload)), 0);
+}
+
+/** Ignores other fields, which a later release may add. */
+function releaseIn(payload: unknown): number {
+  const hasRelease = typeof payload === "object" && payload !== null && "release" in payload;
+  return hasRelease && typeof payload.release === "number" ? payload.release : 0;
+}
+
 /** Whether all these devices have advertised `format` or a later one. */
 export function supportsFormat(
   ledger: Ledger,
@@ -93,12 +111,33 @@ export function requireFormat(
   where: ErrorPlace = {},
 ): void {
   const missing = [...new Set(devices)].filter((device) => formatOf(ledger, device) < format);
-  if (missing.length === 0) return;
+  if (missing.length > 0) throw outdatedError(`${feature} needs format ${format}`, missing, where);
+}
+
+/**
+ * Requires that all these devices run `release` or a later one.
+ *
+ * @param feature the subject of the message, for example "signing bytes"
+ * @throws ProtocolError `Outdated`, with the devices to upgrade in `missing`. Nobody is blamed
+ */
+export function requireRelease(
+  ledger: Ledger,
+  devices: readonly string[],
+  release: number,
+  feature: string,
+  where: ErrorPlace = {},
+): void {
+  const missing = [...new Set(devices)].filter((device) => releaseOf(ledger, device) < release);
+  if (missing.length > 0)
+    throw outdatedError(`${feature} needs version 0.${release}`, missing, where);
+}
+
+function outdatedError(need: string, missing: readonly string[], where: ErrorPlace): ProtocolError {
   const names = missing.join(", ");
   const [has, it] = missing.length === 1 ? ["has", "it"] : ["have", "them"];
-  throw new ProtocolError({
+  return new ProtocolError({
     code: "Outdated",
-    what: `${feature} needs format ${format}, which ${names} ${has} not advertised`,
+    what: `${need}, which ${names} ${has} not advertised`,
     todo: `Upgrade aura-choreography on ${names}, bring ${it} online once, and try again`,
     where,
     missing,
@@ -124,13 +163,16 @@ export function advertiseFormat(device: Device, ledger: Ledger, off?: AbortSigna
 function tryToAdvertise({ id, signing }: Device, ledger: Ledger): boolean {
   const member = ledger.state.member(id);
   if (member === undefined) return false;
-  if (formatOf(ledger, id) >= FORMAT && mayReadComputed(ledger, id)) return true;
+  if (formatOf(ledger, id) >= FORMAT && releaseOf(ledger, id) >= RELEASE) return true;
+  // Earlier releases look for the step `WITH_COMPUTED`. Once that is filled, another payload in it
+  // would be an equivocation.
+  const isFilled = advertisedSteps(ledger, id).includes(WITH_COMPUTED);
   const [previous] = ledger.ends(id);
   const body: EventBody = {
     version: 1,
     account: ledger.account,
     session: FORMAT_SESSION,
-    step: WITH_COMPUTED,
+    step: isFilled ? `${TYPE}.release${RELEASE}` : WITH_COMPUTED,
     iteration: FORMAT,
     author: id,
     nonce: ledger.nextNonce(id, FORMAT_SESSION),
@@ -139,7 +181,7 @@ function tryToAdvertise({ id, signing }: Device, ledger: Ledger): boolean {
     // No clock reading: a device that starts twice from the same state signs the same bytes.
     epoch: 0,
     type: TYPE,
-    payload: {},
+    payload: { release: RELEASE },
     authorization: { kind: member.kind },
   };
   try {

@@ -3,9 +3,13 @@ import { expect, it } from "vitest";
 import {
   FORMAT_SESSION,
   formatOf,
+  mayReadComputed,
+  releaseOf,
   requireFormat,
+  requireRelease,
   supportsFormat,
 } from "../../runtime/ledger/format-support.ts";
+import { signEvent } from "../../runtime/event/envelope.ts";
 import { FORMAT } from "../../runtime/format.ts";
 import {
   DeviceAgent,
@@ -47,6 +51,31 @@ it("advertises once, and opens no session", () => {
   startOn(ledger, laptop);
   expect(ledger.events({ session: FORMAT_SESSION })).toHaveLength(1);
   expect(ledger.state.sessions()).toEqual([]);
+});
+
+it("names a device of 0.4 until it upgrades, which is no equivocation", () => {
+  const ledger = new MemoryLedger(roster);
+  const slot = { session: FORMAT_SESSION, step: "SupportFormat.computed", iteration: 2 };
+  const first = { version: 1, nonce: 0, parents: [], epoch: 0, payload: {} } as const;
+  const body = { ...slot, ...first, account: ledger.account, type: "SupportFormat" };
+  const author = { author: "phone", authorization: { kind: "device" } } as const;
+  ledger.append(signEvent({ ...body, ...author }, phone.signing.secretKey).bytes);
+  startOn(ledger, laptop);
+  expect(() => requireRelease(ledger, both, 5, "this")).toThrow(
+    expect.objectContaining({
+      code: "Outdated",
+      what: "this needs version 0.5, which phone has not advertised",
+      missing: ["phone"],
+      blamed: [],
+    }),
+  );
+  startOn(ledger, phone);
+  startOn(ledger, phone);
+  expect(both.map((id) => releaseOf(ledger, id))).toEqual([5, 5]);
+  // Version 0.4 has the same function.
+  expect(both.map((id) => mayReadComputed(ledger, id))).toEqual([true, true]);
+  const events = ledger.events({ session: FORMAT_SESSION });
+  expect(events.map((event) => ledger.equivocation(event))).toEqual([[], [], []]);
 });
 
 it("advertises later if the disk was full", () => {
