@@ -14,13 +14,16 @@ export { choreography, event, everyone, many, one, type } from "./dsl/index.ts";
 export { ProtocolError, accepted, rejected, uncounted } from "./dsl/index.ts";
 export type {
   Agreed,
+  HeldKey,
   HistoryEntry,
   HistoryEntryOf,
   Prompt,
   PromptOf,
   ProtocolErrorReason,
+  PublicPackage,
   Retry,
   RoleActions,
+  SharedKey,
   View,
 } from "./dsl/index.ts";
 export { verifyStatement } from "./protocols/signing/statement.ts";

@@ -14,7 +14,14 @@ export type * from "./errors/errors.ts";
 export type * from "./model/event.ts";
 export type * from "./model/global.ts";
 export type * from "./model/global-type.ts";
-export type { HeldKey, PublicPackage, SharedKey } from "./model/keys.ts";
+export type {
+  HeldKey,
+  HeldKeys,
+  NoShare,
+  PublicPackage,
+  SharedKey,
+  SharedKeys,
+} from "./model/keys.ts";
 export type * from "./model/role.ts";
 export type * from "./model/secret.ts";
 export type { CallMarks } from "./model/call-marks.ts";

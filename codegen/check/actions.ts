@@ -33,6 +33,7 @@ import { failoverAdvice, nondeterminismAdvice, readAdvice } from "./read-advice.
  */
 const commonFields = [
   "params",
+  "keys",
   "session",
   "participants",
   "cast",
@@ -55,7 +56,7 @@ const exemption =
  * `amountFields`.
  */
 const amountOptions = new Set(["within", "epochs", "atLeast", "atMost"]);
-const amountFields: ReadonlySet<string> = new Set(["params", "participants", "turn"]);
+const amountFields: ReadonlySet<string> = new Set(["params", "participants", "keys", "turn"]);
 const amountAdvice = "Compute it from params, participants and turn only";
 
 /**

@@ -91,6 +91,7 @@ function hasFormat1({ file, instance, global }: SourceChoreography): boolean {
  */
 function usesFeatureAfterFormat1(global: GlobalType<SourceCode>): boolean {
   return (
+    global.keys !== undefined ||
     impliedEvents(global).length > 0 ||
     calleesIn(global.steps).some((callee) => "declaredName" in callee) ||
     allSteps(global.steps).some(

@@ -43,7 +43,7 @@ export function hashOf(structure: object): string {
 
 /** Returns the JSON data to hash for `global`, with its user code represented by `code`. */
 export function structureOf(global: GlobalType<SourceCode>, code: CodeForms): object {
-  const { name, roles, session, abort, steps, result, results } = global;
+  const { name, roles, session, abort, steps, result, results, keys } = global;
   return {
     name,
     roles: Object.entries(roles),
@@ -57,6 +57,7 @@ export function structureOf(global: GlobalType<SourceCode>, code: CodeForms): ob
     steps: steps.map((step) => structureOfStep(step, code)),
     result,
     ...(results && { results: Object.entries(results) }),
+    ...(keys && { keys }),
   };
 }
 

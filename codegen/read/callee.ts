@@ -10,7 +10,7 @@ import type { Callee } from "../../dsl/model/global.ts";
 import { present } from "../../dsl/support/defined-fields.ts";
 import { Options, argument, callsAfter } from "./calls.ts";
 import { moduleExtension } from "./extension.ts";
-import { isEnd, protocolNameOf, readEnd, readRoles } from "./header.ts";
+import { isEnd, protocolNameOf, readEnd, readKeys, readRoles } from "./header.ts";
 import { calledInstance, exportedInstance, instanceAround, ownerFileOf } from "./instances.ts";
 import type { Instance } from "./instances.ts";
 import {
@@ -63,6 +63,7 @@ export function readCallee(expression: Expression, readChain: ReadChain): Source
     name,
     ...present({ declaredName: instance?.declaredName }),
     roles: readRoles(new Options(argument(opening, 1)), language),
+    ...readKeys(new Options(argument(opening, 1))),
     ...(last === undefined ? {} : readEnd(last).result),
     steps: readChain(opening, language),
   };

@@ -4,6 +4,7 @@
  */
 import { Node } from "ts-morph";
 import type { CallExpression } from "ts-morph";
+import { keysFault } from "../../dsl/check/keys.ts";
 import { WRITE_DURATION, isMisspeltDuration } from "../../dsl/check/time.ts";
 import type { SourceLocation } from "../../dsl/errors/errors.ts";
 import type { GlobalType } from "../../dsl/model/global.ts";
@@ -31,12 +32,30 @@ export function readHeader(opening: CallExpression, language: Language): SourceH
       name: protocolNameOf(opening),
       roles: readRoles(options, language),
       session: options.text("session"),
+      ...readKeys(options),
       abort: options.has("abort") ? options.code("abort") : abortEvent(opening, defaults),
     },
     sessionPlace: placeOfNode(options.value("session")),
     ...readParams(options, language),
     ...readRerun(options),
   };
+}
+
+/** Reads the names of the threshold keys. They are sorted, so that their order changes no script or digest. */
+export function readKeys(options: Options): Pick<GlobalType<SourceCode>, "keys"> {
+  if (!options.has("keys")) return {};
+  const value = options.value("keys");
+  const list = Node.isAsExpression(value) ? value.getExpression() : value;
+  const elements = Node.isArrayLiteralExpression(list) ? list.getElements() : undefined;
+  const names = elements?.map((each) =>
+    Node.isStringLiteral(each) || Node.isNoSubstitutionTemplateLiteral(each)
+      ? each.getLiteralValue()
+      : undefined,
+  );
+  const fault = keysFault(names);
+  if (fault === undefined) return { keys: (names ?? []).map(String).toSorted() };
+  const node = fault.index === undefined ? undefined : elements?.[fault.index];
+  throw refuse(node ?? value, fault.what, fault.todo);
 }
 
 function readRerun(options: Options): Pick<SourceHeader, "rerun"> {

@@ -29,7 +29,7 @@ import type { NameOfScript } from "./instructions.ts";
 import { indented, printValue } from "./layout.ts";
 import type { Written } from "./layout.ts";
 import { writeRecursions, writeStreams } from "./recursions.ts";
-import { firstLine, printName, versionLines } from "./script.ts";
+import { firstLine, keysLines, printName, versionLines } from "./script.ts";
 
 /**
  * The fields that an outline replaces by a placeholder. A device calls these functions only in its
@@ -84,6 +84,7 @@ export function printOutlines(choreography: SourceChoreography, roles: readonly 
     `  protocol: ${printName(choreography)},`,
     ...versionLines(choreography),
     ...(params === undefined ? [] : [`  params: ${indented(params.text, "  ")},`]),
+    ...keysLines(global),
     `  abort: ${indented(global.abort.text, "  ")},`,
     ...dates,
     "  outline: true,",

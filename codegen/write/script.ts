@@ -104,6 +104,7 @@ export function scriptParts(
     `  role: "${role}",`,
     ...(format === 1 ? [`  digest: "${legacyDigestOf(global)}",`] : versionLines(choreography)),
     ...(params === undefined ? [] : [`  params: ${indented(params.text, "  ")},`]),
+    ...keysLines(global),
     ...(choreography.rerun === false ? ["  rerun: false,"] : []),
     `  abort: ${indented(global.abort.text, "  ")},`,
     `  steps: ${printValue(steps, "  ", "steps: ,".length)},`,
@@ -121,6 +122,11 @@ export function scriptParts(
     `export type ${checkTypeName} = Unchanged<ChangeIn<typeof ${binding}, ${expectedTypeName}>>;`,
   ];
   return { names: [...userImports, ...scripts.names], lines };
+}
+
+/** Prints the field `keys` of a script or an outline, if the header has that option. */
+export function keysLines({ keys }: SourceChoreography["global"]): readonly string[] {
+  return keys === undefined ? [] : [`  keys: [${keys.map((name) => `"${name}"`).join(", ")}],`];
 }
 
 /**

@@ -3,7 +3,7 @@
  * scripts. An application uses it to start sessions and to accept invitations.
  */
 import type { Collected } from "../model/action.ts";
-import type { AmountFunction, Delay } from "../model/amount.ts";
+import type { Delay } from "../model/amount.ts";
 import type { AnyEvent, PayloadOf, PayloadSchema } from "../model/event.ts";
 import type { Choreography, ChoreographyType, HeadType } from "../model/global-type.ts";
 import type { OfChoreography, OfContract, OfRoles } from "../model/actions-option.ts";
@@ -163,14 +163,7 @@ export type Outlines<Name extends string, Roles extends string> = {
  */
 export type AmountsOf<G> =
   G extends ChoreographyType<infer H, unknown, unknown, unknown, string>
-    ? Readonly<
-        Record<
-          string,
-          WithAmounts<
-            number | string | AmountFunction<H["params"], Participants<H["ones"], H["families"]>>
-          >
-        >
-      >
+    ? Readonly<Record<string, WithAmounts<string | H["amount"]>>>
     : never;
 
 /**

@@ -3,6 +3,7 @@
  * frozen global type, and `returns` validates the result. `chain.ts` has the static types.
  */
 import { checkGlobal } from "../check/check.ts";
+import { keysFault } from "../check/keys.ts";
 import {
   atMostWithUntil,
   deadlineFault,
@@ -76,10 +77,21 @@ export function buildChain(
   session: string,
   abort: unknown = { name: standardAbort },
   within?: unknown,
+  keys?: unknown,
 ): UntypedChain {
   const kinds = Object.entries(roles).map(([role, { kind }]) => [role, kind] as const);
   const byName = Object.freeze(Object.fromEntries(kinds));
-  return extend({ name, roles: byName, session, abort, steps: Object.freeze([]) }, within);
+  const header = { name, roles: byName, session, abort, ...keysField(name, keys) };
+  return extend({ ...header, steps: Object.freeze([]) }, within);
+}
+
+/** Validates the header's option `keys`, and returns it as a field of the global type. */
+function keysField(protocol: string, keys: unknown): Pick<Callee, "keys"> {
+  if (keys === undefined) return {};
+  const fault = keysFault(keys);
+  if (fault === undefined) return { keys: Object.freeze([keys].flat().map(String).toSorted()) };
+  const { what, todo } = fault;
+  throw new ProtocolError({ code: "InvalidDeclaration", what, todo, where: { protocol } });
 }
 
 /**
@@ -227,8 +239,8 @@ function resultFields(
   return label === nothing ? {} : { result: label };
 }
 
-function calleeOf({ name, roles, result, results, steps }: GlobalType<unknown>): Callee {
-  return Object.freeze({ name, roles, steps, ...present({ result, results }) });
+function calleeOf({ name, roles, keys, result, results, steps }: GlobalType<unknown>): Callee {
+  return Object.freeze({ name, roles, steps, ...present({ keys, result, results }) });
 }
 
 /**

@@ -2,7 +2,8 @@
  * `choreography()`, the entry point of the language. It validates the header (roles, session type,
  * parameters) and returns a `Chain` to which the author adds steps.
  */
-import type { AmountFunction, NumberParam } from "../model/amount.ts";
+import type { KeysFault } from "../check/keys.ts";
+import type { AmountFunction, AmountFunctionWithKeys, NumberParam } from "../model/amount.ts";
 import type { Duration } from "../model/duration.ts";
 import type { ADurationSuchAs, WrittenAs } from "../model/hints.ts";
 import type {
@@ -12,7 +13,7 @@ import type {
   EventType,
   PayloadSchema,
 } from "../model/event.ts";
-import type { Head, Nil, TypeWitness } from "../model/global-type.ts";
+import type { Head, HeadType, HeadWithKeys, Nil, TypeWitness } from "../model/global-type.ts";
 import type { Everyone, Many, One, RoleName, Roles } from "../model/role.ts";
 import type { InParams, Secrecy } from "../model/secret.ts";
 import type { ParseSession, SessionFault } from "../session/expect-type.ts";
@@ -23,10 +24,10 @@ import type { OptionsOf } from "./options.ts";
 
 /**
  * The type of a chain without steps: no role knows a value yet, and no lock is held. It is
- * `Halted`, which suppresses further errors, if the session type or the roles are invalid. `R` is
+ * `Halted`, which suppresses further errors, if the session type, the roles or the keys are invalid. `R` is
  * the header's `roles`, `S` its session type, and `Given` the names of its written options.
  * `Params` are the params as parsed, `Input` the params before parsing, `Device` the private
- * inputs, and `Abort` the abort event.
+ * inputs, `Abort` the abort event, and `Keys` the option `keys`.
  */
 type EmptyChain<
   Name extends string,
@@ -37,23 +38,27 @@ type EmptyChain<
   Abort extends AbortEvent,
   Input,
   Given,
-> = [SessionFault<S>] extends [never]
+  Keys,
+> = [SessionFault<S> | KeysFault<Keys>] extends [never]
   ? R extends Roles
     ? Chain<
-        Head<
-          Name,
-          // The template literals reduce each union to plain names. Otherwise the unions would
-          // refer to `R`, which the compiler would walk at each step and could print as an alias
-          // instead of the roles.
-          `${{ [K in RoleName<R>]: R[K] extends One ? K : never }[RoleName<R>]}`,
-          `${{ [K in RoleName<R>]: R[K] extends Many ? K : never }[RoleName<R>]}`,
-          Params,
-          Device,
-          Abort,
-          Input,
-          // An unknown option may be a misspelt `within`, so assume a default deadline rather than
-          // report an error on every step.
-          [Given] extends [HeaderOption] ? "within" & Given : "within"
+        WithKeys<
+          Head<
+            Name,
+            // The template literals reduce each union to plain names. Otherwise the unions would
+            // refer to `R`, which the compiler would walk at each step and could print as an alias
+            // instead of the roles.
+            `${{ [K in RoleName<R>]: R[K] extends One ? K : never }[RoleName<R>]}`,
+            `${{ [K in RoleName<R>]: R[K] extends Many ? K : never }[RoleName<R>]}`,
+            Params,
+            Device,
+            Abort,
+            Input,
+            // An unknown option may be a misspelt `within`, so assume a default deadline rather than
+            // report an error on every step.
+            [Given] extends [HeaderOption] ? "within" & Given : "within"
+          >,
+          Keys
         >,
         ParseSession<S>,
         Readonly<Record<RoleName<R> | Everyone, unknown>>,
@@ -65,12 +70,19 @@ type EmptyChain<
     : Halted
   : Halted;
 
+/** The header `H` with the option `Keys`, which is `never` if the header lacks it. */
+type WithKeys<H extends HeadType, Keys> = [Keys] extends [never]
+  ? H
+  : HeadWithKeys<H, KeyNames<Keys>>;
+
+type KeyNames<Keys> = Keys extends readonly (infer Name extends string)[] ? Name : never;
+
 /**
  * Starts the definition of a choreography. Add its steps with the chain's verbs, and end it with `returns`.
  * docs/reference/language.md#verbs lists them with their options.
  *
  * @param name the protocol's name, unique in the program
- * @param options its roles, session type, parameters, default deadline, private inputs and abort event
+ * @param options its roles, session type, parameters, default deadline, private inputs, threshold keys and abort event
  * @returns a chain that takes the steps in the order of the session type
  * @throws ProtocolError `InvalidDeclaration` for an invalid declaration that was not type-checked
  * @tier everyday
@@ -98,15 +110,16 @@ export function choreography<
   Device = unknown,
   Input = unknown,
   Given extends string = never,
+  const Keys = never,
 >(
   name: Name,
-  options: ChoreographyOptions<R, S, Params, Device, Abort, Input> &
+  options: ChoreographyOptions<R, S, Params, Device, Abort, Input, Keys> &
     OptionsOf<"choreography", HeaderOption, Given>,
-): EmptyChain<Name, R, S, Params, Device, Abort, Input, Given> {
-  const { roles, session, abort, within } = options;
+): EmptyChain<Name, R, S, Params, Device, Abort, Input, Given, Keys> {
+  const { roles, session, abort, within, keys } = options;
   // The builder is untyped at run time. The cast applies the static checks of `Chain`.
-  const chain: unknown = buildChain(name, roles as Roles, session, abort, within);
-  return chain as EmptyChain<Name, R, S, Params, Device, Abort, Input, Given>;
+  const chain: unknown = buildChain(name, roles as Roles, session, abort, within, keys);
+  return chain as EmptyChain<Name, R, S, Params, Device, Abort, Input, Given, Keys>;
 }
 
 /**
@@ -154,7 +167,20 @@ type ParticipantsOf<R> = {
  */
 type SchemaSuchAs<_Example, Params, Input> = TypeWitness<Params> | PayloadSchema<Params, Input>;
 
-type HeaderOption = "roles" | "session" | "params" | "within" | "device" | "rerun" | "abort";
+/** A function that computes the header's `within`. */
+type DefaultDeadline<Params, Who, Keys> = [Keys] extends [never]
+  ? AmountFunction<Params, Who>
+  : AmountFunctionWithKeys<Params, Who, KeyNames<Keys>>;
+
+type HeaderOption =
+  | "roles"
+  | "session"
+  | "params"
+  | "within"
+  | "device"
+  | "keys"
+  | "rerun"
+  | "abort";
 
 interface ChoreographyOptions<
   R,
@@ -163,6 +189,7 @@ interface ChoreographyOptions<
   Device,
   Abort extends AbortEvent,
   Input,
+  Keys,
 > {
   /** The roles, by name: `{ coordinator: one, participant: many }`. */
   readonly roles: [RolesFault<R>] extends [never] ? R : RolesFault<R>;
@@ -180,9 +207,14 @@ interface ChoreographyOptions<
     | number
     | Duration
     | NoInfer<NumberParam<Params>>
-    | AmountFunction<NoInfer<Params>, NoInfer<ParticipantsOf<R>>>;
+    | NoInfer<DefaultDeadline<Params, ParticipantsOf<R>, Keys>>;
   /** The type of each device's private inputs, as `type<T>()`. Actions read them as `device`. */
   readonly device?: WrittenAs<"type<T>()", Device>;
+  /**
+   * The names of the account's threshold keys that the session uses: `["vault"]`. Every function reads them as
+   * `keys.vault`, and only a role's own actions can read its `share`.
+   */
+  readonly keys?: [KeysFault<Keys>] extends [never] ? Keys : KeysFault<Keys>;
   /**
    * By default, a role that resumes after a restart calls its completed actions and `accept` checks
    * again, so that they can rebuild state on `device`. `false` skips those calls. This option is

@@ -206,7 +206,7 @@ export type LocalContext<
   Unblinds,
 > = At extends Everyone
   ? true extends Unblinds
-    ? AgreedContext<H, Facts, Exclude<Views, Combines>> & H["own"]
+    ? AgreedContext<H, Facts, Exclude<Views, Combines>> & H["unshared"]
     : AgreedContext<H, Facts, Exclude<Views, Combines>>
   : OwnContext<H, Facts, At>;
 

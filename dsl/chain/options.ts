@@ -30,6 +30,10 @@ import type { Interrupts } from "./race.ts";
 export type OwnContext<H extends HeadType, Facts extends AnyFacts, R extends string> = H["own"] &
   Facts[R];
 
+/** The context of an `accept` at role `R`: `OwnContext` without the shares of threshold keys. */
+type AcceptContext<H extends HeadType, Facts extends AnyFacts, R extends string> = H["unshared"] &
+  Facts[R];
+
 /** `OwnContext` with extra fields (`Beside`), such as the receiver's id. */
 type PayloadContext<
   H extends HeadType,
@@ -108,7 +112,7 @@ export interface EventOptions<
    * Each receiver's check of an event. Only an `accepted` event counts; `rejected(…)` also blames its author, and
    * `uncounted` does not.
    */
-  readonly accept?: Accept<PayloadOf<E>, OwnContext<H, Facts, To>>;
+  readonly accept?: Accept<PayloadOf<E>, AcceptContext<H, Facts, To>>;
 }
 
 export interface BroadcastOptions<
@@ -186,7 +190,7 @@ export interface BroadcastOptions<
    * Each receiver's check of an event. Only an `accepted` event counts; `rejected(…)` also blames its author, and
    * `uncounted` does not.
    */
-  readonly accept?: Accept<PayloadOf<E>, OwnContext<H, Facts, Everyone>>;
+  readonly accept?: Accept<PayloadOf<E>, AcceptContext<H, Facts, Everyone>>;
 }
 
 type FamilyCommits = "a family cannot commit: move commits to a later message of a single role";
@@ -347,7 +351,7 @@ export interface CollectOptions<
    * Each receiver's check of an event. Only an `accepted` event counts; `rejected(…)` also blames its author, and
    * `uncounted` does not.
    */
-  readonly accept?: Accept<PayloadOf<E>, OwnContext<H, Facts, Everyone>>;
+  readonly accept?: Accept<PayloadOf<E>, AcceptContext<H, Facts, Everyone>>;
 }
 
 /** The options that `distribute` has in addition to `EventOptions`. */

@@ -2,6 +2,7 @@
  * Amounts: the timeouts, quorum sizes and loop bounds of a choreography. An amount is a number, the
  * name of a numeric parameter, or a function of the parameters.
  */
+import type { SharedKeys } from "./keys.ts";
 import type { Participants } from "./role.ts";
 
 /**
@@ -24,6 +25,11 @@ export interface AmountContext<Params, Who = Participants> {
  */
 export type AmountFunction<Params, Who = Participants> = (
   context: AmountContext<Params, Who>,
+) => number;
+
+/** An `AmountFunction` of a choreography that declares the threshold keys `Keys`. @tier internal */
+export type AmountFunctionWithKeys<Params, Who, Keys extends string> = (
+  context: AmountContext<Params, Who> & SharedKeys<Keys>,
 ) => number;
 
 /** Names of the numeric parameters in `Params`. @tier internal */

@@ -7,9 +7,10 @@
  * types.
  */
 import type { ActionContext, CommonContext } from "./action.ts";
-import type { AmountFunction, AnyAmount, NumberParam } from "./amount.ts";
+import type { AmountFunction, AmountFunctionWithKeys, AnyAmount, NumberParam } from "./amount.ts";
 import type { AbortEvent } from "./event.ts";
 import type { GlobalType } from "./global.ts";
+import type { HeldKeys, SharedKeys } from "./keys.ts";
 import type { Everyone, Participants } from "./role.ts";
 import type { SenderType } from "./sendable.ts";
 import type { Duration } from "./duration.ts";
@@ -96,8 +97,12 @@ export interface HeadType {
   readonly supplies: Supplied<string>;
   /** The standard context of a role's action (`ActionContext`), without step values. */
   readonly own: unknown;
+  /** `own` without the shares of threshold keys: the context of `accept`, and of an action with `unblinds`. */
+  readonly unshared: unknown;
   /** The part of an action's standard context (`own`) that is the same on every device. */
   readonly common: unknown;
+  /** Names of the threshold keys. */
+  readonly keys: string;
   readonly abort: AbortEvent;
 }
 
@@ -212,8 +217,49 @@ export interface Head<
   };
   readonly supplies: Supplied<Defaults>;
   readonly own: ActionContext<Params, Device, Participants<Ones, Families>>;
+  readonly unshared: ActionContext<Params, Device, Participants<Ones, Families>>;
   readonly common: CommonContext<Params, Participants<Ones, Families>>;
+  readonly keys: never;
   readonly abort: Abort;
+}
+
+/**
+ * The header `H` with the threshold keys `Keys`, which every context then has. It wraps `Head`, so
+ * that a choreography without keys does not pay for them.
+ * @tier internal
+ */
+export interface HeadWithKeys<H extends HeadType, Keys extends string> extends HeadType {
+  readonly name: H["name"];
+  readonly ones: H["ones"];
+  readonly families: H["families"];
+  readonly roles: H["roles"];
+  readonly all: H["all"];
+  readonly params: H["params"];
+  readonly input: H["input"];
+  readonly writers: H["writers"];
+  readonly amount:
+    | number
+    | NumberParam<H["params"]>
+    | AmountFunctionWithKeys<H["params"], Participants<H["ones"], H["families"]>, Keys>;
+  readonly span: {
+    /**
+     * How long receivers wait after reaching this step: a duration such as `"30s"`, or a number of
+     * epochs. The name of a numeric parameter or a function of the parameters also gives epochs.
+     * Defaults to the header's `within`.
+     */
+    readonly within?:
+      | ADurationSuchAs
+      | number
+      | Duration
+      | NumberParam<H["params"]>
+      | AmountFunctionWithKeys<H["params"], Participants<H["ones"], H["families"]>, Keys>;
+  };
+  readonly supplies: H["supplies"];
+  readonly own: H["own"] & HeldKeys<Keys>;
+  readonly unshared: H["unshared"] & SharedKeys<Keys>;
+  readonly common: H["common"] & SharedKeys<Keys>;
+  readonly keys: Keys;
+  readonly abort: H["abort"];
 }
 
 /**
@@ -234,7 +280,9 @@ export interface HeadInTurn<H extends HeadType, Turn> extends HeadType {
   readonly span: H["span"];
   readonly supplies: H["supplies"];
   readonly own: H["own"] & Turn;
+  readonly unshared: H["unshared"] & Turn;
   readonly common: H["common"] & Turn;
+  readonly keys: H["keys"];
   readonly abort: H["abort"];
 }
 

@@ -193,7 +193,10 @@ export interface Race<Code> extends Parallel<Code> {
  * duration and the locks that it uses.
  * @tier internal
  */
-export type Callee = Pick<GlobalType<unknown>, "name" | "roles" | "result" | "results" | "steps">;
+export type Callee = Pick<
+  GlobalType<unknown>,
+  "name" | "roles" | "keys" | "result" | "results" | "steps"
+>;
 
 /** The fields of every step that calls another choreography. */
 interface Nested<Code> {
@@ -291,6 +294,8 @@ export interface GlobalType<Code> {
   readonly roles: Readonly<Record<string, "one" | "many">>;
   /** The session type, in its text notation: `"Order . Confirm"`. */
   readonly session: string;
+  /** The names of the threshold keys that the session uses, sorted. Absent if it uses none. */
+  readonly keys?: readonly string[];
   /** The event that a device writes when it aborts the session. */
   readonly abort: Code;
   readonly steps: readonly GlobalStep<Code>[];

@@ -56,3 +56,22 @@ export interface HeldKey extends SharedKey {
 
 /** The keys of the built-in protocols, which a choreography cannot name. @tier internal */
 export const BUILT_IN_KEYS = ["sig", "dkd", "link"] as const;
+
+/** The extra context of a role's own action in a choreography that declares the keys `Names`. @tier internal */
+export interface HeldKeys<Names extends string> {
+  /** The threshold keys that the header declares, with this device's shares. */
+  readonly keys: { readonly [Name in Names]: HeldKey };
+}
+
+/** The extra context of every other function of that choreography. @tier internal */
+export interface SharedKeys<Names extends string> {
+  /** The threshold keys that the header declares. Only a role's own action can read a `share`. */
+  readonly keys: {
+    readonly [
+      Name in Names
+    ]: NoShare<"only a role's own action has the secret share: use it in a payload, or a local at one role">;
+  };
+}
+
+/** A `SharedKey` whose `_Sentence` the compiler prints when code reads `share`. @tier internal */
+export interface NoShare<_Sentence extends string> extends SharedKey {}

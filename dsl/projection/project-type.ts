@@ -83,7 +83,7 @@ interface NamesOf<H extends HeadType, Facts, Declared, Role extends string> {
     Facts[Role & keyof Facts] &
     FactsOfParts<Declared, Role> &
     TurnOf<Declared>;
-  readonly all: H["own"] &
+  readonly all: H["unshared"] &
     Facts[Everyone & keyof Facts] &
     FactsOfParts<Declared, Everyone> &
     TurnOf<Declared>;
