@@ -7,9 +7,10 @@
  */
 import { equalBytes, toHex } from "../runtime/crypto/hash.ts";
 import { ProtocolError } from "../dsl/index.ts";
+import { isBytes } from "../dsl/support/built-ins.ts";
 import type { Constitution, GroupKey } from "../runtime/account/constitution.ts";
 import { encode } from "../runtime/value/cbor.ts";
-import { MAX_KEPT_BYTES, loadValues } from "../runtime/event/erasable.ts";
+import { MAX_KEPT_BYTES, loadValues, readValues } from "../runtime/event/erasable.ts";
 import type { ErasableSecrets } from "../runtime/event/erasable.ts";
 import { oneByOne } from "../runtime/event/one-by-one.ts";
 import { list } from "../runtime/schema.ts";
@@ -139,6 +140,22 @@ export class KeptShares {
   /** Every share that this device holds, oldest first. */
   all(): Promise<readonly KeyShare[]> {
     return this.#load();
+  }
+
+  /**
+   * Like `all`, for an action that reads its share as a field. @internal
+   * @throws ProtocolError `InvalidState` if the store loads asynchronously
+   */
+  allNow(): readonly KeyShare[] {
+    const stored = this.#secrets.load(file);
+    if (stored === undefined || isBytes(stored))
+      return readValues(stored, file, keyShares, damaged) ?? [];
+    void Promise.resolve(stored).catch(() => undefined);
+    throw new ProtocolError({
+      code: "InvalidState",
+      what: "a choreography with keys needs a store of secrets whose load returns at once",
+      todo: "Use Home, or pass a KeyStore's erasable to deviceOf",
+    });
   }
 
   /** Erases this device's share of a package. */

@@ -5,10 +5,12 @@
 import { ProtocolError } from "../dsl/index.ts";
 import type { PublicPackage } from "../dsl/index.ts";
 import type { GroupKey } from "../runtime/account/constitution.ts";
-import { equalBytes, labelled } from "../runtime/crypto/hash.ts";
-import { verifyingShareAt } from "../runtime/crypto/secret-sharing.ts";
+import { equalBytes } from "../runtime/crypto/hash.ts";
+import { packageHash } from "../runtime/crypto/key-package.ts";
 import { bytes, list, number, record, text } from "../runtime/schema.ts";
 
+export { memberNumber, publicPackageOf, verifyingShareOf } from "../runtime/crypto/key-package.ts";
+export { packageHash };
 export type { PublicPackage };
 
 /**
@@ -35,39 +37,6 @@ export const keyShare = record<KeyShare>({
     verifyingShares: list(bytes(32)),
   }),
 });
-
-/** Builds a public package from the Feldman commitments of a sharing. */
-export function publicPackageOf(
-  about: Pick<PublicPackage, "account" | "keyset" | "members">,
-  commitments: readonly Uint8Array[],
-): PublicPackage {
-  const { account, keyset, members } = about;
-  const [groupKey = new Uint8Array()] = commitments;
-  const verifyingShares = members.map((_, index) => verifyingShareAt(commitments, index + 1));
-  const threshold = commitments.length;
-  return { account, keyset, threshold, members, groupKey, commitments, verifyingShares };
-}
-
-/** Returns the 32-byte hash that identifies a public package. It covers every field. @tier advanced */
-export function packageHash(shared: PublicPackage): Uint8Array {
-  const { account, keyset, threshold, members, groupKey } = shared;
-  const { commitments, verifyingShares } = shared;
-  const counts = [threshold, members.length, commitments.length, verifyingShares.length].join(" ");
-  const elements = [groupKey, ...commitments, ...verifyingShares];
-  return labelled("aura/package/v1", account, keyset, counts, ...members, ...elements);
-}
-
-/** Returns the number of a member's share, from 1, or 0 for a device that has none. */
-export function memberNumber({ members }: Pick<PublicPackage, "members">, device: string): number {
-  return members.indexOf(device) + 1;
-}
-
-/**
- * Returns a member's share times the base element, or an empty array for a device that has none.
- */
-export function verifyingShareOf(shared: PublicPackage, device: string): Uint8Array {
-  return shared.verifyingShares[memberNumber(shared, device) - 1] ?? new Uint8Array();
-}
 
 /** The session parameters that identify a threshold key. @tier advanced */
 export interface AboutKey {

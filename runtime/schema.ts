@@ -8,6 +8,7 @@ import { isBytes } from "../dsl/support/built-ins.ts";
 import { ProtocolError } from "../dsl/errors/errors.ts";
 import type { AbortPayload, NoPayload, PayloadSchema, StandardSchema } from "../dsl/model/event.ts";
 import type { Blame } from "../dsl/errors/errors.ts";
+import type { PublicPackage } from "../dsl/model/keys.ts";
 import type { Secret, WithPlainSecrets } from "../dsl/model/secret.ts";
 import { secretSchema } from "./value/secret-schema.ts";
 import { pure } from "./value/varying.ts";
@@ -246,6 +247,20 @@ export const nothing: Schema<NoPayload> = record<NoPayload>({});
  * @tier everyday
  */
 export const deviceId: Schema<string> = text({ matches: /^[a-z0-9][a-z0-9-]{0,31}$/ });
+
+/**
+ * A threshold key's public package, for a message that passes one to a contact.
+ * @tier everyday
+ */
+export const publicPackage: Schema<PublicPackage> = record<PublicPackage>({
+  account: text({ max: 64 }),
+  keyset: text({ matches: /^[a-z][a-z0-9-]{0,31}$/ }),
+  threshold: integer({ min: 1, max: 64 }),
+  members: list(deviceId, { max: 64 }),
+  groupKey: bytes(32),
+  commitments: list(bytes(32), { max: 64 }),
+  verifyingShares: list(bytes(32), { max: 64 }),
+});
 
 const reason = text({ max: 200 });
 const hash = text({ matches: /^[0-9a-f]{64}$/ });

@@ -7,6 +7,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Home, createAccount } from "../../hosts/device/index.ts";
 import type { Policy } from "../../hosts/device/index.ts";
+import { requireKeyless } from "../../runtime/session/keys/pin.ts";
 import { requireAccountless } from "../../runtime/session/parties/requirements.ts";
 import type { AnyProtocol } from "../../runtime/session/parties/requirements.ts";
 import type { AddCommand, CommandHost } from "../../codegen/command.ts";
@@ -94,6 +95,7 @@ export const addRun: AddCommand = (program, host, exit) => {
           `Choose from ${Object.keys(protocol.roles).join(", ")}`,
         );
       requireAccountless(protocol);
+      requireKeyless(protocol, "aura run");
       if (params !== undefined) {
         requireParams(protocol, paramsOf(protocol, params));
         const taker = { protocol: protocol.name, params: protocol.params };

@@ -1,5 +1,6 @@
 /** Validates the options of `connect` at run time, since JavaScript callers can pass anything. */
 import type { Duration } from "../../dsl/model/duration.ts";
+import { requireKeyless } from "../../runtime/session/keys/pin.ts";
 import { requireAccountless } from "../../runtime/session/parties/requirements.ts";
 import type { AnyProtocol } from "../../runtime/session/parties/requirements.ts";
 import type { OrphanHandlers } from "../../runtime/session/journal/orphan.ts";
@@ -59,6 +60,7 @@ export function checked(
   const url = String(options.url).trim().replace(/^http/i, "ws").replace(/#.*/, "");
   const roles = [...new Set([options.role].flat())].toSorted();
   requireAccountless(protocol);
+  requireKeyless(protocol, "connect");
   otherRoles(protocol, roles, room !== undefined);
   bindRoles(protocol.scripts, roles, actionsForVersion(protocol, options.actions));
   if (folder === undefined) requireNewParams(protocol, options);

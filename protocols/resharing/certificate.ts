@@ -3,6 +3,7 @@
  * and can be checked without the resharing session. Guardians' packages need one, because no
  * constitution vouches for them.
  */
+import { isSharing } from "../../runtime/crypto/key-package.ts";
 import { provesFactor } from "../../runtime/crypto/factor-proof.ts";
 import { isElement } from "../../runtime/crypto/ristretto.ts";
 import { membersOf } from "../../runtime/event/session.ts";
@@ -49,13 +50,8 @@ export function describedPackage(
   account: string,
   description: PackageDescription,
 ): PublicPackage | undefined {
-  const { members, commitments } = description;
-  const isValid =
-    commitments.length > 0 &&
-    commitments.length <= members.length &&
-    new Set(members).size === members.length &&
-    commitments.every(isElement);
-  return isValid ? publicPackageOf({ ...description, account }, commitments) : undefined;
+  if (!isSharing(description)) return undefined;
+  return publicPackageOf({ ...description, account }, description.commitments);
 }
 
 /**

@@ -94,7 +94,16 @@ export async function loadValues<Values>(
   schema: Schema<Values>,
   damaged: { readonly what: string; readonly todo: string },
 ): Promise<Values | undefined> {
-  const stored = await secrets.load(name);
+  return readValues(await secrets.load(name), name, schema, damaged);
+}
+
+/** Like {@link loadValues}, for the bytes that a store has returned. */
+export function readValues<Values>(
+  stored: Uint8Array | undefined,
+  name: string,
+  schema: Schema<Values>,
+  damaged: { readonly what: string; readonly todo: string },
+): Values | undefined {
   if (stored === undefined) return undefined;
   const reading = readCbor(stored, { maxBytes: MAX_KEPT_BYTES, maxDepth: 8 });
   if (reading.ok) refuseNewer(`the stored record "${name}"`, reading.value);

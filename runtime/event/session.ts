@@ -11,6 +11,8 @@ import { readCbor } from "../value/cbor.ts";
 import { fromWire } from "../value/wire.ts";
 import { byName } from "./by-name.ts";
 import { detached } from "./detached.ts";
+import { unpackNonce } from "./pinned-keys.ts";
+import type { PinnedKeys } from "./pinned-keys.ts";
 
 /** The devices that play `role`. */
 export function membersOf(participants: Participants, role: string): readonly string[] {
@@ -25,7 +27,7 @@ export function rolesPlayedBy(participants: Participants, device: string): reado
 }
 
 /** @tier advanced */
-export interface Session {
+export interface Session extends PinnedKeys {
   /**
    * The session id, in hex. It is a hash of all the other fields, so devices with the same id agree
    * on them.
@@ -185,8 +187,8 @@ export function openedBy(origin: SessionOrigin): OpenedSession | undefined {
   const session = decoded.get(origin) ?? readOrigin(origin);
   if (session === undefined) return undefined;
   if (Object.isFrozen(origin)) decoded.set(origin, session);
-  const { params, groupKey } = session;
-  return { ...session, params: detached(params), ...present({ groupKey: detached(groupKey) }) };
+  const { params, groupKey, keys } = session;
+  return { ...session, ...detached({ params, ...present({ groupKey, keys }) }) };
 }
 
 /** A session's params as its opener sent them, before any schema. */
@@ -198,7 +200,7 @@ export function sentParams({ origin }: Pick<Session, "origin">): unknown {
 export function nonceOf(origin: SessionOrigin): Uint8Array | undefined {
   const reading = origin.kind === "opened" ? readCbor(origin.bytes, limits) : undefined;
   return reading?.ok === true && v.is(originShapes.opened, reading.value)
-    ? reading.value.nonce
+    ? unpackNonce(reading.value.nonce).nonce
     : undefined;
 }
 
@@ -228,7 +230,10 @@ export function readOrigin(origin: SessionOrigin): OpenedSession | undefined {
           roles: output.segment,
         }
       : undefined;
+  const { keys, deviceNames }: PinnedKeys = "nonce" in output ? unpackNonce(output.nonce) : {};
   const optionalFields = present({
+    keys: detached(keys),
+    deviceNames: detached(deviceNames),
     expires,
     pace,
     epochMs,

@@ -10,6 +10,7 @@ import { membersOf } from "../event/session.ts";
 import { epochsOfDelay } from "./delay.ts";
 import { callAuthor } from "./instruction.ts";
 import type { ScriptSession } from "./instruction.ts";
+import { keysField } from "./shared-keys.ts";
 import { secondsOf } from "../../dsl/model/duration.ts";
 
 /** A node's evaluated durations, in epochs, and counts. Each is 0 if the node does not have it. */
@@ -125,15 +126,17 @@ function isWhole(value: number, from: number, to = Number.MAX_SAFE_INTEGER): boo
  */
 function evaluateAmount(
   amount: AnyAmount,
-  { params, participants, epochMs = 1000 }: ScriptSession,
+  session: ScriptSession,
   turn: number,
 ): { readonly value: number | undefined; readonly cause?: unknown } {
+  const { params, participants, epochMs = 1000 } = session;
   const seconds = secondsOf(amount);
   if (seconds !== undefined) return { value: Math.ceil((seconds * 1000) / epochMs) };
   if (typeof amount === "string") return { value: parameter(amount, params) };
   if (typeof amount === "number") return { value: amount };
   try {
-    return { value: numberIn(callAuthor(amount, Object.freeze({ params, participants, turn }))) };
+    const context = Object.freeze({ params, participants, turn, ...keysField(session) });
+    return { value: numberIn(callAuthor(amount, context)) };
   } catch (cause) {
     return { value: undefined, cause };
   }

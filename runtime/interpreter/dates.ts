@@ -16,6 +16,7 @@ import { amountsOf, delayOf } from "./amount.ts";
 import { callAuthor } from "./instruction.ts";
 import type { DatesByName, Facts, InterpreterState, Turn } from "./instruction.ts";
 import { commonTurns, iterationContext, turnIn } from "./turns.ts";
+import { keysField } from "./shared-keys.ts";
 
 /** The part of the interpreter's state that evaluating a date needs. */
 export type DateScope = Pick<
@@ -183,6 +184,7 @@ function evaluateDate(
   const context = {
     ...detached({ ...Object.fromEntries(values), params, participants }),
     ...iterationContext(commonTurns(scope)),
+    ...keysField(scope.session),
   };
   try {
     const value = callAuthor(date.until, Object.defineProperties(context, replaced));

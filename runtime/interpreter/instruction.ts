@@ -12,6 +12,7 @@ import type { ProtocolError } from "../../dsl/errors/errors.ts";
 import type { RaceNode, Script, ScriptBody } from "../../dsl/projection/script.ts";
 import type { Retry } from "../../dsl/model/retry.ts";
 import type { Participants } from "../../dsl/model/role.ts";
+import type { PinnedKeys } from "../event/pinned-keys.ts";
 
 /** The values that a role knows, by label. @tier advanced */
 export type Facts = Readonly<Record<string, unknown>>;
@@ -380,7 +381,7 @@ export type Instruction =
  * The session data that the interpreter needs to run a script.
  * @tier advanced
  */
-export interface ScriptSession {
+export interface ScriptSession extends PinnedKeys {
   /** Id of the device that runs the script, which identifies it within its family. */
   readonly self?: string;
   readonly params: unknown;

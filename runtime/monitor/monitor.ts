@@ -62,7 +62,10 @@ import type { SeenWorld } from "./seen-world.ts";
 
 /** @tier advanced */
 export interface MonitorOptions {
-  readonly session: Pick<Session, "id" | "participants" | "params" | "groupKey" | "segment">;
+  readonly session: Pick<
+    Session,
+    "id" | "participants" | "params" | "groupKey" | "segment" | "keys"
+  >;
   /** The scripts of all roles. Events of a role whose script is missing are not checked. */
   readonly scripts: ScriptsByRole;
   /** Looks up an event by hash. */
@@ -326,8 +329,11 @@ export class SessionMonitor {
   #initialProgress(script: Script, self: string): Progress {
     // This script uses the params, which are withheld, so the counts and deadlines of its waits are
     // unknown. Accept any order of steps.
-    if (this.#options.lacksParams === true && usesParams(script)) return { states: undefined };
-    const { segment } = this.#options.session;
+    const { segment, keys } = this.#options.session;
+    // The same holds for a nested session's keys, which only its outermost caller's origin has.
+    const lacksKeys = script.keys !== undefined && keys === undefined;
+    if ((this.#options.lacksParams === true || lacksKeys) && usesParams(script))
+      return { states: undefined };
     const first = start(script, { ...this.#options.session, self });
     if (segment === undefined) return { states: [localState(first, 0)] };
     // This session is a segment of an unbounded loop, so the role starts inside that loop.

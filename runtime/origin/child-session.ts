@@ -5,6 +5,7 @@
  */
 import { ProtocolError } from "../../dsl/errors/errors.ts";
 import { present } from "../../dsl/support/defined-fields.ts";
+import { inheritedKeys } from "../event/pinned-keys.ts";
 import { idOf } from "../event/session.ts";
 import type { Session } from "../event/session.ts";
 import { encode } from "../value/cbor.ts";
@@ -94,6 +95,7 @@ export function childSessionFromWire(
     params,
     participants,
     ...inherited,
+    ...inheritedKeys(parent, script.keys),
     origin,
   });
 }

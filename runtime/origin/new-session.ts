@@ -4,6 +4,8 @@ import { present } from "../../dsl/support/defined-fields.ts";
 import type { Participants } from "../../dsl/model/role.ts";
 import type { AccountRoster } from "../account/authority.ts";
 import { detached } from "../event/detached.ts";
+import { packNonce } from "../event/pinned-keys.ts";
+import type { PinnedKeys } from "../event/pinned-keys.ts";
 import { idOf } from "../event/session.ts";
 import type { Session } from "../event/session.ts";
 import { encode } from "../value/cbor.ts";
@@ -14,7 +16,7 @@ import type { ScriptHeader } from "./params.ts";
 import type { Parser } from "../value/parse.ts";
 
 /** @tier advanced */
-export interface SessionSpec {
+export interface SessionSpec extends PinnedKeys {
   /** The account and its current members. */
   readonly roster: Pick<AccountRoster, "account" | "constitution">;
   /** The script of any role of the protocol. */
@@ -69,7 +71,7 @@ export function openSessionFromWire(
     protocol,
     digest,
     params: wire,
-    nonce,
+    nonce: packNonce(nonce, spec),
     ...optionalFields,
   };
   const binding = encode({ ...originFields, cast: participants });
@@ -84,6 +86,7 @@ export function openSessionFromWire(
     params,
     participants,
     ...optionalFields,
+    ...present({ keys: detached(spec.keys), deviceNames: detached(spec.deviceNames) }),
     origin,
   });
 }

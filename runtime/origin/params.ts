@@ -22,7 +22,7 @@ import { secretsIn } from "../value/secret.ts";
 /** The fields of a script that decide how a session's params are read. */
 export type ScriptHeader = Pick<
   Script,
-  "protocol" | "digest" | "legacyDigest" | "format" | "params"
+  "protocol" | "digest" | "legacyDigest" | "format" | "params" | "keys"
 >;
 
 /**

@@ -81,6 +81,18 @@ export function secretsIn(value: unknown): ReadonlyMap<unknown, readonly string[
   return found;
 }
 
+/** Yields a value and everything in it, including its primitive fields. Getters are not run. */
+export function* partsOf(value: unknown): Generator<unknown, void> {
+  const objects = new Set([value]);
+  for (const part of objects) {
+    yield part;
+    for (const [, field] of fieldsOf(part)) {
+      if (typeof field !== "object") yield field;
+      else if (objects.size <= MAX_VISITS) objects.add(field);
+    }
+  }
+}
+
 function pathTo(place: Place | undefined): readonly string[] {
   const keys: string[] = [];
   for (let at = place; at !== undefined; at = at.above) keys.push(at.key);

@@ -18,6 +18,7 @@ const stages = [
   "calls",
   "receive",
   "actions",
+  "keys",
   "send",
   "sealing",
   "observe",

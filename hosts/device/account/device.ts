@@ -23,6 +23,7 @@ import type {
 } from "../../../runtime/index.ts";
 import { flushMicrotasks } from "../../../runtime/task.ts";
 
+import { keyHolderOf } from "./key-holder.ts";
 import { AccountKeys } from "./keys.ts";
 import { leaveAbandonedCalls } from "./abandoned-calls.ts";
 import type { ApprovalOptions, CallOptions } from "./calls.ts";
@@ -143,7 +144,8 @@ export class AccountDevice {
     // steps: built-in protocols have none, and their other orphans contain key shares.
     const onOrphan: typeof options.onOrphan =
       options.onOrphan && ((orphan) => (orphan.once ? options.onOrphan?.(orphan) : undefined));
-    const agent = new DeviceAgent({ ...options, off: signal, group, onOrphan });
+    const keyHolder = keyHolderOf(options, () => this.#context);
+    const agent = new DeviceAgent({ ...options, off: signal, group, onOrphan, keyHolder });
     const approve = (proposal: Proposal, asking: Asking): Promise<boolean | Verdict> =>
       this.#keyChanges.consent.toVote(proposal, asking);
     const keeper = new AccountKeeper({ device, ledger, time, approve, onError });

@@ -4,6 +4,7 @@
  */
 import type { Awaitable } from "../../../dsl/model/action.ts";
 import type { Device, Observer, Orphan, TimeSource } from "../../../runtime/index.ts";
+import type { KeyHolder } from "../../../runtime/session/role/key-holder.ts";
 import type { Backlog } from "../../../runtime/wait/backlog.ts";
 import type { RelayAccess } from "../transport/place.ts";
 import type { FromContact } from "./card.ts";
@@ -26,6 +27,10 @@ export interface ContactsContext {
   readonly clock: TimeSource;
   /** Reports whether any of this device's inboxes has unread messages. */
   readonly backlog: Backlog;
+  /** The threshold keys of this device's own account. */
+  readonly keyHolder: KeyHolder;
+  /** Reports whether that account has unread events, which may reshare a key or remove a device. */
+  readonly accountBacklog: Backlog;
   readonly files: SessionFiles;
   readonly limits: typeof LIMITS;
   /** The settings for connecting to a relay. */

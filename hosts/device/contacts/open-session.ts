@@ -12,6 +12,7 @@ import { rolesPlayedBy } from "../../../runtime/event/session.ts";
 import { recordsIn } from "../../../runtime/ledger/role-records.ts";
 import { DeviceAgent } from "../../../runtime/session/open/agent.ts";
 import { loggableOrphan } from "../../../runtime/session/journal/orphan.ts";
+import type { Backlog } from "../../../runtime/wait/backlog.ts";
 import { relayOf } from "../../wire/inbox-address.ts";
 import type { Card } from "./card.ts";
 import { ARCHIVE_AFTER_SECONDS } from "./context.ts";
@@ -51,7 +52,7 @@ export class OpenSession {
   #wasJoined = false;
 
   constructor(context: ContactsContext, stored: StoredPartyLedger, onArchived: () => void) {
-    const { device, time, observe, backlog, onOrphan, onError } = context;
+    const { device, time, observe, keyHolder, onOrphan, onError } = context;
     const { ledger, events } = stored.party;
     this.#context = context;
     this.stored = stored;
@@ -60,7 +61,8 @@ export class OpenSession {
       device,
       ledger,
       time,
-      backlog,
+      backlog: backlogOf(context, stored),
+      keyHolder,
       onOrphan: (orphan) => onOrphan(loggableOrphan(orphan, stored.parties)),
       onError,
       off: this.signal,
@@ -332,4 +334,21 @@ export class OpenSession {
     if (time.epoch() >= deadline || isNeededByNoParty) this.archive();
     else this.#cancelTimer = time.at(Math.min(deadline, expiry), () => this.update());
   }
+}
+
+/** A session that uses a key of this device's account also waits for that account's events. */
+function backlogOf(
+  { backlog, accountBacklog, keyHolder }: ContactsContext,
+  { party }: StoredPartyLedger,
+): Backlog {
+  const usesOwnKey = (): boolean =>
+    Object.values(party.session?.keys ?? {}).some(({ account }) => account === keyHolder.account);
+  return {
+    // Ask both, so that each starts to fetch at once.
+    isUnread: () => [backlog.isUnread(), usesOwnKey() && accountBacklog.isUnread()].includes(true),
+    watch: (wake) => {
+      const stops = [backlog.watch(wake), accountBacklog.watch(wake)];
+      return () => stops.forEach((stop) => stop());
+    },
+  };
 }

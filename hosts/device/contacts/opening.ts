@@ -19,6 +19,8 @@ import {
   requirePace,
   requireRoles,
 } from "../../../runtime/session/open/arguments.ts";
+import { keysToPin, pinFault } from "../../../runtime/session/keys/pin.ts";
+import type { KeyHolder } from "../../../runtime/session/role/key-holder.ts";
 import { requireRunnable } from "../../../runtime/session/run/preconditions.ts";
 import { isSealed } from "../../../runtime/session/sealing/offers.ts";
 import { deadlineOf } from "../../../runtime/time/durations.ts";
@@ -37,6 +39,7 @@ interface SessionOptions {
   readonly params?: unknown;
   readonly expires?: number | Duration;
   readonly pace?: number;
+  readonly keys?: unknown;
 }
 
 /** A session that is ready to start, with the cards of its parties other than this device. */
@@ -59,9 +62,10 @@ function isCard(name: unknown): boolean {
  */
 export function buildOpening(
   protocol: AnyProtocol,
-  { participants, params = {}, expires: given, pace }: SessionOptions,
+  { participants, params = {}, expires: given, pace, keys: givenKeys }: SessionOptions,
   device: Device,
   time: TimeSource,
+  keyHolder: KeyHolder,
 ): Opening {
   const { epochMs = 1000 } = time;
   const expires = deadlineOf("expires", given, time);
@@ -96,7 +100,11 @@ export function buildOpening(
     refuse(`${device.id} plays no role in the session`, "Name home.id among the participants");
   const parties = [{ id: self.id, key: self.signing.publicKey }, ...others.values()];
   const scripts = Object.values(protocol.scripts);
+  const keys = keysToPin(protocol, givenKeys, keyHolder, true);
+  const named = [{ id: self.id, name: device.id }, ...others.values()];
   const session = openSession({
+    keys,
+    deviceNames: keys && Object.fromEntries(named.map(({ id, name }) => [id, name])),
     roster: rosterOf(parties),
     script: { ...scripts[0], protocol: protocol.name, digest: protocol.digest },
     params: openingParams(protocol, params),
@@ -112,6 +120,8 @@ export function buildOpening(
       ? Object.fromEntries(parties.map(({ id }) => [id, PARTY_KEY]))
       : undefined,
   });
+  const fault = scripts[0] && pinFault(session, scripts[0], keyHolder, true);
+  if (fault !== undefined) refuse(fault, "Pass the cards of the key's holders, each once");
   requireRunnable(scripts, session);
   return { session, others: [...others.values()] };
 }

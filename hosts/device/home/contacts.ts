@@ -11,6 +11,7 @@ import type { GivenParams, Protocol } from "../../../dsl/application/protocol.ts
 import type { Participants } from "../../../dsl/model/role.ts";
 import { toHex } from "../../../runtime/crypto/hash.ts";
 import { sealingKeyOf } from "../../../runtime/crypto/hpke.ts";
+import { deviceNameOf } from "../../../runtime/event/pinned-keys.ts";
 import { refuseNewer } from "../../../runtime/format.ts";
 import type {
   DeviceAgent,
@@ -25,6 +26,8 @@ import { reportOrphan } from "../../../runtime/session/journal/orphan.ts";
 import { requireRoles } from "../../../runtime/session/open/arguments.ts";
 import { fieldOf, requireActions } from "../../../runtime/session/host/passed-actions.ts";
 import { Notifier } from "../../../runtime/time/notifier.ts";
+import { partsOf } from "../account/device.ts";
+import { keyHolderOf } from "../account/key-holder.ts";
 import { buildOpening, pendingRun } from "../contacts/opening.ts";
 import type { OpenDevice } from "./lifecycle.ts";
 import { relayAccess } from "./platform.ts";
@@ -37,7 +40,7 @@ import { requireAccountless } from "../../../runtime/session/parties/requirement
 import { answerInvitations } from "../../../runtime/session/open/answer-invitations.ts";
 import { anySignal } from "../../../runtime/time/signals.ts";
 import { signCard } from "../contacts/card.ts";
-import type { FromContact } from "../contacts/card.ts";
+import type { Contact, FromContact } from "../contacts/card.ts";
 import { inSeconds } from "../../wire/seconds.ts";
 import { LIMITS } from "../contacts/context.ts";
 import type { ContactsContext } from "../contacts/context.ts";
@@ -95,6 +98,8 @@ export class Contacts {
         isUnread: () => [...this.#backlogs].map((backlog) => backlog.isUnread()).includes(true),
         watch: this.#backlogChanges.watch,
       },
+      keyHolder: keyHolderOf(open, () => partsOf(open.account)),
+      accountBacklog: open.backlog,
       files: new SessionFiles(
         disk.files,
         `${options.folder}/parties`,
@@ -177,6 +182,7 @@ export class Contacts {
       starting,
       this.#openDevice.device,
       this.#openDevice.time,
+      this.#context.keyHolder,
     );
     requireActions(
       protocol,
@@ -249,7 +255,7 @@ export class Contacts {
           answered.abort();
           const refusal = invitation.undoes
             ? undefined
-            : reasonToDecline(invitation, agent.time.epoch());
+            : reasonToDecline(invitation, stored.cards, agent.time.epoch());
           if (refusal !== undefined) return agent.decline(invitation, refusal);
           return answer(agent, { ...invitation, from: starter.id, ...stored.parties }, signal, () =>
             session.noteJoined(),
@@ -365,9 +371,16 @@ export class Contacts {
  */
 function reasonToDecline(
   { protocol, session, outdated, resumed }: Invitation<unknown, Participants, unknown, unknown>,
+  cards: readonly Contact[],
   now: number,
 ): string | undefined {
   if (outdated === true) return undefined;
+  // Renamed holders would have their honest contributions checked against each other's verifying shares.
+  if (
+    session.keys !== undefined &&
+    cards.some(({ id, name }) => deviceNameOf(session, id) !== name)
+  )
+    return "the session's device names are not those on the cards";
   if (session.expires !== undefined && now >= session.expires && resumed !== true)
     return `by its clock, the session expired ${now - session.expires} seconds ago`;
   try {

@@ -73,6 +73,9 @@ import { Contacts } from "./contacts.ts";
 import { beforeAdopting } from "../account/recovery-set/lost-history.ts";
 import { watchMembership } from "./left-behind.ts";
 import { watchSwitches } from "./switch-relay.ts";
+import type { PublicPackage } from "../../../dsl/index.ts";
+import { detached } from "../../../runtime/event/detached.ts";
+import { currentPackage } from "../account/key-holder.ts";
 
 /**
  * One device of an account, with its storage and connections. Keep it open for as long as the application runs, since
@@ -354,6 +357,16 @@ export class Home {
   /** Generates a key that `threshold` of the members use together. `derive` uses `dkd`, and `sign` uses `sig`. */
   async makeKey(keyset: string, sharing: NewKey): Promise<void> {
     return this.#callWhenReady((account) => account.makeKey(keyset, sharing), sharing);
+  }
+
+  /**
+   * Returns the public side of a key's current sharing, also on a device without a share. Its `groupKey` is the public
+   * key, which a resharing keeps. A contact passes the package to `start` as `keys`.
+   * @throws ProtocolError `InvalidState` if the account has no such key
+   */
+  async publicPackage(keyset: string): Promise<PublicPackage> {
+    this.#open.requireOpen();
+    return detached(currentPackage(partsOf(this.account), keyset));
   }
 
   /** Replaces a key, as after a theft. `derive` returns different keys afterwards. */

@@ -32,6 +32,7 @@ import { connectClient } from "../network/connect.ts";
 import type { DeviceNetwork } from "../network/network.ts";
 import type { RelayConnection } from "../network/relay.ts";
 import type { ChannelState } from "../network/channel/account-channel.ts";
+import type { Backlog } from "../../../runtime/wait/backlog.ts";
 import { AccountBacklog } from "./backlog.ts";
 import { CatchUp } from "./catch-up.ts";
 import { downloadRelayClient } from "./downloads.ts";
@@ -225,6 +226,11 @@ export class OpenDevice {
   /** The account outlives the start of closing, for the side effects that are still running. */
   get standing(): Standing {
     return this.closing.aborted ? "closed" : standingOf(partsOf(this.account));
+  }
+
+  /** Reports whether events of the account have yet to arrive. */
+  get backlog(): Backlog {
+    return this.#backlog;
   }
 
   get membership(): Membership {

@@ -4,6 +4,7 @@ import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { Script } from "../../../dsl/projection/script.ts";
 import { getOrMake } from "../../../runtime/get-or-make.ts";
 import { requireOnFailure } from "../../../runtime/session/host/stall.ts";
+import { requireKeyless } from "../../../runtime/session/keys/pin.ts";
 import { requireAccountless } from "../../../runtime/session/parties/requirements.ts";
 import type { AnyProtocol } from "../../../runtime/session/parties/requirements.ts";
 import { requireCode } from "../../../runtime/session/host/passed-actions.ts";
@@ -49,6 +50,7 @@ export function contextOf(served: AnyProtocol, given: Settings): ServiceContext 
   const boundScripts = new Map<AnyProtocol, readonly Script[]>();
   for (const version of versionsOf(served)) {
     requireAccountless(version);
+    requireKeyless(version, "serve");
     // Call `otherRoles` only for its check, which throws if `role` is not a role of this version.
     if (!isRoleless(given)) otherRoles(version, settings.role, true);
     boundScripts.set(version, servedScripts({ ...served, scripts: version.scripts }, settings));

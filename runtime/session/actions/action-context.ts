@@ -10,6 +10,7 @@ import { detached } from "../../event/detached.ts";
 import type { Session } from "../../event/session.ts";
 import { getOrMake } from "../../get-or-make.ts";
 import type { Facts, Knowledge } from "../../interpreter/instruction.ts";
+import { keysField } from "../../interpreter/shared-keys.ts";
 import { iterationContext } from "../../interpreter/turns.ts";
 import type { RoleEnv } from "../role/role-env.ts";
 import { entropyOf } from "./entropy.ts";
@@ -129,5 +130,5 @@ function addSharedFields(
   context["participants"] = participants;
   // `cast` is the deprecated name of `participants`.
   context["cast"] = participants;
-  return Object.assign(context, iterationContext(turns));
+  return Object.assign(context, iterationContext(turns), keysField(session));
 }

@@ -49,6 +49,7 @@ import { SKIPPED } from "../journal/answers.ts";
 import { replayOf } from "../journal/replay.ts";
 import type { Replay } from "../journal/replay.ts";
 import type { ActionCall, Site } from "../journal/effect.ts";
+import { withShares } from "../keys/shares.ts";
 import type { Notices } from "../observe/notices.ts";
 import { blockAt, countedName, outerLoopAt, pathAt, placeOf } from "../role/role-env.ts";
 import type { RoleEnv } from "../role/role-env.ts";
@@ -98,6 +99,7 @@ interface ActionsHooks {
   readonly waitAt: (label: string) => SessionWait;
   /** Returns the error that the role has aborted with, if any. */
   readonly failure: () => ProtocolError | undefined;
+  readonly abort: (error: ProtocolError) => void;
   /** Called when an action has computed a value that all devices must agree on. */
   readonly onAgreed: (call: string, label: string, value: unknown) => void;
   /** Called just before an action with an `undo` is journalled as begun. */
@@ -240,7 +242,7 @@ export class Actions {
       hold.release();
     }
     const use = new DeviceUse(env, label);
-    const run = this.#bindContext(step, call, use);
+    const run = this.#bindContext(step, call, use, "repeat");
     const key = this.#journalKey(call);
     const answer = needsRerun(env, key, use)
       ? yield* rerunAction({ env, replay, label, use }, run, this.#hooks.waitAt(label), needs)
@@ -698,7 +700,7 @@ export class Actions {
     const effect = step.once === true ? this.#effectOf(step, call) : undefined;
     const row = effect && effects.began(effect, this.#hooks.sessions);
     const use = new DeviceUse(this.#env, step.label);
-    const run = this.#bindContext(step, call, use);
+    const run = this.#bindContext(step, call, use, state === undefined ? "repeat" : "first");
     const followed: typeof run =
       effect === undefined ? run : (signal) => effects.follow(run(signal));
     let isOverdue = false;
@@ -739,27 +741,30 @@ export class Actions {
     return undefined;
   }
 
-  /** Returns a function that builds the action's context and calls the action with it. */
+  /**
+   * Returns a function that builds the action's context and calls the action with it.
+   * @param kind a repeated call has its answer already, so the role goes on even if its key is stale
+   */
   #bindContext(
     step: Compute,
     call: string,
     use: DeviceUse,
+    kind: "first" | "repeat",
   ): (signal: () => AbortSignal) => unknown {
-    const { action, to, isCommon, facts, turns } = step;
+    const env = this.#env;
+    const { action, to, isCommon, facts, turns, label } = step;
     const known = { facts, turns, call, member: memberOf(step) };
-    const receiver = to === undefined ? {} : { to };
+    const onStale = kind === "first" ? this.#hooks.abort : undefined;
     return (signal) =>
-      use.observe((onDeviceRead) =>
-        callAuthor(
-          action,
-          isCommon === true
-            ? commonContext(this.#env, known)
-            : this.#trackDerivedReads(
-                step,
-                actionContext(this.#env, { ...known, onDeviceRead }, signal, receiver),
-              ),
-        ),
-      );
+      use.observe((onDeviceRead) => {
+        if (isCommon === true) return callAuthor(action, commonContext(env, known));
+        const run = (keys: Facts): unknown => {
+          const extra = to === undefined ? keys : { ...keys, to };
+          const context = actionContext(env, { ...known, onDeviceRead }, signal, extra);
+          return callAuthor(action, this.#trackDerivedReads(step, context));
+        };
+        return withShares(env, label, run, onStale);
+      });
   }
 
   /**

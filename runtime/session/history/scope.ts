@@ -8,6 +8,7 @@
 import { present } from "../../../dsl/support/defined-fields.ts";
 import { labelOf } from "../../event/addressed.ts";
 import type { SignedEvent } from "../../event/envelope.ts";
+import { inheritedKeys } from "../../event/pinned-keys.ts";
 import { WITHHELD_PARAMS, callSiteOf, membersOf } from "../../event/session.ts";
 import type { Session } from "../../event/session.ts";
 import { scriptFacts } from "../../interpreter/script-facts.ts";
@@ -62,14 +63,15 @@ export class HistoryScope {
    */
   readonly #placer: SessionMonitor | undefined;
 
-  constructor(ledger: Ledger, session: Session, scripts: ScriptsByRole, caller?: Caller) {
+  constructor(ledger: Ledger, opened: Session, scripts: ScriptsByRole, caller?: Caller) {
+    const [script] = Object.values(scripts);
+    const session = { ...opened, ...inheritedKeys(caller?.scope.session ?? {}, script?.keys) };
     this.ledger = ledger;
     this.session = session;
     this.scripts = scripts;
     this.caller = caller;
     this.places = new Places(ledger, session.id);
     const lacksParams = session.params === WITHHELD_PARAMS;
-    const [script] = Object.values(scripts);
     const options: MonitorOptions = {
       session: lacksParams ? session : withParsedParams(session, script, joinedParams),
       scripts,

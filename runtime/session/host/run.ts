@@ -1,6 +1,7 @@
 /** The options and the handle of one device's part in a session. */
 import type { Awaitable } from "../../../dsl/model/action.ts";
 import type { Duration } from "../../../dsl/model/duration.ts";
+import type { PublicPackage } from "../../../dsl/model/keys.ts";
 import type { PassingSome } from "../../../dsl/model/actions-option.ts";
 import type { HistoryEntry } from "../../../dsl/application/history.ts";
 import type { Prompt, Values } from "../../../dsl/application/prompt.ts";
@@ -88,6 +89,11 @@ export type Starting<Params, Who, Inputs, Result, Actions = unknown> = Joining<
    * into hours.
    */
   readonly pace?: number;
+  /**
+   * The public package of each key in the choreography's header that belongs to a contact's account, by the key's name.
+   * The other keys are this account's.
+   */
+  readonly keys?: Readonly<Record<string, PublicPackage>>;
 } & (object extends Params ? { readonly params?: Params } : { readonly params: Params });
 
 /** A session that this device is running. @tier everyday */

@@ -36,6 +36,7 @@ import type { SharedRun } from "../journal/shared-run.ts";
 import { runEnds } from "../observe/notice-runs.ts";
 import type { Notice, Observer } from "../observe/notices.ts";
 import { Progress } from "../observe/progress.ts";
+import type { KeyHolder } from "../role/key-holder.ts";
 import { Cancellation } from "../run/cancel.ts";
 import { eraseRoleSecrets, roleTask, scriptTask } from "../run/driver.ts";
 import type { DriverOptions, RoleOptions } from "../run/options.ts";
@@ -63,6 +64,8 @@ export interface HostOptions extends OrphanHandlers {
   readonly off?: AbortSignal;
   /** Reports whether events that were sent to this device are still being fetched. */
   readonly backlog?: Backlog | undefined;
+  /** The threshold keys of the device's account. @internal */
+  readonly keyHolder?: KeyHolder | undefined;
 }
 
 /**

@@ -26,6 +26,7 @@ import { SessionHost } from "../host/session-host.ts";
 import type { EndedSession } from "../journal/effects.ts";
 import { deviceHosting } from "../journal/hosting.ts";
 import { tellError } from "../journal/orphan.ts";
+import { keysToPin } from "../keys/pin.ts";
 import { epochLengthFor } from "../run/epoch-length.ts";
 import { offeredBy, sealingKeysFor } from "../sealing/offers.ts";
 import { offerKey, renewKey } from "../sealing/one-time-keys.ts";
@@ -175,6 +176,7 @@ export class DeviceAgent {
       epochMs: epochLengthFor(Object.values(protocol.scripts), this.#options.time),
       sealingKeys: sealingKeysFor(Object.values(protocol.scripts), participants, ledger),
       groupKey: groupKeyFor(Object.values(protocol.scripts), ledger.state.constitution),
+      keys: keysToPin(protocol, starting.keys, this.#options.keyHolder, false),
     });
     return this.host.play<Params, Who, Inputs, Result, Actions>(protocol, session, starting);
   }

@@ -17,6 +17,7 @@ import type { KeepDeadline } from "../journal/deadlines.ts";
 import type { ActionCall } from "../journal/effect.ts";
 import type { Hosting } from "../journal/hosting.ts";
 import type { EffectTable } from "../journal/effect-table.ts";
+import type { KeyHolder } from "./key-holder.ts";
 import type { RoleSecret } from "../journal/secret.ts";
 import type { Timeline } from "../journal/timeline.ts";
 import type { CausalPast } from "./causal-past.ts";
@@ -36,6 +37,8 @@ export interface RoleEnv {
   readonly device: Device;
   /** The device's private inputs, which actions get as `device`. */
   readonly inputs: unknown;
+  /** The threshold keys of the device's account. Absent on a host without one. */
+  readonly keyHolder?: KeyHolder | undefined;
   /** The role's source of randomness, and its journal. */
   readonly secret: RoleSecret;
   /**

@@ -17,6 +17,7 @@ import type {
 } from "../../interpreter/instruction.ts";
 import { nodeOf } from "../../interpreter/frames.ts";
 import { isEnding, learnt, proceed, start } from "../../interpreter/interpreter.ts";
+import { Position } from "../../interpreter/position.ts";
 import { ownEnd } from "../../ledger/role-records.ts";
 import { calledScripts, hasStream, hasUndoSteps } from "../../monitor/local-types.ts";
 import { withParsedParams } from "../../origin/params.ts";
@@ -39,6 +40,7 @@ import { beginSecret, nestedSecret } from "../journal/secret.ts";
 import type { RoleSecret } from "../journal/secret.ts";
 
 import { sharedRun } from "../journal/shared-run.ts";
+import { endOnRemoval, keysRefusal } from "../keys/accept-keys.ts";
 import { announceChecks } from "../receive/private-checks.ts";
 import { noteDates } from "../role/duration.ts";
 import { blockAt, placeOf } from "../role/role-env.ts";
@@ -51,6 +53,7 @@ import { nameSteps } from "../undo/steps.ts";
 import { withUndo } from "../undo/undoing.ts";
 import { callDelays } from "./call-delays.ts";
 import { runWithOptions } from "./call-options.ts";
+import { Cancellation, cancelled } from "./cancel.ts";
 import { mayRunUnsynced, syncAtPause, syncBefore } from "./deferred-sync.ts";
 import { clockMismatch } from "./epoch-length.ts";
 import { abortAtExpiry } from "./expiry.ts";
@@ -63,6 +66,7 @@ import { perform, performReturn } from "./perform.ts";
 import type { Track } from "./perform.ts";
 import { requireRunnable } from "./preconditions.ts";
 import { suspendIfFailed, Race } from "./race.ts";
+import { warnOfShareInInputs } from "./share-warning.ts";
 import { awaitActions, closeStages, forgetCallee, openStages } from "./stages.ts";
 import type { Stages } from "./stages.ts";
 import type { Breakpoint } from "./stepper.ts";
@@ -189,7 +193,8 @@ export function openRole<Result>(
   const stages = openStages(withNames, secret, caller, named?.steps);
   const position = caller
     ? undefined
-    : options.shared?.positionOf?.(options.device.id, script.role);
+    : (options.shared?.positionOf?.(options.device.id, script.role) ??
+      (script.keys && new Position()));
   const task = (breakpoint?: Breakpoint): Task<unknown> =>
     withUndo(stages, stages.settlement, (error) =>
       runRole(stages, error, { breakpoint, position }),
@@ -223,6 +228,7 @@ function* runRole(
   try {
     if (error !== undefined) throw stages.abort.abort(error);
     yield* prepare(stages);
+    if (stages.caller === undefined) yield* prepareKeys(stages, playing.position);
     return yield* runToEnd(stages, { ...playing, thread });
   } finally {
     // The race block around this call has lost, so the other roles have left the call. Record an
@@ -248,6 +254,18 @@ function* prepare({ options, env, abort, caller, stops, writer }: Stages): Task<
   const refusal = isSealed([script]) ? yield* missingSealingKey(session, device) : undefined;
   if (refusal !== undefined) throw abort.abort(refusal);
   if (options.renewKey !== undefined) yield* options.renewKey(options, session);
+}
+
+/** Aborts the role if it cannot accept the session's threshold keys, now or after a removal. */
+function* prepareKeys({ env, abort, stops }: Stages, position: Position | undefined): Task<void> {
+  if (abort.failure !== undefined) return;
+  warnOfShareInInputs(env);
+  const refusal = yield* keysRefusal(env, abort.waitAt(openedStep));
+  if (typeof refusal === "string")
+    throw abort.abort(cancelled(new Cancellation("Declined", refusal), placeOf(env, openedStep)));
+  if (refusal !== undefined) throw abort.abort(refusal);
+  if (position !== undefined)
+    stops.push(endOnRemoval(env, position, (error) => abort.abort(error)));
 }
 
 /** Runs the script's steps, and then completes the role or throws its error. */

@@ -13,6 +13,7 @@ import type { OrphanHandlers } from "../journal/orphan.ts";
 import type { SharedRun } from "../journal/shared-run.ts";
 import type { Observer } from "../observe/notices.ts";
 import type { Progress } from "../observe/progress.ts";
+import type { KeyHolder } from "../role/key-holder.ts";
 import type { CallSite } from "../role/role-env.ts";
 import type { renewKey } from "../sealing/one-time-keys.ts";
 import type { Drafts } from "../send/draft-approval.ts";
@@ -32,6 +33,8 @@ export interface RoleOptions {
   readonly ledger: Ledger;
   readonly time: TimeSource;
   readonly observe?: Observer;
+  /** The threshold keys of the device's account. @internal */
+  readonly keyHolder?: KeyHolder | undefined;
   /** Signs events whose authorization is `"threshold"`. */
   readonly group?: Group | undefined;
   /** Lets this role approve other devices' group-signed events before they are signed. */

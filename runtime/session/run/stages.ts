@@ -165,6 +165,7 @@ function createActions(
     mayAct: (label, once) => mayAct(stages(), label, once, options.off),
     waitAt: (label) => abort.waitAt(label),
     failure: () => abort.failure,
+    abort: (error) => void abort.abort(error),
     onAgreed: (call, label, value) => results.note(call, label, value),
     prepareUndo: (key, site) => stages().settlement.prepareUndo(key, site),
     onPayload: (effect, site) => followMessage(stages(), effect, site),
@@ -261,6 +262,7 @@ function roleEnv(options: DriverOptions, secret: RoleSecret, caller: RoleEnv | u
     rules: rulesFor(script),
     device,
     inputs,
+    keyHolder: options.keyHolder,
     secret,
     readings,
     effects:

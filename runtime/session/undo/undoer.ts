@@ -17,6 +17,8 @@ import type { ActionEnd, Orphan } from "../journal/orphan.ts";
 import { Scopes } from "./scopes.ts";
 import { Sites } from "./undo-contexts.ts";
 import type { UndoableStep } from "./steps.ts";
+import type { Facts } from "../../interpreter/instruction.ts";
+import { withShares } from "../keys/shares.ts";
 
 /** The seconds that an `undo` or a repeated action gets to answer. */
 const UNDO_WITHIN = 600;
@@ -53,8 +55,8 @@ export class Undoer {
   *finish(call: ActionCall): Task<ActionEnd> {
     const { effects, hosting, secret } = this.role.env;
     if (hosting.settings.distrustsCutOff === true) return { status: "unknown" };
-    const end = yield* this.#call(call, ({ action }, signal) =>
-      callAuthor(action, this.sites.contextAt(call.key, signal, {})),
+    const end = yield* this.#call(call, ({ action }, signal, keys) =>
+      callAuthor(action, this.sites.contextAt(call.key, signal, keys)),
     );
     if (end.status !== "answered") return end;
     effects.answered(call.key, end.answer);
@@ -67,8 +69,9 @@ export class Undoer {
     call: ActionCall,
     orphan: Orphan & { readonly status: "answered" },
   ): Task<{ readonly cause: unknown } | undefined> {
-    const end = yield* this.#call(call, ({ undo }, signal) => {
-      const context = this.sites.contextAt(call.key, signal, { [call.step]: orphan.answer });
+    const end = yield* this.#call(call, ({ undo }, signal, keys) => {
+      const extra = { ...keys, [call.step]: orphan.answer };
+      const context = this.sites.contextAt(call.key, signal, extra);
       return callAuthor(undo, context, loggableOrphan(orphan));
     });
     if (end.status === "threw") return { cause: end.error };
@@ -94,14 +97,16 @@ export class Undoer {
    */
   *#call(
     call: ActionCall,
-    run: (step: UndoableStep, signal: () => AbortSignal) => unknown,
+    run: (step: UndoableStep, signal: () => AbortSignal, keys: Facts) => unknown,
   ): Task<ActionEnd> {
     const { effects, secret, time } = this.role.env;
     const step = this.#steps.get(String(call.undo));
     if (step === undefined) throw new TypeError("a step without an undo was to be undone");
     // A page that has taken the session over may have kept the step, or undone it already.
     yield* stored(secret.journal.checkFence());
-    const end = yield* awaitUserFunction((signal) => effects.follow(run(step, signal)), {
+    const invoke = (signal: () => AbortSignal): unknown =>
+      withShares(this.role.env, call.step, (keys) => run(step, signal, keys));
+    const end = yield* awaitUserFunction((signal) => effects.follow(invoke(signal)), {
       ...this.watchAt(call.step),
       deadline: time.epoch() + epochsIn(UNDO_WITHIN, time),
       atDeadline: () => "late",

@@ -1,0 +1,53 @@
+/** Gives an application's sessions the account's threshold keys, for choreographies with `keys` in their header. */
+import type { PublicPackage } from "../../../dsl/index.ts";
+import { packageHash } from "../../../protocols/index.ts";
+import { earlierKeys } from "../../../protocols/kept-shares.ts";
+import { equalBytes } from "../../../runtime/crypto/hash.ts";
+import type { GroupKey } from "../../../runtime/index.ts";
+import type { KeyHolder, SharingStatus } from "../../../runtime/session/role/key-holder.ts";
+import type { AccountContext } from "./context.ts";
+import type { KeyContext } from "./key-change/context.ts";
+
+/** @param parts returns the device's current parts, which are built after its agent and replaced after a restore */
+export function keyHolderOf(
+  { ledger, device }: Pick<AccountContext, "ledger" | "device">,
+  parts: () => KeyContext,
+): KeyHolder {
+  return {
+    account: ledger.account,
+    device: device.id,
+    currentPackage: (name) => currentPackage(parts(), name),
+    statusOf: (shared) => statusOf(parts(), shared),
+    shares: () => parts().shares.allNow(),
+    isMember: (id) => ledger.state.constitution.members.some((member) => member.id === id),
+    watch: (wake) => ledger.subscribe(wake, { session: ledger.account }),
+  };
+}
+
+/**
+ * Returns the public package of a key's current sharing, from this device's share or from the ledger.
+ * @throws ProtocolError `InvalidState` if the account has no such key, or the package has not arrived
+ */
+export function currentPackage(
+  { keys, shares, packages }: KeyContext,
+  name: string,
+): PublicPackage {
+  const { packageHash: hash } = keys.require(name);
+  const own = shares.allNow().find((each) => equalBytes(packageHash(each.publicPackage), hash));
+  const found = own?.publicPackage ?? packages.find(hash);
+  if (found === undefined)
+    throw keys.stateError(
+      `this device has not received the public package of the ${name} key`,
+      "Bring a device that has a share online, and try again",
+    );
+  const { account, keyset, threshold, members, groupKey, commitments, verifyingShares } = found;
+  return { account, keyset, threshold, members, groupKey, commitments, verifyingShares };
+}
+
+function statusOf({ ledger, keys }: KeyContext, shared: PublicPackage): SharingStatus {
+  const hash = packageHash(shared);
+  const isEntry = (key: GroupKey): boolean => equalBytes(key.packageHash, hash);
+  if (ledger.state.constitution.keys.some(isEntry)) return "current";
+  if (!earlierKeys(ledger.state).some(isEntry)) return "unknown";
+  return keys.isReplaced(shared) ? "replaced" : "reshared";
+}

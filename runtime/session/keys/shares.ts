@@ -1,0 +1,111 @@
+/**
+ * Lends a device's key shares to one call of a role's own action. A share is read from the key store
+ * each time, and an answer or an error that holds one goes no further.
+ */
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
+import type { ErrorPlace } from "../../../dsl/errors/errors.ts";
+import type { PublicPackage } from "../../../dsl/model/keys.ts";
+import { equalBytes } from "../../crypto/hash.ts";
+import { packageHash } from "../../crypto/key-package.ts";
+import type { Facts } from "../../interpreter/instruction.ts";
+import { keysWith } from "../../interpreter/shared-keys.ts";
+import { isPromise } from "../../task.ts";
+import { REDACTED } from "../../value/secret.ts";
+import { placeOf } from "../role/role-env.ts";
+import type { RoleEnv } from "../role/role-env.ts";
+import { isHolder } from "../role/key-holder.ts";
+import type { KeyHolder } from "../role/key-holder.ts";
+import { holdsShare } from "./leaks.ts";
+import { removalError, staleError } from "./stale.ts";
+
+/**
+ * Calls an action through `run`, which gets the fields to add to the action's context.
+ * @param onStale called before a read of a share fails with `StaleKey`, so that the role can end even
+ * if the action catches the error
+ */
+export function withShares(
+  env: RoleEnv,
+  label: string,
+  run: (fields: Facts) => unknown,
+  onStale?: (error: ProtocolError) => void,
+): unknown {
+  const { keyHolder: holder, session } = env;
+  if (session.keys === undefined || holder === undefined) return run({});
+  const where = placeOf(env, label);
+  const lent: Uint8Array[] = [];
+  const keys = keysWith(session, (shared) => {
+    if (!isHolder(holder, shared)) throw noShareError(holder, shared, where);
+    const isCurrent = holder.statusOf(shared) === "current";
+    const stale = isCurrent ? removalError(env, where) : staleError(shared, where);
+    if (stale !== undefined) {
+      onStale?.(stale);
+      throw stale;
+    }
+    const share = storedShare(holder, shared, where);
+    lent.push(share);
+    return unprintable(share);
+  });
+  // Also look for the shares that this call has not read: an earlier one may have kept them in a variable.
+  const isLeak = (value: unknown): boolean =>
+    value !== undefined &&
+    holdsShare(value, [...lent, ...holder.shares().map(({ secret }) => secret)]);
+  const checked = (answer: unknown): unknown => {
+    if (isLeak(answer)) throw leakError("answer", where);
+    return answer;
+  };
+  const rethrow = (error: unknown): never => {
+    throw isLeak(error) ? leakError("error", where) : error;
+  };
+  let answer: unknown;
+  try {
+    answer = run({ keys });
+  } catch (error) {
+    return rethrow(error);
+  }
+  return isPromise(answer) ? Promise.resolve(answer).then(checked, rethrow) : checked(answer);
+}
+
+function storedShare(holder: KeyHolder, shared: PublicPackage, where: ErrorPlace): Uint8Array {
+  const hash = packageHash(shared);
+  const found = holder.shares().find((each) => equalBytes(packageHash(each.publicPackage), hash));
+  if (found !== undefined) return found.secret;
+  throw new ProtocolError({
+    code: "InvalidState",
+    what: `this device has lost its share of the key ${shared.keyset}, or has yet to receive it`,
+    todo: "Keep it online, or call reshare on a device that has a share",
+    where,
+  });
+}
+
+/** Returns a copy of the share that prints and serialises as `[secret]`. */
+function unprintable(share: Uint8Array): Uint8Array {
+  const redacted = { value: () => REDACTED };
+  return Object.defineProperties(Uint8Array.from(share), {
+    toString: redacted,
+    toJSON: redacted,
+    [Symbol.for("nodejs.util.inspect.custom")]: redacted,
+  });
+}
+
+function noShareError(holder: KeyHolder, shared: PublicPackage, where: ErrorPlace): ProtocolError {
+  const { keyset, members, account } = shared;
+  const whose = account === holder.account ? "" : " of another account";
+  return new ProtocolError({
+    code: "InvalidState",
+    what: `${holder.device} holds no share of the key ${keyset}, whose holders are ${members.join(", ")}${whose}`,
+    todo: "Give this role only to holders, or add this device to them with reshare. A test deals the key among the family's devices, unless it calls dealKey",
+    where,
+  });
+}
+
+function leakError(part: "answer" | "error", where: ErrorPlace): ProtocolError {
+  return new ProtocolError({
+    code: "ActionFailed",
+    what: `the action's ${part} holds a key share, and was discarded`,
+    todo:
+      part === "answer"
+        ? "Return a value computed from the share. A later step or a called choreography can read the share from keys again"
+        : "Keep the share out of the error's message and fields",
+    where,
+  });
+}

@@ -1,0 +1,46 @@
+/** Warns of a key share among a role's private inputs, which are stored until the role ends. */
+import { BUILT_IN_KEYS } from "../../../dsl/model/keys.ts";
+import { isBytes, isObject } from "../../../dsl/support/built-ins.ts";
+import { nodesWithin } from "../../monitor/local-types.ts";
+import { fits, publicPackage } from "../../schema.ts";
+import { partsOf } from "../../value/secret.ts";
+import { restore } from "../../value/snapshot.ts";
+import { warnOnce } from "../../warning.ts";
+import { GIVE_LOCK, TAKE_LOCK } from "../calls/session-locks.ts";
+import { storedInputs } from "../journal/inputs.ts";
+import { holdsShare } from "../keys/leaks.ts";
+import type { RoleEnv } from "../role/role-env.ts";
+
+export function warnOfShareInInputs({ script, inputs, keyHolder }: RoleEnv): void {
+  // The built-in protocols, whose scripts have format 1, take a share as an input.
+  if (keyHolder === undefined || script.format === undefined) return;
+  const { snapshot } = storedInputs(inputs);
+  if (snapshot === undefined || snapshot.length < 32) return;
+  const stored = restore(snapshot);
+  const held = keyHolder.shares();
+  const hasShare =
+    [...partsOf(stored)].some(isKeyShare) ||
+    holdsShare(
+      stored,
+      held.map(({ secret }) => secret),
+    );
+  if (!hasShare || passesShareOn(script)) return;
+  warnOnce(
+    `The inputs of ${script.protocol} hold a key share, which stays on disk with the session, also after a resharing. Name the key in the header, as in keys: ["vault"], and read keys.vault.share in an action. The keys ${BUILT_IN_KEYS.join(", ")} are for the built-in protocols, so make another with makeKey.`,
+  );
+}
+
+function isKeyShare(part: unknown): boolean {
+  if (!isObject(part) || !("secret" in part) || !("publicPackage" in part)) return false;
+  return isBytes(part.secret) && fits(publicPackage, part.publicPackage);
+}
+
+/** Checks whether the script calls a built-in protocol, which can get its share in no other way. */
+function passesShareOn(script: RoleEnv["script"]): boolean {
+  return nodesWithin([script]).some(
+    (node) =>
+      node.instruction === "RunSubProtocol" &&
+      node.script.format === undefined &&
+      ![TAKE_LOCK, GIVE_LOCK].includes(node.script.protocol),
+  );
+}
