@@ -12,6 +12,7 @@ import type { Passing } from "../../dsl/model/actions-option.ts";
 import type { HistoryIn } from "../../dsl/application/history.ts";
 import type { PromptsIn, ValuesIn } from "../../dsl/application/prompt.ts";
 import type { GivenParams, Protocol } from "../../dsl/application/protocol.ts";
+import type { PublicPackage } from "../../dsl/model/keys.ts";
 import type { Participants } from "../../dsl/model/role.ts";
 import { scriptFacts } from "../interpreter/script-facts.ts";
 import type { Joining } from "../session/host/run.ts";
@@ -21,6 +22,8 @@ import type { FleetRun } from "./fleet/device-run.ts";
 import type { AnyProtocol, AnyStart } from "./fleet/fleet-world.ts";
 import { FleetWorld, trialFor } from "./fleet/fleet-world.ts";
 import { trialOf, withActions } from "./trial.ts";
+import { Dealer } from "./world/dealer.ts";
+import type { Dealing } from "./world/dealer.ts";
 import { patienceOf } from "./world/real-work.ts";
 import type { Waiter } from "./world/role.ts";
 import { Simulation } from "./world/simulation.ts";
@@ -184,6 +187,11 @@ export interface Fleet {
    * if the contract has dates. The call does not return while a stream runs without any wait.
    */
   readonly skip: (duration: number | Duration | Date) => Promise<void>;
+  /**
+   * Deals one of the header's `keys`, and returns its public package, for example to encrypt to its `groupKey`. A second
+   * call reshares the key. Without any, each session's families hold the key, with a majority as its threshold.
+   */
+  readonly dealKey: (name: string, dealing: Dealing) => PublicPackage;
   /** Stops a device's process, as closing its page does. Its storage is kept. */
   readonly stop: (device: string) => Promise<void>;
   /** Stops a device if it is running, and starts it again. Its runs resume, with new prompts. */
@@ -223,9 +231,11 @@ export function fleet(...devices: string[]): Fleet;
 // result.
 export function fleet(...devices: readonly string[]): Record<keyof Fleet, unknown> {
   let made: FleetWorld | undefined;
-  const world = (): FleetWorld => (made ??= new FleetWorld(devices));
+  const dealer = new Dealer(devices);
+  const world = (): FleetWorld => (made ??= new FleetWorld(devices, dealer));
   return {
-    play: (protocol: AnyProtocol, options: AnyPlay) => play(devices, protocol, options),
+    play: (protocol: AnyProtocol, options: AnyPlay) => play(devices, dealer, protocol, options),
+    dealKey: (name: string, dealing: Dealing) => dealer.reshare(name, dealing),
     start: async (protocol: AnyProtocol, options: AnyStart) => ({
       runs: await world().start(protocol, options),
     }),
@@ -245,6 +255,7 @@ const HEARTBEATS_UNTIL = 10_000;
 /** Implements `Fleet.play`. Each call runs in a fresh simulation. */
 async function play(
   devices: readonly string[],
+  dealer: Dealer,
   protocol: AnyProtocol,
   options: AnyPlay,
 ): Promise<Played<unknown>> {
@@ -262,6 +273,7 @@ async function play(
   const events: Notice[] = [];
   const patience = patienceOf(actionTimeout);
   const simulation = new Simulation(1, {
+    dealer,
     patience,
     signalPatience: patience,
     notice: (notice) => void events.push(notice),

@@ -19,6 +19,8 @@ import { bindRoles, requireNoPrompts } from "../session/host/passed-actions.ts";
 import { cheatersOf, freeStepsOf } from "./cheaters.ts";
 import type { CheatersOf, MessageNames } from "./cheaters-type.ts";
 import type { ActionsOfScripts, InputsOf, ParamsOf } from "./needs-type.ts";
+import type { PublicPackage } from "../../dsl/model/keys.ts";
+import type { Dealing } from "./world/dealer.ts";
 
 /** The kind of each role, as in a generated protocol's `roles`. */
 type RoleKinds = Readonly<Record<string, "one" | "many">>;
@@ -36,6 +38,15 @@ export interface Setting {
   readonly random: RandomBytes;
   /** The trial's `roles`, if it has them. */
   readonly roles?: RoleKinds;
+}
+
+/** The argument of `begin` in `trialOf`. @tier advanced */
+export interface TrialSetting extends Setting {
+  /**
+   * Returns the public package of one of the header's `keys`, for example to encrypt to its `groupKey`. Without
+   * `dealing`, the holders are the devices of the session's families.
+   */
+  readonly dealKey: (name: string, dealing?: Dealing) => PublicPackage;
 }
 
 /**
@@ -75,7 +86,7 @@ export type End<Scripts extends ScriptsByRole = ScriptsByRole> = {
  * The definition of a trial (a simulation fixture), with types inferred from its scripts.
  * @tier advanced
  */
-export interface TrialFor<Scripts extends ScriptsByRole> {
+export interface TrialFor<Scripts extends ScriptsByRole, Given extends Setting = Setting> {
   /** The local scripts of all roles. */
   readonly scripts: Scripts;
   /**
@@ -96,7 +107,7 @@ export interface TrialFor<Scripts extends ScriptsByRole> {
    */
   readonly streamIterations?: number;
   /** Returns the participants, params and inputs of a session. Called once for each session. */
-  readonly begin?: (setting: Setting) => Awaitable<Beginning<ParamsOf<Scripts>, InputsOf<Scripts>>>;
+  readonly begin?: (setting: Given) => Awaitable<Beginning<ParamsOf<Scripts>, InputsOf<Scripts>>>;
   /**
    * A custom property over the honest devices' outcomes and events. Returns a message if it is
    * violated, or else `undefined`.
@@ -131,17 +142,24 @@ export type Trial = TrialFor<ScriptsByRole> & {
   readonly contract?: { readonly scripts: ScriptsByRole; readonly actions: unknown };
 };
 
+type AnyTrial = TrialFor<ScriptsByRole, TrialSetting> & Pick<Trial, "contract">;
+
 /**
  * Defines a trial, and type-checks its params and inputs against the actions of its scripts. For a
  * contract, a choreography that leaves its roles' actions open, also pass `actions`.
  * @tier everyday
  */
 export function trialOf<const Scripts extends ScriptsByRole>(
-  trial: TrialFor<Scripts> & { readonly actions?: NoInfer<ActionsOfScripts<Scripts>> },
+  trial: TrialFor<Scripts, TrialSetting> & {
+    readonly actions?: NoInfer<ActionsOfScripts<Scripts>>;
+  },
 ): Trial;
 // The implementation erases the scripts' types, which is sound because `holds` only gets outcomes
-// of those scripts.
-export function trialOf({ actions, ...trial }: Trial & { readonly actions?: unknown }): Trial {
+// of those scripts, and every simulation passes `begin` a `TrialSetting`.
+export function trialOf({
+  actions,
+  ...trial
+}: AnyTrial & { readonly actions?: unknown }): AnyTrial {
   const { scripts, streamIterations = 1 } = trial;
   if (!Number.isInteger(streamIterations) || streamIterations < 1)
     throw new ProtocolError({

@@ -21,6 +21,7 @@ import type { TimeSource } from "../../time/time-source.ts";
 import { virtualClock } from "../../time/virtual-clock.ts";
 import type { Backlog } from "../../wait/backlog.ts";
 import type { Trial } from "../trial.ts";
+import type { Dealer } from "../world/dealer.ts";
 import { SimulatedGroup } from "../world/group.ts";
 import { patienceOf } from "../world/real-work.ts";
 import { Simulation } from "../world/simulation.ts";
@@ -69,7 +70,7 @@ export function trialFor(
 }
 
 export class FleetWorld {
-  readonly #simulation = new Simulation(1);
+  readonly #simulation: Simulation;
   /**
    * Advances virtual time. That happens by itself only while the test awaits a run, and no prompt
    * waits for the test's answer. The prompt of a stopped device does not count once its session has
@@ -87,8 +88,9 @@ export class FleetWorld {
   readonly #offline = new Set<string>();
   readonly #connections = new Notifier();
 
-  constructor(ids: readonly string[]) {
-    const simulation = this.#simulation;
+  constructor(ids: readonly string[], dealer: Dealer) {
+    const simulation = new Simulation(1, { dealer });
+    this.#simulation = simulation;
     // Disable the simulated network, because the mailboxes carry all events.
     simulation.network.cut(ids, ids);
     simulation.addAccountWithDevices(ids);

@@ -3,6 +3,8 @@
  * and inputs.
  */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
+import type { PublicPackage } from "../../../dsl/model/keys.ts";
+import type { Participants } from "../../../dsl/model/role.ts";
 import { present } from "../../../dsl/support/defined-fields.ts";
 import type { Device } from "../../event/device.ts";
 import { openSession } from "../../origin/new-session.ts";
@@ -11,12 +13,14 @@ import type { Ledger } from "../../ledger/ledger.ts";
 import type { AccountKeeper } from "../../membership/keeper.ts";
 import type { TimeSource } from "../../time/time-source.ts";
 import { bindRoles } from "../../session/host/passed-actions.ts";
+import { requireKeyless } from "../../session/keys/pin.ts";
 import { hasGroupSteps } from "../../session/send/group.ts";
 import { requireAccountless } from "../../session/parties/requirements.ts";
 import { PARTY_KEY } from "../../session/parties/roster.ts";
 import { isSealed, sealingKeysFor } from "../../session/sealing/offers.ts";
 import { participantsOf } from "../trial.ts";
-import type { Setting, Trial } from "../trial.ts";
+import type { Setting, Trial, TrialSetting } from "../trial.ts";
+import { Dealer, holdersAmong } from "./dealer.ts";
 import { unknownDevice } from "./device.ts";
 import { simulatedGroupKey } from "./group.ts";
 import { privateRoster } from "./parties.ts";
@@ -34,10 +38,18 @@ export interface Begun {
   readonly between?: PrivateRoster;
   /** The id of the device that acts as the server, if any. */
   readonly server?: string | undefined;
+  /** Holds the devices' shares of the session's keys. */
+  readonly dealer: Dealer;
   /** Returns a device's private inputs. */
   readonly inputs: (device: Device, time: TimeSource, keeper: AccountKeeper) => unknown;
   /** Returns the epoch at which a device cancels the session, or `undefined` if it never does. */
   readonly cancels: (device: Device) => number | undefined;
+}
+
+/** The dealer of a simulation's keys, and their threshold if the simulation was given one. */
+interface KeySource {
+  readonly dealer: Dealer;
+  readonly threshold?: number | undefined;
 }
 
 /**
@@ -46,9 +58,22 @@ export interface Begun {
  * @throws ProtocolError `InvalidInput` if the threshold is out of range; also the errors of
  * `openSession` and of the trial's `begin`
  */
-export async function beginTrial(trial: Trial, world: Setting, ledger?: Ledger): Promise<Begun> {
+export async function beginTrial(
+  trial: Trial,
+  world: Setting,
+  ledger?: Ledger,
+  source: KeySource = { dealer: new Dealer(world.devices.map(({ id }) => id)) },
+): Promise<Begun> {
   const { scripts, roles, begin } = trial;
-  const setting = { ...world, ...present({ roles }) };
+  const { dealer } = source;
+  const setting: TrialSetting = {
+    ...world,
+    ...present({ roles }),
+    dealKey: (name, dealing) =>
+      dealing === undefined
+        ? packageFor(name, participantsOf(scripts, setting), source)
+        : dealer.choose(name, dealing),
+  };
   const { devices, roster, threshold, random } = setting;
   if (threshold < 1 || threshold > devices.length) {
     throw new ProtocolError({
@@ -67,6 +92,11 @@ export async function beginTrial(trial: Trial, world: Setting, ledger?: Ledger):
   const { server } = trial;
   const ids = devices.map(({ id }) => id);
   if (server !== undefined && !ids.includes(server)) throw unknownDevice(server, ids);
+  if (server !== undefined) requireKeyless({ name: script.protocol, scripts }, "a server");
+  const packages = script.keys?.map(
+    (name) => [name, packageFor(name, participants, source)] as const,
+  );
+  const keys = packages && Object.fromEntries(packages);
   if (trial.parties === true || server !== undefined) {
     requireAccountless({ name: script.protocol, scripts });
     const players = devices.filter(({ id }) => Object.values(participants).flat().includes(id));
@@ -74,10 +104,11 @@ export async function beginTrial(trial: Trial, world: Setting, ledger?: Ledger):
     const sealingKeys = isSealed(Object.values(scripts))
       ? Object.fromEntries(players.map(({ id }) => [id, PARTY_KEY]))
       : undefined;
-    const about = { params, participants, nonce: random(16), sealingKeys };
+    const about = { params, participants, nonce: random(16), sealingKeys, keys };
     return {
       session: openSession({ roster: between.roster, script, ...about }),
       scripts,
+      dealer,
       inputs,
       cancels,
       between,
@@ -86,7 +117,19 @@ export async function beginTrial(trial: Trial, world: Setting, ledger?: Ledger):
   }
   const sealingKeys = ledger && sealingKeysFor(Object.values(scripts), participants, ledger);
   const groupKey = hasGroupSteps(Object.values(scripts)) ? simulatedGroupKey : undefined;
-  const about = { params, participants, nonce: random(16), sealingKeys, groupKey };
+  const about = { params, participants, nonce: random(16), sealingKeys, groupKey, keys };
   const session = openSession({ roster, script, ...about });
-  return { session, scripts, inputs, cancels };
+  return { session, scripts, dealer, inputs, cancels };
+}
+
+function packageFor(
+  name: string,
+  participants: Participants,
+  { dealer, threshold }: KeySource,
+): PublicPackage {
+  const members = holdersAmong(participants);
+  return dealer.packageFor(name, {
+    members,
+    threshold: threshold && Math.min(threshold, members.length),
+  });
 }

@@ -192,10 +192,11 @@ export class SimulatedHost {
  */
 export function deviceContextIn(
   { keys, time, ledgers, ledger }: SimulatedDevice,
-  { session, between }: Begun,
-): Pick<HostOptions, "device" | "ledger" | "time"> {
+  { session, between, dealer }: Begun,
+): Pick<HostOptions, "device" | "ledger" | "time" | "keyHolder"> {
   const device = between === undefined ? keys : withSealingSecret(keys, sealingSecretOf(keys.id));
-  return { device, ledger: ledgers.get(session.id) ?? ledger, time };
+  const keyHolder = dealer.holderFor(keys.id);
+  return { device, ledger: ledgers.get(session.id) ?? ledger, time, keyHolder };
 }
 
 /**

@@ -26,6 +26,7 @@ import type { End, Trial } from "../trial.ts";
 import { beginTrial } from "./begin-trial.ts";
 import type { Begun } from "./begin-trial.ts";
 import { Chance } from "./chance.ts";
+import { Dealer } from "./dealer.ts";
 import { SimulatedDevice, unknownDevice } from "./device.ts";
 import { SimulatedDisk } from "./disk.ts";
 import { SimulatedGroup } from "./group.ts";
@@ -69,7 +70,9 @@ export interface SimulationOptions extends HostHooks {
    * without it.
    */
   readonly signalPatience?: Patience;
-  /** Called with all random bytes that a device draws, so that they can be tracked as secrets. */
+  /** @internal Deals the threshold keys, for simulations that must have the same ones. */
+  readonly dealer?: Dealer;
+  /** Called with a device's key shares and all random bytes that it draws, so that they can be tracked as secrets. */
   readonly drawn?: (device: string, secret: Uint8Array) => void;
   /**
    * Lets time pass while any user function runs, and not only one that has read its abort signal.
@@ -106,6 +109,7 @@ export class Simulation {
   /** The pending user functions for which simulated time waits, up to `signalPatience`. */
   readonly #runningActions = new RealWork();
   #roster: AccountRoster | undefined;
+  #dealer: Dealer | undefined;
   #sessions = 0;
   /**
    * The number of roles that are blocked on real asynchronous work. The simulation pauses until it
@@ -249,7 +253,11 @@ export class Simulation {
       threshold: threshold ?? Math.floor(devices.length / 2) + 1,
       random: seededEntropy(this.seed, "session", String(this.#sessions)),
     };
-    const begun = await beginTrial(trial, setting, this.devices[0]?.ledger);
+    const dealer = (this.#dealer ??=
+      this.#options.dealer ?? new Dealer(devices.map(({ id }) => id)));
+    const begun = await beginTrial(trial, setting, this.devices[0]?.ledger, { dealer, threshold });
+    for (const { id } of devices)
+      for (const { secret } of dealer.holderFor(id).shares()) this.#options.drawn?.(id, secret);
     // The participants share no account, so they open and replicate a private ledger for this
     // session.
     if (begun.between !== undefined) {
