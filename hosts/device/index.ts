@@ -18,6 +18,7 @@ export type {
   Policy,
   RecoveryPolicy,
   Sharing,
+  SignedBytes,
   SignedStatement,
 } from "./account/options.ts";
 export type { ApprovalOptions, CallOptions } from "./account/calls.ts";

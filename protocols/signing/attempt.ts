@@ -48,21 +48,28 @@ export function signingOf(context: SigningContext): Signing {
 }
 
 /**
- * Returns the subject of a signing session: a statement, or a group event whose author is the
- * coordinator.
+ * Returns the subject of a signing session: a statement, plain bytes, or a group event whose author
+ * is the coordinator.
  */
 export function subjectOf(
   { params, participants, device }: SigningContext,
   account: string,
 ): Subject {
-  return "event" in params
-    ? { event: { ...params.event, account, author: participants.coordinator } }
-    : { statement: { ...(device.unsealed ?? params), account } };
+  if ("event" in params)
+    return { event: { ...params.event, account, author: participants.coordinator } };
+  const content = device.unsealed ?? params;
+  return device.approveBytes === undefined
+    ? { statement: { ...content, account } }
+    : { bytes: content.message };
 }
 
-type Subject = { readonly event: GroupEvent } | { readonly statement: Statement };
+type Subject =
+  | { readonly event: GroupEvent }
+  | { readonly statement: Statement }
+  | { readonly bytes: Uint8Array };
 
 function bytesToSign(asked: Subject): Uint8Array {
+  if ("bytes" in asked) return asked.bytes;
   return "event" in asked ? groupEventBytes(asked.event) : statementBytes(asked.statement);
 }
 

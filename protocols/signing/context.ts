@@ -36,6 +36,16 @@ export interface StatementAsked extends Statement {
   readonly coordinator: string;
 }
 
+/** A request to help sign plain bytes, as passed to `policy.signBytes`. @tier advanced */
+export interface BytesAsked {
+  /** The name of the key. */
+  readonly keyset: string;
+  /** Exactly the bytes that are signed. */
+  readonly message: Uint8Array;
+  /** Id of the device that asks. */
+  readonly coordinator: string;
+}
+
 /** A device's private inputs to a signing session. @tier advanced */
 export interface SigningDevice {
   readonly key: KeyShare;
@@ -50,6 +60,12 @@ export interface SigningDevice {
   readonly unsealed?: UnsealedStatement;
   /** Decides whether this device signs a group event. Without it, the device signs no events. */
   readonly approveEvent?: (event: GroupEvent, signal: AbortSignal) => Awaitable<Verdict>;
+  /**
+   * Makes this a session of `bytesSigning`, and decides whether this device signs its bytes. Only a
+   * device's own inputs select that, so no params can turn a statement into plain bytes.
+   * @internal
+   */
+  readonly approveBytes?: (asked: BytesAsked, asking: Asking) => Awaitable<Verdict>;
 }
 
 /** The context that every action of a signing session receives. */

@@ -1,7 +1,13 @@
 /** Threshold signatures. */
 export { signingPackage } from "./signing-package.ts";
 export { signing } from "./choreography.ts";
-export type { EventAsked, StatementAsked, SigningDevice, SigningParams } from "./context.ts";
+export type {
+  BytesAsked,
+  EventAsked,
+  StatementAsked,
+  SigningDevice,
+  SigningParams,
+} from "./context.ts";
 export { countersigning } from "./countersign.ts";
 export type { CountersigningOptions } from "./countersign.ts";
 export * from "./events.ts";

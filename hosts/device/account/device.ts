@@ -45,6 +45,7 @@ import { Sponsor } from "./operations/sponsor.ts";
 import { Rewrap } from "./operations/rewrap.ts";
 import { Signing } from "./operations/sign.ts";
 import type { SignOptions } from "./operations/sign.ts";
+import { BytesSigning } from "./operations/sign-bytes.ts";
 import { Tickets } from "./operations/tickets.ts";
 import type { TicketOptions } from "./operations/tickets.ts";
 import type {
@@ -58,6 +59,7 @@ import type {
   NewStatement,
   OwnLock,
   Sharing,
+  SignedBytes,
   SignedStatement,
 } from "./options.ts";
 import { checkPolicy } from "./policy.ts";
@@ -120,6 +122,7 @@ export class AccountDevice {
   readonly #closing = new AbortController();
   readonly #endingCalls = new AbortController();
   readonly #signing: Signing;
+  readonly #bytesSigning: BytesSigning;
   readonly #derivations: Derivations;
   readonly #encryption: Encryption;
   readonly #links: Links;
@@ -171,6 +174,8 @@ export class AccountDevice {
     this.#encryption = encryption("application");
     this.#signing = new Signing(context, nonces, encryption("statement"));
     this.#signing.respond();
+    this.#bytesSigning = new BytesSigning(context, nonces, encryption("signed-bytes"));
+    this.#bytesSigning.respond();
     this.#derivations = new Derivations(context);
     this.#links = new Links(this.#context, this.#signing, encryption("link"));
     this.#links.respond();
@@ -345,6 +350,19 @@ export class AccountDevice {
   ): Promise<SignedStatement> {
     warnOfUnit("sign", statement.until);
     return this.#signing.sign(statement, options);
+  }
+
+  /**
+   * Makes a plain Ed25519 signature of the bytes with a threshold key other than `sig`, `dkd` and `link`. Each other
+   * signer asks its `policy.signBytes`.
+   */
+  signBytes(keyset: string, bytes: Uint8Array, options?: SignOptions): Promise<SignedBytes> {
+    return this.#bytesSigning.sign(keyset, bytes, options);
+  }
+
+  /** Returns the Ed25519 public key that verifies the signatures of `signBytes` with this key. */
+  verifyingKey(keyset: string): Promise<Uint8Array> {
+    return this.#bytesSigning.verifyingKey(keyset);
   }
 
   /**

@@ -167,7 +167,7 @@ export class AccountKeys {
    * @throws ProtocolError `InvalidState` otherwise
    */
   async requireFor(keyset: string, devices: readonly string[]): Promise<void> {
-    await this.#awaitLatestAdopted(keyset);
+    await this.awaitLatestAdopted(keyset);
     this.require(keyset);
     const shared = (await this.currentShare(keyset))?.publicPackage;
     if (shared !== undefined) this.#requireShares(shared, devices);
@@ -207,7 +207,7 @@ export class AccountKeys {
    * If this device's latest share of the key is not in the constitution yet, waits briefly for the
    * constitution that adopts it.
    */
-  async #awaitLatestAdopted(keyset: string): Promise<void> {
+  async awaitLatestAdopted(keyset: string): Promise<void> {
     const { time, shares, signal } = this.#options;
     const made = await shares.latest(keyset);
     if (made === undefined || (await this.currentShare(keyset)) !== undefined) return;

@@ -8,6 +8,7 @@ import type { Verdict } from "../../../dsl/index.ts";
 import type {
   Asking,
   BurnMarks,
+  BytesAsked,
   Derivation,
   Linking,
   RecoveryPlan,
@@ -53,6 +54,11 @@ export interface Policy {
   readonly keyChange?: (change: KeyChange, asking: Asking) => Awaitable<boolean | Verdict>;
   /** Whether to help sign a statement that another device proposes. */
   readonly sign?: (asked: StatementAsked, asking: Asking) => Awaitable<boolean | Verdict>;
+  /**
+   * Whether to help sign plain bytes for another device's `signBytes`. Their signature has no purpose or expiry of its
+   * own, so parse `message` and show the user what it means.
+   */
+  readonly signBytes?: (asked: BytesAsked, asking: Asking) => Awaitable<boolean | Verdict>;
   /** Whether to help link the account with another one. */
   readonly link?: (linking: Linking, asking: Asking) => Awaitable<boolean | Verdict>;
   /**
@@ -206,6 +212,14 @@ export interface SignedStatement {
   /** An Ed25519 signature of `statementBytes(statement)`. */
   readonly signature: Uint8Array;
   /** The account's Ed25519 key. */
+  readonly publicKey: Uint8Array;
+}
+
+/** The result of `Home.signBytes`. @tier everyday */
+export interface SignedBytes {
+  /** An Ed25519 signature (RFC 8032) of exactly the given bytes: 64 bytes. */
+  readonly signature: Uint8Array;
+  /** The Ed25519 public key, as `verifyingKey` returns it: 32 bytes. */
   readonly publicKey: Uint8Array;
 }
 

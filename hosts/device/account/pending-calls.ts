@@ -9,6 +9,7 @@ import {
   signingProtocol,
   takeLockProtocol,
 } from "../../../protocols/index.ts";
+import { bytesSigning } from "../../../protocols/signing/bytes-signing.ts";
 import { openedStep } from "../../../runtime/event/record.ts";
 import { proposalEventsIn } from "../../../runtime/membership/proceedings.ts";
 import { notAgreed, stillOpen } from "../../../runtime/membership/proposal-notes.ts";
@@ -24,6 +25,7 @@ import { idsOf } from "./sharing.ts";
 const OPERATIONS: ReadonlyMap<string, string> = new Map([
   [dkdProtocol.name, "key derivation"],
   [signingProtocol.name, "signing"],
+  [bytesSigning.name, "signing bytes"],
   [linkProtocol.name, "linking"],
   [takeLockProtocol.name, "a lock"],
   [countProtocol.name, "a counter"],

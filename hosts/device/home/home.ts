@@ -20,6 +20,7 @@ import type {
   Starting,
 } from "../../../runtime/index.ts";
 import type { PromptingRun } from "../../../runtime/session/host/run.ts";
+import { detached } from "../../../runtime/event/detached.ts";
 import { makeReceipt } from "../../../runtime/receipt/make.ts";
 import { Shutdown } from "../../../runtime/wait/callbacks.ts";
 import type { ApprovalOptions, CallOptions } from "../account/calls.ts";
@@ -40,6 +41,7 @@ import type {
   OwnLockOptions,
   RemovalOptions,
   Sharing,
+  SignedBytes,
   SignedStatement,
   SlowSharing,
 } from "../account/options.ts";
@@ -407,6 +409,31 @@ export class Home {
   async sign(statement: NewStatement, options?: SignOptions): Promise<SignedStatement> {
     const account = await this.#open.readyToRead(options?.signal);
     return this.#open.mayComplete(account.sign(statement, options));
+  }
+
+  /**
+   * Makes a plain Ed25519 signature of exactly these bytes, as a JWT or SSH needs, with a key from `makeKey`. This device
+   * needs a share of it. Each other signer asks its `policy.signBytes`.
+   *
+   * @throws ProtocolError `InvalidInput` for the keys `sig`, `dkd` and `link`, more than 60,000 bytes, exactly 32 bytes, or
+   *   the bytes of a statement or a group-signed event; `Outdated` if it needs a device of version 0.4 or earlier
+   */
+  async signBytes(keyset: string, bytes: Uint8Array, options?: SignOptions): Promise<SignedBytes> {
+    // The caller may reuse its buffer while this call waits.
+    const message = detached(bytes);
+    const account = await this.#open.readyToRead(options?.signal);
+    return this.#open.mayComplete(account.signBytes(keyset, message, options));
+  }
+
+  /**
+   * Returns the 32-byte Ed25519 public key for `signBytes`. It works offline and without a share. Only `replaceKey`
+   * changes it.
+   *
+   * @throws ProtocolError `InvalidInput` for `sig`, `dkd` and `link`; `InvalidState` if this device knows no such key
+   */
+  async verifyingKey(keyset: string): Promise<Uint8Array> {
+    this.#open.requireOpen();
+    return this.account.verifyingKey(keyset);
   }
 
   /** Encrypts for all present, future and recovered devices. Works offline. */

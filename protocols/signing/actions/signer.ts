@@ -12,7 +12,7 @@ import type { CommitNonces, ShareSignature } from "../events.ts";
 import { maskShare } from "../sealed-statement.ts";
 
 /**
- * Asks this device's policy to approve the statement or event. If it declines, the device leaves
+ * Asks this device's policy to approve the statement, bytes or event. If it declines, the device leaves
  * and the others continue.
  */
 export async function approve(context: SigningContext): Promise<true> {
@@ -22,14 +22,21 @@ export async function approve(context: SigningContext): Promise<true> {
 
 function verdictOf(context: SigningContext): Awaitable<Verdict> {
   const { device, participants } = context;
-  const asked = subjectOf(context, heldKey(context).publicPackage.account);
+  const { coordinator } = participants;
+  const { account, keyset } = heldKey(context).publicPackage;
+  const asked = subjectOf(context, account);
   if ("event" in asked) {
     const never = rejected("NoEvents", "this device does not sign events");
     return device.approveEvent?.(asked.event, context.signal) ?? never;
   }
-  const { purpose, message, until, account } = asked.statement;
+  if ("bytes" in asked) {
+    // The policy gets a copy, since it could otherwise change what this device signs.
+    const request = { keyset, message: Uint8Array.from(asked.bytes), coordinator };
+    const never = rejected("NoBytes", "this device does not sign plain bytes");
+    return device.approveBytes?.(request, askingIn(context)) ?? never;
+  }
+  const { purpose, message, until } = asked.statement;
   const { groupKey } = signingOf(context).frostKey;
-  const { coordinator } = participants;
   return device.approve(
     { account, purpose, message, until, groupKey, coordinator },
     askingIn(context),

@@ -33,7 +33,7 @@ export interface EncryptionOptions extends CallOptions {
   readonly context?: string;
 }
 
-export type EncryptionDomain = "application" | "link" | "statement";
+export type EncryptionDomain = "application" | "link" | "statement" | "signed-bytes";
 
 const MAGIC = utf8ToBytes("AURE");
 const VERSION = 2;
@@ -49,7 +49,7 @@ export class Encryption {
   /**
    * Each domain has its own subkeys, so the application's `decrypt` cannot open the account's
    * internal ciphertexts: secrets shared with other accounts (`link`) and those of signing
-   * (`statement`).
+   * (`statement`, `signed-bytes`).
    */
   constructor(context: KeyContext, rewrap: Rewrap, domain: EncryptionDomain) {
     this.#context = context;

@@ -6,7 +6,7 @@ import { of } from "../account/scene.ts";
 import { DAY, World } from "../world/world.ts";
 
 const DEVICES = ["laptop", "phone", "tablet"];
-const KEYSETS = ["dkd", "sig", "link"];
+const KEYSETS = ["dkd", "sig", "link", "token"];
 export const OTHERS = ["laptop", "tablet", "bob", "cy", "di"];
 export const NOTE = Uint8Array.of(1, 2, 3);
 

@@ -13,7 +13,14 @@ const CLOSED: Method[] = [
   ...(["id", "account", "network", "constitution", "receipt", "close"] as const),
   ...(["status", "snapshot", "subscribe"] as const),
 ];
-const OPEN: Method[] = [...CLOSED, "card", "handle", "setPassphrase", "cancelRecovery"];
+const OPEN: Method[] = [
+  ...CLOSED,
+  "card",
+  "handle",
+  "setPassphrase",
+  "cancelRecovery",
+  "verifyingKey",
+];
 const DATA: Method[] = ["encrypt", "decrypt", "links"];
 
 /** The standing in each scene, and the members of `Home` that work there. */

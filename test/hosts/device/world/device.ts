@@ -124,6 +124,7 @@ export class SimulatedHome {
       reshare: (about, asking) => asked("reshare", about).reshare?.(about, asking) ?? accepted,
       link: (about, asking) => asked("link", about).link?.(about, asking) ?? accepted,
       sign: (about, asking) => asked("sign", about).sign?.(about, asking) ?? accepted,
+      signBytes: (about, asking) => asked("signBytes", about).signBytes?.(about, asking) ?? true,
       recovery: {
         cooldown: this.#environment.cooldown,
         isWanted: (about, asking) => asked("recovery", about).recovery?.(about, asking) ?? true,

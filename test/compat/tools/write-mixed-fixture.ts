@@ -1,0 +1,78 @@
+/**
+ * Writes an account of version 0.4.0 with a 2-of-3 key. Then it upgrades the devices one at a time, and checks
+ * `signBytes` beside those that still run that release. The argument is a built checkout of be7c8907, whose devices run
+ * here on simulated disks and clocks.
+ */
+import assert from "node:assert/strict";
+import { resolve } from "node:path";
+import { pathToFileURL } from "node:url";
+import { PLATFORM } from "../../../hosts/device/home/platform.ts";
+import type { Home } from "../../../hosts/device/index.ts";
+import { signatures } from "../../../runtime/crypto/signature.ts";
+import { World } from "../../hosts/device/world/world.ts";
+import { storeWorld } from "./stored-world.ts";
+
+const [checkout = "."] = process.argv.slice(2);
+const released = (path: string): string => pathToFileURL(resolve(checkout, path)).href;
+const agent: typeof import("../../../hosts/device/index.ts") = await import(
+  released("dist/hosts/device/index.js")
+);
+const platform: { readonly PLATFORM: symbol } = await import(
+  released("dist/hosts/device/home/platform.js")
+);
+
+class MixedWorld extends World {
+  options(name: string) {
+    const options = this.device(name).options();
+    return { ...options, [platform.PLATFORM]: options[PLATFORM] };
+  }
+
+  override join(name: string, code: string): Promise<void> {
+    const options = this.options(name);
+    return agent.joinAccount(options, name, code, options.time);
+  }
+
+  override async open(name: string): Promise<Home> {
+    return (this.device(name).home = await this.run(agent.Home.open(this.options(name))));
+  }
+
+  upgrade(name: string): Promise<Home> {
+    return super.open(name);
+  }
+}
+
+const world = new MixedWorld();
+const members = ["laptop", "phone", "tablet"];
+await world.run(agent.createAccount(world.options("laptop"), "laptop", "ws://relay.invalid"));
+await world.open("laptop");
+for (const name of ["phone", "tablet"]) await world.add("laptop", name);
+await world.run(world.home("laptop").makeKey("token", { members, threshold: 2 }));
+await world.settle();
+await world.close(...members);
+storeWorld(world, "test/compat/fixtures/mixed-account.json.br");
+
+for (const name of ["phone", "tablet"]) await world.open(name);
+const laptop = await world.upgrade("laptop");
+const message = Uint8Array.of(1, 2, 3);
+const sign = () => world.run(laptop.signBytes("token", message), 5);
+await world.settle();
+await assert.rejects(sign(), { code: "Outdated", missing: ["phone", "tablet"], blamed: [] });
+await world.close("phone");
+await world.upgrade("phone");
+const { signature, publicKey } = await sign();
+assert.ok(signatures.verify(publicKey, message, signature));
+
+// The released device still changes keys and signs statements with the upgraded ones.
+await world.run(world.home("tablet").makeKey("sig", { members, threshold: 3 }));
+await world.run(world.home("tablet").reshare("token"));
+await sign();
+assert.ok(world.device("tablet").questions.every(({ kind }) => !kind.startsWith("sign")));
+for (const name of ["tablet", "laptop"])
+  await world.run(world.home(name).sign({ purpose: "login", message, until: "1m" }));
+
+await world.close("phone");
+await world.pass(60);
+await assert.rejects(sign(), { code: "Outdated", missing: ["tablet"], blamed: [] });
+assert.deepEqual((await world.home("tablet").status()).forks, []);
+assert.deepEqual(world.errors, []);
+await world.close("laptop", "tablet");
