@@ -51,6 +51,7 @@ export const tools = {
   SPIN: findProgram("spin"),
   gcc: findProgram("gcc"),
   openssl: findProgram("openssl"),
+  "ssh-keygen": findProgram("ssh-keygen"),
   sqlite3: findProgram("sqlite3"),
   procfs: ["/proc/thread-self/children"].find(existsSync),
   "mount as root": mayMount() ? findProgram("mount") : undefined,

@@ -21,6 +21,8 @@ const SUBJECTS: Readonly<Record<string, readonly string[]>> = {
   "docs/guides/automerge.md": [...ACCOUNTS, "./automerge"],
   "docs/guides/contacts.md": ACCOUNTS,
   "docs/guides/nextjs.md": WEB,
+  "docs/guides/recipes/jwt.ts": ACCOUNTS,
+  "docs/guides/recipes/ssh-signature.ts": ACCOUNTS,
   "docs/guides/sessions.md": ACCOUNTS,
   "docs/guides/set-intersection.md": [...ACCOUNTS, "./testing"],
   "docs/guides/side-effects.md": [...HOSTS, ROOT],
