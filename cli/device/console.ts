@@ -15,6 +15,7 @@ import { interactivePolicy } from "./policy.ts";
 import { overrideCommands } from "./override.ts";
 import { Questions } from "./questions.ts";
 import { declinedLine, isSponsoring, removedLine } from "./recovery.ts";
+import { signBytesCommands } from "./sign-bytes.ts";
 import { lossLine, statusCommands } from "./status.ts";
 
 export interface ConsoleOptions extends Omit<OpenHomeOptions, "policy" | "onError"> {
@@ -35,6 +36,7 @@ const COMMAND_GROUPS = [
   overrideCommands,
   sharingCommands,
   keyCommands,
+  signBytesCommands,
   lockCommands,
   ticketCommands,
   linkCommands,
@@ -234,7 +236,7 @@ export class DeviceConsole {
 
   #help(): void {
     const row = (usage: string, summary: string): void =>
-      this.#host.out(`  ${usage.padEnd(37)}${summary}`);
+      this.#host.out(`  ${usage.padEnd(36)} ${summary}`);
     for (const [name, { usage, summary, methods }] of Object.entries(this.#commands))
       row(
         `${name} ${usage}`,

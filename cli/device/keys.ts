@@ -19,7 +19,8 @@ export function sharingCommands({ home, print }: CommandContext): Commands {
     share: {
       methods: ["makeKey", "reshare"],
       usage: "<threshold> [key]",
-      summary: "generate or reshare a key among all devices: dkd (default) derives, sig signs",
+      summary:
+        "generate or reshare a key among all devices: dkd (default) derives, sig signs statements, and other names are for sign-bytes",
       run: async ({ words: [threshold, keyset = "dkd"], signal }) => {
         const sharing = { members: memberIds("device"), threshold: Number(threshold), signal };
         await (keysets().includes(keyset)

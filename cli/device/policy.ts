@@ -12,6 +12,7 @@ import type { Proposal } from "../../runtime/index.ts";
 import { toBase64Url } from "./command.ts";
 import type { Ask } from "./command.ts";
 import { recoveryQuestion } from "./recovery.ts";
+import { signBytesQuestion } from "./sign-bytes.ts";
 import { thresholdText } from "./status.ts";
 
 interface PolicyOptions {
@@ -60,6 +61,7 @@ export function interactivePolicy({ ask, own, cooldown, onDeclined }: PolicyOpti
       const text = JSON.stringify(new TextDecoder().decode(message));
       return verdict(`${coordinator} wants the account to sign ${purpose}: ${text}.`, asking);
     },
+    signBytes: (asked, asking) => verdict(signBytesQuestion(asked), asking),
     reshare: ({ proposer, keyset, members, threshold, replaces }, asking) => {
       if (proposer === own()) return accepted;
       const who = `any ${threshold} of ${members.join(", ")}`;

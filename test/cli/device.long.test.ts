@@ -1,5 +1,5 @@
 /** The interactive device, in the simulator. */
-import { mkdtempSync, rmSync } from "node:fs";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { PassThrough } from "node:stream";
 import { beforeEach, expect, it, onTestFinished } from "vitest";
@@ -11,6 +11,7 @@ import { savedCooldown } from "../../cli/device/cooldown.ts";
 import { Keyboard } from "../../cli/terminal/keyboard.ts";
 import { Questions } from "../../cli/device/questions.ts";
 import { virtualClock } from "../../runtime/index.ts";
+import { isValid } from "../hosts/device/sign-bytes/scene.ts";
 import { DAY, World } from "../hosts/device/world/world.ts";
 
 let world = new World();
@@ -70,6 +71,48 @@ it("encrypts, counts, links, issues tickets and sets a passphrase", async () => 
   await ann.answers("passphrase\nsesame\nsesame", /passphrase is set/);
   expect(await needsPassphrase(world.device("ann").options())).toBe(true);
   expect(ann.said.join()).not.toContain("sesam");
+});
+
+it("signs text, hex and a file as plain bytes, which the other user sees", async () => {
+  const folder = mkdtempSync(`${tmpdir()}/aura-bytes-`);
+  onTestFinished(() => rmSync(folder, { recursive: true }));
+  const members = ["laptop", "phone"];
+  await world.run((await world.account(members)).makeKey("token", { members, threshold: 2 }));
+  await world.close(...members);
+  const [laptop, phone] = [await sitAt("laptop", false), await sitAt("phone", false)];
+  const key = Buffer.from(
+    lastWord(await phone.answers("verifying-key token", /^Public key \(hex/)),
+    "hex",
+  );
+  writeFileSync(`${folder}/a file`, "\u001B[2J\u202E\n");
+  for (const [value, message, shown] of [
+    ["text two  spaces", Buffer.from("two  spaces"), 'text "two  spaces"'],
+    ["hex 00 FF", Uint8Array.of(0, 255), "hex 00ff"],
+    [
+      `file ${folder}/a file`,
+      Buffer.from("\u001B[2J\u202E\n"),
+      String.raw`text "\u001b[2J\u{202e}\n"`,
+    ],
+  ] as const) {
+    laptop.type(`sign-bytes token ${value}`);
+    expect(await phone.hears(/laptop wants the token key to sign/)).toContain(shown);
+    phone.type("yes");
+    const signature = Buffer.from(
+      lastWord(await laptop.hears(/^Signature \(base64url/)),
+      "base64url",
+    );
+    expect(isValid(key, message, signature)).toBe(true);
+  }
+  laptop.type("sign-bytes token text no");
+  await phone.hears(/wants the token key/);
+  phone.type("no");
+  await laptop.hears(/does not approve/);
+  await laptop.answers("sign-bytes token hex 0x1", /not hexadecimal/);
+  await laptop.answers("sign-bytes token two words", /Type text, hex or file/);
+  await laptop.answers(`sign-bytes token file ${folder}/none`, /cannot be read.*ENOENT/);
+  await laptop.answers(`sign-bytes token file ${folder}`, /not a regular file/);
+  await laptop.answers("sign-bytes sig text hello", /sig key, which is reserved/);
+  await laptop.answers("help", /sign-bytes <key> .* plain Ed25519 signature/);
 });
 
 it("warns about a context that is not NFC, and derives from it as typed", async () => {
