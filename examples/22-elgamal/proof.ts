@@ -4,9 +4,10 @@ import { bytesToNumberLE, concatBytes } from "@noble/curves/utils.js";
 import type { RandomBytes } from "aura-choreography/dsl";
 import * as z from "zod";
 
-export const { Point } = ristretto255;
-export const { BASE, Fn } = Point;
-export type Element = typeof BASE;
+export const Point: typeof ristretto255.Point = ristretto255.Point;
+export const BASE: Element = Point.BASE;
+export const { Fn } = Point;
+export type Element = InstanceType<typeof Point>;
 export type PartialDecryption = { point: Uint8Array; challenge: Uint8Array; response: Uint8Array };
 
 export const bytes: z.ZodType<Uint8Array, Uint8Array> = z.instanceof(Uint8Array);

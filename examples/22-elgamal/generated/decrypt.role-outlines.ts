@@ -9,7 +9,7 @@ import type { AmountsOf, Outlines } from "aura-choreography/dsl";
 
 const head = {
   protocol: "decrypt",
-  digest: "16727069dc01a4abe8b6ef4f2b49f3365bb18f1d21d9be6ea81024f4dc691025",
+  digest: "8960621cc9aebdee97d3551f8e78f6c3933cbbd1b6c61029e210006631f200eb",
   format: 2,
   params: z.object({ point: bytes.refine(isPoint), box: bytes }),
   keys: ["vault"],

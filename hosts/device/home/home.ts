@@ -76,7 +76,6 @@ import { beforeAdopting } from "../account/recovery-set/lost-history.ts";
 import { watchMembership } from "./left-behind.ts";
 import { watchSwitches } from "./switch-relay.ts";
 import type { PublicPackage } from "../../../dsl/index.ts";
-import { detached } from "../../../runtime/event/detached.ts";
 import { currentPackage } from "../account/key-holder.ts";
 
 /**
