@@ -1,0 +1,303 @@
+/** A choreography's `keys` on `Home`, in one account and between contacts. */
+import { describe, expect, it, onTestFinished } from "vitest";
+import type { PublicPackage, RoleActions } from "../../../../dsl/index.ts";
+import { createAccount } from "../../../../hosts/device/index.ts";
+import { publicPackageOf } from "../../../../runtime/crypto/key-package.ts";
+import { baseElement, times } from "../../../../runtime/crypto/ristretto.ts";
+import { openSession } from "../../../../runtime/index.ts";
+import type { SessionRun } from "../../../../runtime/index.ts";
+import { announce } from "../../../../runtime/session/send/write.ts";
+import { contribute } from "../../../runtime/keys/generated/contribute.protocol.ts";
+import { keyless } from "../../../runtime/keys/generated/keyless.protocol.ts";
+import { World } from "../world/world.ts";
+
+const HOLDERS = ["laptop", "phone", "tablet"];
+const KINDS = ["account", "contacts"] as const;
+
+function gate() {
+  let open = (): void => undefined;
+  return { passed: new Promise<void>((resolve) => (open = resolve)), open: () => open() };
+}
+
+/** Three holders of `vault`, and a `desk` without a share, in their account or in its own. */
+async function scene(kind: (typeof KINDS)[number], desk = "desk") {
+  const world = new World();
+  const laptop = await world.account(kind === "account" ? [...HOLDERS, desk] : HOLDERS);
+  if (kind === "contacts") await world.account([desk]);
+  await world.run(laptop.makeKey("vault", { members: HOLDERS, threshold: 2 }));
+  await world.settle();
+  const reads: string[] = [];
+  const ends: Record<string, unknown> = {};
+  const gates: Partial<Record<"Go" | "Done", Promise<void>>> = {};
+  const holder: RoleActions<typeof contribute, "holder"> = {
+    Own: () => 0,
+    Part: ({ keys: { vault }, self }) => {
+      const isOwn =
+        times(
+          baseElement,
+          BigInt(`0x${Buffer.from(vault.share.toReversed()).toString("hex")}`),
+        ).join() === vault.verifyingShare(self).join();
+      reads.push(`${vault.memberNumber(self)} ${isOwn}`);
+      return 0;
+    },
+  };
+  const reader = {
+    Go: async () => (await gates.Go, {}),
+    Done: async () => (await gates.Done, "done"),
+  };
+  const follow = (name: string, run: SessionRun<unknown>) =>
+    void run.result.then(
+      (result) => (ends[name] = result),
+      (error: unknown) => (ends[name] = error),
+    );
+  const serve = (name: string) =>
+    world
+      .home(name)
+      .handle(contribute, () => ({
+        actions: { holder, reader },
+        onRun: (run) => follow(name, run),
+      }));
+  HOLDERS.forEach(serve);
+  const cards = await world.run(Promise.all(HOLDERS.map((name) => world.home(name).card())));
+  const pinned = await laptop.publicPackage("vault");
+  const start = (
+    keys: Record<string, PublicPackage> | undefined = kind === "contacts"
+      ? { vault: pinned }
+      : undefined,
+  ) => {
+    const participants = { reader: desk, holder: kind === "account" ? HOLDERS : cards };
+    const run = world
+      .home(desk)
+      .start(contribute, { participants, actions: { reader }, ...(keys && { keys }) });
+    follow(desk, run);
+    return run;
+  };
+  const reshare = async () => (await world.run(laptop.reshare("vault")), world.settle());
+  return {
+    world,
+    laptop,
+    cards,
+    pinned,
+    reads,
+    ends,
+    gates,
+    actions: { holder, reader },
+    serve,
+    start,
+    reshare,
+  };
+}
+
+const stale = { code: "Aborted", reason: "StaleKey", blamed: [] };
+
+describe.each(KINDS)("between devices of %s", (kind) => {
+  it("each holder reads its own share, and all know its number", async () => {
+    const { world, start, reads, pinned } = await scene(kind);
+    const run = start();
+    expect(run.session.keys).toEqual({ vault: pinned });
+    expect(await world.run(run.result)).toBe("done");
+    await world.settle();
+    expect(new Set(reads).size).toBeGreaterThanOrEqual(2);
+    expect(["1 true", "2 true", "3 true"]).toEqual(expect.arrayContaining(reads));
+    expect(world.errors).toEqual([]);
+  });
+
+  it("a resharing ends a session that has yet to read a share, also on a holder that slept through it", async () => {
+    const { world, start, reads, gates, ends, reshare, serve } = await scene(kind);
+    const go = gate();
+    gates.Go = go.passed;
+    const run = start();
+    await world.settle();
+    await reshare();
+    await world.close("tablet");
+    go.open();
+    await expect(world.run(run.result)).rejects.toMatchObject(stale);
+    await world.open("tablet");
+    serve("tablet");
+    await world.settle();
+    expect(reads).toEqual([]);
+    expect(ends["phone"]).toMatchObject(stale);
+  });
+
+  it("a session that has used its shares completes after a resharing and a restart", async () => {
+    const { world, start, gates, ends, reshare, serve, reads } = await scene(kind);
+    const done = gate();
+    gates.Done = done.passed;
+    const run = start();
+    await world.settle();
+    await reshare();
+    await world.close("phone");
+    await world.open("phone");
+    serve("phone");
+    await world.settle();
+    const before = reads.length;
+    done.open();
+    expect(await world.run(run.result)).toBe("done");
+    await world.settle();
+    expect([ends["phone"], reads.length]).toEqual(["done", before]);
+  });
+});
+
+describe("a removal", () => {
+  it("ends the sessions that would still use a share for the removed device, also after a restart", async () => {
+    const { world, laptop, start, gates, ends, reads, serve, pinned } = await scene("account");
+    gates.Go = gate().passed;
+    start();
+    await world.settle();
+    await world.close("desk", "tablet");
+    await world.open("tablet");
+    await world.run(laptop.lost("desk"));
+    await world.settle();
+    // The desk had no share, so only the removal can have ended the session.
+    expect(await laptop.publicPackage("vault")).toEqual(pinned);
+    serve("tablet");
+    await world.settle();
+    for (const name of HOLDERS)
+      expect(ends[name]).toMatchObject({
+        ...stale,
+        what: expect.stringMatching(/desk has been removed/),
+      });
+    expect(reads).toEqual([]);
+  });
+
+  it("ends a session with contacts in which the removed device has a role", async () => {
+    const { world, laptop, cards, ends, gates, actions } = await scene("contacts");
+    const desktop = await world.add("laptop", "desktop");
+    await world.settle();
+    gates.Go = gate().passed;
+    const participants = { reader: "desktop", holder: cards };
+    desktop.start(contribute, { participants, actions }).result.catch(() => undefined);
+    await world.settle();
+    await world.close("desktop");
+    await world.run(laptop.lost("desktop"));
+    await world.settle();
+    for (const name of HOLDERS) expect(ends[name]).toMatchObject(stale);
+  });
+
+  it("leaves a session alone once no action of a holder is left, also after a restart", async () => {
+    const { world, laptop, gates, ends, start, serve } = await scene("account");
+    const done = gate();
+    gates.Done = done.passed;
+    const run = start();
+    await world.settle();
+    await world.close("tablet", "phone");
+    await world.open("phone");
+    delete ends["phone"];
+    await world.run(laptop.lost("tablet"));
+    serve("phone");
+    await world.settle();
+    done.open();
+    expect(await world.run(run.result)).toBe("done");
+    await world.until(() => ends["laptop"] !== undefined && ends["phone"] !== undefined);
+    expect([ends["laptop"], ends["phone"]]).toEqual(["done", "done"]);
+  });
+});
+
+describe("a package that is not the account's current one", () => {
+  const forged = (like: PublicPackage, account = like.account) =>
+    publicPackageOf({ ...like, account }, [times(baseElement, 5n), times(baseElement, 7n)]);
+
+  it("is declined by holders, and a contact learns that it is stale", async () => {
+    const { world, laptop, start, reads, reshare, pinned } = await scene("contacts");
+    await reshare();
+    await expect(world.run(start().result)).rejects.toMatchObject(stale);
+    await expect(world.run(start({ vault: forged(pinned) }).result)).rejects.toMatchObject({
+      reason: "Declined",
+      detail: "the session's key vault is not the account's",
+    });
+    expect(reads).toEqual([]);
+    expect(await world.run(start({ vault: await laptop.publicPackage("vault") }).result)).toBe(
+      "done",
+    );
+  });
+
+  it("is refused at the start", async () => {
+    const { start, pinned, reshare } = await scene("account");
+    expect(() => start({ vault: forged(pinned, "ab".repeat(32)) })).toThrow(
+      /belongs to another account/,
+    );
+    expect(() => start({ other: pinned })).toThrow(/has no key 'other'/);
+    expect(() => start({ vault: JSON.parse(JSON.stringify(pinned)) })).toThrow(
+      /not a public package/,
+    );
+    await reshare();
+    expect(() => start({ vault: pinned })).toThrow(/not the account's current sharing/);
+  });
+
+  it("is declined if a member pins it by hand", async () => {
+    const { world, pinned, ends, reads } = await scene("account");
+    const { agent } = world.home("desk").account;
+    const { ledger } = agent;
+    const cheats = [
+      [{ keys: { vault: forged(pinned) } }, /not the account's/],
+      [{ keys: { vault: forged(pinned, "ab".repeat(32)) } }, /another account/],
+      [{ keys: { vault: pinned, sig: pinned } }, /does not pin the keys/],
+      [{ keys: { vault: pinned }, deviceNames: { phone: "tablet", tablet: "phone" } }, /renames/],
+    ] as const;
+    for (const [at, [cheat, why]] of cheats.entries()) {
+      const session = openSession({
+        roster: { account: ledger.account, constitution: ledger.state.constitution },
+        script: contribute.scripts.reader,
+        params: {},
+        participants: { reader: "desk", holder: HOLDERS },
+        nonce: new Uint8Array(16).fill(at),
+        ...cheat,
+      });
+      // A cheater's own runtime would decline too, so it only announces the session.
+      announce({ session, device: agent.device, ledger, time: agent.time });
+      await world.pass(30);
+      expect(ends["phone"]).toMatchObject({
+        reason: "Declined",
+        detail: expect.stringMatching(why),
+      });
+    }
+    expect(reads).toEqual([]);
+  });
+});
+
+describe("between contacts", () => {
+  it("a holder's own start pins its account's key, whatever the contact has under that name", async () => {
+    const { world, laptop, cards, actions, pinned, serve, ends } = await scene("contacts");
+    await world.run(world.home("desk").makeKey("vault", { members: ["desk"], threshold: 1 }));
+    serve("desk");
+    const participants = {
+      reader: await world.run(world.home("desk").card()),
+      holder: ["laptop", ...cards.slice(1)],
+    };
+    const run = laptop.start(contribute, { participants, actions });
+    expect(run.session.keys).toEqual({ vault: pinned });
+    expect(await world.run(run.result)).toBe("done");
+    await world.settle();
+    expect(ends["desk"]).toBe("done");
+  });
+
+  it("a starter is told of a missing or damaged package, and of two cards with one holder's name", async () => {
+    const { world, start, pinned, cards, actions } = await scene("contacts");
+    expect(() => start({})).toThrow(/the account has no vault key/);
+    expect(() => start({ vault: { ...pinned, threshold: 1 } })).toThrow(/damaged/);
+    await world.run(
+      createAccount(world.device("impostor").options(), "phone", "ws://relay.invalid"),
+    );
+    const impostor = await world.run((await world.open("impostor")).card());
+    const participants = { reader: "desk", holder: [...cards, impostor] };
+    expect(() =>
+      world.home("desk").start(contribute, { participants, actions, keys: { vault: pinned } }),
+    ).toThrow(/two cards of the role holder are named phone/);
+  });
+});
+
+it("a share in inputs causes a warning that names keys", async () => {
+  const { world, laptop } = await scene("account");
+  const warnings: string[] = [];
+  const listener = ({ message }: Error) => void warnings.push(message);
+  process.on("warning", listener);
+  onTestFinished(() => void process.off("warning", listener));
+  const run = (key: unknown) =>
+    world.run(
+      laptop.start(keyless, { participants: { holder: "laptop" }, inputs: { key } }).result,
+    );
+  await run(await laptop.publicPackage("vault"));
+  expect(warnings).toEqual([]);
+  await run({ scalar: (await laptop.account.key("vault"))?.secret });
+  expect(warnings).toEqual([expect.stringMatching(/hold a key share.*keys: \["vault"\]/)]);
+});

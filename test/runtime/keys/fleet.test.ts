@@ -1,0 +1,303 @@
+/** A choreography's `keys` in the test tools, which run the same runtime as devices. */
+import { inspect } from "node:util";
+import { bytesToNumberLE } from "@noble/curves/utils.js";
+import { describe, expect, it } from "vitest";
+import { rejected } from "../../../dsl/index.ts";
+import type { HeldKey, PublicPackage, RoleActions, SharedKey } from "../../../dsl/index.ts";
+import { connect } from "../../../hosts/client/index.ts";
+import { serve } from "../../../hosts/server/index.ts";
+import { toHex } from "../../../runtime/crypto/hash.ts";
+import { baseElement, scalars, times } from "../../../runtime/crypto/ristretto.ts";
+import { localAgents } from "../../../runtime/index.ts";
+import { ask, fleet, runScenario, swarm, trialOf } from "../../../runtime/simulator/testing.ts";
+import { leaksOf } from "../../protocols/leaks.ts";
+import { contribute } from "./generated/contribute.protocol.ts";
+import { everywhere } from "./generated/everywhere.protocol.ts";
+import { pair } from "./generated/pair.protocol.ts";
+
+type Holder = RoleActions<typeof contribute, "holder">;
+
+const HOLDERS = ["a", "b", "c"] as const;
+const participants = { reader: "r", holder: HOLDERS };
+const reader = { Done: () => "done" };
+const idle = { Own: () => 0, Part: () => 0 };
+const play = (holder: Partial<Holder>, devices = fleet("r", ...HOLDERS)) =>
+  devices.play(contribute, { participants, actions: { reader, holder: { ...idle, ...holder } } });
+
+/** Returns each holder's key, as its first action read it. */
+async function heldKeys(devices = fleet("r", ...HOLDERS)) {
+  const keys = new Map<string, SharedKey & { readonly secret: Uint8Array }>();
+  const Own: Holder["Own"] = ({ self, keys: { vault } }) =>
+    void keys.set(self, { ...vault, secret: Uint8Array.from(vault.share) });
+  await play({ Own }, devices);
+  return keys;
+}
+
+describe("dealing", () => {
+  it("gives the family's devices shares of one key, which any majority can use", async () => {
+    const keys = await heldKeys();
+    const key = keys.get("a")!;
+    expect(key.publicPackage).toMatchObject({ keyset: "vault", members: HOLDERS, threshold: 2 });
+    const shareOf = (id: string) => bytesToNumberLE(keys.get(id)!.secret);
+    for (const id of HOLDERS)
+      expect(times(baseElement, shareOf(id))).toEqual(key.verifyingShare(id));
+    for (const quorum of [["a", "b"], ["c", "a"], HOLDERS]) {
+      const terms = quorum.map((id) => scalars.mul(shareOf(id), key.lagrange(id, quorum)));
+      const secret = terms.reduce((sum, term) => scalars.add(sum, term));
+      expect(times(baseElement, secret)).toEqual(key.publicPackage.groupKey);
+    }
+    expect(HOLDERS.map(key.memberNumber)).toEqual([1, 2, 3]);
+  });
+
+  it("refuses numbers that would interpolate a wrong value", async () => {
+    const key = (await heldKeys()).get("a")!;
+    expect(() => key.memberNumber("r")).toThrow(/r holds no share of the key vault/);
+    expect(() => key.verifyingShare("constructor")).toThrow(/holds no share/);
+    expect(() => key.lagrange("a", ["a"])).toThrow(/1 of the 2 shares/);
+    expect(() => key.lagrange("a", ["a", "a"])).toThrow(/twice/);
+    expect(() => key.lagrange("a", [{ author: "b" }, { author: "c" }])).toThrow(/lacks a/);
+  });
+
+  it("uses the holders that the test chose, and keeps the key when it deals again", async () => {
+    const devices = fleet("r", ...HOLDERS);
+    const first = devices.dealKey("vault", { members: ["c", "b", "a", "r"], threshold: 3 });
+    expect((await heldKeys(devices)).get("a")?.publicPackage).toEqual(first);
+    const second = devices.dealKey("vault", { members: ["c", "b", "a", "r"], threshold: 3 });
+    expect(second.groupKey).toEqual(first.groupKey);
+    expect(second.verifyingShares).not.toEqual(first.verifyingShares);
+    expect(() => devices.dealKey("vault", { members: ["a"], threshold: 2 })).toThrow(/threshold 2/);
+    expect(() => devices.dealKey("vault", { members: ["z"] })).toThrow(/no device 'z'/);
+  });
+
+  it("tells a device without a share who has one", async () => {
+    const Done: RoleActions<typeof contribute, "reader">["Done"] = ({ keys }) =>
+      toHex(keys.vault.share);
+    const playing = fleet("r", ...HOLDERS).play(contribute, {
+      participants,
+      actions: { reader: { Done }, holder: idle },
+    });
+    await expect(playing).rejects.toThrow(
+      /r holds no share of the key vault, whose holders are a, b, c/,
+    );
+  });
+
+  it.each([false, true])(
+    "reaches every kind of function, and calls (parties: %s)",
+    async (parties) => {
+      const { result, blamed } = await fleet(...HOLDERS).play(everywhere, {
+        participants: { holder: HOLDERS },
+        parties,
+      });
+      expect([result, blamed]).toEqual(["a 2 6", []]);
+    },
+  );
+
+  it("shows a call's messages in the history", async () => {
+    const { runs } = await fleet(...HOLDERS).start(everywhere, {
+      participants: { holder: HOLDERS },
+    });
+    const steps: string[] = [];
+    for await (const entry of runs.a.history()) steps.push(entry.step);
+    expect(steps).toEqual(["Numbers.Number", "Numbers.Number", "Numbers.Number", "First"]);
+  });
+
+  it("holds under faults", async () => {
+    const seen: PublicPackage[] = [];
+    const trial = trialOf({
+      scripts: everywhere.scripts,
+      begin: ({ dealKey }) => (seen.push(dealKey("vault")), {}),
+    });
+    for (const seed of [1, 2, 3])
+      expect((await runScenario(trial, swarm(seed))).broken).toEqual([]);
+    expect(new Set(seen.map(({ groupKey }) => toHex(groupKey))).size).toBe(1);
+  });
+});
+
+describe("a share goes no further than its action", () => {
+  const scalar = (key: HeldKey) => bytesToNumberLE(key.share);
+  const forms: Record<string, (key: HeldKey) => unknown> = {
+    bytes: (key) => key.share,
+    nested: (key) => ({ list: [new Map([[1, Uint8Array.of(7, ...key.share, 7)]])] }),
+    reversed: (key) => key.share.toReversed(),
+    numbers: (key) => [...key.share],
+    bigint: scalar,
+    decimal: (key) => `x = ${scalar(key)}`,
+    hex: (key) => toHex(key.share).toUpperCase(),
+    "big-endian hex": (key) => scalar(key).toString(16).padStart(64, "0"),
+    base64url: (key) => Buffer.from(key.share).toString("base64url"),
+    "encoded text": (key) => new TextEncoder().encode(toHex(key.share)),
+  };
+
+  it.each(Object.entries(forms))("not as %s in a payload or a local value", async (_, form) => {
+    for (const step of ["Own", "Part"] as const) {
+      const playing = play({
+        [step]: async ({ keys }: { keys: { vault: HeldKey } }) => form(keys.vault),
+      });
+      await expect(playing).rejects.toMatchObject({
+        cause: { where: { step }, what: expect.stringMatching(/holds a key share/) },
+      });
+    }
+  });
+
+  it("not from a variable in a later step", async () => {
+    const kept = new Map<string, Uint8Array>();
+    const playing = play({
+      Own: ({ self, keys }) => void kept.set(self, keys.vault.share),
+      Part: ({ self }) => kept.get(self),
+    });
+    await expect(playing).rejects.toMatchObject({
+      cause: { what: expect.stringMatching(/answer holds a key share/) },
+    });
+  });
+
+  it("not in a sealed message, nor in the report of its side effect", async () => {
+    let share = new Uint8Array();
+    const { runs } = await fleet("a", "b").start(pair, {
+      participants: { left: "a", right: "b" },
+      actions: {
+        left: { Give: ({ keys }) => (share = Uint8Array.from(keys.vault.share)) },
+        right: { Take: () => 1 },
+      },
+    });
+    await expect(runs.a.result).rejects.toThrow(/answer holds a key share/);
+    expect(leaksOf([runs.a.orphans, runs.a.errors], { share })).toEqual([]);
+  });
+
+  it("not in an error or its cause", async () => {
+    let decimal = "";
+    const Part: Holder["Part"] = ({ keys }) => {
+      decimal = String(scalar(keys.vault));
+      throw new Error("no", { cause: new RangeError(`expected a smaller scalar, got ${decimal}`) });
+    };
+    const error: unknown = await play({ Part }).catch((thrown: unknown) => thrown);
+    expect(inspect(error, { depth: null })).toMatch(/error holds a key share/);
+    expect(inspect(error, { depth: null })).not.toContain(decimal);
+  });
+
+  it("not into a log of the context, the key or the share", async () => {
+    const printed: string[] = [];
+    const shares: Record<string, Uint8Array> = {};
+    const Own: Holder["Own"] = (context) => {
+      const { share } = context.keys.vault;
+      shares[context.self] = Uint8Array.from(share);
+      for (const value of [context.keys, { ...context.keys.vault }, { share }])
+        printed.push(
+          inspect(value, { depth: null, getters: true }).replaceAll(/\s/g, ""),
+          JSON.stringify(value),
+        );
+      printed.push(String(share));
+    };
+    await play({ Own });
+    expect(printed).toHaveLength(21);
+    expect(leaksOf(printed, shares)).toEqual([]);
+  });
+
+  it("or else the simulator reports it", async () => {
+    const kept = new Map<string, string>();
+    const trial = trialOf({
+      scripts: contribute.scripts,
+      actions: {
+        reader: {
+          ...reader,
+          Part: { accept: (_, { author }) => rejected(kept.get(author) ?? "", "") },
+        },
+        holder: { ...idle, Own: ({ self, keys }) => void kept.set(self, toHex(keys.vault.share)) },
+      },
+    });
+    const { broken } = await runScenario(trial, { ...swarm(1, { devices: 3 }), faults: [] });
+    expect(broken.map(({ property }) => property)).toContain("secrecy");
+  });
+
+  it("and is absent from a check and from a prompt", async () => {
+    const shareIn = (context: object): unknown =>
+      Reflect.get(Reflect.get(context, "keys").vault, "share");
+    const devices = fleet("a", "b");
+    const { runs } = await devices.start(pair, {
+      participants: { left: "a", right: "b" },
+      actions: {
+        left: { Give: ask },
+        right: {
+          Give: { accept: (_, context) => (shareIn(context), { accepted: true }) },
+          Take: () => 1,
+        },
+      },
+    });
+    for await (const prompt of runs.a.prompts()) {
+      expect(() => shareIn(prompt.context)).toThrow(/only in a role's own actions/);
+      await prompt.answer(1);
+    }
+    await expect(runs.b.result).rejects.toThrow(/only in a role's own actions/);
+  });
+});
+
+describe("after a resharing", () => {
+  const dealing = { members: HOLDERS, threshold: 2 };
+
+  it.each<[string, Holder["Part"]]>([
+    ["a read", ({ keys }) => keys.vault.share.length],
+    [
+      "a read that the action catches",
+      ({ keys }) =>
+        Promise.resolve()
+          .then(() => keys.vault.share.length)
+          .catch(() => 0),
+    ],
+  ])("%s ends the session with StaleKey", async (_, Part) => {
+    const devices = fleet("r", ...HOLDERS);
+    devices.dealKey("vault", dealing);
+    const { runs } = await devices.start(contribute, {
+      participants,
+      actions: { reader, holder: { Own: ask, Part } },
+    });
+    await devices.skip(0);
+    devices.dealKey("vault", dealing);
+    for (const id of HOLDERS)
+      void (async () => {
+        for await (const prompt of runs[id].prompts()) await prompt.answer(0);
+      })();
+    for (const run of Object.values(runs))
+      await expect(run.result).rejects.toMatchObject({
+        code: "Aborted",
+        reason: "StaleKey",
+        blamed: [],
+      });
+  });
+
+  it("a session that has used its shares replays without them, and completes", async () => {
+    const devices = fleet("r", ...HOLDERS);
+    devices.dealKey("vault", dealing);
+    const read: Holder["Own"] = ({ keys }) => keys.vault.share.length;
+    const { runs } = await devices.start(contribute, {
+      participants,
+      actions: { reader: { Done: ask }, holder: { Own: read, Part: read } },
+    });
+    await devices.skip(0);
+    devices.dealKey("vault", dealing);
+    for (const id of HOLDERS) await devices.restart(id);
+    for await (const prompt of runs.r.prompts()) await prompt.answer("done");
+    for (const run of Object.values(runs)) expect(await run.result).toBe("done");
+  });
+});
+
+describe("a host without an account", () => {
+  const actions = { reader, holder: idle };
+  const refusal = (host: string) =>
+    new RegExp(`can read a share of the key vault, but ${host} has no account`);
+
+  it("refuses the protocol, and says why", async () => {
+    expect(() => serve(contribute, { role: "reader", actions: { reader } } as never)).toThrow(
+      refusal("serve"),
+    );
+    const connecting = async () =>
+      connect(contribute, { url: "ws://127.0.0.1:1", role: "holder", actions: { holder: idle } })
+        .result;
+    await expect(connecting()).rejects.toThrow(refusal("connect"));
+    const served = fleet("r", ...HOLDERS).play(contribute, { participants, actions, server: "r" });
+    await expect(served).rejects.toThrow(refusal("a server"));
+    const [agent] = localAgents("r");
+    const alone = { reader: "r", holder: ["r"] };
+    expect(() => agent.start(contribute, { participants: alone, actions })).toThrow(
+      refusal("this agent"),
+    );
+  });
+});
