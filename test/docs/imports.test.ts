@@ -20,6 +20,7 @@ const SUBJECTS: Readonly<Record<string, readonly string[]>> = {
   "docs/guides/accounts.md": ACCOUNTS,
   "docs/guides/automerge.md": [...ACCOUNTS, "./automerge"],
   "docs/guides/contacts.md": ACCOUNTS,
+  "docs/guides/cryptography.md": [...ACCOUNTS, "./testing"],
   "docs/guides/nextjs.md": WEB,
   "docs/guides/recipes/jwt.ts": ACCOUNTS,
   "docs/guides/recipes/ssh-signature.ts": ACCOUNTS,

@@ -73,16 +73,22 @@ it.each([
   let compiled = false;
   let errors = "";
   let printed = "";
+  // A choreography may come before the files that it imports.
+  const ungenerated: string[] = [];
+  const generate = async () => {
+    for (const file of ungenerated.splice(0))
+      expect(await aura(project, ["generate", file])).toMatchObject({ code: 0, errors: [] });
+  };
   const compile = () => {
     if (!compiled) expect(tsc(versions[version], project)).toBe("");
     compiled = true;
   };
   for (const [, language, file = "", text = ""] of blocks) {
+    if (language !== "mts") await generate();
     if (language === "mts") {
       compiled = false;
       writeFileSync(join(project, file), text);
-      if (/^export const \w+ = choreography\(/m.test(text))
-        expect(await aura(project, ["generate", file])).toMatchObject({ code: 0, errors: [] });
+      if (/^export const \w+ = choreography\(/m.test(text)) ungenerated.push(file);
     } else if (language === "js") {
       // An excerpt of a generated file.
       expect(unwrapped(readFileSync(join(project, file), "utf8"))).toContain(unwrapped(text));
@@ -103,5 +109,6 @@ it.each([
       expect(await node(project, file)).toMatchObject({ stdout: text, stderr: "" });
     }
   }
+  await generate();
   compile();
 });
