@@ -10,6 +10,7 @@ import { ProtocolError } from "../dsl/index.ts";
 import { checkActions } from "./check/actions.ts";
 import { checkFormat0Loops } from "./check/format0.ts";
 import { checkBranchValues } from "./check/branch-values.ts";
+import { checkKeyReads } from "./check/keys.ts";
 import { checkOperations } from "./check/operations.ts";
 import { checkSecrets } from "./check/secrets.ts";
 import { checkIterationReads } from "./check/iteration-counts.ts";
@@ -84,6 +85,7 @@ export function compile(file: SourceFile, taken: Set<string> = new Set()): Compi
       ...checkFormat0Loops(each),
       ...checkOperations(each),
       ...checkSecrets(each),
+      ...checkKeyReads(each),
     ];
     return { problems: ruleViolations.length > 0 ? ruleViolations : checkUserCode(), locals };
   });

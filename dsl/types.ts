@@ -21,6 +21,7 @@ export type {
   PublicPackage,
   SharedKey,
   SharedKeys,
+  WithoutShare,
 } from "./model/keys.ts";
 export type * from "./model/role.ts";
 export type * from "./model/secret.ts";

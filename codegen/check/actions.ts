@@ -57,7 +57,6 @@ const exemption =
  */
 const amountOptions = new Set(["within", "epochs", "atLeast", "atMost"]);
 const amountFields: ReadonlySet<string> = new Set(["params", "participants", "keys", "turn"]);
-const amountAdvice = "Compute it from params, participants and turn only";
 
 /**
  * Returns a problem for each shared function of the choreography whose result could differ between
@@ -89,7 +88,7 @@ export function checkActions(
         localTimeAt(node.parent) !== undefined
           ? timeZoneAdvice
           : known === amountFields
-            ? amountAdvice
+            ? `Compute it from params, participants${global.keys ? ", keys" : ""} and turn only`
             : adviceFor(read, step, known === given, global.steps);
       return [
         {

@@ -55,7 +55,7 @@ export function readKeys(options: Options): Pick<GlobalType<SourceCode>, "keys">
   const fault = keysFault(names);
   if (fault === undefined) return { keys: (names ?? []).map(String).toSorted() };
   const node = fault.index === undefined ? undefined : elements?.[fault.index];
-  throw refuse(node ?? value, fault.what, fault.todo);
+  throw refuse(node ?? value, fault.what, fault.todo, "AURA1840");
 }
 
 function readRerun(options: Options): Pick<SourceHeader, "rerun"> {

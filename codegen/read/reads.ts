@@ -16,6 +16,8 @@ export interface Reads {
   readonly names: ReadonlyMap<string, ts.Node>;
   /** True if the context escapes to code that is not analysed, so that any field may be read. */
   readonly whole: boolean;
+  /** Returns the fields that are read from the field `name`, such as `vault` in `keys.vault`. */
+  readonly within: (name: string) => Reads;
 }
 
 /**
@@ -24,23 +26,37 @@ export interface Reads {
  */
 export function readsOf(code: SourceCode, parameter = 0): Reads {
   const expression = expressionOf(code);
-  if (expression === undefined) return { names: new Map(), whole: true };
+  if (expression === undefined) return unknownReads;
   const reader = new ReadFinder(graphOf(expression.getSourceFile()));
-  const whole = !reader.of(expression.compilerNode, parameter);
-  return { names: reader.names, whole };
+  return reader.reads(!reader.of(expression.compilerNode, parameter));
 }
 
+const unknownReads: Reads = { names: new Map(), whole: true, within: () => unknownReads };
+
+/** Follows the value of a field that is read, and returns whether it found every read from that. */
+type FollowValue = (inner: ReadFinder) => boolean;
+
 /**
- * Follows a context parameter through destructuring and calls. Each method adds to `names`, and
+ * Follows a context parameter through destructuring and calls. Each method records reads, and
  * returns whether it found every read.
  */
 class ReadFinder {
-  readonly names = new Map<string, ts.Node>();
+  readonly #names = new Map<string, ts.Node>();
+  readonly #values: (readonly [name: string, follow: FollowValue])[] = [];
   readonly #graph: ModuleGraph;
   readonly #seen = new Set<ts.Node>();
 
   constructor(graph: ModuleGraph) {
     this.#graph = graph;
+  }
+
+  reads(whole: boolean): Reads {
+    const within = (name: string): Reads => {
+      const inner = new ReadFinder(this.#graph);
+      const found = this.#values.filter(([key]) => key === name).map(([, follow]) => follow(inner));
+      return inner.reads(whole || found.includes(false));
+    };
+    return { names: this.#names, whole, within };
   }
 
   /**
@@ -69,23 +85,28 @@ class ReadFinder {
     return name.elements
       .map(({ dotDotDotToken, name: bound, propertyName = bound }) =>
         dotDotDotToken === undefined
-          ? this.#recordRead(keyOf(propertyName), propertyName)
+          ? this.#recordRead(keyOf(propertyName), propertyName, (inner) =>
+              inner.#followBinding(bound),
+            )
           : this.#followBinding(bound),
       )
       .every(Boolean);
   }
 
-  #recordRead(key: string | undefined, node: ts.Node): boolean {
-    if (key !== undefined) this.names.set(key, node);
-    return key !== undefined;
+  #recordRead(key: string | undefined, node: ts.Node, follow: FollowValue): boolean {
+    if (key === undefined) return false;
+    this.#names.set(key, node);
+    this.#values.push([key, follow]);
+    return true;
   }
 
   #followUse(use: ts.Node): boolean {
     const { parent } = use;
+    const follow: FollowValue = (inner) => inner.#followUse(wrapped(parent));
     if (ts.isPropertyAccessExpression(parent))
-      return this.#recordRead(parent.name.text, parent.name);
+      return this.#recordRead(parent.name.text, parent.name, follow);
     if (ts.isElementAccessExpression(parent))
-      return this.#recordRead(accessOn(use)?.key, parent.argumentExpression);
+      return this.#recordRead(accessOn(use)?.key, parent.argumentExpression, follow);
     if (ts.isVariableDeclaration(parent)) return this.#followBinding(parent.name);
     // Follow the context into a call that receives it unchanged or extended, as in
     // `open({ ...context, Ask })`.

@@ -5,6 +5,7 @@
  * until it is generated again.
  */
 import { posix } from "node:path";
+import { keysOption } from "../../dsl/check/keys.ts";
 import { streamsOf } from "../../dsl/projection/streams.ts";
 import { recursionsOf } from "../../dsl/projection/iterations.ts";
 import { digestOf } from "../digest/digest.ts";
@@ -126,7 +127,7 @@ export function scriptParts(
 
 /** Prints the field `keys` of a script or an outline, if the header has that option. */
 export function keysLines({ keys }: SourceChoreography["global"]): readonly string[] {
-  return keys === undefined ? [] : [`  keys: [${keys.map((name) => `"${name}"`).join(", ")}],`];
+  return keys === undefined ? [] : [`  ${keysOption(keys)},`];
 }
 
 /**

@@ -13,6 +13,7 @@
  */
 import type { ProtocolFromGeneratedFolder } from "../model/hints.ts";
 import type { PassedTo } from "../model/actions-option.ts";
+import type { WithoutShare } from "../model/keys.ts";
 import type { KnownByEntry } from "../projection/actions-type.ts";
 
 /**
@@ -32,8 +33,8 @@ export interface Prompt<
   /** The role that must answer, by its key in `actions`. */
   readonly role: Role;
   /**
-   * The context that an action would get at this step. Its `idempotencyKey` identifies the prompt,
-   * also after a restart.
+   * The context that an action would get at this step, without the `share` of a key. Its `idempotencyKey`
+   * identifies the prompt, also after a restart.
    */
   readonly context: Context;
   /**
@@ -101,12 +102,17 @@ type ReturnedBy<Entry> = Entry extends (context: never) => infer Returned ? Retu
 type OptionalPrompt<Entry, Role extends string, Step extends string> = Entry extends (
   context: infer Context,
 ) => unknown
-  ? Prompt<Step, Context, Ignored, Role>
+  ? Prompt<Step, PromptContext<Context>, Ignored, Role>
   : Entry extends string | undefined
     ? never
     : "run" extends keyof Entry
       ? never
       : PromptsAmong<Entry, Role, `${Step}.`>;
+
+/** The context of a prompt: that of the action which it replaces, without the keys' shares. */
+type PromptContext<Context> = "keys" extends keyof Context
+  ? { readonly [K in keyof Context]: WithoutShare<K, Context[K]> }
+  : Context;
 
 /** The answer for an empty message. It takes any value, so that it does not restrict the answers of a union of prompts. */
 export type Ignored = void | {} | null;
@@ -121,7 +127,7 @@ type PromptAt<Entry, Role extends string, Step extends string> = [
 ] extends [never]
   ? PromptsAmong<Entry, Role, `${Step}.`>
   : Entry extends { readonly run: (context: infer Context) => infer Returned }
-    ? StepPrompt<Step, Context, Exclude<Returned, Promise<unknown>>, Role>
+    ? StepPrompt<Step, PromptContext<Context>, Exclude<Returned, Promise<unknown>>, Role>
     : never;
 
 /** A `Prompt` for `Step`. For a choice, `branches` is required. */

@@ -388,10 +388,10 @@ type ArgumentsOf<Accept> = Accept extends (
   : never;
 
 /**
- * `Context` without the values of steps and loops. An inline version's type does not say which of
- * them exist.
+ * `Context` without the values of steps and loops, and the keys. An inline version's type does not
+ * say which of them exist.
  */
-type WithoutStepValues<Context> = Omit<Context, Capitalize<string> | "turn" | "last">;
+type WithoutStepValues<Context> = Omit<Context, Capitalize<string> | "turn" | "last" | "keys">;
 
 /**
  * Merges an action's contexts across versions. A value that only some versions have is optional:

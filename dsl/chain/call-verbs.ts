@@ -20,6 +20,7 @@ import type {
   ChoreographyType,
   Fact,
   HeadType,
+  KeysOf,
   Known,
   StepAfter,
 } from "../model/global-type.ts";
@@ -228,6 +229,10 @@ type Undeclared<Here, There> = {
       : K;
 }[keyof There];
 
+/** An error message for each `Key` of the callee `Name` that the caller's header `H` lacks. */
+type CalledKeyFault<Key extends string, H extends HeadType, Name extends string> =
+  Key extends KeysOf<H> ? never : `${Name} uses the key '${Key}': add it to keys in this header`;
+
 /**
  * The error message for calling `G` with `onAbort` or `each` although it has a commit point (a
  * message with `commits: true`), or `never`.
@@ -239,7 +244,7 @@ type CommitFault<G> =
 
 /**
  * The type of a call's label argument: the expected label, or an error message if the callee `G`
- * has a lock conflict with the caller or needs private inputs that the caller lacks.
+ * has a lock conflict with the caller, or needs keys or private inputs that the caller lacks.
  * `WithoutInputs` are the participating roles that the option `inputs` does not list, which pass on
  * their own `device`.
  */
@@ -253,6 +258,7 @@ type CallLabel<
   WithoutInputs = string,
 > =
   | CalledLocksFault<Open, Declared, DeclaredOf<G>, HeaderOf<G>["name"]>
+  | CalledKeyFault<KeysOf<HeaderOf<G>>, H, HeaderOf<G>["name"]>
   | ([WithoutInputs] extends [never]
       ? never
       : DeviceFault<

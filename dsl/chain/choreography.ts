@@ -24,7 +24,7 @@ import type { OptionsOf } from "./options.ts";
 
 /**
  * The type of a chain without steps: no role knows a value yet, and no lock is held. It is
- * `Halted`, which suppresses further errors, if the session type, the roles or the keys are invalid. `R` is
+ * `Halted`, which suppresses further errors, if the session type or the roles are invalid. `R` is
  * the header's `roles`, `S` its session type, and `Given` the names of its written options.
  * `Params` are the params as parsed, `Input` the params before parsing, `Device` the private
  * inputs, `Abort` the abort event, and `Keys` the option `keys`.
@@ -39,7 +39,7 @@ type EmptyChain<
   Input,
   Given,
   Keys,
-> = [SessionFault<S> | KeysFault<Keys>] extends [never]
+> = [SessionFault<S>] extends [never]
   ? R extends Roles
     ? Chain<
         WithKeys<
@@ -75,7 +75,12 @@ type WithKeys<H extends HeadType, Keys> = [Keys] extends [never]
   ? H
   : HeadWithKeys<H, KeyNames<Keys>>;
 
-type KeyNames<Keys> = Keys extends readonly (infer Name extends string)[] ? Name : never;
+/** The names in the option `keys`. It also reads the common wrong forms, so that they cause no further errors. */
+type KeyNames<Keys> = Keys extends readonly (infer Name)[]
+  ? Name & string
+  : Keys extends string
+    ? Keys
+    : keyof Keys & string;
 
 /**
  * Starts the definition of a choreography. Add its steps with the chain's verbs, and end it with `returns`.
@@ -145,15 +150,15 @@ type RolesFault<R> = R extends Roles
 /** An error message if there are no roles or a role's name is invalid, and otherwise `never`. */
 type NamesFault<R extends Roles> = [keyof R] extends [never]
   ? "the choreography has no roles"
-  : {
-      [K in RoleName<R>]: K extends Everyone
-        ? `'${K}' cannot be a role's name`
-        : string extends K
-          ? never
-          : K extends Uncapitalize<K>
-            ? never
-            : `the role '${K}' is not a camelCase name`;
-    }[RoleName<R>];
+  : NameFault<RoleName<R>>;
+
+type NameFault<Role extends string> = Role extends Everyone
+  ? `'${Role}' cannot be a role's name`
+  : string extends Role
+    ? never
+    : Role extends Uncapitalize<Role>
+      ? never
+      : `the role '${Role}' is not a camelCase name`;
 
 /**
  * The device ids of a session's participants, by role: a list for a family, and otherwise one id.
@@ -170,7 +175,7 @@ type SchemaSuchAs<_Example, Params, Input> = TypeWitness<Params> | PayloadSchema
 /** A function that computes the header's `within`. */
 type DefaultDeadline<Params, Who, Keys> = [Keys] extends [never]
   ? AmountFunction<Params, Who>
-  : AmountFunctionWithKeys<Params, Who, KeyNames<Keys>>;
+  : AmountFunctionWithKeys<Params, Who, NoInfer<KeyNames<Keys>>>;
 
 type HeaderOption =
   | "roles"
@@ -207,7 +212,7 @@ interface ChoreographyOptions<
     | number
     | Duration
     | NoInfer<NumberParam<Params>>
-    | NoInfer<DefaultDeadline<Params, ParticipantsOf<R>, Keys>>;
+    | DefaultDeadline<NoInfer<Params>, NoInfer<ParticipantsOf<R>>, Keys>;
   /** The type of each device's private inputs, as `type<T>()`. Actions read them as `device`. */
   readonly device?: WrittenAs<"type<T>()", Device>;
   /**

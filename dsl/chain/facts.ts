@@ -16,7 +16,14 @@
  */
 import type { Agreed, Collected, View } from "../model/action.ts";
 import type { AnyEvent, EventType, NoPayload, PayloadOf, PayloadSchema } from "../model/event.ts";
-import type { AnyFacts, DeclaredAround, Fact, HeadType, OfPin } from "../model/global-type.ts";
+import type {
+  AnyFacts,
+  DeclaredAround,
+  Fact,
+  HeadType,
+  OfPin,
+  UnsharedIn,
+} from "../model/global-type.ts";
 import type { OuterBuilderHint, ViewSentence } from "../model/hints.ts";
 import type { Everyone } from "../model/role.ts";
 import type { ResultLabel } from "../model/secret.ts";
@@ -206,7 +213,7 @@ export type LocalContext<
   Unblinds,
 > = At extends Everyone
   ? true extends Unblinds
-    ? AgreedContext<H, Facts, Exclude<Views, Combines>> & H["unshared"]
+    ? AgreedContext<H, Facts, Exclude<Views, Combines>> & UnsharedIn<H>
     : AgreedContext<H, Facts, Exclude<Views, Combines>>
   : OwnContext<H, Facts, At>;
 

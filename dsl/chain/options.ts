@@ -12,7 +12,7 @@
 import type { Accept, Awaitable, Collected, View } from "../model/action.ts";
 import type { DeadlineFaultOr, Lacking } from "../check/required-options.ts";
 import type { AnyEvent, InputOf, PayloadOf } from "../model/event.ts";
-import type { AnyFacts, HeadType, OfPin } from "../model/global-type.ts";
+import type { AnyFacts, HeadType, OfPin, UnsharedIn } from "../model/global-type.ts";
 import type { UnknownOption, WrittenAs, ViewSentence } from "../model/hints.ts";
 import type { NoView } from "./facts.ts";
 import type { Retry } from "../model/retry.ts";
@@ -31,7 +31,7 @@ export type OwnContext<H extends HeadType, Facts extends AnyFacts, R extends str
   Facts[R];
 
 /** The context of an `accept` at role `R`: `OwnContext` without the shares of threshold keys. */
-type AcceptContext<H extends HeadType, Facts extends AnyFacts, R extends string> = H["unshared"] &
+type AcceptContext<H extends HeadType, Facts extends AnyFacts, R extends string> = UnsharedIn<H> &
   Facts[R];
 
 /** `OwnContext` with extra fields (`Beside`), such as the receiver's id. */

@@ -1,12 +1,13 @@
 /**
  * The rules of calls (C16): every role of the callee is mapped to a suitable role of the caller,
- * and calls are not recursive.
+ * the caller declares the callee's keys, and calls are not recursive.
  */
 import { calleesIn, roleKind } from "../model/global.ts";
 import type { Acquire, Call, Release, RolesOf } from "../model/global.ts";
 import { stepsWithin } from "../model/nested-steps.ts";
 import { callOptionFaults, callOptionRules } from "./call-options.ts";
 import { mayBeOptional } from "./commits.ts";
+import { keysOption } from "./keys.ts";
 import { nearest } from "./problem.ts";
 import type { Fault } from "./problem.ts";
 
@@ -43,6 +44,13 @@ export const callRules = Object.freeze({
       "Direct or indirect recursive calls would nest without a bound. Use rec with atMost.",
   },
   ...callOptionRules,
+  AURA1522: {
+    rule: "C16",
+    title: "A caller declares the keys of its callees.",
+    explanation:
+      "A session pins the sharing of each key when it opens, and its calls use the same one. Add the " +
+      "callee's keys to the caller's header.",
+  },
 } as const);
 
 type Nested<Code> = Call<Code> | Acquire<Code> | Release<Code>;
@@ -55,6 +63,7 @@ export function callFaults<Code>(step: Nested<Code>, global: RolesOf): readonly 
     ),
     ...duplicatePlayerFaults(step),
     ...cycleFaults(step, global),
+    ...missingKeys(step, global),
     ...(step.verb === "call" ? callOptionFaults(step, global) : []),
   ];
 }
@@ -67,6 +76,19 @@ function missingRoles<Code>({ callee, roles }: Nested<Code>): readonly Fault<Cod
       what: `the role '${role}' of ${callee.name} is not mapped`,
       todo: `Add ${role}: "…" to roles, with the role here that plays it`,
     }));
+}
+
+function missingKeys<Code>(
+  { callee }: Nested<Code>,
+  { keys = [] }: RolesOf,
+): readonly Fault<Code>[] {
+  const missing = (callee.keys ?? []).filter((key) => !keys.includes(key));
+  if (missing.length === 0) return [];
+  const names = missing.map((key) => `'${key}'`).join(", ");
+  const what = `${callee.name} uses the ${missing.length === 1 ? "key" : "keys"} ${names}, which this header does not declare`;
+  return [
+    { code: "AURA1522", what, todo: `Write ${keysOption([...keys, ...missing])} in the header` },
+  ];
 }
 
 /**

@@ -5,6 +5,7 @@
 import { branchRules } from "./branches.ts";
 import { callRules } from "./calls.ts";
 import { commitRules } from "./commits.ts";
+import { keyRules } from "./keys.ts";
 import { knowledgeRules } from "./knowledge.ts";
 import { lockRules } from "./locks.ts";
 import { longFormRules } from "./long-form.ts";
@@ -126,6 +127,7 @@ export const diagnostics = Object.freeze({
   ...timeRules,
   ...riskRules,
   ...sourceRules,
+  ...keyRules,
 });
 
 /** The code of a rule: `AURA1001`. @tier internal */

@@ -1,8 +1,35 @@
 /**
- * The rules of threshold keys: which names a header can declare in `keys`, and that a caller declares
- * those of its callees. `KeysFault` is the compiler's version of `keysFault`.
+ * The rules of threshold keys: which names a header can declare in `keys`, and which functions can
+ * read them. The generator checks the reads. `KeysFault` is the compiler's version of `keysFault`.
  */
 import { BUILT_IN_KEYS } from "../model/keys.ts";
+
+export const keyRules = Object.freeze({
+  AURA1840: {
+    rule: "source",
+    title: "The keys option lists distinct names of the application's own keys.",
+    explanation:
+      "Write a list of string literals. A name has at most 32 lower-case letters, digits and '-', " +
+      "with a letter first. The keys sig, dkd and link are reserved, because a protocol that used " +
+      "their shares could sign or derive keys without the consent that the built-in protocols ask for.",
+  },
+  AURA1841: {
+    rule: "source",
+    title: "Only a role's own actions read a key's share.",
+    explanation:
+      "A share is one device's secret. Steps at everyone, only, toOnly, until, a call's params, " +
+      "durations and counts must give the same result on every device. An accept runs again in a " +
+      "replay, when the key may have been reshared. Read the share in a payload, or in another " +
+      "action of one role or family, and check messages against verifyingShare(author).",
+  },
+  AURA1842: {
+    rule: "source",
+    title: "A function reads only the keys that its header declares.",
+    explanation:
+      "A session has only the keys in its choreography's header, also if a caller has more. Add " +
+      "the name to keys, or correct it.",
+  },
+} as const);
 
 const KEY_NAME = /^[a-z][a-z0-9-]{0,31}$/;
 
@@ -13,7 +40,7 @@ interface KeysMistake {
   readonly index?: number;
 }
 
-export const keysNotAList: KeysMistake = {
+const keysNotAList: KeysMistake = {
   what: "the option 'keys' is not a list of string literals",
   todo: 'Write the names in the header, as in keys: ["vault"]',
 };
@@ -29,6 +56,11 @@ export function keysFault(keys: unknown): KeysMistake | undefined {
     if (fault !== undefined) return { ...fault, index };
   }
   return undefined;
+}
+
+/** Prints the header's option for the keys `names`. */
+export function keysOption(names: readonly string[]): string {
+  return `keys: [${names.map((name) => JSON.stringify(name)).join(", ")}]`;
 }
 
 function nameFault(name: string, earlier: readonly unknown[]): KeysMistake | undefined {
@@ -66,23 +98,19 @@ type NameFault<Name extends string, Earlier> = string extends Name
     ? `the key '${Name}' is reserved for the built-in protocols: name a key of your own`
     : Name extends Earlier
       ? `the key '${Name}' is listed twice: remove one`
-      : IsName<Name, Letter, []> extends true
+      : IsName<Name, Letters, []> extends true
         ? never
         : `'${Name}' is not a key's name: write at most 32 lower-case letters, digits and '-', with a letter first`;
 
-/** Matches `Text` against `KEY_NAME`. `Next` are the characters that can follow those in `Read`. */
-type IsName<Text, Next, Read extends readonly unknown[]> = Read["length"] extends 32
+/** Matches `Text` against `KEY_NAME`. `Allowed` has the characters that can follow those in `Read`. */
+type IsName<Text, Allowed, Read extends readonly unknown[]> = Read["length"] extends 32
   ? false
   : Text extends `${infer First}${infer More}`
-    ? First extends Next
+    ? Allowed extends `${string}${First}${string}`
       ? More extends ""
         ? true
-        : IsName<More, Letter | CharactersOf<"0123456789-">, [...Read, First]>
+        : IsName<More, `${Letters}0123456789-`, [...Read, First]>
       : false
     : false;
 
-type Letter = CharactersOf<"abcdefghijklmnopqrstuvwxyz">;
-
-type CharactersOf<Text, Found = never> = Text extends `${infer First}${infer More}`
-  ? CharactersOf<More, Found | First>
-  : Found;
+type Letters = "abcdefghijklmnopqrstuvwxyz";

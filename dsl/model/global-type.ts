@@ -97,14 +97,22 @@ export interface HeadType {
   readonly supplies: Supplied<string>;
   /** The standard context of a role's action (`ActionContext`), without step values. */
   readonly own: unknown;
-  /** `own` without the shares of threshold keys: the context of `accept`, and of an action with `unblinds`. */
-  readonly unshared: unknown;
   /** The part of an action's standard context (`own`) that is the same on every device. */
   readonly common: unknown;
-  /** Names of the threshold keys. */
-  readonly keys: string;
   readonly abort: AbortEvent;
 }
+
+/** The names of the threshold keys in the header `H`. @tier internal */
+export type KeysOf<H extends HeadType> = H["common"] extends { readonly keys: infer Keys }
+  ? keyof Keys & string
+  : never;
+
+/**
+ * `H["own"]` without the keys' shares: the context of `accept`, and of an action with `unblinds`. It is
+ * not a member of `HeadType`, or the compiler would compute it for each header to check that constraint.
+ * @tier internal
+ */
+export type UnsharedIn<H> = H["unshared" & keyof H];
 
 /**
  * Maps each option of a message to the roles that `by` can name with it: the single-device roles
@@ -219,7 +227,6 @@ export interface Head<
   readonly own: ActionContext<Params, Device, Participants<Ones, Families>>;
   readonly unshared: ActionContext<Params, Device, Participants<Ones, Families>>;
   readonly common: CommonContext<Params, Participants<Ones, Families>>;
-  readonly keys: never;
   readonly abort: Abort;
 }
 
@@ -256,9 +263,8 @@ export interface HeadWithKeys<H extends HeadType, Keys extends string> extends H
   };
   readonly supplies: H["supplies"];
   readonly own: H["own"] & HeldKeys<Keys>;
-  readonly unshared: H["unshared"] & SharedKeys<Keys>;
+  readonly unshared: UnsharedIn<H> & SharedKeys<Keys>;
   readonly common: H["common"] & SharedKeys<Keys>;
-  readonly keys: Keys;
   readonly abort: H["abort"];
 }
 
@@ -280,9 +286,8 @@ export interface HeadInTurn<H extends HeadType, Turn> extends HeadType {
   readonly span: H["span"];
   readonly supplies: H["supplies"];
   readonly own: H["own"] & Turn;
-  readonly unshared: H["unshared"] & Turn;
+  readonly unshared: UnsharedIn<H> & Turn;
   readonly common: H["common"] & Turn;
-  readonly keys: H["keys"];
   readonly abort: H["abort"];
 }
 

@@ -446,8 +446,8 @@ export function rolesAt(at: string, roles: readonly string[]): readonly string[]
   return at === everyone ? roles : [at];
 }
 
-/** The name and the declared roles of a choreography or a callee. @tier internal */
-export type RolesOf = Pick<GlobalType<unknown>, "name" | "roles">;
+/** The name, and the declared roles and keys, of a choreography or a callee. @tier internal */
+export type RolesOf = Pick<GlobalType<unknown>, "name" | "roles" | "keys">;
 
 /**
  * Returns the kind of a declared role, or `undefined`. Inherited property names such as `toString`

@@ -66,12 +66,15 @@ export interface HeldKeys<Names extends string> {
 /** The extra context of every other function of that choreography. @tier internal */
 export interface SharedKeys<Names extends string> {
   /** The threshold keys that the header declares. Only a role's own action can read a `share`. */
-  readonly keys: {
-    readonly [
-      Name in Names
-    ]: NoShare<"only a role's own action has the secret share: use it in a payload, or a local at one role">;
-  };
+  readonly keys: { readonly [Name in Names]: NoShare };
 }
 
 /** A `SharedKey` whose `_Sentence` the compiler prints when code reads `share`. @tier internal */
-export interface NoShare<_Sentence extends string> extends SharedKey {}
+export interface NoShare<
+  _Sentence = "share is secret: read it in a role's own action, such as a payload",
+> extends SharedKey {}
+
+/** The field `K` of the context of a role's own action, as other functions get it. @tier internal */
+export type WithoutShare<K, Field> = K extends "keys"
+  ? { readonly [Name in keyof Field]: NoShare }
+  : Field;

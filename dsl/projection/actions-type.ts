@@ -27,6 +27,7 @@ import type {
   StepAfter,
   StepsPart,
 } from "../model/global-type.ts";
+import type { WithoutShare } from "../model/keys.ts";
 import type { Retry } from "../model/retry.ts";
 import type { Everyone } from "../model/role.ts";
 
@@ -610,15 +611,14 @@ type MessagesAt<
     : never;
 
 /**
- * The context of a role's `accept` at the step `L`: `ValuesKnownTo` without the field `to`.
+ * The context of a role's `accept` at the step `L`: `ValuesKnownTo` without the field `to` and the keys' shares.
  * @tier internal
  */
 export type ValuesKnownToReceiver<Role extends string, L, G> = {
-  readonly [K in keyof ContextAt<Role, L, G> as Exclude<K, keyof Addressee>]: ContextAt<
-    Role,
-    L,
-    G
-  >[K];
+  readonly [K in keyof ContextAt<Role, L, G> as Exclude<K, keyof Addressee>]: WithoutShare<
+    K,
+    ContextAt<Role, L, G>[K]
+  >;
 };
 
 /**

@@ -2,13 +2,27 @@
  * The compile-time check that a generated script still matches its choreography. One change to the
  * choreography can make a script wrong in many places, so the check reports a single error.
  */
+import type { HeadType, KeysOf } from "../model/global-type.ts";
 import type { Project, RoleIn } from "./project-type.ts";
 import type { ScriptBody } from "./script.ts";
 import type { LocalScript } from "./script-type.ts";
 
 /** The type of the script of `Role` in choreography `G`. No script satisfies it if `G` has no such role. @tier internal */
 export type ScriptOf<G, Role extends string> =
-  Role extends RoleIn<G> ? LocalScript<Project<G, Role>> : NoSuchRole;
+  Role extends RoleIn<G> ? LocalScript<Project<G, Role>> & KeysField<HeadIn<G>> : NoSuchRole;
+
+/** The field `keys` of a script whose header `H` has that option. */
+type KeysField<H> = H extends HeadType
+  ? [KeysOf<H>] extends [never]
+    ? unknown
+    : { readonly keys: ListOfAll<KeysOf<H>> }
+  : never;
+
+/** The header of `G`. It is looked up, because inferring it would walk all the steps. */
+type HeadIn<G, Types = NonNullable<G["~type" & keyof G]>> = Types["head" & keyof Types];
+
+/** A list of exactly `Names`, in any order. The parameter of `includes` refuses a list that lacks one. */
+type ListOfAll<Names> = readonly Names[] & { readonly includes: (name: Names) => boolean };
 
 interface NoSuchRole {
   readonly role: never;

@@ -22,6 +22,7 @@ import type {
   Snoc,
   StepsPart,
   TurnInside,
+  UnsharedIn,
 } from "../model/global-type.ts";
 import type { Everyone } from "../model/role.ts";
 import type {
@@ -83,7 +84,7 @@ interface NamesOf<H extends HeadType, Facts, Declared, Role extends string> {
     Facts[Role & keyof Facts] &
     FactsOfParts<Declared, Role> &
     TurnOf<Declared>;
-  readonly all: H["unshared"] &
+  readonly all: UnsharedIn<H> &
     Facts[Everyone & keyof Facts] &
     FactsOfParts<Declared, Everyone> &
     TurnOf<Declared>;

@@ -116,6 +116,33 @@ export const fileCases: readonly FileCase[] = [
     says: "poll.ts:12:49: step Count: this function must give the same result on every device, but it uses Math.random. Compute it from params and Agreed values, with commit-reveal for randomness, or let one role broadcast it, which the others must then trust. (AURA1807)",
   },
   {
+    code: "AURA1840",
+    name: "a key of the built-in protocols",
+    path: "poll.ts",
+    text: edited(["abort: AbortPoll,", 'abort: AbortPoll, keys: ["vault", "sig"],']),
+    exit: 1,
+    says: "poll.ts:8:37: the key 'sig' is reserved for the built-in protocols. Name a key of your own. (AURA1840)",
+  },
+  {
+    code: "AURA1841",
+    name: "a share at everyone",
+    path: "poll.ts",
+    text: edited(
+      ["abort: AbortPoll,", 'abort: AbortPoll, keys: ["vault"],'],
+      ["action: count", "action: ({ keys }) => keys.vault.share"],
+    ),
+    exit: 1,
+    says: "poll.ts:12:68: step Count: the share of 'vault' is one device's secret, and this function is not a role's own action. Read it in a payload or a local step of one role, and use the key's publicPackage here. (AURA1841)",
+  },
+  {
+    code: "AURA1842",
+    name: "a key that the header does not declare",
+    path: "poll.ts",
+    text: edited(["action: count", "action: ({ keys }) => keys.vault"]),
+    exit: 1,
+    says: `poll.ts:12:62: step Count: the header does not declare the key 'vault'. Write keys: ["vault"] in the header. (AURA1842)`,
+  },
+  {
     code: "AURA1830",
     name: "a secret in a broadcast",
     path: "poll.ts",

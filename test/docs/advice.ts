@@ -311,6 +311,7 @@ export const advice: Readonly<Record<DiagnosticCode, Advice>> = {
   AURA1516: ["Name the same operation in both"],
   AURA1520: ["Add atLeast"],
   AURA1521: ["Name one of: chair"],
+  AURA1522: ['Write keys: ["vault"] in the header'],
   AURA1530: ["Name the choreography that releases it"],
   AURA1531: ["Take it under one name"],
   AURA1532: ["Use acquire and release"],
@@ -419,4 +420,7 @@ export const advice: Readonly<Record<DiagnosticCode, Advice>> = {
   ],
   AURA1809: ["correct the import"],
   AURA1830: ["Add sealed: true"],
+  AURA1840: ["Name a key of your own"],
+  AURA1841: ["a local step of one role"],
+  AURA1842: ['Write keys: ["vault"] in the header'],
 };

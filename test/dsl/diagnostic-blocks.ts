@@ -292,6 +292,14 @@ export const blockCases: readonly DiagnosticCase[] = [
     says: "Sub: atLeast is for a call with each. Add each, or leave it out.",
   },
   {
+    code: "AURA1522",
+    name: "keys of the callee that the caller does not declare",
+    global: s.poll("Sub", [s.call("Sub", { callee: { ...s.sub, keys: ["a", "b", "c"] } })], {
+      keys: ["b", "d"],
+    }),
+    says: `Sub: sub uses the keys 'a', 'c', which this header does not declare. Write keys: ["b", "d", "a", "c"] in the header.`,
+  },
+  {
     code: "AURA1521",
     name: "inputs by the callee's role",
     global: s.poll("Sub", [
