@@ -10,7 +10,7 @@ import { ProtocolError } from "../dsl/index.ts";
 import { isBytes } from "../dsl/support/built-ins.ts";
 import type { Constitution, GroupKey } from "../runtime/account/constitution.ts";
 import { encode } from "../runtime/value/cbor.ts";
-import { MAX_KEPT_BYTES, loadValues, readValues } from "../runtime/event/erasable.ts";
+import { MAX_KEPT_BYTES, loadValues, readValues, unguarded } from "../runtime/event/erasable.ts";
 import type { ErasableSecrets } from "../runtime/event/erasable.ts";
 import { oneByOne } from "../runtime/event/one-by-one.ts";
 import { list } from "../runtime/schema.ts";
@@ -47,7 +47,7 @@ export class KeptShares {
    * @param secrets the device's store for secrets that it must be able to erase, `device.erasable`
    */
   constructor(secrets: ErasableSecrets) {
-    this.#secrets = secrets;
+    this.#secrets = unguarded(secrets);
   }
 
   /**

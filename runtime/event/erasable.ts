@@ -67,6 +67,35 @@ export function textLogsOf({ save }: { readonly save: object }): TextLogs | unde
   return textLogs.get(save);
 }
 
+/** The stores behind those of `guardedSecrets`, keyed like `textLogs`. */
+const unguardedStores = new WeakMap<object, ErasableSecrets>();
+
+/**
+ * Returns a store that applications may use beside this package. Its `save` and `erase` first pass
+ * the name to `check`, which may throw.
+ */
+export function guardedSecrets(
+  store: ErasableSecrets,
+  check: (name: string) => void,
+): ErasableSecrets {
+  const checked = (name: string): string => {
+    check(name);
+    return name;
+  };
+  const save: ErasableSecrets["save"] = (name, secret) => store.save(checked(name), secret);
+  unguardedStores.set(save, store);
+  return { ...store, save, erase: (name) => store.erase(checked(name)) };
+}
+
+/**
+ * Returns the store through which this package writes and erases its own records. An application
+ * may pass a guarded store to any class, such as `KeptShares`, so each of them calls this itself.
+ */
+export function unguarded(store: ErasableSecrets): ErasableSecrets {
+  const { save }: { readonly save: object } = store;
+  return unguardedStores.get(save) ?? store;
+}
+
 /**
  * Returns an in-memory secret store. A device that uses it cannot resume its sessions after a
  * restart.

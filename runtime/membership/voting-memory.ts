@@ -23,7 +23,7 @@ import { equalBytes, fromHex, toHex } from "../crypto/hash.ts";
 import { encode } from "../value/cbor.ts";
 import { publicSide } from "../event/device.ts";
 import type { Device } from "../event/device.ts";
-import { loadValues } from "../event/erasable.ts";
+import { loadValues, unguarded } from "../event/erasable.ts";
 import type { ErasableSecrets } from "../event/erasable.ts";
 import { bytes, list, number, optional, record, text } from "../schema.ts";
 
@@ -122,7 +122,7 @@ export async function votingKeyMade({
 
 /** Stores an existing voting secret. */
 export function keepSecret(erasable: ErasableSecrets, secret: VotingSecret): Awaitable<void> {
-  return erasable.save(VOTING_KEY_ENTRY, encode({ secret }));
+  return unguarded(erasable).save(VOTING_KEY_ENTRY, encode({ secret }));
 }
 
 /**
@@ -135,7 +135,7 @@ export class VotingMemory {
   #nextTree: { readonly after: Uint8Array; readonly keys: Uint8Array } | undefined;
 
   constructor(secrets: ErasableSecrets) {
-    this.#secrets = secrets;
+    this.#secrets = unguarded(secrets);
   }
 
   /**

@@ -4,6 +4,7 @@
  */
 import * as v from "valibot";
 import type { Awaitable } from "../../../dsl/model/action.ts";
+import { unguarded } from "../../event/erasable.ts";
 import type { ErasableSecrets } from "../../event/erasable.ts";
 import { FORMAT } from "../../format.ts";
 import { crashCountName } from "../journal/secret.ts";
@@ -20,7 +21,7 @@ export class CrashCount {
   readonly #name: string;
 
   constructor(store: ErasableSecrets, session: string) {
-    this.#store = store;
+    this.#store = unguarded(store);
     this.#name = crashCountName(session);
   }
 

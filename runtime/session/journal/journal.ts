@@ -8,7 +8,7 @@
  */
 import * as v from "valibot";
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
-import { textLogsOf } from "../../event/erasable.ts";
+import { textLogsOf, unguarded } from "../../event/erasable.ts";
 import type { ErasableSecrets } from "../../event/erasable.ts";
 import { FORMAT, refuseNewer } from "../../format.ts";
 import { isPromise, settled, stored } from "../../task.ts";
@@ -74,7 +74,7 @@ export class Journal {
 
   constructor(store: ErasableSecrets, name: string, mayCompact = false) {
     this.#recorded = mayCompact ? new Map() : undefined;
-    this.#store = store;
+    this.#store = unguarded(store);
     this.#name = name;
   }
 
@@ -285,7 +285,8 @@ export class Journal {
  * Checks whether a record that is about to be erased exists. A damaged record is erased at once,
  * and counts as stored, so that the caller's erasure continues.
  */
-export function* isStored(store: ErasableSecrets, name: string): Task<boolean> {
+export function* isStored(secrets: ErasableSecrets, name: string): Task<boolean> {
+  const store = unguarded(secrets);
   try {
     return textLogsOf(store)?.has(name) ?? (yield* settled(store.load(name))) !== undefined;
   } catch (error) {

@@ -14,7 +14,7 @@ import type { SecretStreams } from "../../crypto/entropy.ts";
 import { lengthPrefixed, sha256Hex } from "../../crypto/hash.ts";
 import { labelOf } from "../../event/addressed.ts";
 import type { Device } from "../../event/device.ts";
-import { MAX_KEPT_BYTES, memorySecrets } from "../../event/erasable.ts";
+import { MAX_KEPT_BYTES, memorySecrets, unguarded } from "../../event/erasable.ts";
 import { openedStep } from "../../event/record.ts";
 import { rolesPlayedBy } from "../../event/session.ts";
 import type { Session } from "../../event/session.ts";
@@ -115,7 +115,9 @@ export function* beginSecret(
   // would pass for it after the next restart. If the session is declined, a stored secret would
   // make it look joined.
   const store =
-    isLost || (isNew && identity.isDeclined === true) ? memorySecrets() : device.erasable;
+    isLost || (isNew && identity.isDeclined === true)
+      ? memorySecrets()
+      : unguarded(device.erasable);
   const journal = new Journal(store, name, hasStream(script));
   if (!isNew) yield* journal.recover();
   // Once an event or an action may depend on the inputs, a replay needs the same ones.

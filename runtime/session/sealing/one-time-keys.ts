@@ -4,6 +4,7 @@
  */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { sealingKeyOf } from "../../crypto/hpke.ts";
+import { unguarded } from "../../event/erasable.ts";
 import type { Device } from "../../event/device.ts";
 import { openedStep, readRecord } from "../../event/record.ts";
 import { secretOfKey } from "../../event/sealed.ts";
@@ -44,7 +45,7 @@ export function* offerKey(owner: KeyOwner): Task<void> {
 export function* offerNext({ device, ledger, time }: KeyOwner): Task<void> {
   const secret = device.random(32);
   const key = yield* settled(sealingKeyOf(secret));
-  yield* settled(device.erasable.save(secretOfKey(nameOfKey(key)), secret));
+  yield* settled(unguarded(device.erasable).save(secretOfKey(nameOfKey(key)), secret));
   const serial = (offeredBy(ledger, device.id)[0]?.serial ?? -1) + 1;
   const epoch = Math.max(time.epoch(), lastEpoch(ledger, device.id, ledger.account));
   const offer = factEvent(ledger, device, "OfferSealingKey", { serial, key }, epoch);
@@ -107,7 +108,7 @@ export function* eraseKeys(owner: KeyOwner, session: Session): Task<void> {
   for (const [age, { name }] of offeredBy(ledger, device.id).entries()) {
     const isKept = age === 0 || (age <= MAX_KEPT_KEYS && named.has(name));
     if (isKept || erased.has(name)) continue;
-    yield* settled(device.erasable.erase(secretOfKey(name)));
+    yield* settled(unguarded(device.erasable).erase(secretOfKey(name)));
     erased.add(name);
   }
 }

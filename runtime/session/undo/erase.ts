@@ -4,6 +4,7 @@
  */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { SessionState } from "../../account/sessions.ts";
+import { unguarded } from "../../event/erasable.ts";
 import { rolesPlayedBy } from "../../event/session.ts";
 import { recentSessions } from "../../ledger/live.ts";
 import { recordsIn } from "../../ledger/role-records.ts";
@@ -55,8 +56,8 @@ export function* eraseRole(eraser: Eraser, session: string, role: string): Task<
   if (trackedRoles().some(({ hasUnsettledEffects }) => hasUnsettledEffects)) return;
   if (wasStored) yield* journal.erase();
   if (wasStored && (yield* isStored(device.erasable, crashCountName(session))))
-    yield* settled(device.erasable.erase(crashCountName(session)));
-  yield* settled(device.erasable.erase(name));
+    yield* settled(unguarded(device.erasable).erase(crashCountName(session)));
+  yield* settled(unguarded(device.erasable).erase(name));
   for (const each of trackedRoles()) effects.drop(each);
 }
 

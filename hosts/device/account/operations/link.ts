@@ -18,6 +18,7 @@ import {
 } from "../../../../protocols/index.ts";
 import type { Link, LinkDevice, LinkSide } from "../../../../protocols/index.ts";
 import { offerFault } from "../../../../protocols/link/checks.ts";
+import { unguarded } from "../../../../runtime/event/erasable.ts";
 import { equalBytes, toHex } from "../../../../runtime/crypto/hash.ts";
 import { encode, readCbor } from "../../../../runtime/value/cbor.ts";
 import { EVENT_LIMITS } from "../../../../runtime/event/envelope.ts";
@@ -128,7 +129,7 @@ export class Links {
     const ephemeral = drawEphemeral(device.random);
     const offer = { ...sideOf(key.publicPackage, ephemeral), until };
     const { signature, publicKey } = await this.#signing.sign(linkStatement(offer), options);
-    await device.erasable.save(secretName(offer), ephemeral);
+    await unguarded(device.erasable).save(secretName(offer), ephemeral);
     return { offer: encodeOffer({ ...offer, signature }), publicKey };
   }
 
@@ -170,7 +171,7 @@ export class Links {
     const serial = this.#nextSerial();
     for (const ciphertext of ciphertexts)
       writeRecord(this.#context, "StoredLink", { serial, ciphertext });
-    await device.erasable.erase(secretName(own));
+    await unguarded(device.erasable).erase(secretName(own));
     return bound;
   }
 

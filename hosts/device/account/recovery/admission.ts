@@ -6,6 +6,7 @@
  * ledger trusts. Only then does it open the recovery session. If no session follows, the guardian
  * must return to its previous roster, or it would keep a membership that no other member has.
  */
+import { unguarded } from "../../../../runtime/event/erasable.ts";
 import { amendConstitution } from "../../../../runtime/account/amendment.ts";
 import { fromHex, toHex } from "../../../../runtime/crypto/hash.ts";
 import { changedBack } from "../../../../runtime/index.ts";
@@ -41,7 +42,7 @@ export class SponsorAdmission {
    */
   async begin({ constitution }: AccountRoster): Promise<void> {
     this.#isInProgress = true;
-    await this.#context.device.erasable.save(MARK, fromHex(constitution.hash));
+    await unguarded(this.#context.device.erasable).save(MARK, fromHex(constitution.hash));
   }
 
   /**
@@ -80,7 +81,7 @@ export class SponsorAdmission {
         constitution.hash === toHex(mark) && !hasSession ? changedBack(roster) : undefined;
       // After a rollback, keep the admission's marker. The next run erases it, once the rolled-back
       // roster is stored.
-      if (before === undefined) await device.erasable.erase(MARK);
+      if (before === undefined) await unguarded(device.erasable).erase(MARK);
       else onRoster?.(before);
     };
     return [{ subject: "admission", waitingFor: [], run }];

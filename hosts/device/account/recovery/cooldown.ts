@@ -5,6 +5,7 @@
  * approval, and a new device from its join. One steady clock among them suffices.
  */
 import { hasApproved } from "../../../../protocols/recovery/account.ts";
+import { unguarded } from "../../../../runtime/event/erasable.ts";
 import { membersOf } from "../../../../runtime/event/session.ts";
 import type { Device, Ledger, SignedEvent, TimeSource } from "../../../../runtime/index.ts";
 import { noteType } from "../../../../runtime/ledger/notes.ts";
@@ -41,7 +42,7 @@ const sightings = noteType(
 
 /** Stores the time on a recovery's new device, which has joined and has not been opened yet. */
 export async function saveJoinTime({ erasable }: Device, time: TimeSource): Promise<void> {
-  await erasable.save(JOIN_FILE, encode({ at: time.epoch() }));
+  await unguarded(erasable).save(JOIN_FILE, encode({ at: time.epoch() }));
 }
 
 /**

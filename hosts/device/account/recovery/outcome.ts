@@ -14,6 +14,7 @@
  */
 import { ProtocolError } from "../../../../dsl/index.ts";
 import { memberNumber } from "../../../../protocols/shared-key.ts";
+import { unguarded } from "../../../../runtime/event/erasable.ts";
 import { endorse, endorsements } from "../../../../runtime/membership/endorsement.ts";
 import { membersOf, rolesPlayedBy } from "../../../../runtime/event/session.ts";
 import { changedBack } from "../../../../runtime/index.ts";
@@ -84,7 +85,7 @@ export class RecoveryOutcomes {
    * session's failure rolls the admission back.
    */
   async markAdmitted(session: string): Promise<void> {
-    await this.#context.device.erasable.save(`admitted-${session}`, Uint8Array.of(1));
+    await unguarded(this.#context.device.erasable).save(`admitted-${session}`, Uint8Array.of(1));
   }
 
   /**
@@ -339,7 +340,7 @@ export class RecoveryOutcomes {
         : async () => this.#changeRoster(attempt, "rolledBack", before);
     // Erase the admission marker once the rollback is stored, so that a later attempt with the same
     // new device is not rolled back too.
-    if (recoveries.baseOf(attempt) === undefined) await device.erasable.erase(mark);
+    if (recoveries.baseOf(attempt) === undefined) await unguarded(device.erasable).erase(mark);
     return undefined;
   }
 

@@ -5,6 +5,7 @@
  */
 import type { Asking, RecoveryRequest, Resharing } from "../../../../protocols/index.ts";
 import { hasApproved } from "../../../../protocols/recovery/account.ts";
+import { unguarded } from "../../../../runtime/event/erasable.ts";
 import { getOrMake } from "../../../../runtime/get-or-make.ts";
 import type { KeyContext } from "../key-change/context.ts";
 import { toVerdict } from "../policy.ts";
@@ -35,7 +36,8 @@ export function confirmRecovery(
     const answer = await policy?.recovery?.isWanted?.(request, asking);
     const isWanted = toVerdict(answer)?.accepted === true;
     asking.signal.removeEventListener("abort", forget);
-    if (isWanted && !context.signal.aborted) await device.erasable.save(mark, Uint8Array.of(1));
+    if (isWanted && !context.signal.aborted)
+      await unguarded(device.erasable).save(mark, Uint8Array.of(1));
     return isWanted;
   });
 }

@@ -10,7 +10,7 @@
  */
 import { labelled, toHex } from "../../../../runtime/crypto/hash.ts";
 import { encode, readCbor } from "../../../../runtime/value/cbor.ts";
-import { loadValues } from "../../../../runtime/event/erasable.ts";
+import { loadValues, unguarded } from "../../../../runtime/event/erasable.ts";
 import { bytes, fits, list, oneOf, record, text } from "../../../../runtime/schema.ts";
 import type { Device } from "../../../../runtime/event/device.ts";
 import type { AccountContext } from "../context.ts";
@@ -216,11 +216,11 @@ export async function saveHandover(device: Device, encoded: Uint8Array): Promise
   const handed: Handover = reading.value;
   const { keys, current } = handed;
   await saveDataKeys(device, keys);
-  await device.erasable.save(ANNOUNCEMENTS_FILE, encode({ version: 2, current }));
+  await unguarded(device.erasable).save(ANNOUNCEMENTS_FILE, encode({ version: 2, current }));
 }
 
 async function saveDataKeys(device: Device, keys: readonly Uint8Array[]): Promise<void> {
-  await device.erasable.save(KEYS_FILE, encode({ version: 2, keys }));
+  await unguarded(device.erasable).save(KEYS_FILE, encode({ version: 2, keys }));
 }
 
 function withKeyId(key: Uint8Array): DataKey {
