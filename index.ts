@@ -9,7 +9,7 @@ export {
   needsPassphrase,
   readCard,
 } from "./hosts/device/index.ts";
-export type { HomeStatus, OpenHomeOptions, Policy } from "./hosts/device/index.ts";
+export type { HomeStatus, OpenHomeOptions, Policy, SecretStore } from "./hosts/device/index.ts";
 export { choreography, event, everyone, many, one, type } from "./dsl/index.ts";
 export { ProtocolError, accepted, rejected, uncounted } from "./dsl/index.ts";
 export type {

@@ -34,6 +34,7 @@ export const REASONS = [
   "AlreadyOpen",
   "TakenOver",
   "WrongPassphrase",
+  "Restored",
   "InDoubt",
   "CompletedElsewhere",
   "DownloadFailed",

@@ -38,6 +38,7 @@ export type { DeviceRecovery, InviteOptions } from "./home/invitations.ts";
 export type { LostOptions } from "./home/lost.ts";
 export type { OpenHomeOptions } from "./home/options.ts";
 export type { Player, Players } from "./home/players.ts";
+export type { SecretStore } from "./home/secrets.ts";
 export type { HomeChange, HomeStatus } from "./home/status.ts";
 export type { DeviceInvitation } from "./network/invitation.ts";
 export { DeviceNetwork } from "./network/network.ts";

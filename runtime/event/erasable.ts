@@ -92,8 +92,8 @@ export function guardedSecrets(
  * may pass a guarded store to any class, such as `KeptShares`, so each of them calls this itself.
  */
 export function unguarded(store: ErasableSecrets): ErasableSecrets {
-  const { save }: { readonly save: object } = store;
-  return unguardedStores.get(save) ?? store;
+  const keyed: { readonly save: object } = store;
+  return unguardedStores.get(keyed.save) ?? store;
 }
 
 /**

@@ -4,6 +4,7 @@
  * POSIX file system. Files are created exclusively, so two processes of one device cannot both set
  * a mark, and each is flushed before `burn` returns.
  */
+import { hasFile } from "../../../runtime/platform/files.ts";
 import type { FileAccess } from "../../../runtime/platform/files.ts";
 import { nodeFileAccess } from "../../../runtime/platform/node/index.ts";
 import { withStorageErrors } from "./storage.ts";
@@ -45,6 +46,25 @@ export class BurnFolder {
       const isNew = this.#create(mark);
       if (isNew) this.#files.syncFolder(this.#folder);
       return isNew;
+    });
+  }
+
+  /** @internal */
+  isBurnt(mark: string): boolean {
+    return withStorageErrors(`${this.#folder} cannot be read`, () =>
+      hasFile(this.#files, this.#folder, mark),
+    );
+  }
+
+  /**
+   * Like `burn` for each of these valid marks, with one flush.
+   * @internal
+   */
+  burnAll(marks: readonly string[]): void {
+    if (marks.length === 0) return;
+    withStorageErrors(`cannot record used nonces in ${this.#folder}`, () => {
+      for (const mark of marks) if (!this.isBurnt(mark)) this.#create(mark);
+      this.#files.syncFolder(this.#folder);
     });
   }
 

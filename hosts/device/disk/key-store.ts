@@ -149,6 +149,39 @@ export class KeyStore {
   }
 
   /**
+   * The names of all stored values.
+   * @internal
+   */
+  names(): readonly string[] {
+    const { folder } = this.#options;
+    return (
+      this.#withFolder(`${folder} cannot be read`, () => this.#files.list(folder))
+        .filter((file) => file.endsWith(SEALED))
+        .map((file) => file.slice(0, -SEALED.length))
+        // Files such as macOS's `._device.sealed` are not the store's.
+        .filter((name) => NAME.test(name))
+    );
+  }
+
+  /**
+   * Deletes these stored values, which are not append-only, with one flush.
+   * @internal
+   */
+  eraseAll(names: readonly string[]): void {
+    this.#removeFiles("secrets", () => names.map(secretFileName));
+  }
+
+  /**
+   * Deletes the temporary files that a crash has left of the values whose names have this prefix.
+   * @internal
+   */
+  eraseTemporary(prefix: string): void {
+    this.#removeFiles("temporary files", () =>
+      this.#temporaryFiles().filter((file) => file.startsWith(prefix)),
+    );
+  }
+
+  /**
    * Declares that no other process writes to the folder, so that the store need not keep searching
    * for temporary files left by their crashes.
    * @returns a function that ends the reservation
@@ -182,20 +215,16 @@ export class KeyStore {
       passphrase === null ? {} : { passphrase, stretched },
       random,
     );
-    const reseal = (file: string): [string, Uint8Array] => {
-      const name = file.slice(0, -SEALED.length);
+    const reseal = (name: string): [string, Uint8Array] => {
+      const file = secretFileName(name);
       const plain = decryptFile(name, files.read(`${folder}/${file}`), before);
       return [file, sealAtRest(plain, key, aadOf(name), random)];
     };
     this.#logSizes.clear();
     this.#isKnownClean = false;
     this.#withFolder(`the passphrase of ${folder} was not changed`, () => {
-      // Files such as macOS's `._device.sealed` are not the store's.
-      const own = files
-        .list(folder)
-        .filter((file) => file.endsWith(SEALED) && NAME.test(file.slice(0, -SEALED.length)));
       try {
-        commitKeyChange(files, folder, record, new Map(own.map(reseal)));
+        commitKeyChange(files, folder, record, new Map(this.names().map(reseal)));
       } catch (error) {
         // After the commit point the new key is in force, so continue despite the error.
         if (!isKeyChangeCommitted(files, folder)) throw error;
@@ -213,13 +242,17 @@ export class KeyStore {
 
   /** Removes the temporary files of the secret `name`, and the files in `others`. */
   #remove(name: string, others: readonly string[] = []): void {
-    const { folder } = this.#options;
     const file = secretFileName(name);
-    this.#withFolder(`cannot erase ${name} from ${folder}`, () => {
-      const found = [
-        ...others,
-        ...this.#temporaryFiles().filter((each) => each.startsWith(`${file}.`)),
-      ];
+    this.#removeFiles(name, () => [
+      ...others,
+      ...this.#temporaryFiles().filter((each) => each.startsWith(`${file}.`)),
+    ]);
+  }
+
+  #removeFiles(subject: string, find: () => readonly string[]): void {
+    const { folder } = this.#options;
+    this.#withFolder(`cannot erase ${subject} from ${folder}`, () => {
+      const found = find();
       for (const each of found) this.#files.remove(`${folder}/${each}`);
       if (found.length > 0) this.#files.syncFolder(folder);
     });

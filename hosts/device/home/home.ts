@@ -64,6 +64,8 @@ import { closeTimeoutMs, defaultTime } from "./options.ts";
 import type { OpenHomeOptions } from "./options.ts";
 import { closeAll } from "./parts.ts";
 import type { DiskListener } from "./parts.ts";
+import { HomeSecrets } from "./secrets.ts";
+import type { SecretStore } from "./secrets.ts";
 import { Starts } from "./starts.ts";
 import { StatusStore } from "./status-store.ts";
 import { handOver, takenOver, unlessSuperseded } from "./take-over.ts";
@@ -446,6 +448,16 @@ export class Home {
   async decrypt(ciphertext: Uint8Array, options?: EncryptionOptions): Promise<Uint8Array> {
     this.#open.requireOpen();
     return this.account.decrypt(ciphertext, options);
+  }
+
+  /**
+   * Returns this device's store of single-use secrets with this name, such as a pool of signing nonces. They are encrypted
+   * like the device's keys, never leave it, and are erased when it is restored from a backup.
+   *
+   * @param name any text of up to 1,024 characters
+   */
+  secrets(name: string): SecretStore {
+    return new HomeSecrets(this.#open, name);
   }
 
   /** Takes a named lock that one device holds at a time. */

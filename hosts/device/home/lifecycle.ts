@@ -45,13 +45,13 @@ import { isCopy, stampFolder, voidStamp } from "./stamp.ts";
 import type { ProtocolErrorReason } from "../../../dsl/errors/errors.ts";
 
 /** Epochs that a call waits for a restored device to catch up. */
-const CATCH_UP_WAIT = 20;
+export const CATCH_UP_WAIT = 20;
 /** Epochs after opening in which the first connection to the relay is expected. */
-const CONNECT_WAIT = 3;
+export const CONNECT_WAIT = 3;
 /** Epochs that a call on a restored device waits for a new connection to the relay or a peer. */
 const RECONNECT_WAIT = 2;
 /** The pending entry of a call that waits for the relay, and for no member. */
-const READING_RELAY: PendingWork = {
+export const READING_RELAY: PendingWork = {
   kind: "call",
   subject: "reading the account's events",
   waitingFor: [],
@@ -146,7 +146,11 @@ export class OpenDevice {
     else {
       // Without a relay, a restored device has nothing to catch up with, so it finishes the restore
       // at once.
-      if (isRestored) afterRestoring(this);
+      if (isRestored) {
+        storage.lastRestore.begin();
+        afterRestoring(this);
+      }
+      storage.lastRestore.finish();
       stampFolder(options, files);
     }
     this.account = this.#startAccount();
@@ -463,7 +467,7 @@ export class OpenDevice {
     this.relay?.refresh();
     this.account.reconcile();
     this.notify();
-    await this.#publishSealingKey();
+    await this.publishSealingKey();
     await this.storage.disk.settle();
   }
 
@@ -517,7 +521,7 @@ export class OpenDevice {
    * also wakes the account's subscribers, and makes any other copy of this device read-only once it
    * receives an event that it did not sign itself.
    */
-  async #publishSealingKey(): Promise<void> {
+  async publishSealingKey(): Promise<void> {
     if (this.catchUp !== undefined || this.membership === "removed") return;
     await drive(offerNext(this));
   }
@@ -570,7 +574,9 @@ export class OpenDevice {
    */
   #received(event: SignedEvent): void {
     if (this.catchUp !== undefined) return this.catchUp.received(event);
-    if (event.author !== this.device.id || this.isClosed) return;
+    if (event.author !== this.device.id) return;
+    // The event is stored even while the device closes, and would then prove nothing at the next start.
+    if (this.isClosed) return this.reporting(() => this.storage.lastRestore.begin());
     this.#startCatchUp();
     this.#suspendIfCatchingUp(this.account);
   }
@@ -593,6 +599,7 @@ export class OpenDevice {
       onDone: () => void this.#finishCatchUp().catch(this.options.onError),
     });
     this.reporting(() => voidStamp(this.options, this.storage.disk.files));
+    this.reporting(() => this.storage.lastRestore.begin());
     this.notify();
   }
 
@@ -623,10 +630,14 @@ export class OpenDevice {
     const state = this.relay?.state() ?? "empty";
     if ((state === "incomplete" || state === "locked-out") && this.isBeforeRecovery())
       return "empty";
-    const voters = voterIds(this);
-    const waitsForPeer =
-      voters.length > 1 && voters.includes(this.device.id) && this.network.connected.length === 0;
+    const waitsForPeer = this.hasPeerToAsk() && this.network.connected.length === 0;
     return state === "incomplete" && !waitsForPeer ? "empty" : state;
+  }
+
+  /** Whether this device can expect another to supply the events that have expired at the relay. */
+  hasPeerToAsk(): boolean {
+    const voters = voterIds(this);
+    return voters.length > 1 && voters.includes(this.device.id);
   }
 
   /**
@@ -637,6 +648,7 @@ export class OpenDevice {
     await new VotingMemory(this.device.erasable).abandon(this.ledger.ends(this.device.id));
     const { catchUp } = this;
     if (this.isClosed || catchUp === undefined) return;
+    this.storage.lastRestore.finish();
     this.catchUp = undefined;
     try {
       afterRestoring(this);
@@ -650,6 +662,6 @@ export class OpenDevice {
     this.account = this.#startAccount();
     this.relay?.refresh();
     this.notify();
-    await this.#publishSealingKey();
+    await this.publishSealingKey();
   }
 }

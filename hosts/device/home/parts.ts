@@ -19,6 +19,9 @@ import { FormerRelayList } from "../disk/former-relays.ts";
 import { keptDevice } from "../disk/kept-device.ts";
 import { requireNewPassphrase } from "../disk/key-store.ts";
 import type { KeyStore } from "../disk/key-store.ts";
+import { LastRestore } from "../disk/last-restore.ts";
+import { refusingOwnNames } from "../disk/own-names.ts";
+import { SecretFiles } from "../disk/secret-files.ts";
 import { positionStore } from "../disk/positions.ts";
 import { mayHaveStarted } from "../disk/storage.ts";
 import { SALT_BYTES } from "../disk/vault-key.ts";
@@ -88,6 +91,8 @@ export interface Storage {
   readonly isWhole: boolean;
   /** The record of used signing nonces, which must never be used again. */
   readonly marks: BurnFolder;
+  readonly secrets: SecretFiles;
+  readonly lastRestore: LastRestore;
   /** The relays that the device has left, kept until it has read their documents. */
   readonly formerRelays: FormerRelayList;
   /**
@@ -190,7 +195,8 @@ function loadStorage(
   const store = openKeyStore(options, files, stretched);
   let account = readAccount(store, folder);
   const { id, roster } = account;
-  const device = keptDevice(store, id, random);
+  const erasable = refusingOwnNames(store.erasable, files, `${folder}/keys`);
+  const device = Object.freeze({ ...keptDevice(store, id, random), erasable });
   const marks = new BurnFolder(`${folder}/burnt`, files);
   const { ledger, report, close, rekey } = openFolder(
     files,
@@ -231,6 +237,8 @@ function loadStorage(
   // `incarnation` counts the openings of this ledger, so 1 means that it was just created.
   const isWhole = report.lost === 0 && report.incarnation > 1;
   const saved = (): AccountRecord => account;
+  const secrets = new SecretFiles(store, marks, device);
+  const lastRestore = new LastRestore({ store, secrets, random, onError });
   const parts = { disk, store, device, ledger, marks, formerRelays, switches };
   const { place } = account;
   // Switch relays, without copying documents. An account's first relay gets a new channel key.
@@ -238,7 +246,7 @@ function loadStorage(
     if (place !== undefined) addSwitch(parts, place.url, options.time.epoch());
     save({ place: { ...(place ?? { roomKey: random(CHANNEL_KEY_BYTES), left: 0 }), url } }, false);
   }
-  return { ...parts, setPassphrase, isWhole, saved, save };
+  return { ...parts, secrets, lastRestore, setPassphrase, isWhole, saved, save };
 }
 
 async function changePassphrase(

@@ -39,6 +39,11 @@ export interface HomeStatus extends AccountStatus {
   readonly forks: readonly AccountFork[];
   /** The condition that a restored device is waiting for. Present only while it is read-only. */
   readonly restoring?: RestoreNeed;
+  /**
+   * Identifies the latest restore from a backup that this device has recognised, and stays until the next one. If it
+   * differs from the value that your application has stored, its own state may be out of date.
+   */
+  readonly restoreId?: string;
 }
 
 /** A change reported by `Home.subscribe`, with the new value. Later releases may add kinds. @tier everyday */
@@ -86,7 +91,7 @@ export function statusOf(open: OpenDevice, losses: Losses, status: AccountStatus
     relay: relay === undefined ? "none" : relay.client.isConnected() ? "connected" : "disconnected",
     losses: losses.status(),
     forks: forksIn(ledger),
-    ...present({ restoring: catchUp?.need }),
+    ...present({ restoring: catchUp?.need, restoreId: open.storage.lastRestore.id }),
   };
 }
 

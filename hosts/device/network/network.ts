@@ -216,6 +216,19 @@ export class DeviceNetwork {
     });
   }
 
+  /**
+   * Returns true if this ledger has been equal to the peer's on their current connection. Otherwise
+   * asks the peer whether it is now.
+   * @internal
+   */
+  hasSyncedWith(peer: string): boolean {
+    const connection = this.#connections.get(peer)?.[0];
+    if (connection === undefined) return false;
+    if (this.#confirmedDigests.has(connection)) return true;
+    if (connection.supportsExtensions) connection.send(DIGEST, this.#digest());
+    return false;
+  }
+
   /** Closes all connections and accepts no new ones. */
   close(): void {
     this.#isClosed = true;

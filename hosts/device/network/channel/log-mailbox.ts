@@ -122,6 +122,8 @@ export class LogMailbox {
    * posted them, so `flush` sends them even before the log has been read to its end.
    */
   readonly fresh: Set<string> = new Set();
+  /** True once the relay has reported that messages which this device has not read may be gone. */
+  hasGap = false;
   readonly #logs: LogClient;
   readonly #options: LogMailboxOptions;
   readonly #channel: string;
@@ -306,6 +308,7 @@ export class LogMailbox {
     const { ledger } = this.#options;
     // The relay has lost the message at the cursor, so others may be missing too.
     if (isGap) this.#startOver();
+    this.hasGap ||= isGap;
     const events = messages.flatMap((message) => this.#decodeMessage(message));
     // Mark the events as known to all members, who read the mailbox themselves, so that they are
     // not forwarded.

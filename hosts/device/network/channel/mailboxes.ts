@@ -61,6 +61,11 @@ export class Mailboxes {
     return this.#log?.isBehind === true || this.#automerge?.isBehind() === true;
   }
 
+  /** See `LogMailbox.hasGap`. */
+  get hasGap(): boolean {
+    return this.#log?.hasGap === true;
+  }
+
   /** Returns true if this device's event has not been read back from the log mailbox yet. */
   isUnsent(hash: string): boolean {
     return this.#log?.fresh.has(hash) === true;

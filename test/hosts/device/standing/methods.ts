@@ -27,6 +27,10 @@ export const METHODS = {
   encrypt: (home) => home.encrypt(NOTE),
   decrypt: async (home, w) => assert.deepEqual(await home.decrypt(w.ciphertext), NOTE),
   links: (home) => home.links(),
+  secrets: async (home) => {
+    await home.secrets("pool").put("nonce", NOTE);
+    assert.deepEqual(await home.secrets("pool").take("nonce"), NOTE);
+  },
   start: (home) => rally(home).result,
   derive: (home) => home.derive(MAIL),
   sign: (home) => home.sign(LOGIN),
