@@ -24,6 +24,24 @@ export type KeyShare = {
   readonly publicPackage: PublicPackage;
 };
 
+class UnstoredShare implements KeyShare {
+  readonly secret: Uint8Array;
+  readonly publicPackage: PublicPackage;
+
+  constructor({ secret, publicPackage }: KeyShare) {
+    this.secret = secret;
+    this.publicPackage = publicPackage;
+  }
+}
+
+/**
+ * Returns a share for a session's inputs that is not stored with them, since only plain data is. A
+ * session that waits for a user would otherwise keep the share on disk after a resharing.
+ */
+export function unstored(share: KeyShare): KeyShare {
+  return new UnstoredShare(share);
+}
+
 /** The schema that validates a stored key share. @tier advanced */
 export const keyShare = record<KeyShare>({
   secret: bytes(32),

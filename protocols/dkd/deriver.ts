@@ -17,7 +17,7 @@ import type { Invitation } from "../../runtime/session/open/invitations.ts";
 import { anySignal } from "../../runtime/time/signals.ts";
 import type { TimeSource } from "../../runtime/time/time-source.ts";
 import { unlessAborted } from "../approval.ts";
-import { aboutKey, memberNumber } from "../shared-key.ts";
+import { aboutKey, memberNumber, unstored } from "../shared-key.ts";
 import type { AboutKey, KeyShare } from "../shared-key.ts";
 import type { DerivedKey, DkdDevice, DkdRequest } from "./context.ts";
 import { dkd } from "./generated/dkd.protocol.ts";
@@ -149,7 +149,7 @@ export class Deriver {
       params: aboutKey(key.publicPackage),
       participants: { coordinator: agent.device.id, participant: devices },
       // The device that makes the request approves it implicitly.
-      inputs: { key, request, approve: () => accepted },
+      inputs: { key: unstored(key), request, approve: () => accepted },
       signal: anySignal([this.#options.signal ?? [], signal ?? []].flat()),
       ...present({ pace }),
     });
@@ -183,7 +183,7 @@ export class Deriver {
       onRequestKnown(derivation);
       return approve(derivation, asking);
     };
-    const inputs = { key: share, approve: approveAndRecord };
+    const inputs = { key: unstored(share), approve: approveAndRecord };
     return agent.join(invitation, { inputs, ...this.#signalOption() }).result;
   }
 

@@ -21,7 +21,7 @@ import { DRAFT_WAIT_EPOCHS } from "../../runtime/session/send/draft-approval.ts"
 import type { DraftVerdict } from "../../runtime/session/send/draft-approval.ts";
 import type { Group } from "../../runtime/session/send/group.ts";
 import { anySignal } from "../../runtime/time/signals.ts";
-import { aboutKey } from "../shared-key.ts";
+import { aboutKey, unstored } from "../shared-key.ts";
 import type { KeyShare, PublicPackage } from "../shared-key.ts";
 import { signingPackage } from "./signing-package.ts";
 import type { SigningDevice } from "./context.ts";
@@ -242,7 +242,7 @@ class Countersigner implements Group {
    */
   #inputs(key: KeyShare, signing: () => Session, judge?: string): SigningDevice {
     return {
-      key,
+      key: unstored(key),
       nonces: this.#options.nonces,
       approve: () => rejected("NoStatements", "this session signs events, not statements"),
       approveEvent: (event, signal) => this.#approve(event, signing(), signal, judge),

@@ -1,9 +1,7 @@
 /** Gives an application's sessions the account's threshold keys, for choreographies with `keys` in their header. */
 import type { PublicPackage } from "../../../dsl/index.ts";
 import { packageHash } from "../../../protocols/index.ts";
-import { earlierKeys } from "../../../protocols/kept-shares.ts";
 import { equalBytes } from "../../../runtime/crypto/hash.ts";
-import type { GroupKey } from "../../../runtime/index.ts";
 import type { KeyHolder, SharingStatus } from "../../../runtime/session/role/key-holder.ts";
 import type { AccountContext } from "./context.ts";
 import type { KeyContext } from "./key-change/context.ts";
@@ -44,10 +42,10 @@ export function currentPackage(
   return { account, keyset, threshold, members, groupKey, commitments, verifyingShares };
 }
 
-function statusOf({ ledger, keys }: KeyContext, shared: PublicPackage): SharingStatus {
+function statusOf({ keys }: KeyContext, shared: PublicPackage): SharingStatus {
   const hash = packageHash(shared);
-  const isEntry = (key: GroupKey): boolean => equalBytes(key.packageHash, hash);
-  if (ledger.state.constitution.keys.some(isEntry)) return "current";
-  if (!earlierKeys(ledger.state).some(isEntry)) return "unknown";
+  const current = keys.entryOf(shared.keyset)?.packageHash;
+  if (current !== undefined && equalBytes(current, hash)) return "current";
+  if (!keys.isSuperseded(hash)) return "unknown";
   return keys.isReplaced(shared) ? "replaced" : "reshared";
 }

@@ -81,6 +81,14 @@ export class AccountKeys {
     return [...this.#currentKeys, ...earlierKeys(this.#options.ledger.state)].findIndex(isSame);
   }
 
+  /** Returns true if the account has had the package with this hash, and has another now. */
+  isSuperseded(hash: Uint8Array): boolean {
+    const isEntry = (key: GroupKey): boolean => equalBytes(key.packageHash, hash);
+    return (
+      !this.#currentKeys.some(isEntry) && earlierKeys(this.#options.ledger.state).some(isEntry)
+    );
+  }
+
   /** Returns true if `replaceKey` has retired the key, which means that a thief may have it. */
   isReplaced(key: Pick<GroupKey, "groupKey">): boolean {
     return this.ageOf(key) > 0;

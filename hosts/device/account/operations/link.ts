@@ -38,6 +38,7 @@ import { ownShare } from "../share-holders.ts";
 import { formatOf, requireFormat } from "../../../../runtime/ledger/format-support.ts";
 import type { Encryption } from "./encrypt.ts";
 import type { Signing } from "./sign.ts";
+import { unstored } from "../../../../protocols/shared-key.ts";
 
 /** Options of `Home.offerLink`. @tier everyday */
 export interface LinkOfferOptions extends ApprovalOptions {
@@ -113,7 +114,7 @@ export class Links {
       const key = await keys.shareOf(params);
       if (signal.aborted) return;
       if (key === undefined) agent.decline(invitation, "this device has no share of the key");
-      else agent.join(invitation, { inputs: { key, now, approve } });
+      else agent.join(invitation, { inputs: { key: unstored(key), now, approve } });
     });
   }
 
@@ -246,7 +247,7 @@ export class Links {
     await agent.start(linkProtocol, {
       participants: { coordinator: device.id, participant: upgraded() },
       params,
-      inputs: { key, now, approve: () => accepted, request: { ...request, save } },
+      inputs: { key: unstored(key), now, approve: () => accepted, request: { ...request, save } },
       signal: call.signal,
       ...present({ pace }),
     }).result;

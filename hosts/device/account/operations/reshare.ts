@@ -22,6 +22,8 @@ import type {
   VotingDevice,
 } from "../../../../protocols/index.ts";
 import { show } from "../../../../runtime/event/show.ts";
+import { membersOf } from "../../../../runtime/event/session.ts";
+import { cancelRun } from "../../../../runtime/session/run/cancel.ts";
 import type { GroupKey } from "../../../../runtime/index.ts";
 import { declineIfImpersonated, respondTo } from "../context.ts";
 import type { Consent } from "../key-change/consent.ts";
@@ -51,7 +53,31 @@ export class Resharings {
         inputs: this.inputs(await shares.of(params.packageHash), id),
         untilExpiry: true,
       });
+      this.#leaveSupersededDealings();
     });
+    context.reconciler.watch(() => this.#leaveSupersededDealings());
+  }
+
+  /**
+   * Leaves each dealing to guardians whose source has been reshared since. Such a session can wait for
+   * weeks, with this device's earlier share in its inputs. Its proposer deals again from the new shares.
+   * If the proposer has none, the dealing goes on, because the key would otherwise stay unrecoverable.
+   */
+  #leaveSupersededDealings(): void {
+    const { agent, ledger, device, packages, keys } = this.#context;
+    const guardians = guardiansOf(ledger);
+    if (guardians.includes(device.id)) return;
+    for (const run of agent.playing) {
+      const dealing = packages.resharings.get(run.session.id);
+      if (dealing === undefined || !keys.isSuperseded(dealing.params.packageHash)) continue;
+      const source = packages.find(dealing.params.packageHash);
+      const holders = source && packages.ofDevices(source.keyset)?.members;
+      const isToGuardians = membersOf(dealing.participants, "member").every((id) =>
+        guardians.includes(id),
+      );
+      if (isToGuardians && holders?.includes(dealing.leader) === true)
+        cancelRun(run, "StaleKey", "the key has been reshared");
+    }
   }
 
   /**

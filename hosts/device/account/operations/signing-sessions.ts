@@ -25,6 +25,7 @@ import { declineIfImpersonated, respondTo } from "../context.ts";
 import type { AccountContext } from "../context.ts";
 import { remainingHolders } from "../helpers.ts";
 import type { Encryption } from "./encrypt.ts";
+import { unstored } from "../../../../protocols/shared-key.ts";
 
 /**
  * Session parameters that mark `message` as an encrypted statement. A device that reads them as a
@@ -115,7 +116,12 @@ export class SigningSessions {
       const content = unsealed ?? params;
       const refusal = "message" in content ? refusalOf?.(key, content.message) : undefined;
       if (refusal !== undefined) return agent.decline(invitation, refusal);
-      const inputs = { key, nonces: this.#nonces, ...approvals, ...present({ unsealed }) };
+      const inputs = {
+        key: unstored(key),
+        nonces: this.#nonces,
+        ...approvals,
+        ...present({ unsealed }),
+      };
       forgetNonces(this.#nonces, agent.join(invitation, { inputs }));
     });
   }
@@ -155,7 +161,12 @@ export class SigningSessions {
       ...SEALED_MARKER,
       message: await this.#encryption.encrypt(encode(unsealed)),
     };
-    const inputs = { key, nonces: this.#nonces, ...approvals, ...present({ unsealed }) };
+    const inputs = {
+      key: unstored(key),
+      nonces: this.#nonces,
+      ...approvals,
+      ...present({ unsealed }),
+    };
     const run = agent.start(this.#protocol, {
       participants: { coordinator: device.id, signer },
       params: { ...params, ...sealed },

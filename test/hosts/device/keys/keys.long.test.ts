@@ -51,12 +51,10 @@ async function scene(kind: (typeof KINDS)[number], desk = "desk") {
       (error: unknown) => (ends[name] = error),
     );
   const serve = (name: string) =>
-    world
-      .home(name)
-      .handle(contribute, () => ({
-        actions: { holder, reader },
-        onRun: (run) => follow(name, run),
-      }));
+    world.home(name).handle(contribute, () => ({
+      actions: { holder, reader },
+      onRun: (run) => follow(name, run),
+    }));
   HOLDERS.forEach(serve);
   const cards = await world.run(Promise.all(HOLDERS.map((name) => world.home(name).card())));
   const pinned = await laptop.publicPackage("vault");
