@@ -26,7 +26,6 @@ export const bytesSigning: SigningProtocol = Object.freeze({
 /** The longest message. Encrypted and with 64 signers, it fits in the event that opens the session. */
 export const MAX_SIGNED_BYTES = 60_000;
 
-const HASH_BYTES = 32;
 const LABEL_START = utf8ToBytes("aura/");
 
 interface BytesFault {
@@ -39,20 +38,14 @@ interface BytesFault {
  * Returns why these bytes may not be signed, if so. Everything that this package verifies with
  * Ed25519 has one of two forms:
  * - `lengthPrefixed("aura/…", …)`: statements, link offers and group-signed events;
- * - `labelled(…)`, a bare SHA-256 hash: events, votes, cards, handshakes and all else that a single
- *   device signs. Any public key can be named as a device's or a card's, and a signer cannot tell
- *   what a hash is of, so every message of that length is refused.
+ * - `labelled(…)`, a bare SHA-256 hash: events, votes and all else that a single device signs. These
+ *   are verified only under that device's own key, so the host refuses such a key instead.
  */
 export function bytesFault(message: Uint8Array): BytesFault | undefined {
   if (message.length > MAX_SIGNED_BYTES)
     return {
       what: `more than ${MAX_SIGNED_BYTES} bytes`,
-      todo: "Sign the SHA-512 hash of the data, and have the verifier hash it too",
-    };
-  if (message.length === HASH_BYTES)
-    return {
-      what: `exactly ${HASH_BYTES} bytes, which could be the hash of a ledger event or a vote`,
-      todo: "Put a label of your own before the bytes, or use a hash or a challenge of another length",
+      todo: "Sign a hash of the data, and have the verifier hash it too",
     };
   const hasShortFirstPart = message.subarray(0, 3).every((byte) => byte === 0);
   if (hasShortFirstPart && equalBytes(message.subarray(4, 4 + LABEL_START.length), LABEL_START))

@@ -369,7 +369,10 @@ export class Home {
    */
   async publicPackage(keyset: string): Promise<PublicPackage> {
     this.#open.requireOpen();
-    return detached(currentPackage(partsOf(this.account), keyset));
+    const parts = partsOf(this.account);
+    // A holder has its share of a new key moments before it sees the votes for that key.
+    await parts.keys.awaitLatestAdopted(keyset);
+    return detached(currentPackage(parts, keyset));
   }
 
   /** Replaces a key, as after a theft. `derive` returns different keys afterwards. */
@@ -416,7 +419,7 @@ export class Home {
    * Makes a plain Ed25519 signature of exactly these bytes, as a JWT or SSH needs, with a key from `makeKey`. This device
    * needs a share of it. Each other signer asks its `policy.signBytes`.
    *
-   * @throws ProtocolError `InvalidInput` for the keys `sig`, `dkd` and `link`, more than 60,000 bytes, exactly 32 bytes, or
+   * @throws ProtocolError `InvalidInput` for the keys `sig`, `dkd` and `link`, more than 60,000 bytes, or
    *   the bytes of a statement or a group-signed event; `Outdated` if it needs a device of version 0.4 or earlier
    */
   async signBytes(keyset: string, bytes: Uint8Array, options?: SignOptions): Promise<SignedBytes> {

@@ -133,17 +133,21 @@ export class BytesSigning {
 
   /**
    * Returns the name of the built-in key that this one is or was. It compares public keys too, since
-   * a change of the constitution can list one key under two names.
+   * a change of the constitution can list one key under two names, or as a member's signing key.
    */
   #builtInName(keyset: string, groupKey: Uint8Array | undefined): string | undefined {
     if (isBuiltIn(keyset)) return keyset;
     const { state } = this.#context.ledger;
-    return (
-      groupKey &&
-      [...state.constitution.keys, ...earlierKeys(state)].find(
-        (key) => isBuiltIn(key.keyset) && equalBytes(key.groupKey, groupKey),
-      )?.keyset
+    if (groupKey === undefined) return undefined;
+    const { members, former, keys } = state.constitution;
+    const publicKey = edwardsOf(groupKey);
+    const member = [...members, ...former].find(({ signingKey }) =>
+      equalBytes(signingKey, publicKey),
     );
+    if (member !== undefined) return `${member.kind} ${member.id}'s`;
+    return [...keys, ...earlierKeys(state)].find(
+      (key) => isBuiltIn(key.keyset) && equalBytes(key.groupKey, groupKey),
+    )?.keyset;
   }
 
   /**

@@ -99,11 +99,10 @@ it("refuses a key that the account also lists as sig", async () => {
   await expectRefusal(w, "token", MESSAGE, "the sig key");
 });
 
-it("refuses the bytes of a statement, a link offer, a group-signed event, an event and a vote", async () => {
+it("refuses the bytes of a statement, a link offer and a group-signed event", async () => {
   const w = await withToken();
-  const { ledger, device } = w.on("laptop").agent;
+  const { ledger } = w.on("laptop").agent;
   const { account } = ledger;
-  const vote = found(ledger.events({ session: account, type: "AdoptConstitution" })[0]);
   const event = found(ledger.events({ session: account, type: "OfferSealingKey" })[0]);
   const point = new Uint8Array(32);
   for (const message of [
@@ -112,13 +111,28 @@ it("refuses the bytes of a statement, a link offer, a group-signed event, an eve
     groupEventBytes(event),
   ])
     await expectRefusal(w, "token", message, "a length and aura/");
+});
 
-  const hashes = [labelled("any other label")];
-  const tag = (hash: Uint8Array): Uint8Array => (hashes.push(hash), new Uint8Array(64));
-  for (const { hash: _hash, bytes: _bytes, ...body } of [event, vote])
-    signEvent(body, device.signing.secretKey, { ...device.signing, tag });
-  expect(hashes).toHaveLength(3);
-  for (const message of hashes) await expectRefusal(w, "token", message, "exactly 32 bytes");
+it("signs a bare hash, which makes no event or vote unless a member has that key", async () => {
+  const w = await withToken();
+  const { ledger, device } = w.on("laptop").agent;
+  const signingKey = await w.home("laptop").verifyingKey("token");
+  for (const type of ["AdoptConstitution", "OfferSealingKey"]) {
+    const [event] = ledger.events({ session: ledger.account, type, authors: ["laptop"] });
+    const { hash: _hash, bytes: _bytes, ...body } = found(event);
+    const signedWith = (tag: (hash: Uint8Array) => Uint8Array) =>
+      signEvent(body, device.signing.secretKey, { ...device.signing, tag });
+    let hash: Uint8Array = new Uint8Array();
+    signedWith((given) => ((hash = given), new Uint8Array(64)));
+    const { signature } = await w.run(w.home("laptop").signBytes("token", hash));
+    expect([hash.length, isValid(signingKey, hash, signature)]).toEqual([32, true]);
+    const forged = Uint8Array.from(signedWith(() => signature).bytes);
+    expect(ledger.append(forged)).toMatchObject({ status: "quarantined", reason: "BadSignature" });
+  }
+
+  await w.run(w.on("laptop").change({ add: [{ id: "mole", kind: "guardian", signingKey }] }));
+  await w.settle();
+  await expectRefusal(w, "token", labelled("any label"), "the guardian mole's key");
 });
 
 it("gives no plain signature to a coordinator whose signers consent to a statement", async () => {

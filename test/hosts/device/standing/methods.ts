@@ -36,6 +36,7 @@ export const METHODS = {
   sign: (home) => home.sign(LOGIN),
   signBytes: (home) => home.signBytes("token", NOTE),
   verifyingKey: (home) => home.verifyingKey("token"),
+  publicPackage: (home) => home.publicPackage("token"),
   lock: async (home) => (await home.lock("pay")).release(),
   count: (home) => home.count("bills"),
   issueTicket: (home) => home.issueTicket(),

@@ -20,6 +20,7 @@ const OPEN: Method[] = [
   "setPassphrase",
   "cancelRecovery",
   "verifyingKey",
+  "publicPackage",
 ];
 const DATA: Method[] = ["encrypt", "decrypt", "links"];
 
