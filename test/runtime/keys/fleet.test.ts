@@ -8,6 +8,8 @@ import { connect } from "../../../hosts/client/index.ts";
 import { serve } from "../../../hosts/server/index.ts";
 import { toHex } from "../../../runtime/crypto/hash.ts";
 import { baseElement, scalars, times } from "../../../runtime/crypto/ristretto.ts";
+import { readOrigin } from "../../../runtime/event/session.ts";
+import { decode } from "../../../runtime/value/cbor.ts";
 import { localAgents } from "../../../runtime/index.ts";
 import { ask, fleet, runScenario, swarm, trialOf } from "../../../runtime/simulator/testing.ts";
 import { leaksOf } from "../../protocols/leaks.ts";
@@ -277,6 +279,25 @@ describe("after a resharing", () => {
     for await (const prompt of runs.r.prompts()) await prompt.answer("done");
     for (const run of Object.values(runs)) expect(await run.result).toBe("done");
   });
+});
+
+it("adds no field to the opening record, which a device of 0.4 would refuse", async () => {
+  const { runs } = await fleet("r", ...HOLDERS).start(contribute, {
+    participants,
+    actions: { reader, holder: idle },
+  });
+  const { origin, keys } = runs.r.session;
+  const fields = decode(origin.bytes, { maxBytes: origin.bytes.length, maxDepth: 32 });
+  expect(Object.keys(fields ?? {}).toSorted()).toEqual([
+    "account",
+    "cast",
+    "digest",
+    "nonce",
+    "params",
+    "protocol",
+  ]);
+  expect(readOrigin(origin)?.keys).toEqual({ vault: keys?.["vault"] });
+  expect(keys?.["vault"]?.members).toEqual(HOLDERS);
 });
 
 describe("a host without an account", () => {
