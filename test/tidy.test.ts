@@ -40,6 +40,8 @@ const castBudget: Readonly<Record<(typeof tree.sourceFolders)[number], number>> 
 const ambientAllowed: Readonly<Record<string, readonly string[]>> = {
   "runtime/time/wall-clock.ts": ["Date.now", "performance.now", "setTimeout", "setImmediate"],
   "runtime/crypto/system-entropy.ts": ["getRandomValues"],
+  // An application passes its platform's randomness to the lesson's `encrypt`.
+  "examples/22-elgamal/main.ts": ["randomBytes"],
   // It waits for the real file system, and the generator cannot import the runtime's clock.
   "codegen/plugin/watch.ts": ["setTimeout"],
 };

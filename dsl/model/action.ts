@@ -4,7 +4,7 @@
  */
 import type { Participants } from "./role.ts";
 
-/** Draws `length` random bytes. @tier advanced */
+/** Draws `length` random bytes. @tier everyday */
 export type RandomBytes = (length: number) => Uint8Array;
 
 // A method's parameters are bivariant, so a hand-built context whose `entropy` takes only bytes still fits.
@@ -186,7 +186,7 @@ export interface Contribution<Payload> {
   readonly hash: string;
 }
 
-/** The value of a `collect`: one contribution per author, sorted by author. @tier advanced */
+/** The value of a `collect`: one contribution per author, sorted by author. @tier everyday */
 export type Collected<Payload> = readonly Contribution<Payload>[];
 
 /** The result of an `accept` or policy function: `accepted`, `uncounted` or `rejected(reason, detail)`. @tier advanced */

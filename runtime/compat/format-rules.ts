@@ -79,4 +79,9 @@ export interface FormatRules {
    * once all single-device roles have completed.
    */
   readonly joinsCompleted: boolean;
+  /**
+   * Whether an action can read a key share from `keys`. Otherwise it needs one among its inputs, as
+   * those of the built-in protocols do.
+   */
+  readonly lendsShares: boolean;
 }

@@ -18,6 +18,7 @@ const currentRules: FormatRules = {
   checkReceived: () => undefined,
   comparesResults: true,
   joinsCompleted: true,
+  lendsShares: true,
 };
 
 /**

@@ -25,5 +25,4 @@ export type { SimulationOptions } from "./world/simulation.ts";
 export { strategies, strategyNames } from "./world/strategies.ts";
 export type { StrategyName } from "./world/strategies.ts";
 export { participantsOf, trialOf } from "./trial.ts";
-export type { End, Setting, Trial, TrialFor, TrialSetting } from "./trial.ts";
-export type { Dealing } from "./world/dealer.ts";
+export type { Dealing, End, Setting, Trial, TrialFor, TrialSetting } from "./trial.ts";

@@ -23,14 +23,13 @@ import type { AnyProtocol, AnyStart } from "./fleet/fleet-world.ts";
 import { FleetWorld, trialFor } from "./fleet/fleet-world.ts";
 import { trialOf, withActions } from "./trial.ts";
 import { Dealer } from "./world/dealer.ts";
-import type { Dealing } from "./world/dealer.ts";
 import { patienceOf } from "./world/real-work.ts";
 import type { Waiter } from "./world/role.ts";
 import { Simulation } from "./world/simulation.ts";
 import { disagreement } from "../session/finish/result-check.ts";
 import { sameValue } from "../value/canonical.ts";
 import { namesResult } from "./runs/properties.ts";
-import type { End, Trial } from "./trial.ts";
+import type { Dealing, End, Trial } from "./trial.ts";
 
 export { ProtocolError } from "../../dsl/errors/errors.ts";
 export type { RoleActions } from "../../dsl/model/actions-option.ts";
@@ -187,11 +186,6 @@ export interface Fleet {
    * if the contract has dates. The call does not return while a stream runs without any wait.
    */
   readonly skip: (duration: number | Duration | Date) => Promise<void>;
-  /**
-   * Deals one of the header's `keys`, and returns its public package, for example to encrypt to its `groupKey`. A second
-   * call reshares the key. Without any, each session's families hold the key, with a majority as its threshold.
-   */
-  readonly dealKey: (name: string, dealing: Dealing) => PublicPackage;
   /** Stops a device's process, as closing its page does. Its storage is kept. */
   readonly stop: (device: string) => Promise<void>;
   /** Stops a device if it is running, and starts it again. Its runs resume, with new prompts. */
@@ -203,6 +197,15 @@ export interface Fleet {
   readonly offline: (device: string) => Promise<void>;
   /** Reconnects a device after `offline`. */
   readonly online: (device: string) => Promise<void>;
+}
+
+/** The {@link Fleet} that `fleet` returns, which can also deal threshold keys. @tier everyday */
+export interface FleetWithKeys extends Fleet {
+  /**
+   * Deals one of the header's `keys`, and returns its public package, for example to encrypt to its `groupKey`. A second
+   * call reshares the key. Without any, each session's families hold the key, with a majority as its threshold.
+   */
+  readonly dealKey: (name: string, dealing: Dealing) => PublicPackage;
 }
 
 /**
@@ -226,10 +229,10 @@ export interface Fleet {
  * ```
  */
 // The rest parameter is not readonly, which would make `Parameters<typeof fleet>` `never`.
-export function fleet(...devices: string[]): Fleet;
+export function fleet(...devices: string[]): FleetWithKeys;
 // The implementation is untyped. The overload is sound because all roles return the protocol's
 // result.
-export function fleet(...devices: readonly string[]): Record<keyof Fleet, unknown> {
+export function fleet(...devices: readonly string[]): Record<keyof FleetWithKeys, unknown> {
   let made: FleetWorld | undefined;
   const dealer = new Dealer(devices);
   const world = (): FleetWorld => (made ??= new FleetWorld(devices, dealer));

@@ -20,7 +20,6 @@ import { cheatersOf, freeStepsOf } from "./cheaters.ts";
 import type { CheatersOf, MessageNames } from "./cheaters-type.ts";
 import type { ActionsOfScripts, InputsOf, ParamsOf } from "./needs-type.ts";
 import type { PublicPackage } from "../../dsl/model/keys.ts";
-import type { Dealing } from "./world/dealer.ts";
 
 /** The kind of each role, as in a generated protocol's `roles`. */
 type RoleKinds = Readonly<Record<string, "one" | "many">>;
@@ -38,6 +37,14 @@ export interface Setting {
   readonly random: RandomBytes;
   /** The trial's `roles`, if it has them. */
   readonly roles?: RoleKinds;
+}
+
+/** The holders of a simulated key. @tier advanced */
+export interface Dealing {
+  /** The ids of the devices that get a share. */
+  readonly members: readonly string[];
+  /** The number of shares that use the key. Defaults to a majority of `members`. */
+  readonly threshold?: number | undefined;
 }
 
 /** The argument of `begin` in `trialOf`. @tier advanced */

@@ -6,7 +6,7 @@ import { reportedExports } from "../compat/tools/read-report.ts";
 const ROOT = ".";
 /** A contract is shared by all hosts, so any page can import the language from the root or from `dsl`. */
 const LANGUAGE =
-  /^(?:choreography|event|everyone|many|one|type|accepted|rejected|uncounted|RoleActions|Agreed|View)$/;
+  /^(?:choreography|event|everyone|many|one|type|accepted|rejected|uncounted|RoleActions|Agreed|View|Collected|RandomBytes|SharedKey|HeldKey)$/;
 const HOSTS = ["./server", "./client", "./testing"];
 const ACCOUNTS = [ROOT, "./relay"];
 const WEB = ["./server", "./client", "./react", "./vite", "./esbuild", "./webpack"];

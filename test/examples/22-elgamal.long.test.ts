@@ -1,7 +1,10 @@
-/** The ElGamal lesson through an account's life, and its guide. */
+/** The ElGamal lesson through an account's life, its npm script and its guide. Reads dist/. */
+import { exec } from "node:child_process";
 import { randomBytes } from "node:crypto";
 import { readFileSync } from "node:fs";
+import { promisify } from "node:util";
 import { expect, it } from "vitest";
+import manifest from "../../package.json" with { type: "json" };
 import { decrypt } from "../../examples/22-elgamal/generated/decrypt.protocol.ts";
 import { encrypt } from "../../examples/22-elgamal/reader.ts";
 import { storedOn } from "../hosts/device/keys/stores.ts";
@@ -82,3 +85,13 @@ it("the README shows lines of its choreography", () => {
     dense(shown),
   );
 });
+
+it("its npm script tests, simulates, attacks, verifies and runs it", async () => {
+  // Other tests read dist/ meanwhile, so it must not be built again.
+  const script = manifest.scripts.elgamal.replace("npm run --silent build && ", "");
+  const PATH = `${process.cwd()}/node_modules/.bin:${process.env["PATH"]}`;
+  const { stdout } = await promisify(exec)(script, { env: { ...process.env, PATH } });
+  expect(stdout).toMatch(
+    /10 runs.*BadProof +bob +the honest result.*holds.*Without the tablet: The spare/s,
+  );
+}, 240_000);

@@ -31,7 +31,7 @@ describe("the repository's plan", () => {
   it("has no test with a name or a place in which nothing would run it", () => {
     const words = ["ls-files", "--cached", "--others", "--exclude-standard"];
     const runByOtherTests =
-      /^test\/types\/[^/]+\.test-d\.ts$|^test\/install\/programs\/|^examples\/17-expenses\/expense\./;
+      /^test\/types\/[^/]+\.test-d\.ts$|^test\/install\/programs\/|^examples\/(?:17-expenses\/expense|22-elgamal\/order)\./;
     const strays = execFileSync("git", words, { encoding: "utf8" })
       .split("\n")
       .filter((file) => /\.(?:test|spec)(?:-d)?\.[cm]?[jt]sx?$/.test(file) && existsSync(file))

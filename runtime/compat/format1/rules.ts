@@ -47,4 +47,5 @@ export const format1Rules: FormatRules = {
   pickCallee: pickCalleeSession,
   comparesResults: false,
   joinsCompleted: false,
+  lendsShares: false,
 };

@@ -18,7 +18,7 @@ interface WithScripts {
 }
 
 /** Returns the names of the keys in a protocol's header. */
-export function keyNamesOf({ scripts }: Pick<WithScripts, "scripts">): readonly string[] {
+function keyNamesOf({ scripts }: Pick<WithScripts, "scripts">): readonly string[] {
   return Object.values(scripts)[0]?.keys ?? [];
 }
 

@@ -1,6 +1,7 @@
 /** Warns of a key share among a role's private inputs, which are stored until the role ends. */
 import { BUILT_IN_KEYS } from "../../../dsl/model/keys.ts";
 import { isBytes, isObject } from "../../../dsl/support/built-ins.ts";
+import { rulesFor } from "../../compat/rules.ts";
 import { nodesWithin } from "../../monitor/local-types.ts";
 import { fits, publicPackage } from "../../schema.ts";
 import { partsOf } from "../../value/secret.ts";
@@ -11,9 +12,8 @@ import { storedInputs } from "../journal/inputs.ts";
 import { holdsShare } from "../keys/leaks.ts";
 import type { RoleEnv } from "../role/role-env.ts";
 
-export function warnOfShareInInputs({ script, inputs, keyHolder }: RoleEnv): void {
-  // The built-in protocols, whose scripts have format 1, take a share as an input.
-  if (keyHolder === undefined || script.format === undefined) return;
+export function warnOfShareInInputs({ script, rules, inputs, keyHolder }: RoleEnv): void {
+  if (keyHolder === undefined || !rules.lendsShares) return;
   const { snapshot } = storedInputs(inputs);
   if (snapshot === undefined || snapshot.length < 32) return;
   const stored = restore(snapshot);
@@ -40,7 +40,7 @@ function passesShareOn(script: RoleEnv["script"]): boolean {
   return nodesWithin([script]).some(
     (node) =>
       node.instruction === "RunSubProtocol" &&
-      node.script.format === undefined &&
+      !rulesFor(node.script).lendsShares &&
       ![TAKE_LOCK, GIVE_LOCK].includes(node.script.protocol),
   );
 }

@@ -13,15 +13,8 @@ import { commitmentsTo, drawPolynomial, shareAt } from "../../crypto/secret-shar
 import { detached } from "../../event/detached.ts";
 import { getOrMake } from "../../get-or-make.ts";
 import type { KeyHolder } from "../../session/role/key-holder.ts";
+import type { Dealing } from "../trial.ts";
 import { unknownDevice } from "./device.ts";
-
-/** The holders of a simulated key. @tier advanced */
-export interface Dealing {
-  /** The ids of the devices that get a share. */
-  readonly members: readonly string[];
-  /** The number of shares that use the key. Defaults to a majority of `members`. */
-  readonly threshold?: number | undefined;
-}
 
 interface Dealt {
   readonly publicPackage: PublicPackage;
