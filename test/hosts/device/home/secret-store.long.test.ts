@@ -2,9 +2,11 @@
 import { describe, expect, it } from "vitest";
 import type { Home } from "../../../../hosts/device/index.ts";
 import { storedInputs } from "../../../../runtime/session/journal/inputs.ts";
+import type { Backup } from "../world/disk.ts";
 import { World } from "../world/world.ts";
 
 const nonce = (fill: number): Uint8Array => new Uint8Array(32).fill(fill);
+const needsSpace = (operation: string): boolean => ["create", "append"].includes(operation);
 const used = { code: "InvalidState", todo: expect.stringContaining("new id") as unknown };
 
 /** A phone whose pool has the secrets `a` and `b`. */
@@ -46,7 +48,7 @@ class Pool extends World {
     const phone = this.device("phone");
     let left = write;
     phone.failsWrite = (operation) => {
-      if (fault === "a full disk") return ["create", "append"].includes(operation) && --left < 0;
+      if (fault === "a full disk") return needsSpace(operation) && --left < 0;
       if (--left === -1 && fault === "a crash") this.crash("phone");
       return left === -1 && fault === "an I/O error";
     };
@@ -56,6 +58,21 @@ class Pool extends World {
 
 const FAULTS = ["a crash", "a full disk", "an I/O error"] as const;
 type Fault = (typeof FAULTS)[number];
+
+/** Returns the numbers, for `Pool.fail`, of an opening's writes until just after the secrets are erased. */
+async function writesOfErasure(w: Pool, backup: Backup, fault: Fault): Promise<readonly number[]> {
+  const writes: number[] = [];
+  let afterwards = 6;
+  w.restore("phone", backup);
+  w.device("phone").failsWrite = (operation) => {
+    if (w.files.length === 0) afterwards -= 1;
+    if (afterwards >= 0 && (fault !== "a full disk" || needsSpace(operation)))
+      writes.push(writes.length);
+    return false;
+  };
+  await w.open("phone");
+  return [...writes];
+}
 
 it("gives a secret to one caller, and never lets its id name another", async () => {
   const w = await Pool.create();
@@ -164,7 +181,9 @@ describe.each(FAULTS)("with %s at any write", (fault) => {
   it("a restore erases the secrets and is reported", async () => {
     const w = await Pool.create(["phone"]);
     const backup = w.backup("phone");
-    for (let write = 0; write < 24; write += 1) {
+    const during = await writesOfErasure(w, backup, fault);
+    expect(during).not.toEqual([]);
+    for (const write of during) {
       w.restore("phone", backup);
       const end = w.fail(fault, write);
       await w.open("phone").catch(() => undefined);
