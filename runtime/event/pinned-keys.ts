@@ -46,7 +46,7 @@ export function unpackNonce(field: Uint8Array): Unpacked {
 
 /** Returns the name by which a public package would list a participant. */
 export function deviceNameOf({ deviceNames = {} }: PinnedKeys, participant: string): string {
-  return (Object.hasOwn(deviceNames, participant) && deviceNames[participant]) || participant;
+  return Object.entries(deviceNames).find(([id]) => id === participant)?.[1] ?? participant;
 }
 
 /** Returns the keys that a nested session inherits: those of its caller that its own header names. */

@@ -25,7 +25,8 @@ export function keysField(session: PinnedKeys): { readonly keys?: Keys } {
 export function keysWith(session: PinnedKeys, readShare: (key: PublicPackage) => Uint8Array): Keys {
   const entries = Object.entries(session.keys ?? {}).map(([name, shared]) => {
     const share = { get: () => readShare(shared) };
-    return [name, Object.freeze(Object.defineProperties(sharedKey(session, shared), { share }))];
+    const key = Object.defineProperties(sharedKey(session, shared), { share });
+    return [name, Object.freeze(key)] as const;
   });
   return Object.freeze(Object.fromEntries(entries));
 }

@@ -9,6 +9,7 @@ import { decrypt } from "../../examples/22-elgamal/generated/decrypt.protocol.ts
 import { encrypt } from "../../examples/22-elgamal/reader.ts";
 import { storedOn } from "../hosts/device/keys/stores.ts";
 import { DAY, World } from "../hosts/device/world/world.ts";
+import { found } from "../runtime/stage.ts";
 
 it("decrypts after a resharing, a removal and a recovery, and keeps no earlier share", async () => {
   const world = new World();
@@ -32,7 +33,7 @@ it("decrypts after a resharing, a removal and a recovery, and keeps no earlier s
     for (const name of [...holders, ...others])
       expect(storedOn(world.device(name), earlier)).toEqual([]);
     for (const name of holders) {
-      const { secret } = (await world.home(name).account.key("vault"))!;
+      const { secret } = found(await world.home(name).account.key("vault"));
       expect(storedOn(world.device(name), { secret })).toEqual(["secret"]);
       earlier[`${name} ${stage}`] = secret;
     }

@@ -56,9 +56,9 @@ expectError(keyed.local("Go", { at: "holder", action: ({ keys }) => shared(keys.
 expectError(keyed.local("Go", { at: everyone, action: ({ keys }) => keys.vault.share }));
 expectError(keyed.local("Go", { at: everyone, action: ({ keys }) => held(keys.vault) }));
 expectError(keyed.broadcast("Go", { by: "holder", only: ({ keys }) => `${keys.vault.share}` }));
-expectError(keyed.broadcast("Go", { ...go, until: ({ keys }) => new Date(keys.vault.share) }));
+expectError(keyed.broadcast("Go", { ...go, until: ({ keys }) => new Date(`${keys.vault.share}`) }));
 expectError(
-  keyed.broadcast("Go", { ...go, accept: (_, { keys }) => keys.vault.share && accepted }),
+  keyed.broadcast("Go", { ...go, accept: (_, { keys }) => (void keys.vault.share, accepted) }),
 );
 
 const inner = choreography("inner", { ...head, keys: ["vault"], device: type<number>() })

@@ -1,5 +1,5 @@
 /** Checks a session's pinned keys when a role begins, and ends the role if the account removes a participant. */
-import { ProtocolError } from "../../../dsl/errors/errors.ts";
+import type { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { PublicPackage } from "../../../dsl/model/keys.ts";
 import type { Script, ScriptNode } from "../../../dsl/projection/script.ts";
 import { openedStep } from "../../event/record.ts";

@@ -53,15 +53,16 @@ export function accountMembersOf({ secret: { journal } }: RoleEnv): readonly str
  * later a stranger could not be told from a removed device of the same name.
  */
 export function noteAccepted({ session, secret: { journal } }: RoleEnv, holder: KeyHolder): void {
-  const holders = Object.values(session.keys ?? {}).flatMap(({ account, members }) =>
-    account === holder.account ? members : [],
+  const holders = new Set(
+    Object.values(session.keys ?? {}).flatMap(({ account, members }) =>
+      account === holder.account ? members : [],
+    ),
   );
   const names = Object.values(session.participants)
     .flat()
     .map((id) => deviceNameOf(session, id))
     .filter(
-      (name) =>
-        session.deviceNames === undefined || holder.isMember(name) || holders.includes(name),
+      (name) => session.deviceNames === undefined || holder.isMember(name) || holders.has(name),
     );
   const members = [...new Set([holder.device, ...names])];
   noted.set(journal, members);

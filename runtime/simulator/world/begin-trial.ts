@@ -130,6 +130,6 @@ function packageFor(
   const members = holdersAmong(participants);
   return dealer.packageFor(name, {
     members,
-    threshold: threshold && Math.min(threshold, members.length),
+    threshold: threshold === undefined ? undefined : Math.min(threshold, members.length),
   });
 }

@@ -16,6 +16,7 @@ import { leaksOf } from "../../protocols/leaks.ts";
 import { contribute } from "./generated/contribute.protocol.ts";
 import { everywhere } from "./generated/everywhere.protocol.ts";
 import { pair } from "./generated/pair.protocol.ts";
+import { found } from "../stage.ts";
 
 type Holder = RoleActions<typeof contribute, "holder">;
 
@@ -38,9 +39,9 @@ async function heldKeys(devices = fleet("r", ...HOLDERS)) {
 describe("dealing", () => {
   it("gives the family's devices shares of one key, which any majority can use", async () => {
     const keys = await heldKeys();
-    const key = keys.get("a")!;
+    const key = found(keys.get("a"));
     expect(key.publicPackage).toMatchObject({ keyset: "vault", members: HOLDERS, threshold: 2 });
-    const shareOf = (id: string) => bytesToNumberLE(keys.get(id)!.secret);
+    const shareOf = (id: string) => bytesToNumberLE(found(keys.get(id)).secret);
     for (const id of HOLDERS)
       expect(times(baseElement, shareOf(id))).toEqual(key.verifyingShare(id));
     for (const quorum of [["a", "b"], ["c", "a"], HOLDERS]) {
@@ -52,7 +53,7 @@ describe("dealing", () => {
   });
 
   it("refuses numbers that would interpolate a wrong value", async () => {
-    const key = (await heldKeys()).get("a")!;
+    const key = found((await heldKeys()).get("a"));
     expect(() => key.memberNumber("r")).toThrow(/r holds no share of the key vault/);
     expect(() => key.verifyingShare("constructor")).toThrow(/holds no share/);
     expect(() => key.lagrange("a", ["a"])).toThrow(/1 of the 2 shares/);
@@ -211,8 +212,8 @@ describe("a share goes no further than its action", () => {
   });
 
   it("and is absent from a check and from a prompt", async () => {
-    const shareIn = (context: object): unknown =>
-      Reflect.get(Reflect.get(context, "keys").vault, "share");
+    const shareIn = ({ keys }: { readonly keys: { readonly vault: SharedKey } }): unknown =>
+      Reflect.get(keys.vault, "share");
     const devices = fleet("a", "b");
     const { runs } = await devices.start(pair, {
       participants: { left: "a", right: "b" },

@@ -3,6 +3,7 @@ import { expect, it } from "vitest";
 import type { Home } from "../../../../hosts/device/index.ts";
 import { HOUR, World } from "../world/world.ts";
 import { storedOn } from "./stores.ts";
+import { found } from "../../../runtime/stage.ts";
 
 const HOLDERS = ["laptop", "phone", "tablet"];
 const pace = 1000;
@@ -14,7 +15,8 @@ async function scene(keyset: string, guardians: readonly string[] = []) {
   await world.run(laptop.makeKey(keyset, { members: HOLDERS, threshold: 2 }));
   await world.settle();
   const shares: Record<string, Uint8Array> = {};
-  for (const name of HOLDERS) shares[name] = (await world.home(name).account.key(keyset))!.secret;
+  for (const name of HOLDERS)
+    shares[name] = found(await world.home(name).account.key(keyset)).secret;
   const left = () => HOLDERS.flatMap((name) => storedOn(world.device(name), shares));
   expect(left()).toEqual(HOLDERS);
   return { world, laptop, left };
