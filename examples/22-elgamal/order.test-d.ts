@@ -24,6 +24,4 @@ answered.local("Plaintext", { at: everyone, action: ({ keys }) => keys.vault.pub
 // No answer before the request, no plaintext without the answers, and no share that all could read.
 expectError(start.collect("Partial", { by: "holder", atLeast: 2, schema: bytes }));
 expectError(asked.local("Plaintext", { at: "reader", action: () => "" }));
-expectError(
-  answered.local("Plaintext", { at: everyone, action: ({ keys }) => [keys.vault.share] }),
-);
+expectError(answered.local("Plaintext", { at: everyone, action: ({ keys }) => keys.vault.share }));
