@@ -71,7 +71,7 @@ export interface SharedKeys<Names extends string> {
 
 /** A `SharedKey` whose `_Sentence` the compiler prints when code reads `share`. @tier internal */
 export interface NoShare<
-  _Sentence = "share is secret: read it in a role's own action, such as a payload",
+  _Sentence = "read publicPackage here: share is secret, and only in a role's own action",
 > extends SharedKey {}
 
 /** The field `K` of the context of a role's own action, as other functions get it. @tier internal */

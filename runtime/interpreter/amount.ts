@@ -68,10 +68,17 @@ export function amountsOf(
         most === undefined
           ? `, ${from} or more`
           : ` from ${from} to ${most}, or name more ${family} devices than ${most}`;
+      // With keys, a computed quorum is usually a key's threshold, which the starter cannot lower.
+      const lacksHolders =
+        session.keys !== undefined &&
+        typeof amount === "function" &&
+        isWhole(value ?? 0, (most ?? Infinity) + 1);
       return {
         code: "Infeasible",
         what: `${name} is ${value ?? "not a number"}${describeSource(amount, turn)}`,
-        todo: `Give a whole number${range}`,
+        todo: lacksHolders
+          ? `Name at least ${value} ${family} devices, instead of ${most}`
+          : `Give a whole number${range}`,
         cause,
       };
     }

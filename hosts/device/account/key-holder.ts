@@ -2,9 +2,13 @@
 import type { PublicPackage } from "../../../dsl/index.ts";
 import { packageHash } from "../../../protocols/index.ts";
 import { equalBytes } from "../../../runtime/crypto/hash.ts";
+import { detached } from "../../../runtime/event/detached.ts";
 import type { KeyHolder, SharingStatus } from "../../../runtime/session/role/key-holder.ts";
+import { Call, PEER_WAIT, otherVoters } from "./calls.ts";
+import { readOnly } from "./context.ts";
 import type { AccountContext } from "./context.ts";
 import type { KeyContext } from "./key-change/context.ts";
+import { MEMBER } from "./refusal.ts";
 
 /** @param parts returns the device's current parts, which are built after its agent and replaced after a restore */
 export function keyHolderOf(
@@ -22,21 +26,34 @@ export function keyHolderOf(
   };
 }
 
+/** Like `currentPackage`, but gives a device that has just joined, or just made the key, time to learn it. */
+export async function awaitPackage(context: KeyContext, name: string): Promise<PublicPackage> {
+  const { keys, packages } = context;
+  await keys.awaitLatestAdopted(name);
+  const { packageHash: hash } = keys.require(name);
+  const isKnown = async (): Promise<boolean> =>
+    packages.ofDevices(name) !== undefined || (await context.shares.of(hash)) !== undefined;
+  const call = new Call(readOnly(context), "publicPackage", {}, [
+    ...MEMBER,
+    "left-behind",
+    "removed",
+  ]);
+  await call.waitFor(isKnown, PEER_WAIT, () => otherVoters(context));
+  return detached(currentPackage(context, name));
+}
+
 /**
  * Returns the public package of a key's current sharing, from this device's share or from the ledger.
  * @throws ProtocolError `InvalidState` if the account has no such key, or the package has not arrived
  */
-export function currentPackage(
-  { keys, shares, packages }: KeyContext,
-  name: string,
-): PublicPackage {
+function currentPackage({ keys, shares, packages }: KeyContext, name: string): PublicPackage {
   const { packageHash: hash } = keys.require(name);
   const own = shares.allNow().find((each) => equalBytes(packageHash(each.publicPackage), hash));
   const found = own?.publicPackage ?? packages.find(hash);
   if (found === undefined)
     throw keys.stateError(
       `this device has not received the public package of the ${name} key`,
-      "Bring a device that has a share online, and try again",
+      `Bring a device that has a share online, and await publicPackage("${name}")`,
     );
   const { account, keyset, threshold, members, groupKey, commitments, verifyingShares } = found;
   return { account, keyset, threshold, members, groupKey, commitments, verifyingShares };

@@ -78,7 +78,7 @@ import { beforeAdopting } from "../account/recovery-set/lost-history.ts";
 import { watchMembership } from "./left-behind.ts";
 import { watchSwitches } from "./switch-relay.ts";
 import type { PublicPackage } from "../../../dsl/index.ts";
-import { currentPackage } from "../account/key-holder.ts";
+import { awaitPackage } from "../account/key-holder.ts";
 
 /**
  * One device of an account, with its storage and connections. Keep it open for as long as the application runs, since
@@ -369,10 +369,7 @@ export class Home {
    */
   async publicPackage(keyset: string): Promise<PublicPackage> {
     this.#open.requireOpen();
-    const parts = partsOf(this.account);
-    // A holder has its share of a new key moments before it sees the votes for that key.
-    await parts.keys.awaitLatestAdopted(keyset);
-    return detached(currentPackage(parts, keyset));
+    return awaitPackage(partsOf(this.account), keyset);
   }
 
   /** Replaces a key, as after a theft. `derive` returns different keys afterwards. */

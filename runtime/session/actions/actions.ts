@@ -754,7 +754,7 @@ export class Actions {
     const env = this.#env;
     const { action, to, isCommon, facts, turns, label } = step;
     const known = { facts, turns, call, member: memberOf(step) };
-    const onStale = kind === "first" ? this.#hooks.abort : undefined;
+    const onRefusal = kind === "first" ? this.#hooks.abort : undefined;
     return (signal) =>
       use.observe((onDeviceRead) => {
         if (isCommon === true) return callAuthor(action, commonContext(env, known));
@@ -763,7 +763,7 @@ export class Actions {
           const context = actionContext(env, { ...known, onDeviceRead }, signal, extra);
           return callAuthor(action, this.#trackDerivedReads(step, context));
         };
-        return withShares(env, label, run, onStale);
+        return withShares(env, label, run, onRefusal);
       });
   }
 

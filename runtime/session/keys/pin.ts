@@ -66,7 +66,7 @@ export function keysToPin(
   if (holder === undefined) requireKeyless(protocol, "this agent");
   if (holder === undefined || names.length === 0) return undefined;
   const entries = names.map((name) => {
-    const shared = passed.get(name) ?? holder.currentPackage(name);
+    const shared = passed.get(name) ?? ownPackage(holder, name, allowsForeign);
     if (!fits(publicPackage, shared)) return refuse(`keys.${name} is not a public package`, todo);
     const fault = packageFault(name, shared, holder, allowsForeign);
     if (fault !== undefined) refuse(fault, todo);
@@ -81,6 +81,19 @@ export function keysToPin(
     return [name, shared] as const;
   });
   return detached(Object.fromEntries(entries));
+}
+
+/** Between contacts, a key that this account lacks is most likely theirs. */
+function ownPackage(holder: KeyHolder, name: string, allowsForeign: boolean): PublicPackage {
+  try {
+    return holder.currentPackage(name);
+  } catch (error) {
+    if (!allowsForeign || !(error instanceof ProtocolError) || error.code !== "InvalidState")
+      throw error;
+    const { code, what, where } = error;
+    const todo = `For a contact's key, pass keys: { ${name}: publicPackage }, as home.publicPackage returns it there. For this account's own: ${error.todo}`;
+    throw new ProtocolError({ code, what, todo, where });
+  }
 }
 
 /**

@@ -20,28 +20,25 @@ import { removalError, staleError } from "./stale.ts";
 
 /**
  * Calls an action through `run`, which gets the fields to add to the action's context.
- * @param onStale called before a read of a share fails with `StaleKey`, so that the role can end even
- * if the action catches the error
+ * @param onRefusal called before a read of a share fails, so that the role can end even if the action
+ * catches the error
  */
 export function withShares(
   env: RoleEnv,
   label: string,
   run: (fields: Facts) => unknown,
-  onStale?: (error: ProtocolError) => void,
+  onRefusal?: (error: ProtocolError) => void,
 ): unknown {
   const { keyHolder: holder, session } = env;
   if (session.keys === undefined || holder === undefined) return run({});
   const where = placeOf(env, label);
   const lent: Uint8Array[] = [];
   const keys = keysWith(session, (shared) => {
-    if (!isHolder(holder, shared)) throw noShareError(holder, shared, where);
-    const isCurrent = holder.statusOf(shared) === "current";
-    const stale = isCurrent ? removalError(env, where) : staleError(shared, where);
-    if (stale !== undefined) {
-      onStale?.(stale);
-      throw stale;
+    const share = shareOf(env, holder, shared, where);
+    if (share instanceof ProtocolError) {
+      onRefusal?.(share);
+      throw share;
     }
-    const share = storedShare(holder, shared, where);
     lent.push(share);
     return unprintable(share);
   });
@@ -65,16 +62,27 @@ export function withShares(
   return isPromise(answer) ? Promise.resolve(answer).then(checked, rethrow) : checked(answer);
 }
 
-function storedShare(holder: KeyHolder, shared: PublicPackage, where: ErrorPlace): Uint8Array {
+/** Reads this device's share of a package, or returns the reason why the session cannot have it. */
+function shareOf(
+  env: RoleEnv,
+  holder: KeyHolder,
+  shared: PublicPackage,
+  where: ErrorPlace,
+): Uint8Array | ProtocolError {
+  if (!isHolder(holder, shared)) return noShareError(holder, shared, where);
+  if (holder.statusOf(shared) !== "current") return staleError(shared, where);
   const hash = packageHash(shared);
-  const found = holder.shares().find((each) => equalBytes(packageHash(each.publicPackage), hash));
-  if (found !== undefined) return found.secret;
-  throw new ProtocolError({
-    code: "InvalidState",
-    what: `this device has lost its share of the key ${shared.keyset}, or has yet to receive it`,
-    todo: "Keep it online, or call reshare on a device that has a share",
-    where,
-  });
+  return (
+    removalError(env, where) ??
+    holder.shares().find((each) => equalBytes(packageHash(each.publicPackage), hash))?.secret ??
+    new ProtocolError({
+      code: "InvalidState",
+      reason: "Failed",
+      what: `${holder.device} has lost its share of the key ${shared.keyset}, or has yet to receive it`,
+      todo: "Keep it online, or call reshare on a device that has a share",
+      where,
+    })
+  );
 }
 
 /** Returns a copy of the share that prints and serialises as `[secret]`. */
@@ -87,15 +95,20 @@ function unprintable(share: Uint8Array): Uint8Array {
   });
 }
 
+/** The error has a reason, so that its text also reaches a contact that has started the session. */
 function noShareError(holder: KeyHolder, shared: PublicPackage, where: ErrorPlace): ProtocolError {
   const { keyset, members, account } = shared;
-  const whose = account === holder.account ? "" : " of another account";
-  return new ProtocolError({
-    code: "InvalidState",
-    what: `${holder.device} holds no share of the key ${keyset}, whose holders are ${members.join(", ")}${whose}`,
-    todo: "Give this role only to holders, or add this device to them with reshare. A test deals the key among the family's devices, unless it calls dealKey",
-    where,
-  });
+  const advice =
+    account === holder.account
+      ? {
+          what: `${holder.device} holds no share of the key ${keyset}, whose holders are ${members.join(", ")}`,
+          todo: "Give this role only to holders, or add this device to them with reshare. A test deals the key among the family's devices, unless it calls dealKey",
+        }
+      : {
+          what: `the session's key ${keyset} is another account's: its starter must pass the holders' public package as keys`,
+          todo: `Send the starter this account's publicPackage("${keyset}"), or give this role to that other account`,
+        };
+  return new ProtocolError({ code: "InvalidState", reason: "Failed", ...advice, where });
 }
 
 function leakError(part: "answer" | "error", where: ErrorPlace): ProtocolError {

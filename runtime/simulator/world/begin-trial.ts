@@ -19,7 +19,7 @@ import { requireAccountless } from "../../session/parties/requirements.ts";
 import { PARTY_KEY } from "../../session/parties/roster.ts";
 import { isSealed, sealingKeysFor } from "../../session/sealing/offers.ts";
 import { participantsOf } from "../trial.ts";
-import type { Setting, Trial, TrialSetting } from "../trial.ts";
+import type { Dealing, Setting, Trial, TrialSetting } from "../trial.ts";
 import { Dealer, holdersAmong } from "./dealer.ts";
 import { unknownDevice } from "./device.ts";
 import { simulatedGroupKey } from "./group.ts";
@@ -70,9 +70,7 @@ export async function beginTrial(
     ...world,
     ...present({ roles }),
     dealKey: (name, dealing) =>
-      dealing === undefined
-        ? packageFor(name, participantsOf(scripts, setting), source)
-        : dealer.choose(name, dealing),
+      dealKey(name, dealing, participantsOf(scripts, setting), scripts, source),
   };
   const { devices, roster, threshold, random } = setting;
   if (threshold < 1 || threshold > devices.length) {
@@ -96,6 +94,7 @@ export async function beginTrial(
   const packages = script.keys?.map(
     (name) => [name, packageFor(name, participants, source)] as const,
   );
+  dealer.noteUse(script.keys ?? []);
   const keys = packages && Object.fromEntries(packages);
   if (trial.parties === true || server !== undefined) {
     requireAccountless({ name: script.protocol, scripts });
@@ -120,6 +119,29 @@ export async function beginTrial(
   const about = { params, participants, nonce: random(16), sealingKeys, groupKey, keys };
   const session = openSession({ roster, script, ...about });
   return { session, scripts, dealer, inputs, cancels };
+}
+
+/** Implements `TrialSetting.dealKey`. */
+function dealKey(
+  name: string,
+  dealing: Dealing | undefined,
+  participants: Participants,
+  scripts: Trial["scripts"],
+  source: KeySource,
+): PublicPackage {
+  const names = Object.values(scripts)[0]?.keys ?? [];
+  if (!names.includes(name))
+    throw new ProtocolError({
+      code: "InvalidInput",
+      what: `the choreography's header has no key '${name}'`,
+      todo:
+        names.length === 0
+          ? "Add it to keys in the header"
+          : `Pass dealKey one of ${names.join(", ")}`,
+    });
+  return dealing === undefined
+    ? packageFor(name, participants, source)
+    : source.dealer.choose(name, dealing);
 }
 
 function packageFor(

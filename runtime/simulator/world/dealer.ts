@@ -13,6 +13,7 @@ import { commitmentsTo, drawPolynomial, shareAt } from "../../crypto/secret-shar
 import { detached } from "../../event/detached.ts";
 import { getOrMake } from "../../get-or-make.ts";
 import type { KeyHolder } from "../../session/role/key-holder.ts";
+import { warnOnce } from "../../warning.ts";
 import type { Dealing } from "../trial.ts";
 import { unknownDevice } from "./device.ts";
 
@@ -31,6 +32,8 @@ export class Dealer {
   readonly #sharings = new Map<string, Dealt>();
   /** The sharing that a test has chosen for all sessions of a key, by the key's name. */
   readonly #chosen = new Map<string, Dealt>();
+  /** The names of the keys that sessions have had. */
+  readonly #used = new Set<string>();
   #resharings = 0;
 
   constructor(devices: readonly string[]) {
@@ -56,6 +59,17 @@ export class Dealer {
   /** Returns a key's package for a session: the chosen one, or else one for these holders. */
   packageFor(name: string, dealing: Dealing): PublicPackage {
     return detached((this.#chosen.get(name) ?? this.#deal(name, dealing)).publicPackage);
+  }
+
+  /** Warns if a session gets a key by default, while the test has dealt one that no session has named. */
+  noteUse(names: readonly string[]): void {
+    for (const name of names) this.#used.add(name);
+    const unused = [...this.#chosen.keys()].find((name) => !this.#used.has(name));
+    const undealt = names.find((name) => !this.#chosen.has(name));
+    if (unused !== undefined && undealt !== undefined)
+      warnOnce(
+        `dealKey has dealt the key ${unused}, but the choreography's key is ${undealt}, which is dealt by default. Pass dealKey the name in the header.`,
+      );
   }
 
   /** Returns the keys as one device has them. */

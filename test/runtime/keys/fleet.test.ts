@@ -1,7 +1,7 @@
 /** A choreography's `keys` in the test tools, which run the same runtime as devices. */
 import { inspect } from "node:util";
 import { bytesToNumberLE } from "@noble/curves/utils.js";
-import { describe, expect, it } from "vitest";
+import { describe, expect, it, onTestFinished } from "vitest";
 import { rejected } from "../../../dsl/index.ts";
 import type { HeldKey, PublicPackage, RoleActions, SharedKey } from "../../../dsl/index.ts";
 import { connect } from "../../../hosts/client/index.ts";
@@ -70,6 +70,34 @@ describe("dealing", () => {
     expect(second.verifyingShares).not.toEqual(first.verifyingShares);
     expect(() => devices.dealKey("vault", { members: ["a"], threshold: 2 })).toThrow(/threshold 2/);
     expect(() => devices.dealKey("vault", { members: ["z"] })).toThrow(/no device 'z'/);
+  });
+
+  it("points out a misspelt key", async () => {
+    const warnings: string[] = [];
+    const listener = ({ message }: Error) => void warnings.push(message);
+    process.on("warning", listener);
+    onTestFinished(() => void process.off("warning", listener));
+    const devices = fleet("r", ...HOLDERS);
+    devices.dealKey("valut", { members: HOLDERS });
+    await play({}, devices);
+    await expect.poll(() => warnings).toEqual([expect.stringMatching(/valut, but .* is vault/)]);
+    const trial = trialOf({
+      scripts: everywhere.scripts,
+      begin: ({ dealKey }) => (dealKey("valut"), {}),
+    });
+    await expect(runScenario(trial, swarm(1))).rejects.toThrow(
+      /no key 'valut'.*one of spare, vault/,
+    );
+  });
+
+  it("asks for more holders if they are fewer than the threshold", async () => {
+    const devices = fleet("r", ...HOLDERS);
+    devices.dealKey("vault", { members: HOLDERS, threshold: 3 });
+    const playing = devices.play(contribute, {
+      participants: { reader: "r", holder: ["a", "b"] },
+      actions: { reader, holder: idle },
+    });
+    await expect(playing).rejects.toThrow(/Name at least 3 holder devices, instead of 2/);
   });
 
   it("tells a device without a share who has one", async () => {

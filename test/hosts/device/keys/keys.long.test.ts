@@ -1,7 +1,7 @@
 /** A choreography's `keys` on `Home`, in one account and between contacts. */
 import { describe, expect, it, onTestFinished } from "vitest";
 import type { PublicPackage, RoleActions } from "../../../../dsl/index.ts";
-import { createAccount } from "../../../../hosts/device/index.ts";
+import { Home, createAccount } from "../../../../hosts/device/index.ts";
 import { publicPackageOf } from "../../../../runtime/crypto/key-package.ts";
 import { baseElement, times } from "../../../../runtime/crypto/ristretto.ts";
 import { openSession } from "../../../../runtime/index.ts";
@@ -255,7 +255,7 @@ describe("a package that is not the account's current one", () => {
 
 describe("between contacts", () => {
   it("a holder's own start pins its account's key, whatever the contact has under that name", async () => {
-    const { world, laptop, cards, actions, pinned, serve, ends } = await scene("contacts");
+    const { world, laptop, cards, actions, pinned, serve, ends, start } = await scene("contacts");
     await world.run(world.home("desk").makeKey("vault", { members: ["desk"], threshold: 1 }));
     serve("desk");
     const participants = {
@@ -267,11 +267,15 @@ describe("between contacts", () => {
     expect(await world.run(run.result)).toBe("done");
     await world.settle();
     expect(ends["desk"]).toBe("done");
+    // Without `keys`, the contact pins its own key, and learns why the holders cannot help.
+    await expect(world.run(start({}).result)).rejects.toThrow(
+      /must pass the holders' public package as keys/,
+    );
   });
 
   it("a starter is told of a missing or damaged package, and of two cards with one holder's name", async () => {
     const { world, start, pinned, cards, actions } = await scene("contacts");
-    expect(() => start({})).toThrow(/the account has no vault key/);
+    expect(() => start({})).toThrow(/the account has no vault key.*pass keys: { vault:/);
     expect(() => start({ vault: { ...pinned, threshold: 1 } })).toThrow(/damaged/);
     await world.run(
       createAccount(world.device("impostor").options(), "phone", "ws://relay.invalid"),
@@ -282,6 +286,16 @@ describe("between contacts", () => {
       world.home("desk").start(contribute, { participants, actions, keys: { vault: pinned } }),
     ).toThrow(/two cards of the role holder are named phone/);
   });
+});
+
+it("publicPackage works on a device that has only just joined", async () => {
+  const { world, laptop, pinned } = await scene("account");
+  const { code } = await world.run(laptop.invite());
+  await world.run(world.join("new", code));
+  const asking = Home.open(world.device("new").options()).then((home) =>
+    home.publicPackage("vault"),
+  );
+  expect(await world.run(asking)).toEqual(pinned);
 });
 
 it("a share in inputs causes a warning that names keys", async () => {
