@@ -8,7 +8,7 @@ export const trial = trialOf({
   scripts: decrypt.scripts,
   begin: ({ dealKey, random }) => ({ params: encrypt(dealKey("vault").groupKey, "fern", random) }),
   holds: (ends) =>
-    ends.some(({ role, result }) => role === "reader" && (result ?? "fern") !== "fern")
+    ends.some(({ result }) => result !== undefined && result !== "fern")
       ? "the reader got a wrong plaintext"
       : undefined,
   cheaters: {

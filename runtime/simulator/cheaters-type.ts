@@ -25,7 +25,7 @@ export type MessageNames<Scripts extends ScriptsByRole> = {
 }[RolesOf<Scripts>];
 
 /** The named roles. A protocol's scripts also have an index signature, which would hide them. */
-type RolesOf<Scripts> = [NamedKeys<Scripts>] extends [never]
+export type RolesOf<Scripts> = [NamedKeys<Scripts>] extends [never]
   ? keyof Scripts & string
   : NamedKeys<Scripts> & keyof Scripts & string;
 

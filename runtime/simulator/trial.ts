@@ -7,6 +7,8 @@ import { ProtocolError } from "../../dsl/errors/errors.ts";
 import type { Blame } from "../../dsl/errors/errors.ts";
 import { allNodes } from "../../dsl/projection/script.ts";
 import type { ScriptNode } from "../../dsl/projection/script.ts";
+import type { OfChoreography } from "../../dsl/model/actions-option.ts";
+import type { ProtocolOf } from "../../dsl/application/protocol.ts";
 import type { Participants } from "../../dsl/model/role.ts";
 import type { Device } from "../event/device.ts";
 import type { SignedEvent } from "../event/envelope.ts";
@@ -17,7 +19,7 @@ import type { TimeSource } from "../time/time-source.ts";
 import type { FactsOf, ResultOf } from "../session/run/outcome-type.ts";
 import { bindRoles, requireNoPrompts } from "../session/host/passed-actions.ts";
 import { cheatersOf, freeStepsOf } from "./cheaters.ts";
-import type { CheatersOf, MessageNames } from "./cheaters-type.ts";
+import type { CheatersOf, MessageNames, RolesOf } from "./cheaters-type.ts";
 import type { ActionsOfScripts, InputsOf, ParamsOf } from "./needs-type.ts";
 import type { PublicPackage } from "../../dsl/model/keys.ts";
 
@@ -75,12 +77,20 @@ interface Beginning<Params = unknown, Inputs = unknown> {
   readonly cancels?: (device: Device) => number | undefined;
 }
 
+/** The result of the generated protocol that a script was taken from, whose type does not list its steps. */
+type ProtocolResult<S> =
+  S extends OfChoreography<infer G>
+    ? unknown extends G
+      ? unknown
+      : NonNullable<ProtocolOf<G>["~types"]>["result"]
+    : unknown;
+
 /** The outcome of one role on one device: its result and step values, or its error. @tier advanced */
 export type End<Scripts extends ScriptsByRole = ScriptsByRole> = {
   readonly [Role in keyof Scripts & string]: {
     readonly device: string;
     readonly role: Role;
-    readonly result?: ResultOf<Scripts[Role]>;
+    readonly result?: ResultOf<Scripts[Role]> & ProtocolResult<Scripts[RolesOf<Scripts>]>;
     /** The values of the steps that the role knows, by label. */
     readonly facts?: FactsOf<Scripts[Role]>;
     /** The accusations of a role that returned. A role that aborted has them in its `error`. */

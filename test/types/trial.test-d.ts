@@ -5,6 +5,7 @@ import { participant } from "../fixtures/protocols/two-phase-commit/generated/tw
 import { dkd } from "../../protocols/dkd/generated/dkd.protocol.ts";
 import { rental } from "../runtime/simulator/attack/rental/generated/rental.protocol.ts";
 import { trialOf } from "../../runtime/simulator/trial.ts";
+import { decrypt } from "../../examples/22-elgamal/generated/decrypt.protocol.ts";
 
 const scripts = { coordinator, participant };
 const transaction = "pay";
@@ -71,3 +72,12 @@ expectError(trialOf({ scripts: rented, cheaters: { guest: { x: { Refuse: () => "
 expectError(trialOf({ scripts: rented, cheaters: { host: { x: { Refuse: () => 1 } } } }));
 expectError(trialOf({ scripts: rented, cheaters: { host: { x: { "Stay.Charge": () => "1" } } } }));
 expectError(trialOf({ scripts: rented, free: ["Dispute"] }));
+
+// The scripts of a generated protocol give `holds` its result, also a private one.
+trialOf({
+  scripts: decrypt.scripts,
+  holds: (ends) => {
+    for (const { result } of ends) expectType<string | undefined>(result);
+    return undefined;
+  },
+});
