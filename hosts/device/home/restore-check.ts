@@ -6,6 +6,8 @@
  */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { getOrMake } from "../../../runtime/get-or-make.ts";
+import { noteType } from "../../../runtime/ledger/notes.ts";
+import { bytes, record } from "../../../runtime/schema.ts";
 import { waitUntil } from "../../../runtime/time/wait-until.ts";
 import { otherVoters } from "../account/calls.ts";
 import { CATCH_UP_WAIT, CONNECT_WAIT, READING_RELAY } from "./lifecycle.ts";
@@ -13,6 +15,13 @@ import type { OpenDevice } from "./lifecycle.ts";
 
 /** The mailboxes announce neither that they are up to date nor that an event is stored. */
 const POLL_MS = 100;
+
+/** The event that is left at the relay. It is random, so that no copy of the device can write the same one. */
+const takings = noteType(
+  "taken-secrets",
+  "TakeSecrets",
+  record<{ readonly nonce: Uint8Array }>({ nonce: bytes(16) }),
+);
 
 /** The check that is running or has succeeded, for each opening of a device. */
 const checks = new WeakMap<OpenDevice, Promise<void>>();
@@ -34,7 +43,7 @@ export function ruleOutRestore(open: OpenDevice): Promise<void> {
 
 async function check(open: OpenDevice): Promise<boolean> {
   if (!(await atRelay(open, () => hasReadRelay(open) && hasFilledGap(open)))) return false;
-  await open.publishSealingKey();
+  takings.write(open, { nonce: open.device.random(16) });
   const written = open.ledger.ends(open.device.id);
   open.relay?.accountChannel.mailboxes.flush();
   return atRelay(open, () =>

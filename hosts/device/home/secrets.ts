@@ -42,6 +42,9 @@ export class HomeSecrets implements SecretStore {
     requireText("the name of a secret store", name);
     this.#open = open;
     this.#name = name;
+    // So that they also work when destructured.
+    this.put = this.put.bind(this);
+    this.take = this.take.bind(this);
   }
 
   async put(id: string, bytes: Uint8Array): Promise<void> {
