@@ -17,6 +17,7 @@ import { plansOf } from "./plans.ts";
 import type { Gap, Plan } from "./plans.ts";
 import { openWorld, runSession } from "./world.ts";
 import type { WorldOptions } from "./world.ts";
+import type { RandomBytes } from "../../../dsl/model/action.ts";
 
 /**
  * The options of `attack`.
@@ -189,25 +190,36 @@ async function runAttack(
       ignoringFailures(change(new ByzantineDevice(world.simulation, device, session)), payloads),
     );
   });
-  const cachedTrial = withCachedBegin(trial);
+  const repeatable = withSameRandomness(trial);
   // A replay attack needs an earlier, honest session to take its payloads from.
   if (!isAttacking) {
-    await runSession(world, cachedTrial, options);
+    await runSession(world, repeatable, options);
     isAttacking = true;
   }
   const peers = [...rolesOf.keys()].filter((id) => id !== attacker);
   // Start a second instance of the attacker, with the same keys, for half of the peers.
   if (isTwin === true) world.simulation.addTwin(attacker, secondHalf(peers));
-  return runSession(world, cachedTrial, options, attacker);
+  return runSession(world, repeatable, options, attacker);
 }
 
 /**
- * Caches the simulation fixture's `begin`, so that all its sessions have the same params and
- * inputs.
+ * Gives the simulation fixture's `begin` the same random bytes for each session, so that all have the same
+ * params and inputs. It is still called for each, because inputs such as a pool of nonces get used up.
  */
-function withCachedBegin(trial: Trial): Trial {
+function withSameRandomness(trial: Trial): Trial {
   const { begin } = trial;
   if (begin === undefined) return trial;
-  let begun: ReturnType<typeof begin> | undefined;
-  return { ...trial, begin: (setting) => (begun ??= begin(setting)) };
+  const drawn: Uint8Array[] = [];
+  return {
+    ...trial,
+    begin: (setting) => {
+      let draws = 0;
+      const random: RandomBytes = (length) => {
+        const bytes = (drawn[draws] ??= setting.random(length));
+        draws += 1;
+        return bytes.length === length ? bytes.slice() : setting.random(length);
+      };
+      return begin({ ...setting, random });
+    },
+  };
 }
