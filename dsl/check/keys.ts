@@ -2,7 +2,8 @@
  * The rules of threshold keys: which names a header can declare in `keys`, and which functions can
  * read them. The generator checks the reads. `KeysFault` is the compiler's version of `keysFault`.
  */
-import { BUILT_IN_KEYS } from "../model/keys.ts";
+import { isBuiltInKey } from "../model/keys.ts";
+import type { BUILT_IN_KEYS } from "../model/keys.ts";
 
 export const keyRules = Object.freeze({
   AURA1840: {
@@ -68,7 +69,7 @@ function nameFault(name: string, earlier: readonly unknown[]): KeysMistake | und
     const todo = "Write at most 32 lower-case letters, digits and '-', with a letter first";
     return { what: `${JSON.stringify(name)} is not a key's name`, todo };
   }
-  if (BUILT_IN_KEYS.some((builtIn) => builtIn === name)) {
+  if (isBuiltInKey(name)) {
     const what = `the key '${name}' is reserved for the built-in protocols`;
     return { what, todo: "Name a key of your own" };
   }

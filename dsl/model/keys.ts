@@ -57,6 +57,10 @@ export interface HeldKey extends SharedKey {
 /** The keys of the built-in protocols, which a choreography cannot name. @tier internal */
 export const BUILT_IN_KEYS = ["sig", "dkd", "link"] as const;
 
+export function isBuiltInKey(name: string): boolean {
+  return BUILT_IN_KEYS.some((each) => each === name);
+}
+
 /** The extra context of a role's own action in a choreography that declares the keys `Names`. @tier internal */
 export interface HeldKeys<Names extends string> {
   /** The threshold keys that the header declares, with this device's shares. */

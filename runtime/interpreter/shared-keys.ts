@@ -12,6 +12,14 @@ type Keys = Readonly<Record<string, unknown>>;
 
 const built = new WeakMap<object, { readonly keys: Keys }>();
 
+/** For each error of a call about a participant without a share, that participant. */
+const nonHolders = new WeakMap<ProtocolError, string>();
+
+/** Checks whether a function threw because it asked for the number or verifying share of this participant, which has none. */
+export function isNonHolderError(error: unknown, participant: string): boolean {
+  return error instanceof ProtocolError && nonHolders.get(error) === participant;
+}
+
 /** Returns the context's field `keys`, or no field if the session has no keys. */
 export function keysField(session: PinnedKeys): { readonly keys?: Keys } {
   if (session.keys === undefined) return {};
@@ -36,10 +44,12 @@ function sharedKey(session: PinnedKeys, shared: PublicPackage): Record<keyof Sha
   const memberNumber: SharedKey["memberNumber"] = (holder) => {
     const number = members.indexOf(deviceNameOf(session, holder)) + 1;
     if (number > 0) return number;
-    throw invalid(
+    const error = invalid(
       `${typeof holder === "string" ? peerText(holder) : "the argument"} holds no share of the key ${keyset}`,
       `Pass a participant's id, such as self or author, and give such roles only to ${members.join(", ")}`,
     );
+    nonHolders.set(error, holder);
+    throw error;
   };
   const verifyingShare: SharedKey["verifyingShare"] = (holder) =>
     Uint8Array.from(verifyingShares[memberNumber(holder) - 1] ?? []);

@@ -8,7 +8,10 @@ import { Call, PEER_WAIT, otherVoters } from "./calls.ts";
 import { readOnly } from "./context.ts";
 import type { AccountContext } from "./context.ts";
 import type { KeyContext } from "./key-change/context.ts";
+import { ownersOfCard } from "./own-cards.ts";
 import { MEMBER } from "./refusal.ts";
+import { idsOf } from "./sharing.ts";
+import { membershipOf } from "./standing.ts";
 
 /** @param parts returns the device's current parts, which are built after its agent and replaced after a restore */
 export function keyHolderOf(
@@ -21,7 +24,14 @@ export function keyHolderOf(
     currentPackage: (name) => currentPackage(parts(), name),
     statusOf: (shared) => statusOf(parts(), shared),
     shares: () => parts().shares.allNow(),
-    isMember: (id) => ledger.state.constitution.members.some((member) => member.id === id),
+    hasKey: (name) => parts().keys.entryOf(name) !== undefined,
+    isRemoved: (participant) => {
+      const names = [participant, ...ownersOfCard(ledger, participant)];
+      // A device that was removed as lost, or replaced by a recovery, is still in its own constitution.
+      if (names.includes(device.id) && membershipOf(parts()) === "removed") return true;
+      const { former, members } = ledger.state.constitution;
+      return idsOf(former).some((id) => names.includes(id) && !idsOf(members).includes(id));
+    },
     watch: (wake) => ledger.subscribe(wake, { session: ledger.account }),
   };
 }

@@ -28,6 +28,8 @@ import { fieldOf, requireActions } from "../../../runtime/session/host/passed-ac
 import { Notifier } from "../../../runtime/time/notifier.ts";
 import { partsOf } from "../account/device.ts";
 import { keyHolderOf } from "../account/key-holder.ts";
+import { isRecordDue, ownCards } from "../account/own-cards.ts";
+import { MEMBER } from "../account/refusal.ts";
 import { buildOpening, pendingRun } from "../contacts/opening.ts";
 import type { OpenDevice } from "./lifecycle.ts";
 import { relayAccess } from "./platform.ts";
@@ -325,6 +327,7 @@ export class Contacts {
       return;
     }
     void this.#sessions.retryKept();
+    this.#recordCard();
     const { relay } = this.#openDevice;
     for (const url of this.#relays) {
       const shared = relay?.place().url === url ? relay.client : undefined;
@@ -333,6 +336,13 @@ export class Contacts {
       inbox?.close().catch(this.#context.onError);
       this.#inboxes.set(url, this.#startInboxReader(url, shared));
     }
+  }
+
+  #recordCard(): void {
+    const open = this.#openDevice;
+    const { id } = this.#context.device;
+    if (MEMBER.includes(open.standing) && isRecordDue(open.ledger, open.device.id, id))
+      open.reporting(() => void ownCards.write(open, { id }));
   }
 
   /**

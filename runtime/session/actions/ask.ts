@@ -27,6 +27,7 @@ import { laterDeadlines } from "./later-deadlines.ts";
 import { nextDate } from "./next-writes.ts";
 import { nextMessages, peersDeadline } from "./peers-deadline.ts";
 import { rivalDateOf } from "./rival-dates.ts";
+import { isLeak } from "../keys/shares.ts";
 
 /**
  * Use `ask` as a contract's action when a person provides the answer. Each call then becomes a
@@ -349,6 +350,14 @@ class OpenPrompt {
   async #answer(given: unknown): Promise<void> {
     // Copy the answer, because a form may mutate it while an asynchronous schema runs.
     const value = mutableCopy(given);
+    const { env, step } = this.#request;
+    if (isLeak(env, value))
+      throw new ProtocolError({
+        code: "InvalidInput",
+        what: "the answer holds a key share",
+        todo: "Answer with a value computed from the share, or read keys in an action",
+        where: placeOf(env, step.label),
+      });
     let valid: ValidAnswer | undefined;
     const check = async (): Promise<void> => {
       if (this.valid !== undefined || this.#closing.signal.aborted) return;
@@ -359,9 +368,7 @@ class OpenPrompt {
     this.#queue = checking.catch(() => undefined);
     await Promise.race([checking, this.#closed]);
     await this.#closed;
-    if (valid !== undefined && valid === this.#storedAnswer)
-      return this.#request.env.hosting.sent?.();
-    const { env, step } = this.#request;
+    if (valid !== undefined && valid === this.#storedAnswer) return env.hosting.sent?.();
     throw new ProtocolError({
       code: "InvalidState",
       what:

@@ -79,13 +79,13 @@ export class Views {
 
   /**
    * Runs `accept`. If it reads a View and rejects, the event does not count and nobody is blamed.
-   * @param rethrow gets the error if `accept` throws, or its promise rejects
+   * @param onError gets the error if `accept` throws, or its promise rejects
    */
   judge(
     accept: AnyAccept,
     payload: unknown,
     context: Facts,
-    rethrow: (error: unknown) => never,
+    onError: (error: unknown) => Verdict,
   ): Awaitable<Verdict> {
     let view: string | undefined;
     const watched = watchReads(context, this.labels, (label) => (view ??= label), true);
@@ -96,9 +96,9 @@ export class Views {
     };
     try {
       const verdict = callAuthor(accept, payload, watched);
-      return isPromise(verdict) ? verdict.then(withoutBlame, rethrow) : withoutBlame(verdict);
+      return isPromise(verdict) ? verdict.then(withoutBlame, onError) : withoutBlame(verdict);
     } catch (error) {
-      return rethrow(error);
+      return onError(error);
     }
   }
 }

@@ -50,6 +50,11 @@ export type Joining<Inputs, Result, About = unknown, Actions = unknown> = {
    * default, as long as those steps' `within`. If a peer is silent for longer, an equivocation can go unnoticed here.
    */
   readonly confirmWithin?: number | Duration;
+  /**
+   * The public package of each key in the choreography's header that belongs to a contact's account, by the key's name.
+   * A starter pins it. An invited device declines a session with another public key.
+   */
+  readonly keys?: Readonly<Record<string, PublicPackage>> | undefined;
 } & (unknown extends Inputs
   ? { readonly inputs?: undefined }
   : {
@@ -60,7 +65,7 @@ export type Joining<Inputs, Result, About = unknown, Actions = unknown> = {
 
 export type RunOptions<Result> = Pick<
   Joining<unknown, Result>,
-  "signal" | "save" | "onOrphan" | "untilExpiry" | "sleepsSince" | "confirmWithin"
+  "signal" | "save" | "onOrphan" | "untilExpiry" | "sleepsSince" | "confirmWithin" | "keys"
 > & {
   readonly inputs?: unknown;
   readonly actions?: unknown;
@@ -89,11 +94,6 @@ export type Starting<Params, Who, Inputs, Result, Actions = unknown> = Joining<
    * into hours.
    */
   readonly pace?: number;
-  /**
-   * The public package of each key in the choreography's header that belongs to a contact's account, by the key's name.
-   * The other keys are this account's.
-   */
-  readonly keys?: Readonly<Record<string, PublicPackage>>;
 } & (object extends Params ? { readonly params?: Params } : { readonly params: Params });
 
 /** A session that this device is running. @tier everyday */

@@ -85,6 +85,7 @@ interface RoleSettings {
   readonly waitUntil?: number | undefined;
   readonly sleepsSince?: RunOptions<unknown>["sleepsSince"];
   readonly confirmWithin?: number | undefined;
+  readonly keys?: RunOptions<unknown>["keys"];
   /** True if the device joins only to record that it declines. */
   readonly isDeclined?: boolean;
 }
@@ -281,6 +282,7 @@ export class SessionHost {
         isDeclined,
         confirmWithin,
         sleepsSince,
+        keys: options.keys,
         signal: anySignal(signals),
         waitUntil: untilExpiry === true ? session.expires : undefined,
         ...(save && { save: this.#sharedSave(session, save) }),

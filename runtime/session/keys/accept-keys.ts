@@ -2,6 +2,7 @@
 import type { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { PublicPackage } from "../../../dsl/model/keys.ts";
 import type { Script, ScriptNode } from "../../../dsl/projection/script.ts";
+import type { PinnedKeys } from "../../event/pinned-keys.ts";
 import { openedStep } from "../../event/record.ts";
 import type { Position } from "../../interpreter/position.ts";
 import { mayBeAsked } from "../../interpreter/reach.ts";
@@ -16,26 +17,33 @@ import type { RoleEnv } from "../role/role-env.ts";
 import { isBetweenParties } from "../sealing/offers.ts";
 import { isHolder } from "../role/key-holder.ts";
 import type { KeyHolder } from "../role/key-holder.ts";
-import { pinFault } from "./pin.ts";
-import { accountMembersOf, noteAccepted, removalError, staleError } from "./stale.ts";
+import { pinFault, unexpectedKey } from "./pin.ts";
+import { removalError, staleError } from "./stale.ts";
 
 /** The time to wait for a resharing that the session's opener has adopted before this device. */
 const ADOPTION_SECONDS = 10;
+
+/** The key of the journal entry that says that the role has accepted its session's keys. */
+const ACCEPTED = "keys";
 
 /**
  * Returns the error with which a role declines its session's keys, or else a text that says why. An
  * opener that could pin a package of its own would know the whole key. A role checks once, so that
  * it resumes after a resharing.
+ * @param expected the packages that the application has passed as `keys`
  */
 export function* keysRefusal(
   env: RoleEnv,
+  expected: PinnedKeys["keys"],
   wait: SessionWait,
 ): Task<ProtocolError | string | undefined> {
-  const { session, script, keyHolder: holder, ledger, time } = env;
-  if ((script.keys ?? session.keys) === undefined || accountMembersOf(env) !== undefined)
-    return undefined;
+  const { session, script, keyHolder: holder, ledger, time, secret } = env;
+  if ((script.keys ?? session.keys) === undefined) return undefined;
+  if (secret.journal.recovered(ACCEPTED) !== undefined) return undefined;
   if (holder === undefined) return "it has no account, and so no keys";
-  const fault = pinFault(session, script, holder, isBetweenParties(ledger));
+  const fault =
+    pinFault(session, script, holder, isBetweenParties(ledger)) ??
+    unexpectedKey(session, expected, holder);
   if (fault !== undefined) return fault;
   const own = Object.values(session.keys ?? {}).filter(({ account }) => account === holder.account);
   const unknown = (): PublicPackage | undefined =>
@@ -49,13 +57,18 @@ export function* keysRefusal(
     atDeadline: () => `the session's key ${unknown()?.keyset} is not the account's`,
   });
   if (end !== true) return end;
-  // A device without a share loses nothing by an earlier sharing, and may have slept through the session's start.
+  // A device without a share may have slept through the session's start, and can still use its result.
   const stale = own.find((shared) => {
     const status = holder.statusOf(shared);
     return status === "replaced" || (status === "reshared" && isHolder(holder, shared));
   });
-  if (stale !== undefined) return staleError(stale, placeOf(env, openedStep));
-  noteAccepted(env, holder);
+  const where = placeOf(env, openedStep);
+  if (stale !== undefined) return staleError(stale, where);
+  // A removed holder could prove its old share to such a device.
+  const removal = own.length === 0 ? undefined : removalError(env, holder, where);
+  if (removal !== undefined) return removal;
+  secret.journal.record(ACCEPTED, "");
+  yield* secret.journal.flush();
   return undefined;
 }
 
@@ -73,7 +86,7 @@ export function endOnRemoval(
   let isWatching = true;
   const check = (): void => {
     if (!isWatching) return;
-    const error = removalError(env, placeOf(env, openedStep));
+    const error = removalError(env, holder, placeOf(env, openedStep));
     if (error === undefined) return;
     // A replay has yet to pass the steps that the role has already performed.
     if (timeline.isReplaying) timeline.whenResumed(check);

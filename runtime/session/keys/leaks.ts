@@ -1,19 +1,20 @@
 /** Searches a value for a key share, in the forms that ordinary code gives it. */
 import { bytesToNumberLE } from "@noble/curves/utils.js";
+import { isObject } from "../../../dsl/support/built-ins.ts";
 import { toHex } from "../../crypto/hash.ts";
 import { isSecret, partsOf } from "../../value/secret.ts";
 
 /**
  * Checks whether a value holds one of the shares: as bytes in either order, a number, a list of
- * bytes, or hex, base64 or decimal text. It looks into errors and secret boxes, and runs no getter.
+ * bytes, or hex, base64 or decimal text. It looks into field names, errors and secret boxes, and runs no getter.
  */
 export function holdsShare(value: unknown, shares: readonly Uint8Array[]): boolean {
   if (shares.length === 0) return false;
   const forms = shares.flatMap(formsOf);
   for (const part of partsOf(value)) {
     if (isSecret(part) && holdsShare(part.reveal(), shares)) return true;
-    const text = textOf(part);
-    if (text.length >= MIN_LENGTH && forms.some((form) => text.includes(form))) return true;
+    const texts = textsOf(part).filter(({ length }) => length >= MIN_LENGTH);
+    if (texts.some((text) => forms.some((form) => text.includes(form)))) return true;
   }
   return false;
 }
@@ -24,20 +25,28 @@ const MIN_LENGTH = 32;
 function formsOf(share: Uint8Array): readonly string[] {
   const scalar = bytesToNumberLE(share);
   const texts = [Uint8Array.from(share), share.toReversed()].flatMap((bytes) => {
-    // The last digits depend on the bytes that follow the share.
-    const base64 = btoa(latin1(bytes)).slice(0, 42);
-    const base64url = base64.replaceAll("+", "-").replaceAll("/", "_");
-    return [latin1(bytes), bytes.join(), base64, base64url];
+    // Base64 encodes groups of three bytes, so its digits depend on where the share begins.
+    const base64 = [0, 1, 2].map((skipped) => btoa(latin1(bytes.subarray(skipped, skipped + 30))));
+    const base64url = base64.map((each) => each.replaceAll("+", "-").replaceAll("/", "_"));
+    const json = JSON.stringify(bytes);
+    return [latin1(bytes), bytes.join(), json, toHex(bytes), ...base64, ...base64url];
   });
-  const hex = [toHex(share), scalar.toString(16)].flatMap((each) => [each, each.toUpperCase()]);
-  return [...texts, ...hex, String(scalar)].filter(({ length }) => length >= MIN_LENGTH);
+  const numbers = [scalar.toString(16), String(scalar)];
+  return [...texts, ...numbers].filter(({ length }) => length >= MIN_LENGTH);
 }
 
-function textOf(part: unknown): string {
-  if (typeof part === "string" || typeof part === "bigint") return String(part);
+/** Returns the texts in which a part of a value could show a share. */
+function textsOf(part: unknown): readonly string[] {
+  if (typeof part === "bigint") return [String(part)];
+  // Consoles put spaces and line breaks between a share's bytes.
+  if (typeof part === "string") return [part, part.toLowerCase().replaceAll(/\s/g, "")];
+  if (!isObject(part)) return [];
+  if (part instanceof ArrayBuffer) return textsOf(new Uint8Array(part));
   if (ArrayBuffer.isView(part))
-    return latin1(new Uint8Array(part.buffer, part.byteOffset, part.byteLength));
-  return Array.isArray(part) && part.every((each) => typeof each === "number") ? part.join() : "";
+    return textsOf(latin1(new Uint8Array(part.buffer, part.byteOffset, part.byteLength)));
+  const fields = Object.entries(Object.getOwnPropertyDescriptors(part));
+  const numbers = fields.flatMap(([, { value }]) => (typeof value === "number" ? value : []));
+  return [numbers.join(), ...textsOf(fields.map(([name]) => name).join(";"))];
 }
 
 /** Converts in pieces, because a call takes a limited number of arguments. */

@@ -1,9 +1,10 @@
 /** Chooses and checks the public packages that a session's opening record pins. */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
-import { BUILT_IN_KEYS } from "../../../dsl/model/keys.ts";
+import { isBuiltInKey } from "../../../dsl/model/keys.ts";
 import type { PublicPackage } from "../../../dsl/model/keys.ts";
 import type { Script } from "../../../dsl/projection/script.ts";
 import { isObject } from "../../../dsl/support/built-ins.ts";
+import { equalBytes } from "../../crypto/hash.ts";
 import { isConsistent } from "../../crypto/key-package.ts";
 import { detached } from "../../event/detached.ts";
 import { peerText } from "../../event/peer-text.ts";
@@ -124,14 +125,36 @@ export function pinFault(
     .find((fault) => fault !== undefined);
 }
 
+/**
+ * Returns the reason why a pinned key is not the one that this device's application expects: the one that
+ * it has passed, or else its own account's key of that name, if there is one. A contact could otherwise
+ * have a role encrypt to a key of the contact's, or trust that key's holders.
+ */
+export function unexpectedKey(
+  { keys = {} }: Pick<Session, "keys">,
+  expected: Session["keys"],
+  holder: KeyHolder,
+): string | undefined {
+  for (const [name, { account, groupKey }] of Object.entries(keys)) {
+    const passed: unknown = expected?.[name];
+    if (passed === undefined && account !== holder.account && holder.hasKey(name))
+      return `the session's key ${name} is another account's. Its starter must pass this account's public package as keys, or this device's handler the other's`;
+    if (
+      passed !== undefined &&
+      !(fits(publicPackage, passed) && equalBytes(passed.groupKey, groupKey))
+    )
+      return `the session's key ${name} is not the one in this device's keys`;
+  }
+  return undefined;
+}
+
 function packageFault(
   name: string,
   shared: PublicPackage,
   holder: KeyHolder,
   allowsForeign: boolean,
 ): string | undefined {
-  if (BUILT_IN_KEYS.some((each) => each === name))
-    return `only the built-in protocols can use the key ${name}`;
+  if (isBuiltInKey(name)) return `only the built-in protocols can use the key ${name}`;
   if (shared.keyset !== name) return `the package for ${name} is that of another key`;
   // The account's own package is checked by its hash, which is cheaper.
   if (shared.account === holder.account) return undefined;

@@ -42,16 +42,12 @@ export function withShares(
     lent.push(share);
     return unprintable(share);
   });
-  // Also look for the shares that this call has not read: an earlier one may have kept them in a variable.
-  const isLeak = (value: unknown): boolean =>
-    value !== undefined &&
-    holdsShare(value, [...lent, ...holder.shares().map(({ secret }) => secret)]);
   const checked = (answer: unknown): unknown => {
-    if (isLeak(answer)) throw leakError("answer", where);
+    if (isLeak(env, answer, lent)) throw leakError("answer", where);
     return answer;
   };
   const rethrow = (error: unknown): never => {
-    throw isLeak(error) ? leakError("error", where) : error;
+    throw withoutShare(env, label, error, lent);
   };
   let answer: unknown;
   try {
@@ -60,6 +56,29 @@ export function withShares(
     return rethrow(error);
   }
   return isPromise(answer) ? Promise.resolve(answer).then(checked, rethrow) : checked(answer);
+}
+
+/**
+ * Checks whether a value holds a share. Besides those that a call has read, it looks for the device's
+ * others, which an earlier call may have kept in a variable.
+ */
+export function isLeak(
+  { session, keyHolder }: RoleEnv,
+  value: unknown,
+  lent: readonly Uint8Array[] = [],
+): boolean {
+  if (session.keys === undefined || keyHolder === undefined || value === undefined) return false;
+  return holdsShare(value, [...lent, ...keyHolder.shares().map(({ secret }) => secret)]);
+}
+
+/** Returns the error that a user's function has thrown, or another in its place if it holds a share. */
+export function withoutShare(
+  env: RoleEnv,
+  label: string,
+  error: unknown,
+  lent?: readonly Uint8Array[],
+): unknown {
+  return isLeak(env, error, lent) ? leakError("error", placeOf(env, label)) : error;
 }
 
 /** Reads this device's share of a package, or returns the reason why the session cannot have it. */
@@ -73,7 +92,7 @@ function shareOf(
   if (holder.statusOf(shared) !== "current") return staleError(shared, where);
   const hash = packageHash(shared);
   return (
-    removalError(env, where) ??
+    removalError(env, holder, where) ??
     holder.shares().find((each) => equalBytes(packageHash(each.publicPackage), hash))?.secret ??
     new ProtocolError({
       code: "InvalidState",

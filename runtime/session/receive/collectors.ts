@@ -43,6 +43,8 @@ import { asPin } from "./pins.ts";
 import { withPublicReason } from "./sealed-verdict.ts";
 import { StepCollector } from "./step-collector.ts";
 import type { CollectorOptions, Reading } from "./step-collector.ts";
+import { isNonHolderError } from "../../interpreter/shared-keys.ts";
+import { withoutShare } from "../keys/shares.ts";
 
 interface CollectorsHooks {
   /**
@@ -449,8 +451,15 @@ export class Collectors {
       const watched = watchReads(context, new Set(labels.map(({ label }) => label)), (label) =>
         reads.add(label),
       );
+      // A participant without a share must not end the session by sending what only a holder can prove.
       return this.#views.judge(accept, detached(payload), watched, (error) =>
-        rethrowAcceptError(error, author, placeOf(this.#env, wanted.label)),
+        isNonHolderError(error, author)
+          ? uncounted
+          : rethrowAcceptError(
+              withoutShare(this.#env, wanted.label, error),
+              author,
+              placeOf(this.#env, wanted.label),
+            ),
       );
     });
     return andThen(answer, (given) => {

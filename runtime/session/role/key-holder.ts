@@ -19,10 +19,12 @@ export interface KeyHolder {
    * @throws ProtocolError `InvalidState` if the account has no such key, or this device lacks its package
    */
   currentPackage(name: string): PublicPackage;
+  hasKey(name: string): boolean;
   statusOf(shared: PublicPackage): SharingStatus;
   /** Reads all of the device's shares from its key store. */
   shares(): readonly { readonly secret: Uint8Array; readonly publicPackage: PublicPackage }[];
-  isMember(device: string): boolean;
+  /** Checks whether a participant is a former member of the account, under its own id or its id as a contact. */
+  isRemoved(participant: string): boolean;
   /** Calls `wake` when the account's members or keys may have changed. Returns a function that unsubscribes. */
   watch(wake: () => void): () => void;
 }

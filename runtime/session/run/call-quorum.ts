@@ -19,6 +19,7 @@ import { requiredOnServer } from "../role/overdue.ts";
 import { blockAt, placeOf } from "../role/role-env.ts";
 import type { MemberCall } from "./member-call.ts";
 import type { Stages } from "./stages.ts";
+import { staleAdvice } from "../keys/stale.ts";
 
 /**
  * The collecting role at a call with `each`. `family` is the family whose members each get a
@@ -166,6 +167,19 @@ function missedQuorumError(
   const missing = calls.flatMap((call) => (call.isCompleted ? [] : call.member));
   const needed = `${need} of the ${calls.length} sessions of ${node.script.protocol} must complete`;
   const where = placeOf(stages.env, node.label);
+  // More members would not help, and the caller must know that a new session will.
+  const stale = calls.find(({ failure }) => failure?.reason === "StaleKey")?.failure;
+  if (stale !== undefined && within === undefined && node.script.keys !== undefined) {
+    const what = `${needed}, but ${stale.what}`;
+    return new ProtocolError({
+      code: "Aborted",
+      reason: "StaleKey",
+      what,
+      todo: staleAdvice,
+      where,
+      missing,
+    });
+  }
   const advice = `Check the devices of '${family}'. Lower atLeast only if fewer members may decide`;
   const todo = calls.reduce((text, { failure }) => withAuthor(text, failure), advice);
   if (within === undefined) {

@@ -257,10 +257,13 @@ function* prepare({ options, env, abort, caller, stops, writer }: Stages): Task<
 }
 
 /** Aborts the role if it cannot accept the session's threshold keys, now or after a removal. */
-function* prepareKeys({ env, abort, stops }: Stages, position: Position | undefined): Task<void> {
+function* prepareKeys(
+  { options, env, abort, stops }: Stages,
+  position: Position | undefined,
+): Task<void> {
   if (abort.failure !== undefined) return;
   warnOfShareInInputs(env);
-  const refusal = yield* keysRefusal(env, abort.waitAt(openedStep));
+  const refusal = yield* keysRefusal(env, options.keys, abort.waitAt(openedStep));
   if (typeof refusal === "string")
     throw abort.abort(cancelled(new Cancellation("Declined", refusal), placeOf(env, openedStep)));
   if (refusal !== undefined) throw abort.abort(refusal);

@@ -107,6 +107,8 @@ export interface DriverOptions extends RoleOptions {
    * Publishes the next sealing key in the account. Absent on a web client, which has no account.
    */
   readonly renewKey?: typeof renewKey;
+  /** The public packages that the application expects the session to have. */
+  readonly keys?: Session["keys"];
   /** Set if the host has already called `requireRunnable` for all of its roles. */
   readonly arePreconditionsChecked?: true;
   /**

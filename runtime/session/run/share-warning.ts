@@ -10,6 +10,7 @@ import { warnOnce } from "../../warning.ts";
 import { GIVE_LOCK, TAKE_LOCK } from "../calls/session-locks.ts";
 import { storedInputs } from "../journal/inputs.ts";
 import { holdsShare } from "../keys/leaks.ts";
+import type { KeyHolder } from "../role/key-holder.ts";
 import type { RoleEnv } from "../role/role-env.ts";
 
 export function warnOfShareInInputs({ script, rules, inputs, keyHolder }: RoleEnv): void {
@@ -17,17 +18,21 @@ export function warnOfShareInInputs({ script, rules, inputs, keyHolder }: RoleEn
   const { snapshot } = storedInputs(inputs);
   if (snapshot === undefined || snapshot.length < 32) return;
   const stored = restore(snapshot);
-  const held = keyHolder.shares();
   const hasShare =
-    [...partsOf(stored)].some(isKeyShare) ||
-    holdsShare(
-      stored,
-      held.map(({ secret }) => secret),
-    );
+    [...partsOf(stored)].some(isKeyShare) || holdsShare(stored, readableShares(keyHolder));
   if (!hasShare || passesShareOn(script)) return;
   warnOnce(
     `The inputs of ${script.protocol} hold a key share, which stays on disk with the session, also after a resharing. Name the key in the header, as in keys: ["vault"], and read keys.vault.share in an action. The keys ${BUILT_IN_KEYS.join(", ")} are for the built-in protocols, so make another with makeKey.`,
   );
+}
+
+/** A session without `keys` must also run if the store of shares is damaged, or asynchronous. */
+function readableShares(keyHolder: KeyHolder): readonly Uint8Array[] {
+  try {
+    return keyHolder.shares().map(({ secret }) => secret);
+  } catch {
+    return [];
+  }
 }
 
 function isKeyShare(part: unknown): boolean {

@@ -176,7 +176,7 @@ export class Compensation {
 
   /**
    * Calls an effect's `undo`, with retries. The result is `failed` if the attempts ran out, and
-   * `impossible` if the action has no answer or undoing was abandoned.
+   * `impossible` if the action has no answer, the `undo` needs a stale share, or undoing was abandoned.
    */
   *#undo(effect: Effect): Task<"undone" | "failed" | "impossible"> {
     const { due, reporter, table } = this.#review;
@@ -187,6 +187,10 @@ export class Compensation {
     for (let attempt = 1; orphan.status === "answered" && due.has(effect); attempt += 1) {
       const failure = yield* undoer.undo(effect.call, orphan);
       if (failure === undefined) return "undone";
+      if (failure.isFinal === true) {
+        reporter.tell(undoFailedError(orphan, failure.cause, false));
+        return "impossible";
+      }
       const isLast = attempt >= table.host.hosting.settings.undoAttempts;
       reporter.tell(undoFailedError(orphan, failure.cause, !isLast || table.host.keepsJournals));
       if (isLast) return "failed";

@@ -31,6 +31,8 @@ export class Undoer {
   readonly scopes: Scopes;
   /** The steps that have an `undo`, by the name in `ActionCall.undo`. */
   readonly #steps: ReadonlyMap<string, UndoableStep>;
+  /** The errors of reading a share that the session may no longer use. */
+  readonly #staleKeys = new Set<unknown>();
 
   constructor(role: Finishing, steps: ReadonlyMap<string, UndoableStep>) {
     this.role = role;
@@ -64,17 +66,18 @@ export class Undoer {
     return end;
   }
 
-  /** Makes one attempt at an `undo`. Returns the cause if it fails. */
+  /** Makes one attempt at an `undo`. Returns the cause if it fails, and whether no later attempt can succeed. */
   *undo(
     call: ActionCall,
     orphan: Orphan & { readonly status: "answered" },
-  ): Task<{ readonly cause: unknown } | undefined> {
+  ): Task<{ readonly cause: unknown; readonly isFinal?: boolean } | undefined> {
     const end = yield* this.#call(call, ({ undo }, signal, keys) => {
       const extra = { ...keys, [call.step]: orphan.answer };
       const context = this.sites.contextAt(call.key, signal, extra);
       return callAuthor(undo, context, loggableOrphan(orphan));
     });
-    if (end.status === "threw") return { cause: end.error };
+    if (end.status === "threw")
+      return { cause: end.error, isFinal: this.#staleKeys.has(end.error) };
     if (end.status === "unknown")
       return { cause: new Error(`it did not return within ${UNDO_WITHIN} seconds`) };
     this.role.notices.tell(call.step, { kind: "computed", undone: true });
@@ -105,7 +108,12 @@ export class Undoer {
     // A page that has taken the session over may have kept the step, or undone it already.
     yield* stored(secret.journal.checkFence());
     const invoke = (signal: () => AbortSignal): unknown =>
-      withShares(this.role.env, call.step, (keys) => run(step, signal, keys));
+      withShares(
+        this.role.env,
+        call.step,
+        (keys) => run(step, signal, keys),
+        (error) => void (error.reason === "StaleKey" && this.#staleKeys.add(error)),
+      );
     const end = yield* awaitUserFunction((signal) => effects.follow(invoke(signal)), {
       ...this.watchAt(call.step),
       deadline: time.epoch() + epochsIn(UNDO_WITHIN, time),

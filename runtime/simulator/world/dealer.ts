@@ -3,6 +3,7 @@
  * whole key, which is why real devices generate theirs together instead.
  */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
+import { isBuiltInKey } from "../../../dsl/model/keys.ts";
 import type { PublicPackage } from "../../../dsl/model/keys.ts";
 import type { Participants } from "../../../dsl/model/role.ts";
 import { seededEntropy } from "../../crypto/entropy.ts";
@@ -89,7 +90,8 @@ export class Dealer {
           const secret = shares[publicPackage.members.indexOf(device)];
           return secret === undefined ? [] : [{ secret, publicPackage }];
         }),
-      isMember: () => true,
+      hasKey: () => true,
+      isRemoved: () => false,
       watch: () => () => undefined,
     };
   }
@@ -114,6 +116,12 @@ export class Dealer {
   /** Checks a dealing, and returns its threshold. */
   #requireValid(name: string, dealing: Dealing): number {
     const { members, threshold = Math.floor(members.length / 2) + 1 } = dealing;
+    if (isBuiltInKey(name))
+      throw new ProtocolError({
+        code: "InvalidInput",
+        what: `only the built-in protocols can use the key ${name}`,
+        todo: "Pass dealKey a name from the choreography's keys",
+      });
     const stranger = members.find((id) => !this.#devices.includes(id));
     if (stranger !== undefined) throw unknownDevice(stranger, this.#devices);
     const isPossible = Number.isInteger(threshold) && threshold >= 1 && threshold <= members.length;

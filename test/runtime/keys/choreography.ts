@@ -29,6 +29,41 @@ export const pair = choreography("pair", {
   .broadcast("Take", { by: "right", schema: z.int() })
   .returns("Take");
 
+export const undone = choreography("undone", {
+  roles: { left: one, right: one },
+  session: "Give . Take",
+  keys: ["vault"],
+  within: "1d",
+})
+  .send("Give", {
+    by: "left",
+    to: "right",
+    schema: z.int(),
+    payload: () => 1,
+    once: true,
+    undo: ({ keys }) => void keys.vault.share,
+  })
+  .broadcast("Take", { by: "right", schema: z.int() })
+  .returns("Take");
+
+/** Runs one session for each holder. */
+export const separately = choreography("separately", {
+  roles: { reader: one, holder: many },
+  session: "Go . Ask*",
+  keys: ["vault"],
+  within: "1d",
+})
+  .broadcast("Go", { by: "reader" })
+  .call("Ask", {
+    choreography: pair,
+    roles: { left: "holder", right: "reader" },
+    each: "holder",
+    atLeast: 2,
+    within: "3d",
+    params: () => ({}),
+  })
+  .returns("nothing");
+
 export const numbers = choreography("numbers", {
   roles: { holder: many },
   session: "Number* . Sum",

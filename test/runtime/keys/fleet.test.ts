@@ -2,7 +2,7 @@
 import { inspect } from "node:util";
 import { bytesToNumberLE } from "@noble/curves/utils.js";
 import { describe, expect, it, onTestFinished } from "vitest";
-import { rejected } from "../../../dsl/index.ts";
+import { accepted, rejected } from "../../../dsl/index.ts";
 import type { HeldKey, PublicPackage, RoleActions, SharedKey } from "../../../dsl/index.ts";
 import { connect } from "../../../hosts/client/index.ts";
 import { serve } from "../../../hosts/server/index.ts";
@@ -17,6 +17,8 @@ import { contribute } from "./generated/contribute.protocol.ts";
 import { everywhere } from "./generated/everywhere.protocol.ts";
 import { pair } from "./generated/pair.protocol.ts";
 import { found } from "../stage.ts";
+import { separately } from "./generated/separately.protocol.ts";
+import { attack } from "../../../runtime/simulator/index.ts";
 
 type Holder = RoleActions<typeof contribute, "holder">;
 
@@ -70,6 +72,7 @@ describe("dealing", () => {
     expect(second.verifyingShares).not.toEqual(first.verifyingShares);
     expect(() => devices.dealKey("vault", { members: ["a"], threshold: 2 })).toThrow(/threshold 2/);
     expect(() => devices.dealKey("vault", { members: ["z"] })).toThrow(/no device 'z'/);
+    expect(() => devices.dealKey("sig", { members: ["a"] })).toThrow(/built-in/);
   });
 
   it("points out a misspelt key", async () => {
@@ -156,6 +159,13 @@ describe("a share goes no further than its action", () => {
     hex: (key) => toHex(key.share).toUpperCase(),
     "big-endian hex": (key) => scalar(key).toString(16).padStart(64, "0"),
     base64url: (key) => Buffer.from(key.share).toString("base64url"),
+    "a field's name": (key) => ({ [toHex(key.share)]: 1 }),
+    "a spread copy": (key) => Object.assign({}, key.share),
+    JSON: (key) => JSON.stringify({ share: key.share.slice() }),
+    "a console's text": (key) => inspect([key.share.slice(), 1]),
+    "a Buffer's text": (key) => inspect(Buffer.from(key.share)),
+    "a buffer": (key) => key.share.buffer,
+    "base64 after a prefix": (key) => Buffer.from([9, ...key.share]).toString("base64"),
     "encoded text": (key) => new TextEncoder().encode(toHex(key.share)),
   };
 
@@ -179,6 +189,27 @@ describe("a share goes no further than its action", () => {
     await expect(playing).rejects.toMatchObject({
       cause: { what: expect.stringMatching(/answer holds a key share/) },
     });
+  });
+
+  it("not in the answer to a prompt, or the error of a check", async () => {
+    let kept = "";
+    const Own: Holder["Own"] = ({ keys, self }) =>
+      void (self === "r" && (kept = toHex(keys.vault.share)));
+    const Done = { accept: () => Promise.reject(new Error(kept)) };
+    const devices = fleet("r", "a");
+    const { runs } = await devices.start(contribute, {
+      participants: { reader: "r", holder: ["r"] },
+      actions: { reader: { Done: ask }, holder: { ...idle, Own, Done } },
+    });
+    for await (const prompt of runs.r.prompts()) {
+      await expect(prompt.answer(kept)).rejects.toThrow(/answer holds a key share/);
+      await prompt.answer("done");
+    }
+    const error = inspect(await runs.r.result.catch((thrown: unknown) => thrown), { depth: null });
+    expect([error.includes("error holds a key share"), error.includes(kept)]).toEqual([
+      true,
+      false,
+    ]);
   });
 
   it("not in a sealed message, nor in the report of its side effect", async () => {
@@ -261,6 +292,28 @@ describe("a share goes no further than its action", () => {
   });
 });
 
+it("does not count the message of a listed device without a share, and goes on", async () => {
+  const devices = fleet("r", ...HOLDERS);
+  devices.dealKey("vault", { members: ["b", "c"], threshold: 2 });
+  const Part = {
+    accept: (_: unknown, { keys, author }: { keys: { vault: SharedKey }; author: string }) => (
+      keys.vault.verifyingShare(author),
+      accepted
+    ),
+  };
+  const Done: RoleActions<typeof contribute, "reader">["Done"] = (known) =>
+    known.Part.map(({ author }) => author).join();
+  const counted: string[] = [];
+  await devices.play(contribute, {
+    participants,
+    actions: {
+      reader: { Part, Done: async (known) => (counted.push(await Done(known)), "") },
+      holder: idle,
+    },
+  });
+  expect(counted).toEqual(["b,c"]);
+});
+
 describe("after a resharing", () => {
   const dealing = { members: HOLDERS, threshold: 2 };
 
@@ -294,6 +347,22 @@ describe("after a resharing", () => {
       });
   });
 
+  it("a call for each holder fails with StaleKey too", async () => {
+    const devices = fleet("r", ...HOLDERS);
+    devices.dealKey("vault", dealing);
+    const { runs } = await devices.start(separately, {
+      participants,
+      actions: {
+        reader: { Go: ask, Ask: { Take: () => 1 } },
+        holder: { Ask: { Give: ({ keys }) => keys.vault.share.length } },
+      },
+    });
+    await devices.skip(0);
+    devices.dealKey("vault", dealing);
+    for await (const prompt of runs.r.prompts()) await prompt.answer({});
+    await expect(runs.r.result).rejects.toMatchObject({ reason: "StaleKey" });
+  });
+
   it("a session that has used its shares replays without them, and completes", async () => {
     const devices = fleet("r", ...HOLDERS);
     devices.dealKey("vault", dealing);
@@ -308,6 +377,19 @@ describe("after a resharing", () => {
     for await (const prompt of runs.r.prompts()) await prompt.answer("done");
     for (const run of Object.values(runs)) expect(await run.result).toBe("done");
   });
+});
+
+it("the replay attack gives each of its sessions unused inputs, and the same params", async () => {
+  const draws: unknown[] = [];
+  let pool: string[] = [];
+  const Give = () => (draws.push(pool.pop()), 1);
+  const trial = trialOf({
+    scripts: pair.scripts,
+    begin: ({ random }) => ((pool = [toHex(random(8))]), {}),
+    actions: { left: { Give }, right: { Take: () => 1 } },
+  });
+  await attack(trial, { only: "right:replay:Take" });
+  expect(draws).toEqual([expect.any(String), draws[0], draws[0]]);
 });
 
 it("adds no field to the opening record, which a device of 0.4 would refuse", async () => {

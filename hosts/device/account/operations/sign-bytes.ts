@@ -4,7 +4,7 @@
  */
 import { accepted, rejected } from "../../../../dsl/index.ts";
 import type { Verdict } from "../../../../dsl/index.ts";
-import { BUILT_IN_KEYS } from "../../../../dsl/model/keys.ts";
+import { isBuiltInKey } from "../../../../dsl/model/keys.ts";
 import { isBytes } from "../../../../dsl/support/built-ins.ts";
 import { signByOne } from "../../../../protocols/index.ts";
 import type { KeyShare, NonceVault } from "../../../../protocols/index.ts";
@@ -30,10 +30,6 @@ const FIRST_RELEASE = 5;
 const UPGRADE_WAIT = 3;
 
 const NAME = "signing bytes";
-
-function isBuiltIn(keyset: string): boolean {
-  return BUILT_IN_KEYS.some((name) => name === keyset);
-}
 
 function refuseStatement(): Verdict {
   return rejected("NoStatements", "this session signs no statement");
@@ -136,7 +132,7 @@ export class BytesSigning {
    * a change of the constitution can list one key under two names, or as a member's signing key.
    */
   #builtInName(keyset: string, groupKey: Uint8Array | undefined): string | undefined {
-    if (isBuiltIn(keyset)) return keyset;
+    if (isBuiltInKey(keyset)) return keyset;
     const { state } = this.#context.ledger;
     if (groupKey === undefined) return undefined;
     const { members, former, keys } = state.constitution;
@@ -146,7 +142,7 @@ export class BytesSigning {
     );
     if (member !== undefined) return `${member.kind} ${member.id}'s`;
     return [...keys, ...earlierKeys(state)].find(
-      (key) => isBuiltIn(key.keyset) && equalBytes(key.groupKey, groupKey),
+      (key) => isBuiltInKey(key.keyset) && equalBytes(key.groupKey, groupKey),
     )?.keyset;
   }
 

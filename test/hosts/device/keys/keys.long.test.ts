@@ -10,6 +10,9 @@ import { announce } from "../../../../runtime/session/send/write.ts";
 import { contribute } from "../../../runtime/keys/generated/contribute.protocol.ts";
 import { keyless } from "../../../runtime/keys/generated/keyless.protocol.ts";
 import { World } from "../world/world.ts";
+import { unguarded } from "../../../../runtime/event/erasable.ts";
+import { pair } from "../../../runtime/keys/generated/pair.protocol.ts";
+import { undone } from "../../../runtime/keys/generated/undone.protocol.ts";
 
 const HOLDERS = ["laptop", "phone", "tablet"];
 const KINDS = ["account", "contacts"] as const;
@@ -159,17 +162,39 @@ describe("a removal", () => {
   });
 
   it("ends a session with contacts in which the removed device has a role", async () => {
-    const { world, laptop, cards, ends, gates, actions } = await scene("contacts");
+    const { world, laptop, cards, ends, gates, actions, serve, reads } = await scene("contacts");
     const desktop = await world.add("laptop", "desktop");
+    await world.run(desktop.card());
     await world.settle();
+    await world.close("tablet");
     gates.Go = gate().passed;
     const participants = { reader: "desktop", holder: cards };
     desktop.start(contribute, { participants, actions }).result.catch(() => undefined);
     await world.settle();
     await world.close("desktop");
+    // The tablet first sees the invitation after the removal.
+    await world.open("tablet");
     await world.run(laptop.lost("desktop"));
+    serve("tablet");
     await world.settle();
     for (const name of HOLDERS) expect(ends[name]).toMatchObject(stale);
+    expect(reads).toEqual([]);
+  });
+
+  it("leaves the session of a stranger with the removed device's name alone", async () => {
+    const { world, laptop, gates, start } = await scene("contacts");
+    const { code } = await world.run(laptop.invite());
+    await world.run(world.join("own desk", code, "desk"));
+    await world.run((await world.open("own desk")).card());
+    const go = gate();
+    gates.Go = go.passed;
+    const run = start();
+    await world.settle();
+    await world.close("own desk");
+    await world.run(laptop.lost("desk"));
+    await world.settle();
+    go.open();
+    expect(await world.run(run.result)).toBe("done");
   });
 
   it("leaves a session alone once no action of a holder is left, also after a restart", async () => {
@@ -254,22 +279,33 @@ describe("a package that is not the account's current one", () => {
 });
 
 describe("between contacts", () => {
-  it("a holder's own start pins its account's key, whatever the contact has under that name", async () => {
-    const { world, laptop, cards, actions, pinned, serve, ends, start } = await scene("contacts");
-    await world.run(world.home("desk").makeKey("vault", { members: ["desk"], threshold: 1 }));
-    serve("desk");
+  it("a device with its own key of that name joins with another account's only if its handler expects that", async () => {
+    const { world, laptop, cards, actions, pinned, start } = await scene("contacts");
+    const desk = world.home("desk");
+    await world.run(desk.makeKey("vault", { members: ["desk"], threshold: 1 }));
     const participants = {
-      reader: await world.run(world.home("desk").card()),
+      reader: await world.run(desk.card()),
       holder: ["laptop", ...cards.slice(1)],
     };
-    const run = laptop.start(contribute, { participants, actions });
-    expect(run.session.keys).toEqual({ vault: pinned });
-    expect(await world.run(run.result)).toBe("done");
-    await world.settle();
-    expect(ends["desk"]).toBe("done");
-    // Without `keys`, the contact pins its own key, and learns why the holders cannot help.
+    const invite = async (keys: Record<string, PublicPackage> | undefined) => {
+      const stop = desk.handle(contribute, () => ({
+        actions,
+        keys,
+        onRun: ({ result }) => void result.catch(() => undefined),
+      }));
+      return world.run(laptop.start(contribute, { participants, actions }).result).finally(stop);
+    };
+    await expect(invite(undefined)).rejects.toMatchObject({
+      reason: "Declined",
+      detail: expect.stringMatching(/another account's/),
+    });
+    await expect(invite({ vault: await desk.publicPackage("vault") })).rejects.toThrow(
+      /not the one in/,
+    );
+    expect(await invite({ vault: pinned })).toBe("done");
+    // Without `keys`, the contact pins its own key, and learns why the holders decline.
     await expect(world.run(start({}).result)).rejects.toThrow(
-      /must pass the holders' public package as keys/,
+      /must pass this account's public package as keys/,
     );
   });
 
@@ -312,4 +348,56 @@ it("a share in inputs causes a warning that names keys", async () => {
   expect(warnings).toEqual([]);
   await run({ scalar: (await laptop.account.key("vault"))?.secret });
   expect(warnings).toEqual([expect.stringMatching(/hold a key share.*keys: \["vault"\]/)]);
+});
+
+it("a damaged store of shares does not fail a session without keys", async () => {
+  const { world, laptop } = await scene("account");
+  await unguarded(laptop.account.agent.device.erasable).save("key-shares", Uint8Array.of(1));
+  const inputs = { key: "a text that is long enough to be searched for a share" };
+  const run = laptop.start(keyless, { participants: { holder: "laptop" }, inputs });
+  await expect(world.run(run.result)).resolves.toBeUndefined();
+});
+
+it("an undo that needs a share after a resharing is reported once, and not retried", async () => {
+  const { world, laptop, reshare } = await scene("account");
+  const [take, orphans] = [gate(), [] as string[]];
+  const Take = async () => (await take.passed, Promise.reject(new Error("no")));
+  world.home("phone").handle(undone, () => ({ actions: { right: { Take } } }));
+  const run = laptop.start(undone, {
+    participants: { left: "laptop", right: "phone" },
+    onOrphan: ({ step }) => void orphans.push(step),
+  });
+  await world.settle();
+  await reshare();
+  take.open();
+  await expect(world.run(run.result)).rejects.toMatchObject({ code: "Aborted" });
+  await world.pass(600);
+  expect(orphans).toEqual(["Give"]);
+  expect(world.device("laptop").errors).toMatchObject([{ reason: "Orphaned", cause: stale }]);
+});
+
+it("a device that learns that it was removed as lost uses its share no more", async () => {
+  const world = new World();
+  const laptop = await world.account(HOLDERS);
+  const desk = await world.account(["desk"]);
+  await world.run(laptop.makeKey("vault", { members: HOLDERS, threshold: 2 }));
+  await world.settle();
+  const [card, vault] = [
+    await world.run(world.home("tablet").card()),
+    await laptop.publicPackage("vault"),
+  ];
+  await world.close("tablet");
+  await world.run(laptop.lost("tablet"));
+  const tablet = await world.open("tablet");
+  await world.settle();
+  expect((await tablet.status()).standing).toBe("removed");
+  tablet.handle(pair, () => ({
+    actions: { left: { Give: ({ keys }) => keys.vault.share.length } },
+  }));
+  const run = desk.start(pair, {
+    participants: { left: card, right: "desk" },
+    keys: { vault },
+    actions: { right: { Take: () => 1 } },
+  });
+  await expect(world.run(run.result)).rejects.toMatchObject(stale);
 });
