@@ -10,6 +10,7 @@ export const { Fn } = Point;
 export type Element = InstanceType<typeof Point>;
 export type PartialDecryption = { point: Uint8Array; challenge: Uint8Array; response: Uint8Array };
 
+/** Without the annotation, Zod's type would refuse the byte arrays of `keys` and of `@noble`. */
 export const bytes: z.ZodType<Uint8Array, Uint8Array> = z.instanceof(Uint8Array);
 export const scalar = (random: RandomBytes): bigint => Fn.create(bytesToNumberLE(random(64)));
 
