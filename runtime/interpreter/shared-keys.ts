@@ -61,7 +61,7 @@ function sharedKey(session: PinnedKeys, shared: PublicPackage): Record<keyof Sha
     if (numbers.length < threshold)
       throw invalid(
         `the quorum has ${numbers.length} of the ${threshold} shares that the key ${keyset} needs`,
-        `Give the collect atLeast: ({ keys }) => keys.${keyset}.publicPackage.threshold`,
+        `Name at least ${threshold} holders as participants, and give the collect an atLeast of "all" or the key's threshold`,
       );
     if (new Set(numbers).size < numbers.length || !numbers.includes(memberNumber(holder)))
       throw invalid(

@@ -15,7 +15,8 @@ export function staleError({ keyset }: PublicPackage, where: ErrorPlace): Protoc
   return new ProtocolError({
     code: "Aborted",
     reason: "StaleKey",
-    what: `the session's sharing of the key ${keyset} is out of date`,
+    // Peers see only this sentence, and the starter is the one that must act.
+    what: `the sharing of the key ${keyset} has changed, so a new session needs its current public package`,
     todo: staleAdvice,
     where,
   });
