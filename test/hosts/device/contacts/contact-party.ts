@@ -1,6 +1,7 @@
 /** A party below `Home`: its sessions on a simulated disk, and the messages that another party could send it. */
 import { parseCard, signCard } from "../../../../hosts/device/contacts/card.ts";
 import { LIMITS } from "../../../../hosts/device/contacts/context.ts";
+import { Dealer } from "../../../../runtime/simulator/world/dealer.ts";
 import type { ContactsContext } from "../../../../hosts/device/contacts/context.ts";
 import { SessionFiles } from "../../../../hosts/device/contacts/files.ts";
 import { partyDevice, partySecret } from "../../../../hosts/device/contacts/identity.ts";
@@ -95,6 +96,8 @@ export class ContactParty {
       time: this.time,
       clock: this.time,
       backlog: { isUnread: () => false, watch: () => () => undefined },
+      keyHolder: new Dealer([]).holderFor(device.id),
+      accountBacklog: { isUnread: () => false, watch: () => () => undefined },
       files: new SessionFiles(this.disk, "/parties", new Uint8Array(32), device.random),
       limits: { ...LIMITS, ...limits },
       access,
