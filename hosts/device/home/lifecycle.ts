@@ -467,7 +467,7 @@ export class OpenDevice {
     this.relay?.refresh();
     this.account.reconcile();
     this.notify();
-    await this.publishSealingKey();
+    await this.#publishSealingKey();
     await this.storage.disk.settle();
   }
 
@@ -521,7 +521,7 @@ export class OpenDevice {
    * also wakes the account's subscribers, and makes any other copy of this device read-only once it
    * receives an event that it did not sign itself.
    */
-  async publishSealingKey(): Promise<void> {
+  async #publishSealingKey(): Promise<void> {
     if (this.catchUp !== undefined || this.membership === "removed") return;
     await drive(offerNext(this));
   }
@@ -662,6 +662,6 @@ export class OpenDevice {
     this.account = this.#startAccount();
     this.relay?.refresh();
     this.notify();
-    await this.publishSealingKey();
+    await this.#publishSealingKey();
   }
 }
