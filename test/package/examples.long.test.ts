@@ -13,7 +13,7 @@ import { install, run, tsc } from "./project.ts";
 const guide = readFileSync(join(root, "examples/README.md"), "utf8");
 const packages = /^npm install (.*)$/m.exec(guide)?.[1]?.split(" ") ?? [];
 const commands = new Map(
-  [...guide.matchAll(/^\| \[.*?\]\((\S+)\) \|.*\| `(npx .*)` \|$/gm)].map(
+  [...guide.matchAll(/^\| \[.*?\]\((\S+)\) \|.*\| [^|]*`(npx [^`]*)` \|$/gm)].map(
     ([, lesson = "", command = ""]) => [lesson, command],
   ),
 );
@@ -82,6 +82,7 @@ const outputs: Readonly<Record<string, RegExp>> = {
     "CheckForEvent -> CollectedEvents",
     "RunSubProtocol -> SubProtocol",
   ),
+  "22-elgamal": lines("After a resharing: (.* under the fern)", "Without the tablet: \\1"),
 };
 
 function lines(...patterns: readonly string[]): RegExp {
@@ -154,7 +155,8 @@ it("the copies generate and compile", { timeout: 300_000 }, () => {
     rewriteRelativeImportExtensions: true,
     noEmit: true,
   };
-  writeFileSync(join(project, "tsconfig.json"), JSON.stringify({ compilerOptions }));
+  const exclude = ["node_modules", "**/*.test-d.ts"];
+  writeFileSync(join(project, "tsconfig.json"), JSON.stringify({ compilerOptions, exclude }));
   const generated = run(project, "node_modules/aura-choreography/aura.js", "generate");
   expect(generated).toMatchObject({ status: 0, stderr: "" });
   expect(tsc("typescript", project)).toBe("");
