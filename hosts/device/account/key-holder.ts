@@ -26,11 +26,11 @@ export function keyHolderOf(
     shares: () => parts().shares.allNow(),
     hasKey: (name) => parts().keys.entryOf(name) !== undefined,
     isRemoved: (participant) => {
-      const names = [participant, ...ownersOfCard(ledger, participant)];
+      const names = new Set([participant, ...ownersOfCard(ledger, participant)]);
       // A device that was removed as lost, or replaced by a recovery, is still in its own constitution.
-      if (names.includes(device.id) && membershipOf(parts()) === "removed") return true;
+      if (names.has(device.id) && membershipOf(parts()) === "removed") return true;
       const { former, members } = ledger.state.constitution;
-      return idsOf(former).some((id) => names.includes(id) && !idsOf(members).includes(id));
+      return idsOf(former).some((id) => names.has(id) && !idsOf(members).includes(id));
     },
     watch: (wake) => ledger.subscribe(wake, { session: ledger.account }),
   };
