@@ -1,6 +1,6 @@
 /** Searches a value for a key share, in the forms that ordinary code gives it. */
 import { bytesToNumberLE } from "@noble/curves/utils.js";
-import { isObject } from "../../../dsl/support/built-ins.ts";
+import { isArrayBuffer, isObject } from "../../../dsl/support/built-ins.ts";
 import { toHex } from "../../crypto/hash.ts";
 import { isSecret, partsOf } from "../../value/secret.ts";
 
@@ -41,7 +41,7 @@ function textsOf(part: unknown): readonly string[] {
   // Consoles put spaces and line breaks between a share's bytes.
   if (typeof part === "string") return [part, part.toLowerCase().replaceAll(/\s/g, "")];
   if (!isObject(part)) return [];
-  if (part instanceof ArrayBuffer) return textsOf(new Uint8Array(part));
+  if (isArrayBuffer(part)) return textsOf(new Uint8Array(part));
   if (ArrayBuffer.isView(part))
     return textsOf(latin1(new Uint8Array(part.buffer, part.byteOffset, part.byteLength)));
   const fields = Object.entries(Object.getOwnPropertyDescriptors(part));

@@ -91,9 +91,9 @@ function ownPackage(holder: KeyHolder, name: string, allowsForeign: boolean): Pu
   } catch (error) {
     if (!allowsForeign || !(error instanceof ProtocolError) || error.code !== "InvalidState")
       throw error;
-    const { code, what, where } = error;
+    const { what, where } = error;
     const todo = `For a contact's key, pass keys: { ${name}: publicPackage }, as home.publicPackage returns it there. For this account's own: ${error.todo}`;
-    throw new ProtocolError({ code, what, todo, where });
+    throw new ProtocolError({ code: "InvalidState", what, todo, where });
   }
 }
 

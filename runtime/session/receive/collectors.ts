@@ -451,15 +451,8 @@ export class Collectors {
       const watched = watchReads(context, new Set(labels.map(({ label }) => label)), (label) =>
         reads.add(label),
       );
-      // A participant without a share must not end the session by sending what only a holder can prove.
       return this.#views.judge(accept, detached(payload), watched, (error) =>
-        isNonHolderError(error, author)
-          ? uncounted
-          : rethrowAcceptError(
-              withoutShare(this.#env, wanted.label, error),
-              author,
-              placeOf(this.#env, wanted.label),
-            ),
+        this.#verdictOnError(error, author, wanted.label),
       );
     });
     return andThen(answer, (given) => {
@@ -474,6 +467,13 @@ export class Collectors {
         return wanted.sealed === true ? withPublicReason(fair, text) : fair;
       });
     });
+  }
+
+  /** Rethrows the error of an `accept`, unless its author sent what only a holder of a share can prove. */
+  #verdictOnError(error: unknown, author: string, label: string): Verdict {
+    if (isNonHolderError(error, author)) return uncounted;
+    const safe = withoutShare(this.#env, label, error);
+    return rethrowAcceptError(safe, author, placeOf(this.#env, label));
   }
 
   /**
