@@ -1,5 +1,5 @@
 /** The `aura device` commands for plain Ed25519 signatures, and the question that they put to other devices. */
-import { readFile, stat } from "node:fs/promises";
+import { readFileSync, statSync } from "node:fs";
 import { resolve } from "node:path";
 import { ProtocolError } from "../../dsl/errors/errors.ts";
 import type { BytesAsked } from "../../protocols/index.ts";
@@ -20,7 +20,7 @@ export function signBytesCommands({ home, cwd, print }: CommandContext): Command
       summary:
         "make a plain Ed25519 signature of text, hex digits or a file, with a key other than sig, dkd and link",
       run: async ({ words: [keyset = "", form = ""], text, signal }) => {
-        const message = await bytesOf(form, text.replace(/^\s*\S+\s+\S+\s/, ""), cwd);
+        const message = bytesOf(form, text.replace(/^\s*\S+\s+\S+\s/, ""), cwd);
         const { signature } = await home.signBytes(keyset, message, { signal });
         print(`Signed ${message.length} bytes with the ${keyset} key.`);
         show("Signature", signature);
@@ -46,7 +46,7 @@ export function signBytesQuestion({ coordinator, keyset, message }: BytesAsked):
 }
 
 /** @param value the rest of the line, as typed */
-async function bytesOf(form: string, value: string, cwd: string): Promise<Uint8Array> {
+function bytesOf(form: string, value: string, cwd: string): Uint8Array {
   if (form === "text") return new TextEncoder().encode(value);
   if (form === "file") return fileBytes(resolve(cwd, value.trim()));
   if (form !== "hex")
@@ -59,18 +59,23 @@ async function bytesOf(form: string, value: string, cwd: string): Promise<Uint8A
   throw invalid("the value is not hexadecimal", "Type two digits for each byte, without 0x");
 }
 
-async function fileBytes(path: string): Promise<Uint8Array> {
-  const unreadable = (error: unknown): never => {
-    throw invalid(`${path} cannot be read (${String(error)})`, "Name the file to sign");
+/** The file is small, and a synchronous read keeps the console on its injected clock. */
+function fileBytes(path: string): Uint8Array {
+  const reading = <Value>(read: () => Value): Value => {
+    try {
+      return read();
+    } catch (error) {
+      throw invalid(`${path} cannot be read (${String(error)})`, "Name the file to sign");
+    }
   };
-  const stats = await stat(path).catch(unreadable);
+  const stats = reading(() => statSync(path));
   if (!stats.isFile()) throw invalid(`${path} is not a regular file`, "Name the file to sign");
   if (stats.size > MAX_SIGNED_BYTES)
     throw invalid(
       `${path} has more than ${MAX_SIGNED_BYTES} bytes`,
       "Sign its SHA-512 hash as hex, and have the verifier hash it too",
     );
-  return readFile(path).catch(unreadable);
+  return reading(() => readFileSync(path));
 }
 
 function invalid(what: string, todo: string): ProtocolError {
