@@ -278,8 +278,13 @@ export class Contacts {
         .finally(() => waiting.delete(session));
     };
     if (stop.aborted) return;
-    this.#listeners.add(listener);
     stop.addEventListener("abort", () => this.#listeners.delete(listener), { once: true });
+    this.onSession(listener);
+  }
+
+  /** Passes each open session to the listener, and then each one that is offered to this device. */
+  onSession(listener: (session: OpenSession) => void): void {
+    this.#listeners.add(listener);
     for (const session of this.#sessions.open.values()) listener(session);
   }
 

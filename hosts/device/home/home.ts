@@ -54,6 +54,7 @@ import { closeHosts } from "../../../runtime/session/host/close.ts";
 import { requireAdoptable, watchForks } from "./forks.ts";
 import { Handlers } from "./handlers.ts";
 import type { Handler } from "./handlers.ts";
+import { watchMissingHandlers } from "./missing-handler.ts";
 import { DeviceInvitations } from "./invitations.ts";
 import type { DeviceRecovery, InviteOptions } from "./invitations.ts";
 import { OpenDevice, openDevices } from "./lifecycle.ts";
@@ -123,6 +124,7 @@ export class Home {
     watchForks(open);
     watchMembership(open);
     watchSwitches(open);
+    watchMissingHandlers(open, this.#contacts);
     openDevices.set(this, open);
   }
 

@@ -198,6 +198,11 @@ export class DeviceAgent {
     );
   }
 
+  /** @internal Checks whether `invitations` has been called for a protocol of this name. */
+  listensTo(protocol: string): boolean {
+    return this.#versions.hasProtocol(protocol);
+  }
+
   /**
    * Runs this device's roles in a session that another device opened.
    *

@@ -104,7 +104,10 @@ export function versionsOf<Params, Who extends Participants, Device, Result, Act
   return [protocol, ...(protocol.earlier ?? [])];
 }
 
-type Version = Pick<Protocol<unknown, Participants, unknown, unknown>, "digest" | "scripts">;
+type Version = Pick<
+  Protocol<unknown, Participants, unknown, unknown>,
+  "name" | "digest" | "scripts"
+>;
 
 /** The versions that one agent accepts invitations for, over all its listeners. */
 export class ServedVersions {
@@ -112,6 +115,10 @@ export class ServedVersions {
 
   add(versions: readonly Version[]): void {
     for (const version of versions) this.#byDigest.set(version.digest, version);
+  }
+
+  hasProtocol(name: string): boolean {
+    return [...this.#byDigest.values()].some((version) => version.name === name);
   }
 
   /**

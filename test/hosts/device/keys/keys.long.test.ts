@@ -22,6 +22,14 @@ function gate() {
   return { passed: new Promise<void>((resolve) => (open = resolve)), open: () => open() };
 }
 
+function collectWarnings() {
+  const warnings: string[] = [];
+  const listener = ({ message }: Error) => void warnings.push(message);
+  process.on("warning", listener);
+  onTestFinished(() => void process.off("warning", listener));
+  return warnings;
+}
+
 /** Three holders of `vault`, and a `desk` without a share, in their account or in its own. */
 async function scene(kind: (typeof KINDS)[number], desk = "desk") {
   const world = new World();
@@ -91,6 +99,9 @@ async function scene(kind: (typeof KINDS)[number], desk = "desk") {
 
 const stale = { code: "Aborted", reason: "StaleKey", blamed: [] };
 
+const noHandlerOn = (holder: string) =>
+  expect.stringMatching(`contribute waits .* vault on ${holder}, which has no handler`);
+
 describe.each(KINDS)("between devices of %s", (kind) => {
   it("each holder reads its own share, and all know its number", async () => {
     const { world, start, reads, pinned } = await scene(kind);
@@ -118,6 +129,23 @@ describe.each(KINDS)("between devices of %s", (kind) => {
     await world.settle();
     expect(reads).toEqual([]);
     expect(ends["phone"]).toMatchObject(stale);
+  });
+
+  it("a holder without a handler warns of the session that waits for it", async () => {
+    const { world, start, serve, gates } = await scene(kind);
+    const warnings = collectWarnings();
+    // A process gives each text once, so each test of this warning has its own holder.
+    const holder = { account: "phone", contacts: "tablet" }[kind];
+    const go = gate();
+    gates.Go = go.passed;
+    await world.close(holder);
+    await world.open(holder);
+    const run = start();
+    await world.pass(30);
+    expect(warnings).toEqual([noHandlerOn(holder)]);
+    serve(holder);
+    go.open();
+    await expect(world.run(run.result)).resolves.toBe("done");
   });
 
   it("a session that has used its shares completes after a resharing and a restart", async () => {
@@ -334,12 +362,26 @@ it("publicPackage works on a device that has only just joined", async () => {
   expect(await world.run(asking)).toEqual(pinned);
 });
 
+it("a restarted holder has ten seconds to register its handler, and then warns", async () => {
+  const { world, start, serve, gates } = await scene("account");
+  const warnings = collectWarnings();
+  const restart = async () => (await world.close("laptop"), world.open("laptop"));
+  gates.Go = gate().passed;
+  start();
+  await world.settle();
+  await restart();
+  await world.pass(5);
+  serve("laptop");
+  await world.pass(30);
+  expect(warnings).toEqual([]);
+  await restart();
+  await world.pass(30);
+  expect(warnings).toEqual([noHandlerOn("laptop")]);
+});
+
 it("a share in inputs causes a warning that names keys", async () => {
   const { world, laptop } = await scene("account");
-  const warnings: string[] = [];
-  const listener = ({ message }: Error) => void warnings.push(message);
-  process.on("warning", listener);
-  onTestFinished(() => void process.off("warning", listener));
+  const warnings = collectWarnings();
   const run = (key: unknown) =>
     world.run(
       laptop.start(keyless, { participants: { holder: "laptop" }, inputs: { key } }).result,
