@@ -4,47 +4,13 @@
  * here on simulated disks and clocks.
  */
 import assert from "node:assert/strict";
-import { resolve } from "node:path";
-import { pathToFileURL } from "node:url";
-import { PLATFORM } from "../../../hosts/device/home/platform.ts";
-import type { Home } from "../../../hosts/device/index.ts";
 import { signatures } from "../../../runtime/crypto/signature.ts";
-import { World } from "../../hosts/device/world/world.ts";
+import { ReleasedWorld } from "./released-world.ts";
 import { storeWorld } from "./stored-world.ts";
 
-const [checkout = "."] = process.argv.slice(2);
-const released = (path: string): string => pathToFileURL(resolve(checkout, path)).href;
-const agent: typeof import("../../../hosts/device/index.ts") = await import(
-  released("dist/hosts/device/index.js")
-);
-const platform: { readonly PLATFORM: symbol } = await import(
-  released("dist/hosts/device/home/platform.js")
-);
-
-class MixedWorld extends World {
-  options(name: string) {
-    const options = this.device(name).options();
-    return { ...options, [platform.PLATFORM]: options[PLATFORM] };
-  }
-
-  override join(name: string, code: string): Promise<void> {
-    const options = this.options(name);
-    return agent.joinAccount(options, name, code, options.time);
-  }
-
-  override async open(name: string): Promise<Home> {
-    return (this.device(name).home = await this.run(agent.Home.open(this.options(name))));
-  }
-
-  upgrade(name: string): Promise<Home> {
-    return super.open(name);
-  }
-}
-
-const world = new MixedWorld();
+const world = new ReleasedWorld();
 const members = ["laptop", "phone", "tablet"];
-await world.run(agent.createAccount(world.options("laptop"), "laptop", "ws://relay.invalid"));
-await world.open("laptop");
+await world.create("laptop");
 for (const name of ["phone", "tablet"]) await world.add("laptop", name);
 await world.run(world.home("laptop").makeKey("token", { members, threshold: 2 }));
 await world.settle();

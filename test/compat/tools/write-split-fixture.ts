@@ -3,21 +3,10 @@
  * argument is a built checkout of 6a904dc8, whose devices run here on simulated disks and clocks.
  */
 import assert from "node:assert/strict";
-import { resolve } from "node:path";
-import { pathToFileURL } from "node:url";
-import { PLATFORM } from "../../../hosts/device/home/platform.ts";
-import type { Home } from "../../../hosts/device/index.ts";
-import { DAY, World } from "../../hosts/device/world/world.ts";
+import { DAY } from "../../hosts/device/world/world.ts";
+import { ReleasedWorld, released } from "./released-world.ts";
 import { storeWorld } from "./stored-world.ts";
 
-const [checkout = "."] = process.argv.slice(2);
-const released = (path: string): string => pathToFileURL(resolve(checkout, path)).href;
-const agent: typeof import("../../../hosts/device/index.ts") = await import(
-  released("dist/hosts/device/index.js")
-);
-const platform: { readonly PLATFORM: symbol } = await import(
-  released("dist/hosts/device/home/platform.js")
-);
 const { documents }: typeof import("../../../hosts/automerge/index.ts") = await import(
   released("dist/hosts/automerge/index.js")
 );
@@ -25,21 +14,7 @@ const { Repo }: typeof import("@automerge/automerge-repo") = await import(
   released("node_modules/@automerge/automerge-repo/dist/entrypoints/fullfat.js")
 );
 
-class ReleasedWorld extends World {
-  options(name: string) {
-    const options = this.device(name).options();
-    return { ...options, [platform.PLATFORM]: options[PLATFORM] };
-  }
-
-  override join(name: string, code: string): Promise<void> {
-    const options = this.options(name);
-    return agent.joinAccount(options, name, code, options.time);
-  }
-
-  override async open(name: string): Promise<Home> {
-    return (this.device(name).home = await this.run(agent.Home.open(this.options(name))));
-  }
-
+class WritingWorld extends ReleasedWorld {
   async write(name: string, text: string): Promise<void> {
     const network = documents(this.home(name));
     new Repo({ network: [network] }).create({ text });
@@ -49,10 +24,9 @@ class ReleasedWorld extends World {
   }
 }
 
-const world = new ReleasedWorld();
+const world = new WritingWorld();
 const guardians = ["bob", "cy", "di"];
-await world.run(agent.createAccount(world.options("laptop"), "laptop", "ws://relay.invalid"));
-const laptop = await world.open("laptop");
+const laptop = await world.create("laptop");
 await world.add("laptop", "phone");
 for (const name of guardians) await world.add("laptop", name, "guardian");
 for (const keyset of ["dkd", "sig"])
