@@ -752,7 +752,7 @@ export class Actions {
     kind: "first" | "repeat",
   ): (signal: () => AbortSignal) => unknown {
     const env = this.#env;
-    const { action, to, isCommon, facts, turns, label } = step;
+    const { action, to, isCommon, isAgreed, facts, turns, label } = step;
     const known = { facts, turns, call, member: memberOf(step) };
     const onRefusal = kind === "first" ? this.#hooks.abort : undefined;
     return (signal) =>
@@ -763,7 +763,8 @@ export class Actions {
           const context = actionContext(env, { ...known, onDeviceRead }, signal, extra);
           return callAuthor(action, this.#trackDerivedReads(step, context));
         };
-        return withShares(env, label, run, onRefusal);
+        // A step with `unblinds` reads private values, but its result must not depend on a share.
+        return isAgreed === true ? run({}) : withShares(env, label, run, onRefusal);
       });
   }
 

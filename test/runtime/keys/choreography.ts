@@ -109,6 +109,22 @@ export const everywhere = choreography("everywhere", {
   })
   .returns("First");
 
+/** Reads a share at `everyone`, in a way that neither the compiler nor the generator can see. */
+export const unblinding = choreography("unblinding", {
+  roles: { holder: many },
+  session: "Part* . Open",
+  keys: ["vault"],
+  within: "1d",
+})
+  .collect("Part", { by: "holder", schema: z.int(), payload: () => 1, atLeast: 2 })
+  .local("Open", {
+    at: everyone,
+    combines: "Part",
+    unblinds: true,
+    action: ({ keys }) => Reflect.get(keys.vault, "share").length,
+  })
+  .returns("Open");
+
 export const keyless = choreography("keyless", {
   roles: { holder: one },
   session: "Go",

@@ -18,6 +18,7 @@ import { everywhere } from "./generated/everywhere.protocol.ts";
 import { pair } from "./generated/pair.protocol.ts";
 import { found } from "../stage.ts";
 import { separately } from "./generated/separately.protocol.ts";
+import { unblinding } from "./generated/unblinding.protocol.ts";
 import { attack } from "../../../runtime/simulator/index.ts";
 
 type Holder = RoleActions<typeof contribute, "holder">;
@@ -178,6 +179,13 @@ describe("a share goes no further than its action", () => {
         cause: { where: { step }, what: expect.stringMatching(/holds a key share/) },
       });
     }
+  });
+
+  it("not into a step at everyone that unblinds", async () => {
+    const playing = fleet(...HOLDERS).play(unblinding, { participants: { holder: HOLDERS } });
+    await expect(playing).rejects.toMatchObject({
+      cause: { what: expect.stringMatching(/exists only in a role's own actions/) },
+    });
   });
 
   it("not from a variable in a later step", async () => {
