@@ -13,7 +13,10 @@ export type PublicPackage = {
   readonly keyset: string;
   /** The number of shares needed to use the key. */
   readonly threshold: number;
-  /** Device ids, in the order of their shares: the first is member 1. */
+  /**
+   * The holders' ids in their own account, in the order of their shares: the first is member 1. A session with contacts
+   * has other ids for its participants, so test `author` or `self` with the key's `isHolder` or `memberNumber`.
+   */
   readonly members: readonly string[];
   /** The public key: 32 bytes, a ristretto255 element. */
   readonly groupKey: Uint8Array;
@@ -25,12 +28,14 @@ export type PublicPackage = {
 
 /**
  * A threshold key as every function of a choreography reads it, such as `keys.vault`. A `holder` is the id of a
- * participant, such as `self` or `author`. The calls throw `InvalidInput` for a participant without a share.
+ * participant, such as `self` or `author`. Calls that take one throw `InvalidInput` for a participant without a share.
  * @tier everyday
  */
 export interface SharedKey {
   /** The sharing that the session's opening record pins. */
   readonly publicPackage: Agreed<PublicPackage>;
+  /** Checks whether the package lists a participant. Between contacts it goes by the card's name, which only a proof confirms. */
+  readonly isHolder: (participant: string) => boolean;
   /** Returns the number of the holder's share, from 1: its x-coordinate on the polynomial. */
   readonly memberNumber: (holder: string) => number;
   /** Returns the holder's share times the base element: 32 bytes, a ristretto255 element. */

@@ -75,6 +75,7 @@ function sharedKey(session: PinnedKeys, shared: PublicPackage): Record<keyof Sha
     get publicPackage() {
       return detached(shared);
     },
+    isHolder: (participant: string) => members.includes(deviceNameOf(session, participant)),
     memberNumber,
     verifyingShare,
     lagrange,

@@ -45,6 +45,7 @@ keyed.local("Go", {
     expectType<{ readonly vault: HeldKey; readonly "cold-vault": HeldKey }>(keys);
     expectType<Agreed<PublicPackage>>(keys.vault.publicPackage);
     expectAssignable<SharedKey>(keys.vault);
+    expectType<boolean>(keys.vault.isHolder("phone"));
   },
 });
 expectError(keyed.local("Go", { at: "holder", action: ({ keys }) => keys.cellar }));

@@ -53,6 +53,7 @@ describe("dealing", () => {
       expect(times(baseElement, secret)).toEqual(key.publicPackage.groupKey);
     }
     expect(HOLDERS.map(key.memberNumber)).toEqual([1, 2, 3]);
+    expect(["r", ...HOLDERS, "constructor"].filter(key.isHolder)).toEqual(HOLDERS);
   });
 
   it("refuses numbers that would interpolate a wrong value", async () => {

@@ -114,6 +114,17 @@ describe.each(KINDS)("between devices of %s", (kind) => {
     expect(world.errors).toEqual([]);
   });
 
+  it("isHolder tells the participants that have a share from the others", async () => {
+    const { world, start, actions } = await scene(kind);
+    const seen = new Set<string>();
+    Object.assign(actions.holder, {
+      Own: ({ keys, cast }) =>
+        void seen.add([cast.reader, ...cast.holder].map(keys.vault.isHolder).join()),
+    } satisfies Partial<typeof actions.holder>);
+    await world.run(start().result);
+    expect([...seen]).toEqual(["false,true,true,true"]);
+  });
+
   it("a resharing ends a session that has yet to read a share, also on a holder that slept through it", async () => {
     const { world, start, reads, gates, ends, reshare, serve } = await scene(kind);
     const go = gate();

@@ -12,7 +12,7 @@ interface ExpectedScriptType extends ScriptOf<typeof everywhere, "holder"> {}
 export const holder = {
   protocol: "everywhere",
   role: "holder",
-  digest: "57f4190e6e61c581e209880c8243a6e97e514f3a23981e8b9d67477bbd54f1fc",
+  digest: "7247d84f542fde1fad44c6292cbace770fe41823ec671afbc790bec80505eea2",
   format: 2,
   keys: ["spare", "vault"],
   abort: stepEvents.abort,
@@ -43,7 +43,7 @@ export const holder = {
       event: stepEvents.First,
       payload: ({ self, Threshold, Numbers }) => `${self} ${Threshold} ${Numbers}`,
       within: ({ keys }) => 100 * keys.spare.publicPackage.threshold,
-      only: ({ keys }) => keys.vault.publicPackage.members[0] ?? "",
+      only: ({ keys, cast }) => cast.holder.find(keys.vault.isHolder) ?? "",
       agreed: ["Threshold", "Numbers"],
     },
     // The result is First.

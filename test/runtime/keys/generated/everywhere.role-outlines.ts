@@ -8,7 +8,7 @@ import type { everywhere as EverywhereChoreography } from "../choreography.ts";
 
 const head = {
   protocol: "everywhere",
-  digest: "57f4190e6e61c581e209880c8243a6e97e514f3a23981e8b9d67477bbd54f1fc",
+  digest: "7247d84f542fde1fad44c6292cbace770fe41823ec671afbc790bec80505eea2",
   format: 2,
   keys: ["spare", "vault"],
   abort: stepEvents.abort,
