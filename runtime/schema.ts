@@ -8,6 +8,7 @@ import { isBytes } from "../dsl/support/built-ins.ts";
 import { ProtocolError } from "../dsl/errors/errors.ts";
 import type { AbortPayload, NoPayload, PayloadSchema, StandardSchema } from "../dsl/model/event.ts";
 import type { Blame } from "../dsl/errors/errors.ts";
+import { KEY_NAME } from "../dsl/model/keys.ts";
 import type { PublicPackage } from "../dsl/model/keys.ts";
 import type { Secret, WithPlainSecrets } from "../dsl/model/secret.ts";
 import { secretSchema } from "./value/secret-schema.ts";
@@ -254,7 +255,7 @@ export const deviceId: Schema<string> = text({ matches: /^[a-z0-9][a-z0-9-]{0,31
  */
 export const publicPackage: Schema<PublicPackage> = record<PublicPackage>({
   account: text({ max: 64 }),
-  keyset: text({ matches: /^[a-z][a-z0-9-]{0,31}$/ }),
+  keyset: text({ matches: KEY_NAME }),
   threshold: integer({ min: 1, max: 64 }),
   members: list(deviceId, { max: 64 }),
   groupKey: bytes(32),

@@ -2,7 +2,7 @@
  * The rules of threshold keys: which names a header can declare in `keys`, and which functions can
  * read them. The generator checks the reads. `KeysFault` is the compiler's version of `keysFault`.
  */
-import { isBuiltInKey } from "../model/keys.ts";
+import { KEY_NAME, isBuiltInKey } from "../model/keys.ts";
 import type { BUILT_IN_KEYS } from "../model/keys.ts";
 
 export const keyRules = Object.freeze({
@@ -31,8 +31,6 @@ export const keyRules = Object.freeze({
       "the name to keys, or correct it.",
   },
 } as const);
-
-const KEY_NAME = /^[a-z][a-z0-9-]{0,31}$/;
 
 /** A mistake in the option `keys`. `index` is the position of the offending name, if there is one. */
 interface KeysMistake {

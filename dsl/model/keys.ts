@@ -59,6 +59,8 @@ export interface HeldKey extends SharedKey {
   readonly share: Uint8Array;
 }
 
+export const KEY_NAME: RegExp = /^[a-z][a-z0-9-]{0,31}$/;
+
 /** The keys of the built-in protocols, which a choreography cannot name. @tier internal */
 export const BUILT_IN_KEYS = ["sig", "dkd", "link"] as const;
 

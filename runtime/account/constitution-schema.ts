@@ -3,6 +3,7 @@
  * and the limits on its size.
  */
 import * as v from "valibot";
+import { KEY_NAME } from "../../dsl/model/keys.ts";
 import { isBytes } from "../../dsl/support/built-ins.ts";
 import { DEVICE_ID, EVENT_HASH, MAX_COUNT } from "../event/envelope.ts";
 import type { ConstitutionDocument } from "./constitution.ts";
@@ -59,7 +60,7 @@ export const constitutionDocument: v.GenericSchema<unknown, ConstitutionDocument
   keys: v.pipe(
     v.array(
       v.strictObject({
-        keyset: v.pipe(v.string(), v.regex(/^[a-z][a-z0-9-]{0,31}$/)),
+        keyset: v.pipe(v.string(), v.regex(KEY_NAME)),
         groupKey: bytes32,
         packageHash: bytes32,
         threshold: v.pipe(count, v.minValue(1), v.maxValue(MAX_MEMBERS)),

@@ -6,6 +6,7 @@
  * afterwards, with which they can recover the account.
  */
 import { ProtocolError } from "../../../../dsl/index.ts";
+import { KEY_NAME } from "../../../../dsl/model/keys.ts";
 import { present } from "../../../../dsl/support/defined-fields.ts";
 import { genesisProtocol, groupKeyOf, packageHash } from "../../../../protocols/index.ts";
 import type { GenesisDevice, PublicPackage } from "../../../../protocols/index.ts";
@@ -83,7 +84,7 @@ export class KeyGeneration {
         `an account has at most ${MAX_KEYS} keys`,
         "Use derive for further keys",
       );
-    if (!/^[a-z][a-z0-9-]{0,31}$/.test(keyset)) {
+    if (!KEY_NAME.test(keyset)) {
       const todo = "Use up to 32 lower-case letters, digits and hyphens, starting with a letter";
       throw new ProtocolError({
         code: "InvalidInput",
