@@ -25,7 +25,9 @@ export async function firstRun(trial: Trial, isContract: boolean): Promise<Shown
   if (!parties && devices.some((device) => rolesOf(device, run.lanes).length > 1)) return run;
   try {
     const ids = idsByRole(devices, run.lanes, server);
-    const named = await play(trial, withDevices(run.world ?? world, ids));
+    // If placeholders were used, let `play` choose them again, so that its title says why.
+    const chosen = run.world?.usesPlaceholders === false ? run.world : world;
+    const named = await play(trial, withDevices(chosen, ids));
     return outcomeSignature(named) === outcomeSignature(run) ? named : run;
   } catch (error) {
     // A trial or its params may refer to the default device ids, in which case the renamed run

@@ -9,11 +9,13 @@ import { play } from "../../../cli/explorer/play.ts";
 import { payloadText } from "../../../cli/explorer/reworded.ts";
 import { serverSignatures } from "../../../cli/output/served-parties.ts";
 import { served } from "../../../cli/flags/server.ts";
+import type { HeldKey } from "../../../dsl/index.ts";
 import { trial as dkd } from "../../../protocols/dkd/trial.ts";
 import { valueInWords } from "../../../runtime/receipt/words.ts";
 import { trialOf } from "../../../runtime/simulator/index.ts";
 import { score } from "../../contracts/claim/generated/score.protocol.ts";
 import { vetted } from "../../contracts/claim/generated/vetted.protocol.ts";
+import { pair } from "../../runtime/keys/generated/pair.protocol.ts";
 import { found } from "../../runtime/stage.ts";
 import { expense } from "../expense/generated/expense.protocol.ts";
 import { review } from "../expense/generated/review.protocol.ts";
@@ -95,4 +97,12 @@ it("writes durations", () => {
   const texts = [0, 0.25, 60, 5400, 604_801].map((seconds) => durationText(seconds));
   expect(texts).toEqual(["0s", "0.25s", "1m", "1h 30m", "7d 1s"]);
   expect(durationText(604_799, 2)).toBe("6d 23h");
+});
+
+it("still says why the real actions failed after it has renamed the devices", async () => {
+  const Give = ({ keys }: { keys: { vault: HeldKey } }) => keys.vault.share;
+  const actions = { left: { Give }, right: { Take: () => 1 } };
+  const run = await firstRun(trialOf({ scripts: pair.scripts, actions }), true);
+  expect(run.lanes.map(nameOf)).toEqual(["left", "right"]);
+  expect(run.title).toMatch(/with the real actions .*holds a key share/);
 });
