@@ -59,7 +59,7 @@ export function isSecret(value: unknown): value is Secret<unknown> {
  * The maximum number of objects to search in one value, because an instance may be a handle that
  * reaches most of the heap.
  */
-const MAX_VISITS = 100_000;
+export const MAX_VISITS = 100_000;
 
 /** A path as a linked list: an array for each part would take quadratic memory in a deep value. */
 interface Place {
@@ -81,25 +81,13 @@ export function secretsIn(value: unknown): ReadonlyMap<unknown, readonly string[
   return found;
 }
 
-/** Yields a value and everything in it, including its primitive fields. Getters are not run. */
-export function* partsOf(value: unknown): Generator<unknown, void> {
-  const objects = new Set([value]);
-  for (const part of objects) {
-    yield part;
-    for (const [, field] of fieldsOf(part)) {
-      if (typeof field !== "object") yield field;
-      else if (objects.size <= MAX_VISITS) objects.add(field);
-    }
-  }
-}
-
 function pathTo(place: Place | undefined): readonly string[] {
   const keys: string[] = [];
   for (let at = place; at !== undefined; at = at.above) keys.push(at.key);
   return keys.toReversed();
 }
 
-function fieldsOf(part: unknown): readonly (readonly [unknown, unknown])[] {
+export function fieldsOf(part: unknown): readonly (readonly [unknown, unknown])[] {
   if (typeof part !== "object" || part === null || ArrayBuffer.isView(part)) return [];
   if (isMap(part) || isSet(part) || Array.isArray(part)) return [...[...part].entries()];
   return Object.getOwnPropertyNames(part).map((key) => [

@@ -2,7 +2,8 @@
 import { bytesToNumberLE } from "@noble/curves/utils.js";
 import { isArrayBuffer, isObject } from "../../../dsl/support/built-ins.ts";
 import { toHex } from "../../crypto/hash.ts";
-import { isSecret, partsOf } from "../../value/secret.ts";
+import { partsOf } from "../../value/parts.ts";
+import { isSecret } from "../../value/secret.ts";
 
 /**
  * Checks whether a value holds one of the shares: as bytes in either order, a number, a list of

@@ -4,7 +4,7 @@ import { isBytes, isObject } from "../../../dsl/support/built-ins.ts";
 import { rulesFor } from "../../compat/rules.ts";
 import { nodesWithin } from "../../monitor/local-types.ts";
 import { fits, publicPackage } from "../../schema.ts";
-import { partsOf } from "../../value/secret.ts";
+import { partsOf } from "../../value/parts.ts";
 import { restore } from "../../value/snapshot.ts";
 import { warnOnce } from "../../warning.ts";
 import { GIVE_LOCK, TAKE_LOCK } from "../calls/session-locks.ts";

@@ -154,6 +154,7 @@ describe("a share goes no further than its action", () => {
   const forms: Record<string, (key: HeldKey) => unknown> = {
     bytes: (key) => key.share,
     nested: (key) => ({ list: [new Map([[1, Uint8Array.of(7, ...key.share, 7)]])] }),
+    "an instance": (key) => [new Error("no", { cause: { list: [key.share] } })],
     reversed: (key) => key.share.toReversed(),
     numbers: (key) => [...key.share],
     bigint: scalar,
@@ -180,6 +181,14 @@ describe("a share goes no further than its action", () => {
         cause: { where: { step }, what: expect.stringMatching(/holds a key share/) },
       });
     }
+  });
+
+  it("not behind more objects than are searched in an instance", async () => {
+    const rows = Array.from({ length: 100_001 }, () => []);
+    const playing = play({ Own: ({ keys }) => ({ rows, last: [[keys.vault.share]] }) });
+    await expect(playing).rejects.toMatchObject({
+      cause: { what: expect.stringMatching(/answer holds a key share/) },
+    });
   });
 
   it("not into a step at everyone that unblinds", async () => {
