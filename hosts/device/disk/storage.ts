@@ -1,6 +1,7 @@
 /** Converts file system failures into `ProtocolError`s with the code `Storage`. */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { fileError, remedyOf } from "../../../dsl/errors/file-error.ts";
+import { hasFile } from "../../../runtime/platform/files.ts";
 import type { Files } from "../../../runtime/platform/files.ts";
 
 /**
@@ -25,7 +26,7 @@ const PROBE_BYTES = 4096;
  */
 export function requireSpace(files: Files, folder: string): void {
   const path = `${folder}/${PROBE}`;
-  if (files.list(folder).includes(PROBE)) files.remove(path);
+  if (hasFile(files, folder, PROBE)) files.remove(path);
   files.create(path, new Uint8Array(PROBE_BYTES));
   files.remove(path);
 }
