@@ -121,7 +121,7 @@ export const unblinding = choreography("unblinding", {
     at: everyone,
     combines: "Part",
     unblinds: true,
-    action: ({ keys }) => Reflect.get(keys.vault, "share").length,
+    action: ({ keys }) => typeof Reflect.get(keys.vault, "share"),
   })
   .returns("Open");
 

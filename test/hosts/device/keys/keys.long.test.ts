@@ -9,6 +9,7 @@ import type { SessionRun } from "../../../../runtime/index.ts";
 import { announce } from "../../../../runtime/session/send/write.ts";
 import { contribute } from "../../../runtime/keys/generated/contribute.protocol.ts";
 import { keyless } from "../../../runtime/keys/generated/keyless.protocol.ts";
+import { separately } from "../../../runtime/keys/generated/separately.protocol.ts";
 import { World } from "../world/world.ts";
 import { unguarded } from "../../../../runtime/event/erasable.ts";
 import { pair } from "../../../runtime/keys/generated/pair.protocol.ts";
@@ -99,7 +100,7 @@ async function scene(kind: (typeof KINDS)[number], desk = "desk") {
 
 const stale = { code: "Aborted", reason: "StaleKey", blamed: [] };
 
-const noHandlerOn = (holder: string) =>
+const noHandlerOn = (holder: string): unknown =>
   expect.stringMatching(`contribute waits .* vault on ${holder}, which has no handler`);
 
 describe.each(KINDS)("between devices of %s", (kind) => {
@@ -388,6 +389,22 @@ it("a restarted holder has ten seconds to register its handler, and then warns",
   await restart();
   await world.pass(30);
   expect(warnings).toEqual([noHandlerOn("laptop")]);
+});
+
+it("a called choreography needs no handler of its own", async () => {
+  const { world } = await scene("account");
+  const warnings = collectWarnings();
+  const give = gate();
+  const holder = { Ask: { Give: async () => (await give.passed, 1) } };
+  for (const name of HOLDERS) world.home(name).handle(separately, () => ({ actions: { holder } }));
+  const run = world.home("desk").start(separately, {
+    participants: { reader: "desk", holder: HOLDERS },
+    actions: { reader: { Ask: { Take: () => 1 } } },
+  });
+  await world.pass(30);
+  give.open();
+  await world.run(run.result);
+  expect(warnings).toEqual([]);
 });
 
 it("a share in inputs causes a warning that names keys", async () => {

@@ -11,7 +11,7 @@ interface ExpectedScriptType extends ScriptOf<typeof unblinding, "holder"> {}
 export const holder = {
   protocol: "unblinding",
   role: "holder",
-  digest: "8dbbad240eca9e7fd5b11b842438c4aabdbd646f81575aa9f071364a5b88a1b1",
+  digest: "60a4e9020593c413ceb0f61a6fd03b766e493691d02e2d52f2ce8f826a695534",
   format: 2,
   keys: ["vault"],
   abort: stepEvents.abort,
@@ -31,7 +31,7 @@ export const holder = {
     {
       instruction: "Compute",
       label: "Open",
-      action: ({ keys }) => Reflect.get(keys.vault, "share").length,
+      action: ({ keys }) => typeof Reflect.get(keys.vault, "share"),
       given: [],
       combines: "Part",
       unblinds: true,

@@ -6,7 +6,7 @@ import type { Outlines } from "../../../../dsl/index.ts";
 
 const head = {
   protocol: "unblinding",
-  digest: "8dbbad240eca9e7fd5b11b842438c4aabdbd646f81575aa9f071364a5b88a1b1",
+  digest: "60a4e9020593c413ceb0f61a6fd03b766e493691d02e2d52f2ce8f826a695534",
   format: 2,
   keys: ["vault"],
   abort: stepEvents.abort,
