@@ -8,6 +8,7 @@ export {
   joinAccount,
   needsPassphrase,
   readCard,
+  recoverAccount,
 } from "./hosts/device/index.ts";
 export type { HomeStatus, OpenHomeOptions, Policy, SecretStore } from "./hosts/device/index.ts";
 export { choreography, event, everyone, many, one, type } from "./dsl/index.ts";
@@ -30,6 +31,7 @@ export { verifyStatement } from "./protocols/signing/statement.ts";
 export {
   ask,
   doubtOf,
+  isRecoveryKit,
   keyFingerprint,
   localAgents,
   loggingTo,

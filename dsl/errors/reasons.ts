@@ -47,6 +47,11 @@ export const REASONS = [
   "Outage",
   "KeyReused",
   "Failed",
+  "UnknownWord",
+  "WrongChecksum",
+  "UnknownKit",
+  "OtherAccount",
+  "Revoked",
 ] as const;
 
 /** The reason with this name, if this release knows it. */

@@ -18,6 +18,7 @@ import type { EventBody } from "../event/envelope.ts";
 import type { Session } from "../event/session.ts";
 import type { Ledger } from "./ledger.ts";
 import { FORMAT, FORMAT_SESSION } from "../format.ts";
+import { isKitId } from "../membership/kit.ts";
 
 export { FORMAT_SESSION };
 
@@ -42,9 +43,14 @@ export function assumeCurrentFormat<Replica extends Ledger>(ledger: Replica): Re
   return ledger;
 }
 
+/** A recovery kit runs no code of its own, so it holds no upgrade back. */
+function isAlwaysCurrent(ledger: Ledger, device: string): boolean {
+  return singleProcessLedgers.has(ledger) || isKitId(ledger.state.constitution, device);
+}
+
 /** The newest format that the device has advertised to this replica; 1 if it has advertised none. */
 export function formatOf(ledger: Ledger, device: string): number {
-  if (singleProcessLedgers.has(ledger)) return FORMAT;
+  if (isAlwaysCurrent(ledger, device)) return FORMAT;
   return ledger
     .events({ session: FORMAT_SESSION, type: TYPE, authors: [device] })
     .reduce((newest, { iteration }) => Math.max(newest, iteration), 1);
@@ -76,7 +82,7 @@ function advertisedSteps(ledger: Ledger, device: string): readonly string[] {
 
 /** The newest release that the device has advertised to this replica, such as 5 for version 0.5; 0 for any earlier one. */
 export function releaseOf(ledger: Ledger, device: string): number {
-  if (singleProcessLedgers.has(ledger)) return RELEASE;
+  if (isAlwaysCurrent(ledger, device)) return RELEASE;
   return ledger
     .events({ session: FORMAT_SESSION, type: TYPE, authors: [device] })
     .reduce((newest, { payload }) => Math.max(newest, releaseIn(payload)), 0);

@@ -12,7 +12,8 @@ import { getOrMake } from "../get-or-make.ts";
 import { bytes, list, record, text } from "../schema.ts";
 import type { Ledger } from "./ledger.ts";
 import { noteType } from "./notes.ts";
-import type { Note, NoteType } from "./notes.ts";
+import type { Note, NoteAuthor, NoteType } from "./notes.ts";
+import { batches } from "./sync/batches.ts";
 
 /**
  * The payload of a note (a signed record outside any session) that holds copies of other notes, so
@@ -30,6 +31,26 @@ export const copies: NoteType<Copies> = noteType(
   "KeepRecoverySet",
   record<Copies>({ constitution: text({ max: 64 }), events: list(bytes()) }),
 );
+
+/** The most bytes of events in one note of copies, which leaves room for its envelope. */
+const COPY_BYTES = 48 * 1024;
+
+/** Writes copies of the events. Without any, it writes an empty note, which still names the constitution. */
+export function copyEvents(author: NoteAuthor, events: readonly SignedEvent[]): void {
+  const constitution = author.ledger.state.constitution.hash;
+  const encoded = events.map((event) => event.bytes);
+  const all = batches(encoded, Infinity, COPY_BYTES, ({ length }) => length);
+  for (const batch of all.length > 0 ? all : [[]])
+    copies.write(author, { constitution, events: batch });
+}
+
+/** Returns the events of which these members keep copies. Their signatures are not checked. */
+export function copiedBy(ledger: Ledger, members: readonly string[]): readonly SignedEvent[] {
+  return copies
+    .read(ledger)
+    .filter(({ author }) => members.includes(author))
+    .flatMap((copy) => copiedIn(copy).map(({ event }) => event));
+}
 
 /** A note that is known from the ledger itself, from members' copies, or from both. */
 export interface KeptNote<Payload> {

@@ -16,7 +16,7 @@ import type { Schema } from "../schema.ts";
 import type { TimeSource } from "../time/time-source.ts";
 import type { Ledger } from "./ledger.ts";
 
-interface NoteAuthor {
+export interface NoteAuthor {
   readonly ledger: Ledger;
   readonly device: Pick<Device, "id" | "signing">;
   readonly time: TimeSource;

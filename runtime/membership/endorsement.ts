@@ -16,6 +16,7 @@ import { show } from "../event/show.ts";
 import { noteType } from "../ledger/notes.ts";
 import { bytes, fits, integer, list, record, text } from "../schema.ts";
 import type { Constitution } from "../account/constitution.ts";
+import { isRecoveryKit } from "./kit.ts";
 
 interface Endorsement {
   /** The recovery's session. */
@@ -91,7 +92,8 @@ export function endorsingQuorum(
 
 /**
  * Checks that a guardian of the constitution `base` signed the endorsement, and proves that it
- * holds a share of one of that constitution's group keys.
+ * holds a share of one of that constitution's group keys. A recovery kit's signature is enough, since
+ * the account need not have a key.
  */
 function isValid(event: SignedEvent, claim: Endorsement, base: Constitution): boolean {
   const author = base.members.find(({ id }) => id === event.author);
@@ -100,7 +102,7 @@ function isValid(event: SignedEvent, claim: Endorsement, base: Constitution): bo
     claim.base === base.hash &&
     author?.kind === "guardian" &&
     isSignedBy(event, author.signingKey) &&
-    base.keys.some((key) => equalBytes(key.groupKey, groupKey)) &&
+    (isRecoveryKit(author) || base.keys.some((key) => equalBytes(key.groupKey, groupKey))) &&
     claim.commitments.every(isElement) &&
     provesFactor(shareStatement(claim, author.id), claim.proof)
   );

@@ -166,7 +166,7 @@ function recoveryProofAt(
 /**
  * Whether the event is a valid vote, under the constitution `before`, for `next` as its successor.
  */
-function isVoteFor(vote: SignedEvent, before: Constitution, next: Constitution): boolean {
+export function isVoteFor(vote: SignedEvent, before: Constitution, next: Constitution): boolean {
   const form = checkForm(vote, vote.account);
   const { authorization } = vote;
   if (!("fact" in form) || form.fact.type !== "AdoptConstitution") return false;

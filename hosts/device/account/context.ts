@@ -16,6 +16,9 @@ import type { AccountDeviceOptions } from "./options.ts";
 import type { Reconciler } from "./reconcile.ts";
 import { removalOf } from "./standing.ts";
 import type { OwnRecords } from "./standing.ts";
+import type { Kit } from "./kits/notes.ts";
+import type { KitAtRelay } from "./kits/status.ts";
+import { liveMembers } from "./sharing.ts";
 
 /**
  * Describes this device's own removal to the `beforeLeaving` hook, just before the device proposes
@@ -69,6 +72,7 @@ export interface AccountContext
     isRelayUnread?: () => boolean;
     /** Returns true if this device's event with this hash has yet to reach the relay. */
     isUnsent?: (hash: string) => boolean;
+    kitAtRelay?: (kit: Kit) => KitAtRelay;
   };
 }
 
@@ -87,7 +91,7 @@ export function readOnly<Context extends AccountContext>(context: Context): Cont
  */
 export function onlineMembers({ ledger, device, connected }: AccountContext): readonly string[] {
   const peers = connected?.();
-  return ledger.state.constitution.members
+  return liveMembers(ledger)
     .map(({ id }) => id)
     .filter((id) => id === device.id || (peers?.includes(id) ?? true));
 }

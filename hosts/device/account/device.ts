@@ -74,6 +74,8 @@ import { retentionOf, startRetention } from "./history/retention.ts";
 import { dueShareReports } from "./key-change/missing-shares.ts";
 import { startHighMarks } from "./recovery-set/lost-history.ts";
 import { warnOfUnit } from "./calls.ts";
+import { KitCooldowns } from "./kits/cooldown.ts";
+import { KitSealing } from "./kits/sealing.ts";
 
 /**
  * The internals of `AccountDevice` that `Home` needs: the context that the account's operations
@@ -82,6 +84,8 @@ import { warnOfUnit } from "./calls.ts";
 type Parts = KeyContext & {
   /** Adopts the new membership after a recovery. */
   readonly outcomes: Recoveries["outcomes"];
+  /** Cancels a sponsor's run as soon as it cannot succeed. */
+  readonly supervise: Recoveries["supervise"];
   /** The symmetric keys that encrypt the account's data. */
   readonly dataKeys: DataKeys;
   /** Encrypts the data keys to each device, and rotates them. */
@@ -199,8 +203,17 @@ export class AccountDevice {
     this.#keyChanges = new KeyChanges(this.#context, rewrap, this.#locks);
     this.#recoveries = new Recoveries(this.#context, this.#keyChanges.resharings, rewrap);
     const { outcomes } = this.#recoveries;
-    internalsByDevice.set(this, { ...this.#context, dataKeys: rewrap.keys, rewrap, outcomes });
+    const supervise = this.#recoveries.supervise.bind(this.#recoveries);
+    internalsByDevice.set(this, {
+      ...this.#context,
+      dataKeys: rewrap.keys,
+      rewrap,
+      outcomes,
+      supervise,
+    });
     this.#sponsor = new Sponsor(this.#context, this.#recoveries);
+    new KitSealing(this.#context).start();
+    new KitCooldowns(this.#context).start();
   }
 
   /** Returns the records from which this device's standing follows. */

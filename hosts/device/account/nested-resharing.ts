@@ -13,16 +13,29 @@ import type { Session } from "../../../runtime/event/session.ts";
 import { childSession } from "../../../runtime/origin/child-session.ts";
 import type { SessionLog } from "./session-log.ts";
 
-/**
- * Adds the resharing that is nested in the parent session `caller` to the log of resharings.
- * @param protocol the parent's protocol, which must have a step labelled `Reshare`
- */
+type WithResharing = { readonly scripts: Readonly<Record<string, Script>> };
+
+/** Adds the resharing that is nested in the parent session `caller` to the log of resharings. */
 export function includeResharing(
   resharings: SessionLog<ResharingParams>,
   caller: Session,
-  protocol: { readonly scripts: Readonly<Record<string, Script>> },
-  { packageHash, threshold, nextThreshold }: ResharingParams,
+  protocol: WithResharing,
+  params: ResharingParams,
 ): void {
+  const nested = nestedResharing(caller, protocol, params);
+  if (nested !== undefined) resharings.include(nested);
+}
+
+/**
+ * Returns the resharing that is nested in the parent session `caller`, or `undefined` if the
+ * participants are invalid, so that no device can run it.
+ * @param protocol the parent's protocol, which must have a step labelled `Reshare`
+ */
+export function nestedResharing(
+  caller: Session,
+  protocol: WithResharing,
+  { packageHash, threshold, nextThreshold }: ResharingParams,
+): Session | undefined {
   const call = Object.values(scriptsUnder(protocol.scripts, caller.digest))
     .flatMap(({ steps }) => steps)
     .find(({ label }) => label === "Reshare");
@@ -30,10 +43,9 @@ export function includeResharing(
     throw new TypeError("the protocol calls no resharing");
   const params = { packageHash, threshold, nextThreshold };
   try {
-    resharings.include(childSession(caller, { ...call, iteration: 0, params }));
+    return childSession(caller, { ...call, iteration: 0, params });
   } catch (error) {
-    // If the participants are invalid, no device can run the nested session, so there is nothing to
-    // add.
     if (!(error instanceof ProtocolError)) throw error;
+    return undefined;
   }
 }

@@ -39,6 +39,7 @@ import type { DueWork } from "./reconcile.ts";
 import { SessionLog } from "./session-log.ts";
 import type { LoggedSession } from "./session-log.ts";
 import { guardiansOf, idsOf, withoutFormer } from "./sharing.ts";
+import { isRecoveryKit } from "../../../runtime/membership/kit.ts";
 
 /** The content of a note that records a package dealt to guardians. */
 interface GuardianRecord {
@@ -298,7 +299,8 @@ export class Packages {
 
   #areGuardians(ids: readonly string[]): boolean {
     const { members, former } = this.#context.ledger.state.constitution;
-    const all = [...members, ...former];
+    // The words of a kit give every key, so a thief could certify a package for that kit alone.
+    const all = [...members, ...former].filter((one) => !isRecoveryKit(one));
     return ids.every((id) => all.some((one) => one.id === id && one.kind === "guardian"));
   }
 

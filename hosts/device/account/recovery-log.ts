@@ -12,6 +12,7 @@
  */
 import { recoveryProtocol } from "../../../protocols/index.ts";
 import type {
+  AccountRecovery,
   KeyShare,
   RecoveryParams,
   RecoveryRequest,
@@ -24,7 +25,7 @@ import { membersOf } from "../../../runtime/event/session.ts";
 import { equalBytes } from "../../../runtime/crypto/hash.ts";
 import { show } from "../../../runtime/event/show.ts";
 import { changedByHand, codeOf } from "../../../runtime/index.ts";
-import type { AccountRoster, Constitution } from "../../../runtime/index.ts";
+import type { AccountRoster, Constitution, Ledger } from "../../../runtime/index.ts";
 import { fits } from "../../../runtime/schema.ts";
 import type { AccountContext } from "./context.ts";
 import { includeResharing } from "./nested-resharing.ts";
@@ -32,7 +33,11 @@ import type { Sharing } from "./options.ts";
 import type { Packages } from "./packages.ts";
 import { SessionLog, authorsOf } from "./session-log.ts";
 import type { LoggedSession } from "./session-log.ts";
-import { guardiansOf, idsOf, isSameSharing } from "./sharing.ts";
+import { guardiansOf, idsOf, isSameSharing, lineageOf } from "./sharing.ts";
+import { kitVerdicts, kitsOf } from "./kits/notes.ts";
+import { packageHash as hashOf, publicPackageOf } from "../../../protocols/shared-key.ts";
+import { endorsements } from "../../../runtime/membership/endorsement.ts";
+import { cooldownOfKit, isKitId } from "../../../runtime/membership/kit.ts";
 
 export type Attempt = LoggedSession<RecoveryParams>;
 
@@ -46,7 +51,7 @@ export interface AdoptedRecovery {
   readonly newDevices: Sharing;
   /**
    * The name of the key that the recovery session itself handed over. The other keys are fetched
-   * afterwards.
+   * afterwards. Empty for a kit, whose session hands over none of the account's.
    */
   readonly keyset: string;
 }
@@ -83,12 +88,21 @@ export class RecoveryLog {
     return membersOf(attempt.participants, "guardian").filter((id) => dealt.has(id));
   }
 
+  isByKit({ leader }: Attempt): boolean {
+    return isKitId(this.#context.ledger.state.constitution, leader);
+  }
+
   /**
    * Returns true once the recovery has passed its commit point: a threshold of guardians have
-   * dealt, and the sponsor has confirmed that the new devices have their shares.
+   * dealt, and the sponsor has confirmed that the new devices have their shares. A kit commits by
+   * its endorsement, which it writes to the ledger only once the succession has it.
    */
   isCommitted(attempt: Attempt): boolean {
     const { ledger } = this.#context;
+    if (this.isByKit(attempt))
+      return endorsements
+        .read(ledger)
+        .some(({ author, payload }) => author === attempt.leader && payload.session === attempt.id);
     // A sponsor (the guardian that starts a recovery) on version 0.1, which sets no expiry, can
     // still roll back after the commit point, so its session must have completed.
     if (attempt.expires === undefined && ledger.state.session(attempt.id)?.status !== "Completed")
@@ -102,10 +116,11 @@ export class RecoveryLog {
 
   /**
    * Returns true if the recovery is committed, and its dealers include a threshold of the current
-   * guardians who hold the key.
+   * guardians who hold the key, or it is by a present kit whose cooldown has been respected.
    */
   isAuthentic(attempt: Attempt): boolean {
     if (!this.isCommitted(attempt)) return false;
+    if (this.isByKit(attempt)) return this.#isByPresentKit(attempt) && !this.awaitsVerdict(attempt);
     const shared = this.#packages.ofGuardians(this.keysetOf(attempt) ?? "");
     if (shared === undefined) return false;
     // The guardians may have been given new shares since the recovery attempt. Those that dealt in
@@ -118,6 +133,62 @@ export class RecoveryLog {
       (id) => shared.members.includes(id) && guardians.includes(id),
     );
     return dealers.length >= shared.threshold;
+  }
+
+  /** Returns true if the attempt is by a kit with a cooldown, and this member has not accepted it. */
+  awaitsVerdict(attempt: Attempt): boolean {
+    const { ledger, device } = this.#context;
+    if (cooldownOfKit(attempt.leader) === 0 || !this.#isByPresentKit(attempt)) return false;
+    const { members, former, voters } = ledger.state.constitution;
+    const { add, remove } = this.request(attempt);
+    const isNewDevice =
+      add.includes(device.id) &&
+      ledger.state.member(device.id)?.kind === "device" &&
+      !idsOf(voters).includes(device.id);
+    const isAdopted =
+      add.every((id) => idsOf([...members, ...former]).includes(id)) &&
+      remove.every((id) => idsOf(former).includes(id));
+    if (isNewDevice || isAdopted) return false;
+    return !kitVerdicts
+      .read(ledger)
+      .some(
+        ({ author, payload }) =>
+          author === device.id && payload.session === attempt.id && payload.verdict === "accepted",
+      );
+  }
+
+  #isByPresentKit({ leader }: Attempt): boolean {
+    return kitsOf(this.#context.ledger).some(({ id }) => id === leader);
+  }
+
+  /**
+   * Returns true if a recovery has committed that this attempt does not know of, and one of the two
+   * is by a kit. Guardians prevent that among themselves, by supporting one attempt at a time.
+   */
+  hasRival(attempt: Attempt): boolean {
+    const { former } = this.#context.ledger.state.constitution;
+    const known = [...membersOf(attempt.participants, "owner"), ...idsOf(former)];
+    return this.sessions
+      .all()
+      .some(
+        (other) =>
+          other.id !== attempt.id &&
+          (this.isByKit(attempt) || this.isByKit(other)) &&
+          other.params.add.some(({ device }) => !known.includes(device)) &&
+          this.isAuthentic(other),
+      );
+  }
+
+  /**
+   * Returns true if the recovery itself has given its new devices this key. A kit's new device
+   * records its package for each key that it has taken whole.
+   */
+  hasDelivered({ attempt, keyset: dealt, newDevices }: AdoptedRecovery, keyset: string): boolean {
+    if (!this.isByKit(attempt)) return dealt === keyset;
+    const { ledger, keys } = this.#context;
+    const about = { account: ledger.account, keyset, members: newDevices.members };
+    const whole = publicPackageOf(about, [keys.require(keyset).groupKey]);
+    return this.#packages.find(hashOf(whole)) !== undefined;
   }
 
   /** Returns the request of the authentic recovery that removes this device, if there is one. */
@@ -138,7 +209,8 @@ export class RecoveryLog {
     const known = this.#adopted.get(attempt.id);
     if (known !== undefined) return known;
     const base = this.isCommitted(attempt) ? this.baseOf(attempt) : undefined;
-    const constitution = base && this.#lineage().find(({ height }) => height === base.height + 2);
+    const constitution =
+      base && lineageOf(this.#context.ledger).find(({ height }) => height === base.height + 2);
     if (base === undefined || constitution === undefined) return undefined;
     const { add, remove, nextThreshold: threshold } = attempt.params;
     const guardians = idsOf(base.members.filter(({ kind }) => kind === "guardian"));
@@ -214,7 +286,7 @@ export class RecoveryLog {
    * attempt's new devices as non-voters. Returns `undefined` if it has not admitted them.
    */
   baseOf({ params: { add } }: Attempt): Constitution | undefined {
-    const admitting = this.#lineage().findLast(({ devices }) =>
+    const admitting = lineageOf(this.#context.ledger).findLast(({ devices }) =>
       add.every(({ device }) => idsOf(devices).includes(device)),
     );
     if (
@@ -226,43 +298,15 @@ export class RecoveryLog {
   }
 
   /**
-   * Computes the roster that results from applying the recovery to the constitution `base`.
-   * @throws ProtocolError `InvalidInput` if the attempt does not fit `base`
-   */
-  rosterAfter({ params }: Attempt, base: Constitution): AccountRoster {
-    const { account, earlier } = this.#context.ledger.state.roster;
-    const roster = {
-      account,
-      constitution: base,
-      earlier: earlier.filter(({ height }) => height < base.height),
-    };
-    // The recovery's params name the last events that stay valid for each removed device, so that
-    // every member computes the same roster.
-    const ends = (id: string): readonly string[] =>
-      params.remove.find(({ device }) => device === id)?.last ?? [];
-    const add = params.add.map(({ device: id, ...keys }) => ({
-      id,
-      kind: "device" as const,
-      ...keys,
-    }));
-    const admitted = changedByHand(
-      { state: { roster }, ends },
-      { add: add.map(({ id, kind, signingKey }) => ({ id, kind, signingKey })) },
-    );
-    return changedByHand(
-      { state: { roster: admitted }, ends },
-      { add, remove: params.remove.map(({ device }) => device) },
-    );
-  }
-
-  /**
    * Describes the attempt for `policy.recovery.isWanted`. With `base`, it includes the confirmation
    * code that the users compare.
    */
   request(attempt: Attempt, base?: Constitution): RecoveryRequest {
     const { add, remove, cooldown, nextThreshold: threshold } = attempt.params;
     return {
-      ...(base === undefined ? {} : { code: codeOf(this.rosterAfter(attempt, base)) }),
+      ...(base === undefined
+        ? {}
+        : { code: codeOf(rosterAfter(this.#context.ledger, attempt.params, base)) }),
       sponsor: attempt.leader,
       cooldown,
       add: add.map(({ device }) => device),
@@ -277,6 +321,7 @@ export class RecoveryLog {
    */
   keysetOf(attempt: Attempt): string | undefined {
     const { ledger } = this.#context;
+    if (this.isByKit(attempt)) return "";
     const [proposal] = this.resharingsOf(attempt).flatMap(({ id }) =>
       ledger.events({ session: id, step: "Propose", authors: [attempt.leader] }),
     );
@@ -293,17 +338,38 @@ export class RecoveryLog {
       .all()
       .filter((child) => child.caller === id && child.leader === leader);
   }
+}
 
-  /** Returns the current constitution and its known ancestors, newest first. */
-  #lineage(): readonly Constitution[] {
-    const { state } = this.#context.ledger;
-    const lineage: Constitution[] = [];
-    for (
-      let at = state.past(state.constitution.hash);
-      at !== undefined;
-      at = state.past(at.previous ?? "")
-    )
-      lineage.push(at);
-    return lineage;
-  }
+/**
+ * Computes the roster that results from applying the recovery to the constitution `base`.
+ * @throws ProtocolError `InvalidInput` if the recovery does not fit `base`
+ */
+export function rosterAfter(
+  ledger: Ledger,
+  params: AccountRecovery,
+  base: Constitution,
+): AccountRoster {
+  const { account, earlier } = ledger.state.roster;
+  const roster = {
+    account,
+    constitution: base,
+    earlier: earlier.filter(({ height }) => height < base.height),
+  };
+  // The recovery's params name the last events that stay valid for each removed device, so that
+  // every member computes the same roster.
+  const ends = (id: string): readonly string[] =>
+    params.remove.find(({ device }) => device === id)?.last ?? [];
+  const add = params.add.map(({ device: id, ...keys }) => ({
+    id,
+    kind: "device" as const,
+    ...keys,
+  }));
+  const admitted = changedByHand(
+    { state: { roster }, ends },
+    { add: add.map(({ id, kind, signingKey }) => ({ id, kind, signingKey })) },
+  );
+  return changedByHand(
+    { state: { roster: admitted }, ends },
+    { add, remove: params.remove.map(({ device }) => device) },
+  );
 }

@@ -2,8 +2,9 @@
  * Compares, adjusts and validates sharings. A sharing is a key's list of holders and its threshold.
  */
 import { ProtocolError } from "../../../dsl/index.ts";
-import type { Ledger, Member } from "../../../runtime/index.ts";
+import type { Constitution, Ledger, Member } from "../../../runtime/index.ts";
 import type { Sharing } from "./options.ts";
+import { isRecoveryKit } from "../../../runtime/membership/kit.ts";
 
 /** Copies only `members` and `threshold` out of a larger object, such as a key's public package. */
 export function sharingOf({ members, threshold }: Sharing): Sharing {
@@ -37,8 +38,25 @@ export function idsOf(members: readonly { readonly id: string }[]): readonly str
   return members.map(({ id }) => id);
 }
 
-export function guardiansOf({ state }: Ledger): readonly string[] {
-  return idsOf(state.constitution.members.filter(({ kind }) => kind === "guardian"));
+/** Returns the members that can come online, which a recovery kit never does. */
+export function liveMembers({ state }: Ledger): readonly Member[] {
+  return state.constitution.members.filter((member) => !isRecoveryKit(member));
+}
+
+export function guardiansOf(ledger: Ledger): readonly string[] {
+  return idsOf(liveMembers(ledger).filter(({ kind }) => kind === "guardian"));
+}
+
+/** Returns the current constitution and its known ancestors, newest first. */
+export function lineageOf({ state }: Ledger): readonly Constitution[] {
+  const lineage: Constitution[] = [];
+  for (
+    let at = state.past(state.constitution.hash);
+    at !== undefined;
+    at = state.past(at.previous ?? "")
+  )
+    lineage.push(at);
+  return lineage;
 }
 
 /**
@@ -47,11 +65,11 @@ export function guardiansOf({ state }: Ledger): readonly string[] {
  * @throws ProtocolError `InvalidInput` otherwise
  */
 export function requireSharing(
-  { state }: Ledger,
+  ledger: Ledger,
   { members, threshold }: Sharing,
   kind: Member["kind"],
 ): void {
-  const eligible = idsOf(state.constitution.members.filter((member) => member.kind === kind));
+  const eligible = idsOf(liveMembers(ledger).filter((member) => member.kind === kind));
   const stranger = members.find((id) => !eligible.includes(id));
   const choose = `Choose among the account's ${kind}s (${eligible.join(", ") || "none yet"}), or invite one first`;
   if (stranger !== undefined) throw invalid(`the account has no ${kind} '${stranger}'`, choose);

@@ -24,6 +24,8 @@ import { voterIds } from "./calls.ts";
 import { separatedSince, switchesOf } from "./recovery-set/relay-switches.ts";
 import { membershipOf, standingOf } from "./standing.ts";
 import type { Standing } from "./standing.ts";
+import { reportKits } from "./kits/status.ts";
+import type { KitStatus } from "./kits/status.ts";
 
 /** The state of one threshold key. `members` are the holders that still belong to the account. @tier advanced */
 export interface KeyStatus extends Sharing {
@@ -43,8 +45,8 @@ export interface KeyStatus extends Sharing {
    */
   readonly guardians?: Sharing;
   /**
-   * Whether a threshold of the key's guardians hold their share and have acknowledged the current
-   * recovery set.
+   * Whether a kit's words would bring the key back, or a threshold of its guardians hold their share
+   * and have acknowledged the current recovery set.
    */
   readonly recoverable: boolean;
 }
@@ -68,7 +70,7 @@ export interface RecoveryStatus {
    * A veto makes an attempt `failed` once the relay has it, unless it comes too late or needs more devices.
    */
   readonly state: "open" | "committed" | "adopted" | "failed";
-  /** Id of the guardian that started the recovery. */
+  /** Id of the guardian or kit that started the recovery. */
   readonly sponsor: string;
   /** Ids of the new devices. */
   readonly add: readonly string[];
@@ -100,12 +102,14 @@ export interface AccountStatus {
   /** The account's threshold keys. */
   readonly keys: readonly KeyStatus[];
   /**
-   * True if at least one key is entrusted, and the guardians can recover every entrusted key and
-   * all encrypted data.
+   * True if one of the `kits` is recoverable. Also true if at least one key is entrusted, and the
+   * guardians can recover every entrusted key and all encrypted data.
    */
   readonly recoverable: boolean;
   /** The guardians, and whether each has to come online. */
   readonly guardians: readonly GuardianStatus[];
+  /** The recovery kits that have not been revoked. */
+  readonly kits: readonly KitStatus[];
   /** The recovery attempts that this device knows of, oldest first. */
   readonly recoveries: readonly RecoveryStatus[];
   /** Unfinished follow-up work and waiting calls, each with the members that it waits for. */
@@ -121,6 +125,7 @@ export async function statusOf(
   const keys = await Promise.all(
     ledger.state.constitution.keys.map(({ keyset }) => keyStatus(context, keyset)),
   );
+  const report = await reportKits(context, rewrap.keys);
   const isMember = membershipOf(context) !== "removed";
   const attempts = recoveryStatus(context);
   const open = attempts.filter(({ state }) => state === "open");
@@ -129,6 +134,7 @@ export async function statusOf(
     ? [
         ...(await reconciler.pending()),
         ...keys.filter(({ keyset }) => isLost(context, keyset)).map(lostKeyWork),
+        ...report.pending,
         ...pendingProposals(context),
         ...pendingSessions(context),
         ...pendingRecoveryStart(context),
@@ -149,22 +155,30 @@ export async function statusOf(
   // Guardians that have committed a recovery have moved to its constitution, so they cannot recover
   // the one that this device has.
   const guardiansShareMembership = attempts.every(({ state }) => state !== "committed");
-  const recoverable =
+  const isUpToDate =
     isMember &&
     guardiansShareMembership &&
-    voterIds(context).every((id) => separatedSince(context, id) === undefined) &&
-    entrusted.length > 0 &&
-    entrusted.every((key) => key.recoverable) &&
-    (await rewrap.isEscrowed());
+    voterIds(context).every((id) => separatedSince(context, id) === undefined);
+  const kits = report.kits.map((kit) => ({ ...kit, recoverable: isUpToDate && kit.recoverable }));
+  const recoverable =
+    kits.some((kit) => kit.recoverable) ||
+    (isUpToDate &&
+      entrusted.length > 0 &&
+      entrusted.every((key) => key.recoverable) &&
+      (await rewrap.isEscrowed()));
   const guardians = guardiansOf(ledger).map((id) => ({
     id,
     ...present({ behindSince: recoverySet.behindSince(id) ?? entrusting.neededSince(id) }),
   }));
   return {
     standing: standingOf(context),
-    keys,
+    keys: keys.map((key) => ({
+      ...key,
+      recoverable: key.recoverable || (isUpToDate && report.keysets.includes(key.keyset)),
+    })),
     recoverable,
     guardians,
+    kits,
     recoveries: attempts,
     pending,
   };

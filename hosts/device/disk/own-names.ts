@@ -20,7 +20,7 @@ const OWN_NAMES: readonly string[] = [
   "account|device|ledger-keys|key-shares|data-keys|data-keys-handed",
   "voting-key|last-vote|abandoned-ends|missed-change|home-last-restore",
   "mailbox|channel-notice|membership-position|recovery-set-position",
-  "former-relays|relay-switches|inboxes|recovery-joined|sponsor-admission",
+  "former-relays|relay-switches|inboxes|recovery-joined|sponsor-admission|kit-seed|kit-position",
   `(sealing|returning|link-offer|admitted|compared|home-secret)-${HASH}`,
   `session-${HASH}(-journal-\\d+)?`,
 ];

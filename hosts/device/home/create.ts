@@ -26,12 +26,13 @@ import {
   openKeyStore,
   stretchForAccount,
 } from "./folder.ts";
-import type { HomeFolder } from "./folder.ts";
+import type { AccountRecord, HomeFolder } from "./folder.ts";
 import { defaultTime } from "./options.ts";
 import { isBrowser, platformOf, relayAccess } from "./platform.ts";
 import { stampFolder } from "./stamp.ts";
 import { acquireFolderMutex } from "./folder-mutex.ts";
 import type { MutexWaitOptions } from "./folder-mutex.ts";
+import { eraseSeed } from "./kits/stored-seed.ts";
 
 /**
  * Creates an account with this device as its only member.
@@ -93,7 +94,40 @@ export async function joinAccount(
   time: TimeSource = defaultTime(),
 ): Promise<void> {
   requireName(id);
-  const work = (): Promise<void> => joinWithCode(home, id, code, time);
+  readInvitationCode(code);
+  return joinWith(home, id, async ({ device, disk }) => {
+    home.onFingerprint?.(keyFingerprint(publicSide(device)));
+    const { dataKeys, ...joined } = await join(
+      code,
+      device,
+      time,
+      relayAccess(home, disk),
+      home.signal,
+    );
+    const finish = async (): Promise<void> => {
+      if (dataKeys !== undefined) await saveHandover(device, dataKeys);
+      if (!isFullMember(joined.roster, id)) await saveJoinTime(device, time);
+    };
+    return { ...joined, finish };
+  });
+}
+
+/** The account that has admitted a device. `finish` stores what else the device has got. */
+export interface Admission extends AccountRecord {
+  readonly finish: (store: KeyStore) => Promise<void>;
+}
+
+type Admit = (joiner: {
+  readonly device: Device;
+  readonly disk: Disk;
+  /** The folder's record from a recovery that has not given this device a vote. */
+  readonly unfinished: AccountRecord | undefined;
+}) => Promise<Admission>;
+
+/** Makes the folder's device, has `admit` get it into an account, and stores that account. */
+export async function joinWith(home: JoiningFolder, id: string, admit: Admit): Promise<void> {
+  requireName(id);
+  const work = (): Promise<void> => joinInFolder(home, id, admit);
   // Only a browser holds the folder's lock for the whole join. Elsewhere, another process may use
   // the folder during a join, which can take minutes.
   return isBrowser() ? withFolderLock(home, { signal: home.signal }, work) : work();
@@ -117,13 +151,7 @@ export function needsPassphrase(home: HomeFolder): Promise<boolean> {
   );
 }
 
-async function joinWithCode(
-  home: JoiningFolder,
-  id: string,
-  code: string,
-  time: TimeSource,
-): Promise<void> {
-  readInvitationCode(code);
+async function joinInFolder(home: JoiningFolder, id: string, admit: Admit): Promise<void> {
   // Download the lazily loaded code first, so that a failed download neither looks like a failed
   // handshake nor uses up the invitation code.
   await downloadEncryption(home.signal);
@@ -131,7 +159,7 @@ async function joinWithCode(
   const { signal } = home;
   const run = async (files: Files): Promise<void> => {
     const store = openKeyStore(home, files, await stretchForAccount(home, files, { signal }));
-    if (accountOfUnfinishedRecovery(home, id, store) === undefined) requireEmpty(store, home);
+    if (unfinishedRecovery(home, id, store) === undefined) requireEmpty(store, home);
   };
   await withDisk(
     home,
@@ -139,7 +167,7 @@ async function joinWithCode(
       withAttempt(
         home,
         disk.files,
-        (attempt) => joinOnDisk(home, id, code, time, disk, attempt),
+        (attempt) => joinOnDisk(home, id, admit, disk, attempt),
         signal,
       ),
     { precheck: { folder: `${home.folder}/keys`, run } },
@@ -149,24 +177,21 @@ async function joinWithCode(
 async function joinOnDisk(
   home: JoiningFolder,
   id: string,
-  code: string,
-  time: TimeSource,
+  admit: Admit,
   disk: Disk,
   { store, succeed }: Attempt,
 ): Promise<void> {
-  const recoveringAccountId = accountOfUnfinishedRecovery(home, id, store);
-  if (recoveringAccountId === undefined) requireEmpty(store, home);
+  const unfinished = unfinishedRecovery(home, id, store);
+  if (unfinished === undefined) requireEmpty(store, home);
   else disk.files.makeFolder(`${home.folder}/ledger`);
-  const unlock =
-    recoveringAccountId === undefined ? undefined : disk.files.lock(`${home.folder}/ledger`);
+  const unlock = unfinished === undefined ? undefined : disk.files.lock(`${home.folder}/ledger`);
   try {
     const device = await newDevice(home, id, disk, store);
-    home.onFingerprint?.(keyFingerprint(publicSide(device)));
-    const joined = await join(code, device, time, relayAccess(home, disk), home.signal);
-    if (joined.roster.account !== recoveringAccountId) requireEmpty(store, home);
+    const joined = await admit({ device, disk, unfinished });
+    if (joined.roster.account !== unfinished?.roster.account) requireEmpty(store, home);
+    if (unfinished !== undefined) eraseSeed(store);
     succeed(id, joined);
-    if (joined.dataKeys !== undefined) await saveHandover(device, joined.dataKeys);
-    if (!isFullMember(joined.roster, id)) await saveJoinTime(device, time);
+    await joined.finish(store);
     stampFolder(home, disk.files);
   } finally {
     unlock?.();
@@ -174,17 +199,17 @@ async function joinOnDisk(
 }
 
 /**
- * Returns the account's id if this folder holds the new device of a recovery that has not given it
+ * Returns the account's record if this folder holds the new device of a recovery that has not given it
  * a vote. Such a folder may join again.
  */
-function accountOfUnfinishedRecovery(
+function unfinishedRecovery(
   home: HomeFolder,
   id: string,
   store: KeyStore,
-): string | undefined {
+): AccountRecord | undefined {
   if (!hasAccountRecord(store)) return undefined;
   const saved = readAccount(store, home.folder);
-  return saved.id === id && !isFullMember(saved.roster, id) ? saved.roster.account : undefined;
+  return saved.id === id && !isFullMember(saved.roster, id) ? saved : undefined;
 }
 
 function isFullMember({ constitution }: AccountRoster, id: string): boolean {

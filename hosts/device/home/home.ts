@@ -80,6 +80,10 @@ import { watchMembership } from "./left-behind.ts";
 import { watchSwitches } from "./switch-relay.ts";
 import type { PublicPackage } from "../../../dsl/index.ts";
 import { awaitPackage } from "../account/key-holder.ts";
+import { checkKit, makeRecoveryKit, revokeKit } from "./kits/calls.ts";
+import type { KitOptions, RecoveryKit } from "./kits/calls.ts";
+import { resumeKitRecovery } from "./kits/recovery.ts";
+import { KitUpkeep } from "./kits/upkeep.ts";
 
 /**
  * One device of an account, with its storage and connections. Keep it open for as long as the application runs, since
@@ -103,6 +107,7 @@ export class Home {
   readonly #handlers: Handlers;
   readonly #invitations: DeviceInvitations;
   readonly #losses: Losses;
+  readonly #kits: KitUpkeep;
   readonly #status: StatusStore;
   readonly #folderLock: MutexGuard;
   /**
@@ -120,6 +125,7 @@ export class Home {
     this.#handlers = new Handlers(open, this.#contacts, this.#starts);
     this.#invitations = new DeviceInvitations(open);
     this.#losses = new Losses(open);
+    this.#kits = new KitUpkeep(open);
     this.#status = new StatusStore(open, this.#losses);
     watchForks(open);
     watchMembership(open);
@@ -129,7 +135,7 @@ export class Home {
   }
 
   /**
-   * Opens a folder that `createAccount` or `joinAccount` has set up, and connects to the other devices. A restored
+   * Opens a folder that `createAccount`, `joinAccount` or `recoverAccount` has set up, and connects to the other devices. A restored
    * backup first catches up; if it cannot, it opens read-only and tells `onError` what it needs.
    *
    * @throws ProtocolError `InvalidInput` for an invalid option; `Storage` if the folder has no device, is damaged, or
@@ -166,6 +172,7 @@ export class Home {
       documentCustody(open).watch();
       open.reporting(() => opened.#contacts.resume());
       await open.untilRestored();
+      await resumeKitRecovery(open);
       await opened.#status.refresh().catch(() => undefined);
       throwIfCancelled(signal);
       if (folderLoss !== undefined) throw folderLoss;
@@ -342,6 +349,38 @@ export class Home {
    */
   async cancelRecovery(): Promise<void> {
     return this.#callWhenReady((account) => account.cancelRecovery());
+  }
+
+  /**
+   * Makes a recovery kit: 24 words with which `recoverAccount` brings the account back, also after later changes of
+   * devices and keys. They are returned once, and not stored. Each other device asks `policy.change`, and then as for
+   * an `entrust` of every key.
+   *
+   * @throws ProtocolError `Outdated` if a member runs version 0.4 or earlier; `InvalidState` if the account has no relay;
+   *   `Timeout` if no quorum is online; `Aborted` if a device refuses
+   */
+  async makeRecoveryKit(options: KitOptions = {}): Promise<RecoveryKit> {
+    return this.#open.mayComplete(makeRecoveryKit(this.#open, options));
+  }
+
+  /**
+   * Whether these words would recover everything now. It opens what the relay holds for them, and changes nothing.
+   *
+   * @throws ProtocolError `InvalidInput` for a wrong word or checksum, or the words of another account; `InvalidState`
+   *   if the relay is unreachable
+   */
+  async checkKit(words: string | readonly string[], options: CallOptions = {}): Promise<boolean> {
+    return checkKit(this.#open, words, options);
+  }
+
+  /**
+   * Removes a recovery kit by a quorum's vote, so that its words read nothing new. If they were stolen, also call
+   * `replaceKey` for each key.
+   *
+   * @param id from `makeRecoveryKit` or `status().kits`
+   */
+  async revokeKit(id: string, options: KeyChangeOptions = {}): Promise<void> {
+    return this.#open.mayComplete(revokeKit(this.#open, this.#kits, id, options));
   }
 
   /**

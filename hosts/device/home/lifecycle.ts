@@ -97,6 +97,7 @@ export class OpenDevice {
   beforeLeaving: AccountContext["hooks"]["beforeLeaving"];
   /** Finds a change of members that this device has missed. See `OwnRecords.missedChange`. */
   missedChange: AccountContext["hooks"]["missedChange"];
+  kitAtRelay: AccountContext["hooks"]["kitAtRelay"];
   /**
    * Runs the background work, and lists the waits, that must go on while a restored device catches
    * up. The account's own reconciler is stopped meanwhile.
@@ -557,6 +558,7 @@ export class OpenDevice {
     partsOf(account).hooks.isUnsent = (hash) =>
       this.relay?.accountChannel.mailboxes.isUnsent(hash) === true;
     partsOf(account).hooks.missedChange = () => this.missedChange?.();
+    partsOf(account).hooks.kitAtRelay = (kit) => this.kitAtRelay?.(kit) ?? "unsent";
     partsOf(account).hooks.untilConnected = (isEnough, signal) =>
       this.standing === "left-behind"
         ? this.#untilRelayIsRead(signal)

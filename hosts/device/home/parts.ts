@@ -65,6 +65,7 @@ import {
 } from "../account/recovery-set/relay-contents.ts";
 import { mailboxPosition } from "../disk/mailbox-position.ts";
 import { setPosition } from "../network/channel/stored-set.ts";
+import { MEMBERSHIP_LOG, RECORDS_LOG } from "../network/channel/stored-sets.ts";
 import type { RecoveryContents } from "../network/channel/stored-sets.ts";
 import { bytes, record } from "../../../runtime/schema.ts";
 import { decidesRecovery } from "../account/recovery-set/recovery-events.ts";
@@ -387,14 +388,14 @@ export async function openRelay(
 function recoveryContents({ ledger, store, isWhole }: Storage): RecoveryContents {
   return {
     membership: {
-      name: "membership",
+      name: MEMBERSHIP_LOG,
       isPermanent: true,
       events: () => membershipEvents(ledger),
       delayAfter: ({ type }) => (type === "AdoptConstitution" ? 1 : undefined),
       position: positionStore(store, "membership-position", setPosition, isWhole),
     },
     records: {
-      name: "recovery-set",
+      name: RECORDS_LOG,
       isPermanent: false,
       events: () => recoverySetEvents(ledger),
       delayAfter: (event) => uploadDelayAfter(ledger, event),

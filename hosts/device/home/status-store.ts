@@ -78,6 +78,7 @@ export class StatusStore {
       keys: [],
       recoverable: false,
       guardians: [],
+      kits: [],
       recoveries: [],
       pending: [],
     };

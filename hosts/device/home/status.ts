@@ -10,6 +10,7 @@ import type { AccountFork } from "./forks.ts";
 import type { OpenDevice } from "./lifecycle.ts";
 import type { LossStatus, Losses } from "./lost.ts";
 import { pendingMembership } from "./left-behind.ts";
+import { liveMembers } from "../account/sharing.ts";
 
 interface MemberStatus {
   /** The member's device id. */
@@ -62,7 +63,7 @@ export type HomeChange =
  */
 export function statusOf(open: OpenDevice, losses: Losses, status: AccountStatus): HomeStatus {
   const { ledger, device, network, relay, catchUp } = open;
-  const { members, quorum } = ledger.state.constitution;
+  const { quorum } = ledger.state.constitution;
   const online = new Set([device.id, ...network.connected]);
   const documents = documentCustody(open).status();
   const membership = pendingMembership(open);
@@ -71,17 +72,19 @@ export function statusOf(open: OpenDevice, losses: Losses, status: AccountStatus
   const knowsLatestMembership =
     membership.length === 0 && losses.status().every(({ confirmed }) => !confirmed);
   const { standing } = open;
+  const isSafe = knowsLatestMembership && !documents.isAtRisk;
   const more = [...losses.pending(), ...membership, ...documents.pending];
   return {
     ...status,
     standing,
-    recoverable: status.recoverable && knowsLatestMembership && !documents.isAtRisk,
+    recoverable: status.recoverable && isSafe,
+    kits: status.kits.map((kit) => ({ ...kit, recoverable: kit.recoverable && isSafe })),
     pending: [
       ...status.pending,
       ...open.reconciler.shown(),
       ...(standing === "removed" ? [] : more),
     ],
-    members: members.map(({ id, kind }) => ({
+    members: liveMembers(ledger).map(({ id, kind }) => ({
       id,
       kind,
       online: online.has(id),

@@ -16,7 +16,7 @@ import { encode, readCbor } from "../../../runtime/value/cbor.ts";
 import { DEVICE_ID } from "../../../runtime/event/envelope.ts";
 import { memberAgain } from "../../../runtime/membership/voting-memory.ts";
 import type { AccountRoster, Device, DeviceMember, TimeSource } from "../../../runtime/index.ts";
-import { bytes, fits, integer, optional, record, text } from "../../../runtime/schema.ts";
+import { bytes, fits, integer, oneOf, optional, record, text } from "../../../runtime/schema.ts";
 import type { Schema } from "../../../runtime/schema.ts";
 import type { Channel } from "../../../runtime/ledger/sync/channel.ts";
 import { Inbox } from "../../../runtime/ledger/sync/inbox.ts";
@@ -29,6 +29,7 @@ import { RelayChannel } from "./channel/relay-channel.ts";
 import { peerText } from "../../../runtime/event/peer-text.ts";
 import { anySignal } from "../../../runtime/time/signals.ts";
 import { refuseNewerMessage } from "../../../runtime/value/newer-message.ts";
+import { allKits, isRecoveryKit } from "../../../runtime/membership/kit.ts";
 
 /** The inviter's first message, sent to any device that has the code. */
 interface Welcome {
@@ -36,6 +37,8 @@ interface Welcome {
   readonly height: number;
   /** The inviter's one-time public key, to which the request is sealed. */
   readonly key: Uint8Array;
+  /** Set if the account has had a recovery kit. Version 0.4 refuses the field, as it would mistake a kit for a guardian. */
+  readonly version?: 2 | undefined;
 }
 
 /**
@@ -75,7 +78,11 @@ const CLOSED = new Map([
 ]);
 const MAX_ROSTER_BYTES = 1 << 18;
 const LIMITS = { maxBytes: 2 * MAX_ROSTER_BYTES, maxDepth: 4 };
-const welcome = record<Welcome>({ height: integer({ min: 1 }), key: bytes(SEALING_KEY_BYTES) });
+const welcome = record<Welcome>({
+  height: integer({ min: 1 }),
+  key: bytes(SEALING_KEY_BYTES),
+  version: optional(oneOf(2)),
+});
 const request = record<Request>({
   card: record<JoinerKeys>({
     id: text({ matches: DEVICE_ID }),
@@ -224,6 +231,8 @@ function requireFreeName(
   const fail = (what: string): never => {
     throw new ProtocolError({ code: "NotAdmitted", what, todo: "The code is still valid" });
   };
+  if (isRecoveryKit({ id, signingKey, kind: "guardian" }))
+    fail("its name is that of a recovery kit; choose another name");
   if (former.some(hasKey))
     fail("its keys belong to a removed device; use an empty folder and a new name");
   if (own !== undefined && own !== id)
@@ -271,7 +280,9 @@ interface JoinRequestContext extends Pick<
 async function serveJoinRequest(channel: Channel, receiving: JoinRequestContext): Promise<string> {
   const { device, relay, roster, time, key, opening: oneTimeSecret, take } = receiving;
   const inbox = Inbox.of(channel);
-  const hello = encode({ height: roster().constitution.height + 1, key });
+  const { constitution } = roster();
+  const hasHadKit = allKits(constitution).length > 0;
+  const hello = encode({ height: constitution.height + 1, key, ...(hasHadKit && { version: 2 }) });
   const sealed = {
     info: INFO,
     aad: key,

@@ -30,6 +30,8 @@ import { NO, PlanQuestion, previewProposal } from "./plan-question.ts";
 import { answersTo, ownAnswer, reply } from "./quorums.ts";
 import type { Answer } from "./quorums.ts";
 import { dueSharing } from "./targets.ts";
+import { isRecoveryKit } from "../../../../runtime/membership/kit.ts";
+import { askToEntrust } from "../kits/sealing.ts";
 
 export class Consent {
   readonly #context: KeyContext;
@@ -99,7 +101,7 @@ export class Consent {
 
   /**
    * Votes as an earlier answer implies, or else asks `policy.change`. A proposal that adds members
-   * is always put to the user.
+   * is always put to the user, who must also entrust the keys to a new recovery kit.
    */
   async #vote(proposal: Proposal, question: Asking): Promise<boolean | Verdict> {
     const { ledger, policy, signal: closing } = this.#context;
@@ -115,9 +117,12 @@ export class Consent {
         : undefined;
     if (known !== undefined) return known;
     const isLate = (): boolean => ledger.state.constitution.height >= proposal.next.height;
-    const verdict = await askWhileWanted({ ledger, signal, isLate }, (asking) =>
-      askPolicy(policy, "change", proposal, asking),
-    );
+    const verdict = await askWhileWanted({ ledger, signal, isLate }, async (asking) => {
+      let answer = await askPolicy(policy, "change", proposal, asking);
+      for (const kit of proposal.added.filter(isRecoveryKit))
+        if (answer.accepted) answer = await askToEntrust(this.#context, kit, proposal.from, asking);
+      return answer;
+    });
     return verdict ?? false;
   }
 

@@ -61,10 +61,12 @@ export function isStranded(context: KeyContext, keyset: string): boolean {
 export function isLost(context: KeyContext, keyset: string): boolean {
   const { packages, recoveries } = context;
   const shared = packages.ofGuardians(keyset);
+  const recovery = recoveries.awaitingKey(keyset);
   return (
     shared !== undefined &&
     !packages.isOfCurrentKey(shared) &&
-    recoveries.awaitingKey(keyset) !== undefined &&
+    recovery !== undefined &&
+    !(recoveries.isByKit(recovery.attempt) && recoveries.hasDelivered(recovery, keyset)) &&
     isStranded(context, keyset)
   );
 }
@@ -103,10 +105,10 @@ export function dueSharing(context: KeyContext, keyset: string): Sharing | undef
   const recovery = recoveries.awaitingKey(keyset);
   if (recovery === undefined)
     return hasLostHolder && !isStranded(context, keyset) ? remaining : undefined;
-  // `recovery.keyset` is the one key that the recovery session itself handed to the new devices,
-  // and it is always reshared. Any other key is left alone in two cases: no holder was removed and
+  // A key that the recovery itself has handed to the new devices is always reshared.
+  // Any other key is left alone in two cases: no holder was removed and
   // enough of them have their shares, or it is stranded and the guardians cannot restore it.
-  if (recovery.keyset !== keyset) {
+  if (!recoveries.hasDelivered(recovery, keyset)) {
     if (!hasLostHolder && !isStranded(context, keyset)) return undefined;
     if (isStranded(context, keyset) && packages.recoverable(keyset) === undefined) return undefined;
   }

@@ -110,7 +110,7 @@ export class RecoveryCompletion {
       if (
         isFirstNewDevice
           ? recoveries.recoveredShare(await shares.all(), keyset) !== undefined
-          : keyset === recovery.keyset
+          : recoveries.hasDelivered(recovery, keyset)
       )
         continue;
       const session = packages.resharings

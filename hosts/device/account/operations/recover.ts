@@ -40,7 +40,7 @@ import { recoveryCooldown, missingRecoveryPolicyHint } from "../policy.ts";
 import { RecoveryCompletion } from "./complete-recovery.ts";
 import type { Attempt } from "../recovery-log.ts";
 import { RecoveryOutcomes } from "../recovery/outcome.ts";
-import { enterCooldown, joinedAt, noteJoin } from "../recovery/cooldown.ts";
+import { enterCooldown, joinedAt, kitSleepsSince, noteJoin } from "../recovery/cooldown.ts";
 import { isVetoed, remainingGuardians } from "../recovery/progress.ts";
 import { confirmRecovery } from "../recovery/release.ts";
 import { abortedBy } from "../session-log.ts";
@@ -50,6 +50,9 @@ import type { Resharings } from "./reshare.ts";
 import type { Rewrap } from "./rewrap.ts";
 import { SponsorAdmission } from "../recovery/admission.ts";
 import { SUPERSEDED, isSuperseded } from "../recovery/superseded.ts";
+import { cooldownOfKit } from "../../../../runtime/membership/kit.ts";
+import { endorsements } from "../../../../runtime/membership/endorsement.ts";
+import { kitMembers } from "../kits/notes.ts";
 
 type RecoveryInvitation =
   typeof recoveryProtocol extends Protocol<infer Params, infer Who, infer Inputs, infer Result>
@@ -57,6 +60,8 @@ type RecoveryInvitation =
     : never;
 
 const VETOED = rejected("Vetoed", "the owner has vetoed the recovery");
+/** The notes that can show that the account has changed since an attempt began. */
+const SUPERSEDING_SESSIONS = [lossReports.session, endorsements.session, PACKAGES_SESSION];
 
 export class Recoveries {
   readonly outcomes: RecoveryOutcomes;
@@ -83,7 +88,8 @@ export class Recoveries {
    */
   #isSuperseded(attempt: Attempt): boolean {
     const { ledger, recoveries, packages } = this.#context;
-    if (packages.hasNewerPackage(attempt.params.packageHash)) return true;
+    if (packages.hasNewerPackage(attempt.params.packageHash) || recoveries.hasRival(attempt))
+      return true;
     const base = recoveries.baseOf(attempt);
     return base !== undefined && isSuperseded(ledger, attempt, base);
   }
@@ -121,14 +127,13 @@ export class Recoveries {
   supervise(run: SessionRun<unknown>, attempt: Attempt): AbortSignal {
     const { reconciler, ledger, device, recoveries, time } = this.#context;
     const ended = new AbortController();
-    const unsubscribes = [attempt.id, ledger.account, lossReports.session, PACKAGES_SESSION].map(
-      (session) =>
-        ledger.subscribe(
-          ({ author }) => author !== device.id && void Promise.resolve().then(cancelIfHopeless),
-          {
-            session,
-          },
-        ),
+    const unsubscribes = [attempt.id, ledger.account, ...SUPERSEDING_SESSIONS].map((session) =>
+      ledger.subscribe(
+        ({ author }) => author !== device.id && void Promise.resolve().then(cancelIfHopeless),
+        {
+          session,
+        },
+      ),
     );
     const cancelIfHopeless = (): void => {
       if (recoveries.isCommitted(attempt)) return;
@@ -237,6 +242,8 @@ export class Recoveries {
       else if (roles.includes("guardian") && !(await this.#admit(invitation, attempt))) return;
     }
     const inputs = await this.inputs(await shares.of(session.params.packageHash), () => session.id);
+    if (recoveries.isByKit(attempt) && !signal.aborted)
+      return this.#joinWithKit(invitation, attempt, inputs);
     if (roles.includes("seeker")) await noteJoin(this.#context, attempt);
     if (signal.aborted) return;
     // An owner's device can veto only during its own cooldown, so that cooldown starts when the
@@ -255,8 +262,41 @@ export class Recoveries {
       this.supervise(run, attempt);
     else run.result.then(wake, wake);
     if (roles.includes("guardian") || recoveries.isCommitted(attempt)) return;
+    await this.#vetoUnlessWanted(run, invitation, attempt);
+  }
+
+  /**
+   * Joins a recovery by a kit. The new device's user has entered the words, and is not asked again.
+   * It discards its share, which is of the kit's own key. Without a cooldown there is no veto.
+   */
+  async #joinWithKit(
+    invitation: RecoveryInvitation,
+    attempt: Attempt,
+    given: RecoveryDevice,
+  ): Promise<void> {
+    const { agent, reconciler } = this.#context;
+    const hasCooldown = cooldownOfKit(attempt.leader) > 0;
+    const isOwner = invitation.roles.includes("owner");
+    const run = agent.join(invitation, {
+      inputs: { ...given, mayReceive: () => accepted, save: () => undefined },
+      untilExpiry: true,
+      sleepsSince: () =>
+        isOwner && hasCooldown ? undefined : kitSleepsSince(this.#context, attempt),
+    });
+    const wake = (): void => reconciler.wake();
+    run.result.then(wake, wake);
+    if (isOwner && hasCooldown) await this.#vetoUnlessWanted(run, invitation, attempt);
+  }
+
+  async #vetoUnlessWanted(
+    run: SessionRun<unknown>,
+    invitation: RecoveryInvitation,
+    attempt: Attempt,
+  ): Promise<void> {
+    const { device } = this.#context;
     const isSurvivor =
-      roles.includes("owner") && session.params.remove.every((one) => one.device !== device.id);
+      invitation.roles.includes("owner") &&
+      attempt.params.remove.every((one) => one.device !== device.id);
     const isWanted = await this.#ask(invitation, attempt, isSurvivor);
     if (isWanted === false && removalOf(this.#context)?.by !== "vote")
       run.cancel(
@@ -278,7 +318,7 @@ export class Recoveries {
     const { ledger, signal, recoveries, time } = this.#context;
     const isLate = (): boolean =>
       recoveries.isCommitted(attempt)
-        ? !isSurvivor
+        ? !isSurvivor && !recoveries.awaitsVerdict(attempt)
         : !recoveries.sessions.isOpen(attempt, time.epoch());
     return askWhileWanted({ ledger, signal, isLate }, (asking) =>
       confirmRecovery(
@@ -341,8 +381,11 @@ export class Recoveries {
     const { ledger } = this.#context;
     const { sponsor, guardian, seeker } = participants;
     const guardians = guardiansOf(ledger);
-    const existingMembers = new Set([...guardians, ...idsOf(ledger.state.constitution.voters)]);
-    if (![sponsor, ...guardian].every((id) => guardians.includes(id)))
+    const kits = idsOf(kitMembers(ledger));
+    const voters = idsOf(ledger.state.constitution.voters);
+    const existingMembers = new Set([...guardians, ...kits, ...voters]);
+    const eligible = kits.includes(sponsor) ? [sponsor] : guardians;
+    if (![sponsor, ...guardian].every((id) => eligible.includes(id)))
       return "it names a guardian that the account does not have";
     const added = [...seeker, ...params.add.map(({ device }) => device)];
     return added.some((id) => existingMembers.has(id))

@@ -24,6 +24,7 @@ import {
 import { requireStanding } from "../refusal.ts";
 import { membershipOf } from "../standing.ts";
 import { guardiansOf } from "../sharing.ts";
+import { kitsOf } from "../kits/notes.ts";
 
 /**
  * Epochs that the other devices wait for the first online device to rotate the data key. Two new
@@ -101,6 +102,13 @@ export class Rewrap {
     const isSettled = async (): Promise<boolean> =>
       this.keys.currentIds().length > 0 && (await this.isEscrowed()) && recoverySet.isDelivered();
     await reconciler.until(isSettled, { deadline: time.epoch() + SETTLE_WAIT });
+  }
+
+  /** Stores data keys that a kit's words have opened. */
+  adopt(keys: readonly DataKey[]): Promise<void> {
+    return this.#serialized(async () => {
+      for (const { id, key } of keys) await this.keys.add(id, key);
+    });
   }
 
   /** Returns true if every data key of this device has been escrowed. */
@@ -219,13 +227,20 @@ export class Rewrap {
   /**
    * Returns a step for each data key that is not yet wrapped for some device. That includes this
    * device, which may be restored from an older backup. Wraps written by a removed device are
-   * redone.
+   * redone. A kit cannot report a wrong wrap, so every device makes its own for it.
    */
   #wrapSteps(keys: readonly DataKey[]): readonly Step[] {
     const context = this.#context;
     const wrapped = readRecords(context, "WrappedDataKey").filter(({ isByVoter }) => isByVoter);
-    const done = new Set(wrapped.map(({ id, to }) => `${id} ${to}`));
-    return [...recipientKeys(context)].flatMap(([to, recipient]) =>
+    const kits = new Map(
+      kitsOf(context.ledger).map(({ id, card }) => [id, card.payload.sealingKey]),
+    );
+    const done = new Set(
+      wrapped
+        .filter(({ to, author }) => !kits.has(to) || author === context.device.id)
+        .map(({ id, to }) => `${id} ${to}`),
+    );
+    return [...recipientKeys(context), ...kits].flatMap(([to, recipient]) =>
       keys
         .filter(({ id }) => !done.has(`${id} ${to}`) && !this.keys.isWithheld(id, to))
         .map(({ id, key }) => async () => {

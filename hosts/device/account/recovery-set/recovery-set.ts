@@ -15,12 +15,12 @@ import { getOrMake } from "../../../../runtime/get-or-make.ts";
 import type { SignedEvent } from "../../../../runtime/index.ts";
 import {
   copies,
+  copyEvents,
   currentAndFormerDevices,
   keptNotes,
 } from "../../../../runtime/ledger/kept-notes.ts";
 import type { KeptNote } from "../../../../runtime/ledger/kept-notes.ts";
-import type { Note, NoteType } from "../../../../runtime/ledger/notes.ts";
-import { batches } from "../../../../runtime/ledger/sync/batches.ts";
+import type { Note, NoteAuthor, NoteType } from "../../../../runtime/ledger/notes.ts";
 import { voterIds } from "../calls.ts";
 import { onClose, onlineMembers } from "../context.ts";
 import type { AccountContext } from "../context.ts";
@@ -32,6 +32,7 @@ import { guardiansOf, idsOf } from "../sharing.ts";
 import { noteType } from "../../../../runtime/ledger/notes.ts";
 import { integer, record } from "../../../../runtime/schema.ts";
 import { pendingSwitches, separatedSince } from "./relay-switches.ts";
+import { kitConsents, kitMembers } from "../kits/notes.ts";
 
 /**
  * One record of the recovery set, with the devices that signed it (`authors`) and the members that
@@ -44,12 +45,6 @@ interface Entry {
   /** The epoch at which the recovery set's record was first signed. */
   epoch: number;
 }
-
-/**
- * The most bytes of recovery records that a guardian copies into one ledger note, which leaves room
- * for the event's envelope.
- */
-const COPY_BYTES = 48 * 1024;
 
 /**
  * Notes that the account, or one device, has moved to another relay. They belong to the recovery
@@ -88,7 +83,7 @@ export class RecoverySet {
 
   /**
    * Returns the notes of this type that can be trusted: those that this ledger admitted itself, and
-   * those known from copies made by a device or by a threshold of guardians. One guardian's copy is
+   * those known from copies made by a device, a kit or a threshold of guardians. One guardian's copy is
    * not enough, since it could be of a note that the thief of a removed device signed.
    */
   trusted<Payload>(type: NoteType<Payload>): readonly Note<Payload>[] {
@@ -161,6 +156,14 @@ export class RecoverySet {
       .every((id) => this.hasAcknowledged(id));
   }
 
+  /** Copies the records in a kit's name, as a guardian would have done before the recovery. */
+  copyAs(kit: NoteAuthor): void {
+    const uncopied = this.#entries()
+      .filter(({ keepers }) => !keepers.has(kit.device.id))
+      .map(({ note }) => note);
+    if (uncopied.length > 0) copyEvents(kit, uncopied);
+  }
+
   #acknowledgedConstitutions(id: string): readonly string[] {
     return copies
       .read(this.#context.ledger)
@@ -180,7 +183,7 @@ export class RecoverySet {
   #trusted<Payload>(type: NoteType<Payload>): readonly KeptNote<Payload>[] {
     const { ledger } = this.#context;
     const { keys } = ledger.state.constitution;
-    const devices = idsOf(currentAndFormerDevices(ledger));
+    const sufficient = idsOf([...currentAndFormerDevices(ledger), ...kitMembers(ledger)]);
     const guardians = guardiansOf(ledger);
     const reachGuardianThreshold = (keepers: readonly string[]): boolean =>
       keys.some(
@@ -190,7 +193,9 @@ export class RecoverySet {
       );
     return keptNotes(ledger, type).filter(
       ({ isAdmitted, keepers }) =>
-        isAdmitted || keepers.some((id) => devices.includes(id)) || reachGuardianThreshold(keepers),
+        isAdmitted ||
+        keepers.some((id) => sufficient.includes(id)) ||
+        reachGuardianThreshold(keepers),
     );
   }
 
@@ -214,9 +219,15 @@ export class RecoverySet {
     const escrows = this.#trusted(secretNotes.EscrowedDataKey).filter(({ note }) =>
       keys.some(({ groupKey }) => equalBytes(groupKey, note.payload.groupKey)),
     );
+    const consents = this.#trusted(kitConsents).filter(({ note }) =>
+      kitMembers(this.#context.ledger).some(({ signingKey }) =>
+        equalBytes(signingKey, note.payload.signingKey),
+      ),
+    );
     const entries = new Map<string, Entry>();
     for (const { note, keepers } of [
       ...escrows,
+      ...consents,
       ...this.#trusted(secretNotes.StoredLink),
       ...this.#trusted(skipNotes),
       ...this.#trusted(markNotes),
@@ -264,11 +275,12 @@ export class RecoverySet {
     // The work's `subject` changes with the records to copy, so that new work does not inherit a
     // backoff.
     const subject = `copy of ${(uncopied[0]?.hash ?? hash).slice(0, 16)}`;
+    const copy = async (): Promise<void> => copyEvents(this.#context, this.#recordsToCopy());
     if (
       uncopied.length > 0 ||
       (isGuardian && !this.#acknowledgedConstitutions(device.id).includes(hash))
     )
-      work.push({ subject, waitingFor: [], run: async () => this.#copy() });
+      work.push({ subject, waitingFor: [], run: copy });
     const waitingFor = keys
       .flatMap(({ keyset }) => this.#packages.recoverable(keyset) ?? [])
       .filter((shared) => !this.isAcknowledgedFor(shared))
@@ -277,18 +289,6 @@ export class RecoverySet {
     if (waitingFor.length > 0)
       work.push({ subject: "acknowledgements", waitingFor: [...new Set(waitingFor)] });
     return work;
-  }
-
-  /**
-   * Writes this member's copies of the records that a recovery needs. With nothing to copy, it
-   * writes an empty note, which acknowledges the current constitution.
-   */
-  #copy(): void {
-    const constitution = this.#context.ledger.state.constitution.hash;
-    const events = this.#recordsToCopy().map(({ bytes }) => bytes);
-    const all = batches(events, Infinity, COPY_BYTES, ({ length }) => length);
-    for (const batch of all.length > 0 ? all : [[]])
-      copies.write(this.#context, { constitution, events: batch });
   }
 }
 

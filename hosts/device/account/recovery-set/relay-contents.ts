@@ -12,8 +12,11 @@ import { recentEvents } from "../../../../runtime/ledger/live.ts";
 import { PACKAGES_SESSION } from "../packages.ts";
 import { decidesRecovery, recoveryEvents } from "./recovery-events.ts";
 import { SECRETS_SESSION, secretNotes } from "../secret-records.ts";
-import { guardiansOf } from "../sharing.ts";
+import { guardiansOf, idsOf } from "../sharing.ts";
 import { counterAndLockVotes } from "./lost-history.ts";
+import { KITS_SESSION, kitMembers } from "../kits/notes.ts";
+import { neededShares } from "../kits/sealed-shares.ts";
+import { endorsements } from "../../../../runtime/membership/endorsement.ts";
 
 /**
  * The number of most recently used counters and locks whose votes are stored. The others cannot
@@ -38,7 +41,8 @@ export function membershipEvents(ledger: Ledger): readonly SignedEvent[] {
  *   presence tickets;
  * - the acknowledgements in which members copy the recovery set: all that hold copies, and each
  *   member's latest;
- * - the events that decide recoveries.
+ * - the events that decide recoveries;
+ * - the notes about kits, with the sealed shares that are still needed, and all that a kit has signed.
  *
  * Events of removed members are omitted, since a reader would not admit them without all of their
  * author's earlier events.
@@ -66,6 +70,9 @@ export function recoverySetEvents(ledger: Ledger): readonly SignedEvent[] {
     ...latestPerAuthorAndStep([...acknowledgements, ...offers, ...epochVotes]),
     ...recentCounterAndLockVotes(ledger),
     ...recoveryEvents(ledger),
+    ...notes(KITS_SESSION, "SealedShare"),
+    ...neededShares(ledger).flatMap(({ note, isAdmitted }) => (isAdmitted ? note : [])),
+    ...endorsements.read(ledger).filter(({ author }) => idsOf(kitMembers(ledger)).includes(author)),
   ];
   return [...new Set(events)].filter(({ author }) => state.member(author) !== undefined);
 }
@@ -79,7 +86,8 @@ export function uploadDelayAfter(
   { account, session, type }: SignedEvent,
 ): number | undefined {
   const sessions = [FORMAT_SESSION, SECRETS_SESSION, PACKAGES_SESSION, skipNotes.session];
-  if (type === "AdoptConstitution" || [...sessions, copies.session].includes(session)) return 1;
+  if (type === "AdoptConstitution" || [...sessions, copies.session, KITS_SESSION].includes(session))
+    return 1;
   if (session === account) return 10;
   return decidesRecovery(ledger, session) ? 1 : undefined;
 }

@@ -14,7 +14,7 @@ import { integer, oneOf, record } from "../../../../runtime/schema.ts";
 import { voterIds } from "../calls.ts";
 import type { AccountContext } from "../context.ts";
 import type { DueWork } from "../reconcile.ts";
-import { guardiansOf, idsOf } from "../sharing.ts";
+import { guardiansOf, idsOf, liveMembers } from "../sharing.ts";
 
 export interface RelaySwitch {
   /**
@@ -78,7 +78,7 @@ export function separatedSince(
  * there are any.
  */
 export function pendingSwitches(context: AccountContext): readonly DueWork[] {
-  const waitingFor = idsOf(context.ledger.state.constitution.members).filter(
+  const waitingFor = idsOf(liveMembers(context.ledger)).filter(
     (id) => separatedSince(context, id) !== undefined,
   );
   if (waitingFor.length === 0) return [];

@@ -13,6 +13,7 @@ import { fits, integer, oneOf, record, text } from "../../../../runtime/schema.t
 import { encode, readCbor } from "../../../../runtime/value/cbor.ts";
 import type { KeyContext } from "../key-change/context.ts";
 import type { Attempt } from "../recovery-log.ts";
+import { cooldownOfKit } from "../../../../runtime/membership/kit.ts";
 
 /** The step of the recovery protocol in which each guardian approves. */
 const APPROVAL = "CollectGuardianApproval";
@@ -74,6 +75,13 @@ export function enterCooldown(context: KeyContext, attempt: Attempt): number | u
     sightings.write(context, { session: attempt.id, saw: "approvals" });
   const approved = approvedAt(context, attempt);
   return approved === undefined ? undefined : approved + 1;
+}
+
+/** Like `enterCooldown`, for a kit's attempt. The protocol needs a cooldown, so a kit without one dates it back. */
+export function kitSleepsSince(context: KeyContext, attempt: Attempt): number | undefined {
+  return cooldownOfKit(attempt.leader) > 0
+    ? enterCooldown(context, attempt)
+    : context.time.epoch() - attempt.params.cooldown;
 }
 
 /** Returns the latest epoch from which this device or a new one counts the cooldown. */

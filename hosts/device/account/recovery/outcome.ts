@@ -28,6 +28,8 @@ import { beforeAdopting } from "../recovery-set/lost-history.ts";
 import { REJOIN } from "../refusal.ts";
 import { abortedBy, authorsOf } from "../session-log.ts";
 import { guardiansOf, idsOf, isSameSet } from "../sharing.ts";
+import { keepSealedShares } from "../kits/sealing.ts";
+import { rosterAfter } from "../recovery-log.ts";
 import type { Attempt } from "../recovery-log.ts";
 import { confirmRecovery } from "./release.ts";
 
@@ -188,7 +190,7 @@ export class RecoveryOutcomes {
     )
       return undefined;
     const admissionBase = this.#baseIfJustAdmitted(attempt);
-    if (admissionBase !== undefined && this.#hasTakenPart(attempt))
+    if (admissionBase !== undefined && (recoveries.isByKit(attempt) || this.#hasTakenPart(attempt)))
       return () => this.#adopt(attempt, admissionBase);
     if (!recoveries.isAuthentic(attempt)) return undefined;
     if (remove.some((one) => one.device === device.id))
@@ -273,15 +275,18 @@ export class RecoveryOutcomes {
    * recovery if it is missing, and letting the session finish.
    */
   async #adopt(attempt: Attempt, base: Constitution): Promise<void> {
-    const { recoveries, reconciler, time } = this.#context;
+    const { ledger, reconciler, time } = this.#context;
     await (
       await this.#dueEndorsement(attempt)
     )?.();
     await reconciler.until(() => !this.#isRunningHere(attempt), {
       deadline: time.epoch() + WIND_DOWN_EPOCHS,
     });
-    const roster = recoveries.rosterAfter(attempt, base);
-    if (!this.#hasFinalOutcome(attempt)) beforeAdopting(this.#context, roster.constitution);
+    const roster = rosterAfter(ledger, attempt.params, base);
+    if (!this.#hasFinalOutcome(attempt)) {
+      beforeAdopting(this.#context, roster.constitution);
+      keepSealedShares(this.#context, roster.constitution);
+    }
     this.#changeRoster(attempt, "adopted", roster);
   }
 
@@ -309,11 +314,17 @@ export class RecoveryOutcomes {
     const [consequence, remedy] = NOT_ADOPTED[outcome];
     this.#outcomes.set(attempt.id, outcome);
     const { add } = recoveries.request(attempt);
+    const [by, alarm] = recoveries.isByKit(attempt)
+      ? [`the words of ${attempt.leader}`, "someone else has the words, and with them every key"]
+      : [
+          `the guardians ${recoveries.dealersOf(attempt).join(", ")}`,
+          "contact the guardians: someone else now holds the entrusted keys",
+        ];
     onError(
       new ProtocolError({
         code: "NotAdmitted",
-        what: `the guardians ${recoveries.dealersOf(attempt).join(", ")} have recovered the account to ${add.join(", ")}, and ${consequence}`,
-        todo: `If you asked for that, ${remedy}. If not, contact the guardians: someone else now holds the entrusted keys`,
+        what: `${by} have recovered the account to ${add.join(", ")}, and ${consequence}`,
+        todo: `If you asked for that, ${remedy}. If not, ${alarm}`,
         where: { device: device.id },
       }),
     );
@@ -400,7 +411,7 @@ export class RecoveryOutcomes {
       const claim = {
         session: attempt.id,
         base: base.hash,
-        recovered: recoveries.rosterAfter(attempt, base).constitution.hash,
+        recovered: rosterAfter(ledger, attempt.params, base).constitution.hash,
         commitments: publicPackage.commitments,
         number: memberNumber(publicPackage, device.id),
       };

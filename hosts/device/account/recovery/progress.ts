@@ -26,6 +26,11 @@ export function awaitedIn(context: KeyContext, attempt: Attempt): readonly strin
   const { ledger, recoveries, time } = context;
   const { leader, params, participants } = attempt;
   const guardians = remainingGuardians(context, attempt);
+  // The new device plays the kit's roles too.
+  if (recoveries.isByKit(attempt))
+    return time.epoch() < (cooldownEnd(context, attempt) ?? 0)
+      ? []
+      : membersOf(participants, "seeker");
   const approvers = guardians.filter((id) => hasApproved(ledger, attempt.id, id));
   if (approvers.length < params.threshold) return guardians.filter((id) => !approvers.includes(id));
   const withoutStep = (step: string, ids: readonly string[]): readonly string[] =>

@@ -17,6 +17,7 @@ import type { AccountContext } from "../context.ts";
 import { readRecords, retiresReplacedKeys, writeRecord } from "../secret-records.ts";
 import { idsOf } from "../sharing.ts";
 import { recipientKeys } from "./recipients.ts";
+import { isRecoveryKit } from "../../../../runtime/membership/kit.ts";
 
 export const KEY_ID_BYTES = 16;
 
@@ -194,7 +195,7 @@ export class DataKeys {
   }
 
   /**
-   * Returns a label for the set of devices removed so far. A data key that was announced under
+   * Returns a label for the set of devices and kits removed so far. A data key that was announced under
    * another label predates a removal, so a removed device may know it.
    */
   #generationLabel(kind: KeyKind): string {
@@ -204,7 +205,7 @@ export class DataKeys {
 
   #removedIds(): readonly string[] {
     const { former } = this.#context.ledger.state.constitution;
-    return idsOf(former.filter((one) => one.kind === "device")).toSorted();
+    return idsOf(former.filter((one) => one.kind === "device" || isRecoveryKit(one))).toSorted();
   }
 }
 
@@ -223,6 +224,6 @@ async function saveDataKeys(device: Device, keys: readonly Uint8Array[]): Promis
   await unguarded(device.erasable).save(KEYS_FILE, encode({ version: 2, keys }));
 }
 
-function withKeyId(key: Uint8Array): DataKey {
+export function withKeyId(key: Uint8Array): DataKey {
   return { id: toHex(labelled("aura/data-key/id/v1", key).subarray(0, KEY_ID_BYTES)), key };
 }

@@ -9,6 +9,7 @@ import { lengthPrefixed } from "../../../../runtime/crypto/hash.ts";
 import { open, seal, sealingKeyOf } from "../../../../runtime/crypto/hpke.ts";
 import type { AccountContext } from "../context.ts";
 import { readRecords, writeRecord } from "../secret-records.ts";
+import type { Device, Ledger } from "../../../../runtime/index.ts";
 
 const info = "aura/rewrap/v2";
 
@@ -29,7 +30,7 @@ export async function publishRecipientKey(context: AccountContext): Promise<void
  * `unseal` needs the same value
  */
 export async function sealTo(
-  { ledger, device }: AccountContext,
+  { ledger, device }: { readonly ledger: Ledger; readonly device: Pick<Device, "random"> },
   recipient: Uint8Array,
   subject: string,
   plaintext: Uint8Array,
@@ -48,8 +49,17 @@ export function unseal(
   subject: string,
   sealed: Uint8Array,
 ): Promise<Uint8Array | undefined> {
-  const aad = lengthPrefixed(context.ledger.account, subject);
-  return open(recipientSecret(context), { info, aad, sealed }).catch(ignoreInvalid);
+  return unsealWith(recipientSecret(context), context.ledger.account, subject, sealed);
+}
+
+/** Like `unseal`, with another recipient's secret. */
+export function unsealWith(
+  secret: Uint8Array,
+  account: string,
+  subject: string,
+  sealed: Uint8Array,
+): Promise<Uint8Array | undefined> {
+  return open(secret, { info, aad: lengthPrefixed(account, subject), sealed }).catch(ignoreInvalid);
 }
 
 /**

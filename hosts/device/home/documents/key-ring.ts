@@ -15,6 +15,7 @@ import { SECRETS_SESSION, readRecords } from "../../account/secret-records.ts";
 import type { DataKey } from "../../account/secrets/data-keys.ts";
 import type { OpenDevice } from "../lifecycle.ts";
 import { idsOfUsedLogs } from "./log-use.ts";
+import { idsOf, liveMembers } from "../../account/sharing.ts";
 
 /**
  * Epochs to wait for a data key that the ledger mentions and this device lacks, before continuing
@@ -92,7 +93,7 @@ export class KeyRing {
   get senders(): readonly string[] {
     const { ledger, device } = this.#open;
     if (this.isComplete || this.holders.length > 0) return this.holders;
-    return ledger.state.constitution.members.map(({ id }) => id).filter((id) => id !== device.id);
+    return idsOf(liveMembers(ledger)).filter((id) => id !== device.id);
   }
 
   /**

@@ -173,6 +173,12 @@ export class AccountChannel {
     return state === "disconnected" || state === "loading" || this.mailboxes.isBehind();
   }
 
+  /** See `Board.offeredKeys`. */
+  offerKeys(keys: readonly Uint8Array[]): void {
+    this.board.offeredKeys = keys;
+    this.refresh();
+  }
+
   /**
    * Starts reading the latest announced channel, for a restored device that has missed a change of
    * members. The events that prove the change were first posted under an earlier channel key, which

@@ -51,13 +51,22 @@ export interface BoardOptions {
  */
 const MAX_REPEATS = 64;
 
+export const NOTICES_LOG = "notices";
+
+/** Derives the board's key from the account's first channel key. */
+export function firstBoardKey(roomKey: Uint8Array): Uint8Array {
+  return labelled("aura/board/v1", roomKey);
+}
+
 export class Board {
+  /** Channel keys from elsewhere, as from a recovery kit. One is used if the announcement in force names it. */
+  offeredKeys: readonly Uint8Array[] = [];
   readonly #reader: NoticeReader & Pick<BoardOptions, "ledger">;
   /**
    * The key of the board, the relay log that announces key rotations. It is derived from the
    * account's first channel key, and carried along as `boardKey` after a rotation.
    */
-  readonly #key: Uint8Array;
+  readonly key: Uint8Array;
   /**
    * The relay channel of the board (the log of key-rotation announcements) itself. Its key never
    * changes.
@@ -93,9 +102,9 @@ export class Board {
   constructor(options: BoardOptions, secret: ChannelSecret, onNotice: () => void) {
     const { relay, device, ledger } = options;
     this.#lastNotice = options.lastNotice;
-    this.#key = secret.boardKey ?? labelled("aura/board/v1", secret.roomKey);
-    this.relayChannel = new RelayChannel(this.#key, device.random);
-    this.#reader = { device, ledger, logId: this.relayChannel.document("notices") };
+    this.key = secret.boardKey ?? firstBoardKey(secret.roomKey);
+    this.relayChannel = new RelayChannel(this.key, device.random);
+    this.#reader = { device, ledger, logId: this.relayChannel.document(NOTICES_LOG) };
     this.#log = relay.log(this.#reader.logId);
     this.close = this.#log.read((messages) => {
       const events: Uint8Array[] = [];
@@ -127,9 +136,12 @@ export class Board {
       this.#save(announcement);
       return undefined;
     }
+    const { left, commitment } = announcement;
+    const offered = this.offeredKeys.find((key) => commitmentTo(key) === commitment);
+    if (offered !== undefined) return { roomKey: offered, left, boardKey: this.key };
     for (const one of [announcement, ...this.#forwardsOf(announcement)]) {
       const key = await openNotice(one, this.#reader, this.#ownRequests.get(announcement.left));
-      if (key !== undefined) return { roomKey: key, left: announcement.left, boardKey: this.#key };
+      if (key !== undefined) return { roomKey: key, left: announcement.left, boardKey: this.key };
     }
     return undefined;
   }
@@ -186,6 +198,11 @@ export class Board {
     );
     if (key === undefined) await this.#request(announcement.left);
     return key;
+  }
+
+  /** Returns true if a reader of the board could tell that `kept` is a key of the account's channel. */
+  hasAnnounced(kept: ChannelSecret): boolean {
+    return kept.left === 0 || this.#announcements.some((one) => announcesKey(one, kept));
   }
 
   /** Returns true if this device has asked for the current channel key, and still lacks it. */

@@ -52,24 +52,28 @@ interface MovesOptions {
   readonly ledger: Ledger;
 }
 
-export class Moves {
+export const MOVES_LOG = "moves";
+
+/** The announcements in one relay log. */
+export class MoveList {
+  /** The id of that log. */
   readonly channel: string;
-  readonly close: () => void;
-  readonly #options: MovesOptions;
+  readonly #ledger: Ledger;
   readonly #moves: Move[] = [];
   readonly #isSigned = new Map<Move, boolean>();
 
-  constructor(options: MovesOptions, onChange: () => void) {
-    const { relay, relayChannel } = options;
-    this.#options = options;
-    this.channel = relayChannel.document("moves");
-    this.close = relay.log(this.channel).read((messages) => {
-      for (const opened of messages.flatMap((sealed) => relayChannel.open(sealed) ?? [])) {
-        const reading = readCbor(opened, { maxBytes: 4096, maxDepth: 1 });
-        if (reading.ok && fits(schema, reading.value)) this.#moves.push(reading.value);
-      }
-      if (this.#moves.length > 0) onChange();
-    });
+  constructor(ledger: Ledger, channel: string) {
+    this.#ledger = ledger;
+    this.channel = channel;
+  }
+
+  /** Takes decrypted messages of the log. Returns true if it has any announcement. */
+  add(messages: readonly Uint8Array[]): boolean {
+    for (const message of messages) {
+      const reading = readCbor(message, { maxBytes: 4096, maxDepth: 1 });
+      if (reading.ok && fits(schema, reading.value)) this.#moves.push(reading.value);
+    }
+    return this.#moves.length > 0;
   }
 
   /**
@@ -77,7 +81,7 @@ export class Moves {
    * should stay.
    */
   destination(url: string): string | undefined {
-    const moves = this.#validMoves();
+    const moves = this.validMoves();
     const [last] = moves;
     if (last === undefined || last.to === url) return undefined;
     const has = (wanted: Move["kind"]): boolean =>
@@ -92,12 +96,50 @@ export class Moves {
   }
 
   /**
+   * Returns the announcements of a move to another relay that a current voter has signed, latest
+   * first.
+   */
+  protected validMoves(): readonly Move[] {
+    const { voters } = this.#ledger.state.constitution;
+    return this.#moves
+      .filter((move) => {
+        const key = voters.find(({ id }) => id === move.author)?.signingKey;
+        return (
+          key !== undefined &&
+          getOrMake(this.#isSigned, move, () =>
+            signatures.verify(key, this.signedBytes(move), move.signature),
+          )
+        );
+      })
+      .toSorted((a, b) => b.serial - a.serial || (a.to < b.to ? -1 : 1));
+  }
+
+  protected signedBytes({ author, kind, serial, from, to }: Omit<Move, "signature">): Uint8Array {
+    return labelled("aura/relay-move/v1", this.channel, encode({ author, kind, serial, from, to }));
+  }
+}
+
+/** Follows a relay channel's announcements, and makes this device's. */
+export class Moves extends MoveList {
+  readonly close: () => void;
+  readonly #options: MovesOptions;
+
+  constructor(options: MovesOptions, onChange: () => void) {
+    const { relay, relayChannel, ledger } = options;
+    super(ledger, relayChannel.document(MOVES_LOG));
+    this.#options = options;
+    this.close = relay.log(this.channel).read((messages) => {
+      if (this.add(messages.flatMap((sealed) => relayChannel.open(sealed) ?? []))) onChange();
+    });
+  }
+
+  /**
    * Builds the signed, encrypted announcements of the account's move, for the old relay and the new
    * one.
    */
   announce(from: string, to: string, epoch: number): Readonly<Record<Move["kind"], Uint8Array>> {
     const { device, relayChannel } = this.#options;
-    const serial = Math.max(epoch, (this.#validMoves()[0]?.serial ?? 0) + 1);
+    const serial = Math.max(epoch, (this.validMoves()[0]?.serial ?? 0) + 1);
     const seal = (kind: Move["kind"]): Uint8Array => {
       const move = {
         version: 2,
@@ -107,33 +149,10 @@ export class Moves {
         from: hashUrl(from),
         to,
       } as const;
-      const signature = signatures.sign(device.signing.secretKey, this.#signedBytes(move));
+      const signature = signatures.sign(device.signing.secretKey, this.signedBytes(move));
       return relayChannel.seal(encode({ ...move, signature }));
     };
     return { departure: seal("departure"), arrival: seal("arrival") };
-  }
-
-  /**
-   * Returns the announcements of a move to another relay that a current voter has signed, latest
-   * first.
-   */
-  #validMoves(): readonly Move[] {
-    const { voters } = this.#options.ledger.state.constitution;
-    return this.#moves
-      .filter((move) => {
-        const key = voters.find(({ id }) => id === move.author)?.signingKey;
-        return (
-          key !== undefined &&
-          getOrMake(this.#isSigned, move, () =>
-            signatures.verify(key, this.#signedBytes(move), move.signature),
-          )
-        );
-      })
-      .toSorted((a, b) => b.serial - a.serial || (a.to < b.to ? -1 : 1));
-  }
-
-  #signedBytes({ author, kind, serial, from, to }: Omit<Move, "signature">): Uint8Array {
-    return labelled("aura/relay-move/v1", this.channel, encode({ author, kind, serial, from, to }));
   }
 }
 

@@ -158,7 +158,7 @@ export function readNotice(encoded: Uint8Array): ChannelNotice | undefined {
 export function isSignedWith(
   key: Uint8Array,
   body: ChannelNotice,
-  { ledger, logId }: NoticeReader,
+  { ledger, logId }: Omit<NoticeReader, "device">,
 ): boolean {
   return signatures.verify(key, signedBytes(ledger, logId, body), body.signature);
 }

@@ -13,6 +13,10 @@ import { CHANNEL_KEY_BYTES } from "../../transport/place.ts";
 
 const NONCE_BYTES = 24;
 
+export function logIdOf(channelKey: Uint8Array, name: string): string {
+  return bs58check.encode(hkdf(channelKey, name, "aura/room/document/v1", 16));
+}
+
 export class RelayChannel {
   readonly #key: Uint8Array;
   readonly #messageKey: Uint8Array;
@@ -39,7 +43,7 @@ export class RelayChannel {
    * the key.
    */
   document(name: string): string {
-    return bs58check.encode(hkdf(this.#key, name, "aura/room/document/v1", 16));
+    return logIdOf(this.#key, name);
   }
 
   seal(message: Uint8Array): Uint8Array {

@@ -7,6 +7,7 @@ import { EVENT_HASH } from "../../../../runtime/event/envelope.ts";
 import type { SignedEvent } from "../../../../runtime/event/envelope.ts";
 import type { MemoryLedger } from "../../../../runtime/ledger/memory.ts";
 import { votedConstitutions } from "../../../../runtime/membership/voted.ts";
+import { isKitId } from "../../../../runtime/membership/kit.ts";
 
 /** The protocols whose sessions belong to the proof. */
 const PROOF_PROTOCOLS = new Set(["recovery", "resharing", "protected-resharing"]);
@@ -26,7 +27,10 @@ export function removalProof(ledger: MemoryLedger, left: number): readonly Signe
   while (unvoted !== undefined && voted.has(unvoted.hash))
     unvoted = state.past(unvoted.previous ?? "");
   if (unvoted === undefined || unvoted.former.length <= left) return [];
-  const isNeeded = ({ type, session }: SignedEvent): boolean => {
+  const isNeeded = ({ type, session, payload }: SignedEvent): boolean => {
+    // Omit the secrets for a kit: the proof is permanent, and a revoked kit can still read this channel.
+    const to = typeof payload === "object" && payload !== null && "to" in payload && payload.to;
+    if (typeof to === "string" && isKitId(state.constitution, to)) return false;
     if (session === ledger.account) return type === "AdoptConstitution";
     // A session's id is normally an event hash. Notes use reserved names instead.
     const isNote = !EVENT_HASH.test(session);

@@ -142,10 +142,25 @@ export class StoredSet {
 
   /** True if the relay's log has every ledger event that belongs to this stored set. */
   get isComplete(): boolean {
-    return (
-      this.isCurrent &&
-      this.#contents.events().every(({ hash }) => this.#hashesAtRelay.has(shortHash(hash)))
-    );
+    return this.isCurrent && this.holds(() => true);
+  }
+
+  /** Returns true if the relay had all of the set's events that match, when its log was last read. */
+  holds(matters: (event: SignedEvent) => boolean): boolean {
+    return this.#contents
+      .events()
+      .every((event) => !matters(event) || this.#hashesAtRelay.has(shortHash(event.hash)));
+  }
+
+  /** Reads the log again from its start. A reader does not notice the deletion of messages before its cursor. */
+  reread(): void {
+    this.#stopReading?.();
+    this.#stopReading = undefined;
+    this.#cursor = "";
+    this.#forgetLogContents();
+    this.isCurrent = false;
+    this.#relayLostMessages = true;
+    this.#read();
   }
 
   /**

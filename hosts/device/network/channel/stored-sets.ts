@@ -9,6 +9,10 @@ import type { NegotiatedClient } from "../../../wire/log-client.ts";
 import type { RelayChannel } from "./relay-channel.ts";
 import { StoredSet } from "./stored-set.ts";
 import type { SetContents, StoredSetOptions } from "./stored-set.ts";
+import type { SignedEvent } from "../../../../runtime/event/envelope.ts";
+
+export const MEMBERSHIP_LOG = "membership";
+export const RECORDS_LOG = "recovery-set";
 
 export interface RecoveryContents {
   readonly membership: SetContents;
@@ -54,6 +58,16 @@ export class StoredSets {
    */
   get isComplete(): boolean {
     return this.#all.every(({ isComplete }) => isComplete);
+  }
+
+  /** See `StoredSet.holds`. */
+  holds(matters: (event: SignedEvent) => boolean): boolean {
+    return this.#records !== undefined && this.#all.every((set) => set.holds(matters));
+  }
+
+  /** See `StoredSet.reread`. Nobody can delete the membership votes. */
+  reread(): void {
+    this.#records?.reread();
   }
 
   /**

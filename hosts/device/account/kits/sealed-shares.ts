@@ -1,0 +1,62 @@
+/**
+ * Selects the shares that devices have sealed to the account's kits. The shares of an earlier
+ * sharing open the same key, so they are kept until every holder of the current one has sealed its own.
+ */
+import { packageHash } from "../../../../protocols/index.ts";
+import type { PublicPackage } from "../../../../protocols/index.ts";
+import { describedPackage } from "../../../../protocols/resharing/certificate.ts";
+import { equalBytes } from "../../../../runtime/crypto/hash.ts";
+import { getOrMake } from "../../../../runtime/get-or-make.ts";
+import type { Ledger, SignedEvent } from "../../../../runtime/index.ts";
+import { keptNotes } from "../../../../runtime/ledger/kept-notes.ts";
+import type { KeptNote } from "../../../../runtime/ledger/kept-notes.ts";
+import type { Note } from "../../../../runtime/ledger/notes.ts";
+import { kitMembers, sealedShares } from "./notes.ts";
+import type { SealedShare } from "./notes.ts";
+
+export type HashedPackage = PublicPackage & { readonly hash: Uint8Array };
+
+export interface KeptShare extends KeptNote<SealedShare> {
+  readonly shared: HashedPackage;
+}
+
+const packages = new WeakMap<SignedEvent, HashedPackage | undefined>();
+
+/** Returns the package that a note describes, unless it is malformed or lacks the note's author. */
+export function packageIn(note: Note<SealedShare>): HashedPackage | undefined {
+  return getOrMake(packages, note, () => {
+    const { keyset, members, commitments } = note.payload;
+    const shared = describedPackage(note.account, { keyset, members, commitments });
+    return shared?.members.includes(note.author) === true
+      ? { ...shared, hash: packageHash(shared) }
+      : undefined;
+  });
+}
+
+/** Returns the sealed shares that a present kit needs for the account's current keys. */
+export function neededShares(ledger: Ledger): readonly KeptShare[] {
+  const kits = kitMembers(ledger);
+  const all = kits.length === 0 ? [] : keptNotes(ledger, sealedShares);
+  return kits.flatMap(({ id }) =>
+    ledger.state.constitution.keys.flatMap((key) => {
+      const ofKey = all.flatMap((kept) => {
+        const { to, commitments } = kept.note.payload;
+        const isOfKey = to === id && equalBytes(commitments[0] ?? new Uint8Array(), key.groupKey);
+        const shared = isOfKey ? packageIn(kept.note) : undefined;
+        return shared?.keyset === key.keyset ? { ...kept, shared } : [];
+      });
+      const current = ofKey.filter(({ shared }) => equalBytes(shared.hash, key.packageHash));
+      const isComplete = current[0]?.shared.members.every(
+        (holder) =>
+          ledger.state.member(holder) !== undefined &&
+          current.some(({ note }) => note.author === holder),
+      );
+      return isComplete === true ? current : ofKey;
+    }),
+  );
+}
+
+/** Returns true if the share's author or one of its keepers is among these members. */
+export function isKeptBy({ note, keepers }: KeptShare, members: readonly string[]): boolean {
+  return [note.author, ...keepers].some((id) => members.includes(id));
+}

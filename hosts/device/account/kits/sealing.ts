@@ -1,0 +1,171 @@
+/** Background work that seals this device's shares to each recovery kit, and asks its user first. */
+import { accepted, rejected } from "../../../../dsl/index.ts";
+import type { Verdict } from "../../../../dsl/index.ts";
+import { packageHash } from "../../../../protocols/index.ts";
+import type { Asking, KeyShare } from "../../../../protocols/index.ts";
+import { equalBytes, toHex } from "../../../../runtime/crypto/hash.ts";
+import type { Constitution } from "../../../../runtime/index.ts";
+import { copyEvents } from "../../../../runtime/ledger/kept-notes.ts";
+import { askWhileWanted } from "../asking.ts";
+import { voterIds } from "../calls.ts";
+import { onClose } from "../context.ts";
+import type { KeyContext } from "../key-change/context.ts";
+import { ableHolders } from "../key-change/targets.ts";
+import { askPolicy } from "../policy.ts";
+import type { DueWork } from "../reconcile.ts";
+import { sealTo } from "../secrets/recipients.ts";
+import { idsOf, lineageOf } from "../sharing.ts";
+import { KITS_SESSION, kitConsents, kitsOf, sealedShares } from "./notes.ts";
+import type { Kit } from "./notes.ts";
+import { isKeptBy, neededShares } from "./sealed-shares.ts";
+
+/**
+ * Asks the user the question of an `entrust` of every key to the kit, and records a consent.
+ * @param proposer the device that has made the kit, if this one knows it
+ */
+export async function askToEntrust(
+  context: KeyContext,
+  { id, signingKey }: Pick<Kit, "id" | "signingKey">,
+  proposer: string,
+  asking: Asking,
+): Promise<Verdict> {
+  const { policy, ledger } = context;
+  const after = { members: [id], threshold: 1 };
+  const keys = ledger.state.constitution.keys.map(({ keyset }) => ({ keyset, after }));
+  const change = { operation: "entrust", proposer, keys, remove: [] } as const;
+  const questions =
+    policy?.keyChange === undefined
+      ? keys.map(({ keyset }) => () => {
+          const request = { ...after, keyset, proposer, replaces: false };
+          return askPolicy(policy, "reshare", request, asking);
+        })
+      : [() => askPolicy(policy, "keyChange", change, asking)];
+  for (const ask of questions) {
+    const verdict = await ask();
+    if (!verdict.accepted) return verdict;
+  }
+  if (asking.signal.aborted) return rejected("Withdrawn", "the question was withdrawn");
+  kitConsents.write(context, { signingKey });
+  return accepted;
+}
+
+/**
+ * Copies the sealed shares that no voter of `next` has written or copied. Call it before adopting a
+ * recovery, which can retract the lost devices' notes, and with them a key that only a kit still has.
+ */
+export function keepSealedShares(context: KeyContext, next: Constitution): void {
+  const voters = idsOf(next.voters);
+  const unkept = neededShares(context.ledger).filter((share) => !isKeptBy(share, voters));
+  if (unkept.length > 0 && voters.includes(context.device.id))
+    copyEvents(
+      context,
+      unkept.map(({ note }) => note),
+    );
+}
+
+export class KitSealing {
+  readonly #context: KeyContext;
+  /** The kits that this device's user has refused. The question is repeated after a restart. */
+  readonly #refused = new Set<string>();
+
+  constructor(context: KeyContext) {
+    this.#context = context;
+  }
+
+  start(): void {
+    const { ledger, reconciler, signal } = this.#context;
+    reconciler.add({ kind: "kit", on: ["voter"], due: () => this.#due() });
+    onClose(
+      signal,
+      ledger.subscribe(() => reconciler.wake(), { session: KITS_SESSION }),
+    );
+  }
+
+  async #due(): Promise<readonly DueWork[]> {
+    const { ledger, device } = this.#context;
+    const kits = kitsOf(ledger);
+    if (kits.length === 0) return [];
+    const work: DueWork[] = [];
+    const needed = neededShares(ledger);
+    const shares = await this.#ownShares();
+    for (const kit of kits) {
+      const sealed = needed.filter(({ note }) => note.payload.to === kit.id);
+      const hasSealed = (holder: string, hash: Uint8Array): boolean =>
+        sealed.some(({ note, shared }) => note.author === holder && equalBytes(shared.hash, hash));
+      for (const share of shares) {
+        const hash = packageHash(share.publicPackage);
+        if (hasSealed(device.id, hash)) continue;
+        const run = this.#refused.has(kit.id) ? undefined : () => this.#seal(kit, share);
+        // A question is asked once, whichever shares wait for its answer.
+        const subject = this.#hasConsent(kit) ? `${kit.id} ${toHex(hash)}` : `${kit.id} consent`;
+        work.push({ subject, waitingFor: [device.id], run });
+      }
+      const waitingFor = ledger.state.constitution.keys.flatMap((key) =>
+        ableHolders(this.#context, key.keyset).members.filter(
+          (holder) => holder !== device.id && !hasSealed(holder, key.packageHash),
+        ),
+      );
+      if (waitingFor.length > 0)
+        work.push({ subject: `${kit.id} shares`, waitingFor: [...new Set(waitingFor)] });
+    }
+    const unkept = needed.find((share) => !isKeptBy(share, voterIds(this.#context)));
+    const copy = async (): Promise<void> =>
+      keepSealedShares(this.#context, ledger.state.constitution);
+    return unkept ? [...work, { subject: unkept.note.hash, waitingFor: [], run: copy }] : work;
+  }
+
+  /**
+   * Returns this device's shares of the packages that the account has adopted, or that a recovery
+   * has given it. Any other may be of a key that replaces a stolen one and revokes the kit.
+   */
+  async #ownShares(): Promise<readonly KeyShare[]> {
+    const { ledger, shares, recoveries } = this.#context;
+    const all = await shares.all();
+    return ledger.state.constitution.keys.flatMap(
+      (key) =>
+        all.find(({ publicPackage }) => equalBytes(packageHash(publicPackage), key.packageHash)) ??
+        recoveries.recoveredShare(all, key.keyset) ??
+        [],
+    );
+  }
+
+  /** A device that joined an account with this kit got its shares from holders that had consented. */
+  #hasConsent(kit: Kit): boolean {
+    const { ledger, device } = this.#context;
+    const lists = ({ members }: Constitution, id: string): boolean => idsOf(members).includes(id);
+    const joined = lineageOf(ledger).findLast((one) => lists(one, device.id));
+    return (
+      (joined !== undefined && lists(joined, kit.id)) ||
+      kitConsents
+        .read(ledger)
+        .some(
+          ({ author, payload }) =>
+            author === device.id && equalBytes(payload.signingKey, kit.signingKey),
+        )
+    );
+  }
+
+  async #seal(kit: Kit, { publicPackage, secret }: KeyShare): Promise<void> {
+    const context = this.#context;
+    if (!this.#hasConsent(kit)) return this.#ask(kit);
+    const { keyset, members, commitments } = publicPackage;
+    const subject = toHex(packageHash(publicPackage));
+    const sealed = await sealTo(context, kit.card.payload.sealingKey, subject, secret);
+    if (!context.signal.aborted)
+      sealedShares.write(context, { to: kit.id, keyset, members, commitments, sealed });
+  }
+
+  /** Asks a holder whose vote for the kit was not needed. */
+  async #ask(kit: Kit): Promise<void> {
+    const { ledger, signal } = this.#context;
+    const [maker] = kitConsents
+      .read(ledger)
+      .filter(({ payload }) => equalBytes(payload.signingKey, kit.signingKey))
+      .toSorted((a, b) => a.epoch - b.epoch);
+    const isLate = (): boolean => ledger.state.member(kit.id) === undefined;
+    const verdict = await askWhileWanted({ ledger, signal, isLate }, (asking) =>
+      askToEntrust(this.#context, kit, maker?.author ?? kit.id, asking),
+    );
+    if (verdict?.accepted === false) this.#refused.add(kit.id);
+  }
+}

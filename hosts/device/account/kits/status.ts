@@ -1,0 +1,98 @@
+/** Decides whether a recovery kit's words would bring back each key and all encrypted data. */
+import { present } from "../../../../dsl/support/defined-fields.ts";
+import { earlierKeys } from "../../../../protocols/kept-shares.ts";
+import { equalBytes } from "../../../../runtime/crypto/hash.ts";
+import { cooldownOfKit } from "../../../../runtime/membership/kit.ts";
+import type { KeyContext } from "../key-change/context.ts";
+import type { PendingWork } from "../reconcile.ts";
+import { readRecords } from "../secret-records.ts";
+import type { DataKeys } from "../secrets/data-keys.ts";
+import { idsOf, isSameSharing } from "../sharing.ts";
+import { isIssued, kitMembers, kitsOf } from "./notes.ts";
+import { isKeptBy, neededShares } from "./sealed-shares.ts";
+
+/** The state of one recovery kit. @tier advanced */
+export interface KitStatus {
+  /** The id that `makeRecoveryKit` has returned. It is no secret. */
+  readonly id: string;
+  /** Whether the kit's words would now bring back every key, and every document that the relay has acknowledged. */
+  readonly recoverable: boolean;
+  /** The epochs in which a device can veto a recovery with this kit. Absent if there are none. */
+  readonly cooldown?: number;
+}
+
+/** Whether the relay has a kit's card, succession and recovery set. It cannot if the account has `diverged` from the kit. */
+export type KitAtRelay = "stored" | "unsent" | "diverged";
+
+interface KitsReport {
+  readonly kits: readonly KitStatus[];
+  /** The names of the keys that some kit would bring back. */
+  readonly keysets: readonly string[];
+  readonly pending: readonly PendingWork[];
+}
+
+const OBSTACLES = {
+  unissued:
+    "This kit is still being made. If that call has failed, nobody has its words: call revokeKit",
+  unsent: "Waiting for the relay",
+  diverged:
+    "The members have changed in a way that this kit cannot verify, such as a manual override. Make a new kit, and revoke this one",
+} as const;
+
+export async function reportKits(context: KeyContext, dataKeys: DataKeys): Promise<KitsReport> {
+  const { ledger, hooks } = context;
+  const kits: KitStatus[] = [];
+  const keysets: string[] = [];
+  const pending: PendingWork[] = [];
+  for (const id of idsOf(kitMembers(ledger))) {
+    const kit = isIssued(ledger, id) ? kitsOf(ledger).find((one) => one.id === id) : undefined;
+    const state = kit === undefined ? "unissued" : (hooks.kitAtRelay?.(kit) ?? "unsent");
+    const recoverable = state === "stored" && (await hasEverything(context, dataKeys, id));
+    kits.push({ id, recoverable, ...present({ cooldown: cooldownOfKit(id) || undefined }) });
+    if (state === "stored") keysets.push(...sealedKeysets(context, id));
+    else pending.push({ kind: "kit", subject: id, waitingFor: [], error: OBSTACLES[state] });
+  }
+  return { kits, keysets, pending };
+}
+
+/** Returns true if the ledger has every key and data key sealed to the kit. */
+export async function hasEverything(
+  context: KeyContext,
+  dataKeys: DataKeys,
+  kit: string,
+): Promise<boolean> {
+  const { keys } = context.ledger.state.constitution;
+  return sealedKeysets(context, kit).length === keys.length && hasDataKeys(context, dataKeys, kit);
+}
+
+/** Returns the names of the keys of which a threshold of one sharing is sealed to the kit. */
+function sealedKeysets({ ledger, recoveries }: KeyContext, kit: string): readonly string[] {
+  const { keys, members } = ledger.state.constitution;
+  const adopted = [...keys, ...earlierKeys(ledger.state)];
+  const counted = neededShares(ledger).filter(
+    (share) =>
+      share.note.payload.to === kit &&
+      isKeptBy(share, idsOf(members)) &&
+      // Any device could describe a package in which it has the whole key.
+      (adopted.some(({ packageHash }) => equalBytes(packageHash, share.shared.hash)) ||
+        isSameSharing(share.shared, recoveries.awaitingKey(share.shared.keyset)?.newDevices)),
+  );
+  const complete = counted.filter(({ shared }) => {
+    const same = counted.filter((other) => equalBytes(other.shared.hash, shared.hash));
+    return new Set(same.map(({ note }) => note.author)).size >= shared.threshold;
+  });
+  return [...new Set(complete.map(({ shared }) => shared.keyset))];
+}
+
+/** Returns true if each data key that a device is known to have is wrapped for the kit, by this device if it has the key. */
+async function hasDataKeys(context: KeyContext, dataKeys: DataKeys, kit: string): Promise<boolean> {
+  const wraps = readRecords(context, "WrappedDataKey").filter(({ isByVoter }) => isByVoter);
+  const forKit = wraps.filter(({ to }) => to === kit);
+  const announced = readRecords(context, "NewDataKey").filter(({ isByVoter }) => isByVoter);
+  return (
+    [...announced, ...wraps].every(({ id }) => forKit.some((wrap) => wrap.id === id)) &&
+    (await dataKeys.all()).every(({ id }) =>
+      forKit.some((wrap) => wrap.id === id && wrap.author === context.device.id),
+    )
+  );
+}

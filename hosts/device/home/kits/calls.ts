@@ -1,0 +1,235 @@
+/** Implements `Home.makeRecoveryKit`, `checkKit` and `revokeKit`. */
+import { ProtocolError } from "../../../../dsl/errors/errors.ts";
+import type { Awaitable } from "../../../../dsl/model/action.ts";
+import type { Duration } from "../../../../dsl/model/duration.ts";
+import { equalBytes, fromHex } from "../../../../runtime/crypto/hash.ts";
+import { sealingKeyOf } from "../../../../runtime/crypto/hpke.ts";
+import type { Member } from "../../../../runtime/index.ts";
+import { requireRelease } from "../../../../runtime/ledger/format-support.ts";
+import { allKits, kitId } from "../../../../runtime/membership/kit.ts";
+import { epochsOf } from "../../../../runtime/time/durations.ts";
+import { waitUntil } from "../../../../runtime/time/wait-until.ts";
+import { ifDeviceIsLost } from "../../account/advice.ts";
+import { PEER_WAIT, voterIds } from "../../account/calls.ts";
+import type { CallOptions } from "../../account/calls.ts";
+import { partsOf } from "../../account/device.ts";
+import { WEEK } from "../../account/key-change/context.ts";
+import { issuedKits, kitCards, kitConsents, kitMembers, kitsOf } from "../../account/kits/notes.ts";
+import { openDataKeys, openKey } from "../../account/kits/open-keys.ts";
+import { kitSecrets } from "../../account/kits/secrets.ts";
+import { hasEverything } from "../../account/kits/status.ts";
+import { SEED_BYTES, seedOf, wordsOf } from "../../account/kits/words.ts";
+import type { KeyChangeOptions } from "../../account/options.ts";
+import { MEMBER, whileMember } from "../../account/refusal.ts";
+import { readRecords } from "../../account/secret-records.ts";
+import { idsOf, liveMembers } from "../../account/sharing.ts";
+import type { RelayConnection } from "../../network/relay.ts";
+import { documentCustody } from "../documents/custody.ts";
+import type { OpenDevice } from "../lifecycle.ts";
+import { READING_RELAY } from "../lifecycle.ts";
+import { boardHash } from "./card-log.ts";
+import { withKitView } from "./look-up.ts";
+import type { KitView } from "./look-up.ts";
+import { noLogsError } from "./relay-visit.ts";
+import type { KitUpkeep } from "./upkeep.ts";
+import { anySignal } from "../../../../runtime/time/signals.ts";
+import { throwIfCancelled } from "../folder-mutex.ts";
+
+/** Options of `Home.makeRecoveryKit`. @tier everyday */
+export interface KitOptions extends CallOptions {
+  /**
+   * How long the account's devices can veto a recovery with this kit: a duration such as `"2d"`, or a number of epochs.
+   * There is none by default. It protects the membership, and not the keys or documents.
+   */
+  readonly cooldown?: number | Duration;
+}
+
+/** A new recovery kit. Show the words once, and store them nowhere. @tier everyday */
+export interface RecoveryKit {
+  /** Names the kit in `status().kits` and `revokeKit`. It is no secret. */
+  readonly id: string;
+  /** 24 words. With the relay's URL, they open every key and document of the account. */
+  readonly words: readonly string[];
+}
+
+const MAKING = "making a recovery kit";
+/** The release that introduced kits. */
+const RELEASE = 5;
+/** The most epochs that a call waits for a kit's records to reach the relay. */
+const UPLOAD_WAIT = 20;
+
+export async function makeRecoveryKit(open: OpenDevice, options: KitOptions): Promise<RecoveryKit> {
+  const { ledger, device, time } = open;
+  // A veto triples the cooldown, and the protocol accepts at most 2^32.
+  const cooldown = epochsOf("cooldown", options.cooldown ?? 0, time, { min: 0, max: 2 ** 30 });
+  await open.readyAfterReading(options.signal);
+  open.require(MAKING);
+  const relay = requireRelay(open);
+  const seed = device.random(SEED_BYTES);
+  const { signing, sealing, address } = kitSecrets(seed);
+  const sealingKey = await sealingKeyOf(sealing);
+  const id = kitId(signing.publicKey, cooldown);
+  const member: Member = { id, kind: "guardian", signingKey: signing.publicKey };
+  const anchor = await whileMember(partsOf(open.account), MAKING, options.signal, (signal) =>
+    addKit(open, member, signal),
+  );
+  open.requireOpen();
+  const kit = { ledger, time, device: { id, signing } };
+  const earlier = ledger.state.roster.earlier.map(({ hash }) => hash);
+  const roster = [...earlier.filter((hash) => hash !== anchor), anchor].map(fromHex);
+  const board = boardHash(relay.accountChannel.board.key);
+  kitCards.write(kit, { roster, board, address, sealingKey });
+  await untilUploaded(open, () => isComplete(open, id), options.signal);
+  open.requireOpen("Open it again, call revokeKit for the unfinished kit, and make another");
+  issuedKits.write(kit, {});
+  relay.accountChannel.storedSets.flush();
+  return { id, words: wordsOf(seed) };
+}
+
+/** Has the account vote for the kit, and returns the hash of the constitution that adds it. */
+async function addKit(open: OpenDevice, kit: Member, signal: AbortSignal): Promise<string> {
+  const { ledger, device, time } = open;
+  for (let isFirst = true; ; isFirst = false) {
+    const { hash } = ledger.state.constitution;
+    const members = idsOf(liveMembers(ledger));
+    await open.untilUpgraded(MAKING, members, signal);
+    requireRelease(ledger, members, RELEASE, MAKING, { device: device.id });
+    await requireQuorum(open, signal);
+    if (isFirst) kitConsents.write(open, { signingKey: kit.signingKey });
+    try {
+      const expires = time.epoch() + WEEK;
+      return (await open.account.keeper.change({ add: [kit] }, { signal, expires })).hash;
+    } catch (error) {
+      // If another change was adopted first, loop to propose this one on top of it.
+      if (signal.aborted || open.isClosed || ledger.state.constitution.hash === hash) throw error;
+    }
+  }
+}
+
+async function requireQuorum(open: OpenDevice, signal: AbortSignal): Promise<void> {
+  const { ledger, device, network } = open;
+  const offline = (): readonly string[] =>
+    voterIds(open).filter((id) => id !== device.id && !network.connected.includes(id));
+  const hasQuorum = (): boolean =>
+    voterIds(open).length - offline().length >= ledger.state.constitution.quorum;
+  const describe = () => ({ kind: "call", subject: MAKING, waitingFor: offline() });
+  const isOnline = await open.callUntil(hasQuorum, PEER_WAIT, describe, signal);
+  open.requireOpen();
+  throwIfCancelled(signal);
+  if (isOnline) return;
+  throw open.error(
+    "Timeout",
+    `${MAKING} needs the consent of ${ledger.state.constitution.quorum} devices, and ${offline().join(", ")} did not come online`,
+    `Bring them online, and try again. ${ifDeviceIsLost(ledger)}`,
+    offline(),
+  );
+}
+
+export async function checkKit(
+  open: OpenDevice,
+  words: string | readonly string[],
+  { signal }: CallOptions,
+): Promise<boolean> {
+  const secrets = kitSecrets(seedOf(words));
+  await open.readyAfterReading(signal);
+  open.require("checking a recovery kit", MEMBER);
+  const { ledger, time } = open;
+  const kit = allKits(ledger.state.constitution).find(({ signingKey }) =>
+    equalBytes(signingKey, secrets.signing.publicKey),
+  );
+  if (kit === undefined)
+    throw new ProtocolError({
+      code: "InvalidInput",
+      reason: "OtherAccount",
+      what: "the words are valid, but are not those of a kit of this account",
+      todo: "Enter the words that makeRecoveryKit has returned for this account",
+    });
+  if (ledger.state.member(kit.id) === undefined) return false;
+  const relay = requireRelay(open);
+  await untilUploaded(open, () => isComplete(open, kit.id), signal);
+  const stop = signal === undefined ? open.closing : anySignal([signal, open.closing]);
+  const options = { connect: open.connectTo.bind(open), time, signal: stop };
+  return withKitView(relay.place().url, secrets, options, (view) => opensAll(open, view)).catch(
+    (error: unknown) => {
+      open.requireOpen();
+      if (error instanceof ProtocolError && error.code === "NotAdmitted") return false;
+      throw error;
+    },
+  );
+}
+
+/** Returns true if the kit finds this device's membership and channel, and opens every key. */
+async function opensAll(open: OpenDevice, view: KitView): Promise<boolean> {
+  const context = partsOf(open.account);
+  const { hash, keys } = open.ledger.state.constitution;
+  if (view.ledger.state.constitution.hash !== hash) return false;
+  if (!equalBytes(view.place.roomKey, requireRelay(open).place().roomKey)) return false;
+  for (const key of keys) if ((await openKey(view, key)) === undefined) return false;
+  const opened = idsOf(await openDataKeys(view));
+  const announced = readRecords(context, "NewDataKey").filter(({ isByVoter }) => isByVoter);
+  return (
+    [...announced, ...(await context.dataKeys.all())].every(({ id }) => opened.includes(id)) &&
+    !documentCustody(open).status().isAtRisk
+  );
+}
+
+/** Removes the kit, and waits briefly until the relay shows that and has a new channel key. */
+export async function revokeKit(
+  open: OpenDevice,
+  upkeep: KitUpkeep,
+  id: string,
+  options: KeyChangeOptions,
+): Promise<void> {
+  const account = await open.readyAfterReading(options.signal);
+  open.require("revoking a recovery kit");
+  const { ledger, relay } = open;
+  if (!idsOf(allKits(ledger.state.constitution)).includes(id))
+    throw open.error(
+      "InvalidInput",
+      "the account has no recovery kit with this id",
+      `Pass one of these ids: ${idsOf(kitMembers(ledger)).join(", ") || "there are none"}`,
+    );
+  await account.removeDevice(id, options);
+  const isDone = (): boolean =>
+    relay?.place().left === ledger.state.constitution.former.length &&
+    partsOf(account).dataKeys.currentIds().length > 0 &&
+    relay.accountChannel.storedSets.isComplete &&
+    upkeep.isIdle;
+  await untilUploaded(open, isDone, options.signal);
+}
+
+function isComplete(open: OpenDevice, id: string): Awaitable<boolean> {
+  const context = partsOf(open.account);
+  const kit = kitsOf(open.ledger).find((one) => one.id === id);
+  const state = kit && context.hooks.kitAtRelay?.(kit);
+  return (
+    state === "diverged" || (state === "stored" && hasEverything(context, context.dataKeys, id))
+  );
+}
+
+/** Waits for the condition while the relay is connected, and uploads the recovery set meanwhile without its usual delay. */
+async function untilUploaded(
+  open: OpenDevice,
+  condition: () => Awaitable<boolean>,
+  signal: AbortSignal | undefined,
+): Promise<void> {
+  const { time, relay } = open;
+  const mayStop = (): Awaitable<boolean> => {
+    if (open.isClosed || relay?.isConnected() !== true) return true;
+    relay.accountChannel.storedSets.flush();
+    return condition();
+  };
+  const watch = (wake: () => void): (() => void) => {
+    const stops = [open.watch(wake), open.activity.watch(wake)];
+    return () => stops.forEach((stop) => stop());
+  };
+  const deadline = { time, epoch: time.epoch() + UPLOAD_WAIT };
+  await waitUntil(mayStop, { watch, deadline, signal }).finally(
+    open.reconciler.show(() => READING_RELAY),
+  );
+}
+
+function requireRelay({ relay }: OpenDevice): RelayConnection {
+  if (relay?.client.logs?.() === undefined) throw noLogsError();
+  return relay;
+}

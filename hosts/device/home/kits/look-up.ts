@@ -1,0 +1,256 @@
+/** Reads an account from a relay with nothing but a recovery kit's words. */
+import { ProtocolError } from "../../../../dsl/errors/errors.ts";
+import { recoveryParams } from "../../../../protocols/recovery/context.ts";
+import { equalBytes, toHex } from "../../../../runtime/crypto/hash.ts";
+import { openedStep, readRecord } from "../../../../runtime/event/record.ts";
+import { MemoryLedger } from "../../../../runtime/index.ts";
+import type { AccountRoster, SignedEvent } from "../../../../runtime/index.ts";
+import type { Note } from "../../../../runtime/ledger/notes.ts";
+import { rosterWithOverride } from "../../../../runtime/membership/by-hand.ts";
+import { endorsements } from "../../../../runtime/membership/endorsement.ts";
+import { fits } from "../../../../runtime/schema.ts";
+import type { KitCard } from "../../account/kits/notes.ts";
+import type { KitFindings } from "../../account/kits/open-keys.ts";
+import type { KitSecrets } from "../../account/kits/secrets.ts";
+import { SUCCESSION_LOG, encodeLink, follow } from "../../account/kits/succession.ts";
+import { isVoted, linksFrom, provenLink, readLink } from "../../account/kits/succession.ts";
+import type { Link } from "../../account/kits/succession.ts";
+import { rosterAfter } from "../../account/recovery-log.ts";
+import { lineageOf } from "../../account/sharing.ts";
+import { NOTICES_LOG, firstBoardKey } from "../../network/channel/board.ts";
+import { MOVES_LOG, MoveList } from "../../network/channel/moves.ts";
+import { commitmentTo, isSignedWith, readNotice } from "../../network/channel/notice.ts";
+import type { ChannelNotice } from "../../network/channel/notice.ts";
+import { logIdOf } from "../../network/channel/relay-channel.ts";
+import { MEMBERSHIP_LOG, RECORDS_LOG } from "../../network/channel/stored-sets.ts";
+import type { AccountPlace, ChannelSecret } from "../../transport/place.ts";
+import { CARD_LOG, findCard, openChannelKeys } from "./card-log.ts";
+import type { ChannelKeys } from "./card-log.ts";
+import { RelayVisit } from "./relay-visit.ts";
+import type { VisitOptions } from "./relay-visit.ts";
+import type { RecoveryParams } from "../../../../protocols/recovery/context.ts";
+
+/** An account as a kit finds it. `ledger` is at the latest constitution that the kit can verify. */
+export interface KitView extends KitFindings {
+  readonly ledger: MemoryLedger;
+  readonly place: AccountPlace;
+  /** The links that the succession at the relay has after the kit's anchor. */
+  readonly path: readonly Link[];
+  /** Every channel key that is sealed to the kit, whoever chose it. */
+  readonly roomKeys: readonly Uint8Array[];
+  /** The voters that have announced a key for a removal that the kit cannot verify. */
+  readonly ahead: readonly string[];
+  /** Appends the links that lead to the ledger's constitution, and then this one. */
+  readonly extend: (link: Link) => Promise<void>;
+  /** Reads the events in the account's mailbox, without admitting them. */
+  readonly readMailbox: () => Promise<readonly SignedEvent[]>;
+}
+
+/** The most channel keys whose records are read. A device deletes an earlier key's only once the next has all. */
+const MAX_CHANNELS = 4;
+const MAX_MOVES = 16;
+
+/**
+ * Calls `use` with the kit's account, at the relay that it has last moved to.
+ * @throws ProtocolError `NotAdmitted` if the relay has no such kit, or it is revoked; `InvalidState`
+ * with the reason `Disconnected`
+ */
+export async function withKitView<Result>(
+  url: string,
+  secrets: KitSecrets,
+  options: VisitOptions,
+  use: (view: KitView) => Promise<Result>,
+): Promise<Result> {
+  const visits: RelayVisit[] = [];
+  const visit = async (at: string): Promise<KitView> => {
+    const opened = await RelayVisit.open(at, options);
+    visits.push(opened);
+    return lookUp(opened, secrets);
+  };
+  try {
+    let view = await visit(url);
+    for (let moves = 0; moves < MAX_MOVES; moves += 1) {
+      const destination = await destinationOf(view, visits.at(-1));
+      // The device that announced the move may have been lost before it reached the new relay.
+      const next = destination && (await visit(destination).catch(unlessUnknown));
+      if (!next) break;
+      view = next;
+    }
+    return await use(view);
+  } finally {
+    await Promise.all(visits.map((one) => one.close()));
+  }
+}
+
+function unlessUnknown(error: unknown): undefined {
+  if (!(error instanceof ProtocolError) || error.reason !== "UnknownKit") throw error;
+}
+
+async function destinationOf(
+  { ledger, place }: KitView,
+  visit: RelayVisit | undefined,
+): Promise<string | undefined> {
+  const moves = new MoveList(ledger, logIdOf(place.roomKey, MOVES_LOG));
+  moves.add((await visit?.read(place.roomKey, MOVES_LOG)) ?? []);
+  return moves.destination(place.url);
+}
+
+async function lookUp(visit: RelayVisit, secrets: KitSecrets): Promise<KitView> {
+  const atAddress = await visit.read(secrets.address, CARD_LOG);
+  const card = findCard(atAddress, secrets);
+  if (card === undefined) throw unknownKit(visit, "has no kit with these words");
+  const keys = await openChannelKeys(atAddress, card, secrets);
+  const boardKey = keys[0]?.boardKey;
+  if (boardKey === undefined) throw unknownKit(visit, "has lost part of this kit's account");
+  const [entries, announced, votes] = await Promise.all([
+    visit.read(boardKey, SUCCESSION_LOG),
+    visit.read(boardKey, NOTICES_LOG),
+    visit.readEvents(boardKey, MEMBERSHIP_LOG),
+  ]);
+  const links = entries.flatMap((message) => readLink(message) ?? []);
+  const start = startingRoster(card, links);
+  if (start === undefined) throw unknownKit(visit, "has lost part of this kit's account");
+  const path = follow(start.constitution, links);
+  const ledger = new MemoryLedger(start);
+  const events = new Map<string, SignedEvent>();
+  const receive = (more: readonly SignedEvent[]): void => {
+    for (const event of more) events.set(event.hash, event);
+    ledger.receive(
+      more.map(({ bytes }) => bytes),
+      [],
+    );
+  };
+  for (const link of path) {
+    receive(link.proof);
+    const unvoted = isVoted(link) ? [] : [link.admitted ?? [], link.result].flat();
+    if (unvoted.length > 0) ledger.adopt(unvoted.reduce(rosterWithOverride, ledger.state.roster));
+  }
+  receive(votes);
+  const notices = announced.flatMap((message) => readNotice(message) ?? []);
+  const read = new Set<Uint8Array>();
+  for (;;) {
+    if (ledger.state.member(card.author) === undefined) throw revoked(card.author);
+    const { current, ahead, authors } = channelsOf(ledger, notices, keys, boardKey);
+    const unread = [...current.slice(0, MAX_CHANNELS), ...ahead].filter(
+      ({ roomKey }) => !read.has(roomKey),
+    );
+    for (const { roomKey } of unread) {
+      read.add(roomKey);
+      receive(await visit.readEvents(roomKey, RECORDS_LOG));
+    }
+    if (followRecovery(ledger) || unread.length > 0) continue;
+    const [channel] = current;
+    if (channel === undefined || !events.has(card.hash))
+      throw unknownKit(visit, "has lost part of this kit's account");
+    const tip = path.at(-1)?.result ?? start.constitution;
+    return {
+      ...{ id: card.author, sealing: secrets.sealing, ledger, events: [...events.values()], path },
+      place: { url: visit.url, ...channel },
+      roomKeys: keys.map(({ roomKey }) => roomKey),
+      ahead: authors,
+      extend: async (link) => {
+        for (const one of [...linksFrom(ledger, tip.hash), link])
+          await visit.append(boardKey, SUCCESSION_LOG, encodeLink(one));
+      },
+      readMailbox: () => visit.readEvents(channel.roomKey, "events"),
+    };
+  }
+}
+
+/** Returns the roster that the card names, if the succession has its first constitution and its anchor. */
+function startingRoster(card: Note<KitCard>, links: readonly Link[]): AccountRoster | undefined {
+  const named = card.payload.roster.map(
+    (hash) => links.find(({ result }) => result.hash === toHex(hash))?.result,
+  );
+  const constitution = named.pop();
+  const earlier = named.filter((one) => one !== undefined);
+  const isWhole = constitution !== undefined && earlier.some(({ hash }) => hash === card.account);
+  return isWhole ? { account: card.account, constitution, earlier } : undefined;
+}
+
+/** Adopts a committed recovery by guardians whose new device has not added it to the succession. */
+function followRecovery(ledger: MemoryLedger): boolean {
+  const base = ledger.state.constitution;
+  const endorsed = endorsements.read(ledger).filter(({ payload }) => payload.base === base.hash);
+  for (const session of new Set(endorsed.map(({ payload }) => payload.session)))
+    for (const record of ledger.events({ session, step: openedStep }).map(readRecord)) {
+      if (record.kind !== "opened" || !fits(recoveryParams, record.session.params)) continue;
+      const roster = recoveredOrNone(ledger, record.session.params);
+      if (roster === undefined) continue;
+      const change = { admitted: roster.earlier.at(-1), result: roster.constitution };
+      if (provenLink(ledger, base, change) === undefined) continue;
+      ledger.adopt(roster);
+      return true;
+    }
+  return false;
+}
+
+/** Returns `undefined` if the recovery does not fit the ledger's constitution. */
+function recoveredOrNone(ledger: MemoryLedger, params: RecoveryParams): AccountRoster | undefined {
+  try {
+    return rosterAfter(ledger, params, ledger.state.constitution);
+  } catch (error) {
+    if (!(error instanceof ProtocolError)) throw error;
+    return undefined;
+  }
+}
+
+/**
+ * Sorts out the channel keys. The `current` ones, newest first, are the account's first key and those
+ * that a voter of their time has announced. The key `ahead` is for a removal that the ledger does not show.
+ */
+function channelsOf(
+  ledger: MemoryLedger,
+  notices: readonly ChannelNotice[],
+  keys: readonly ChannelKeys[],
+  boardKey: Uint8Array,
+): Record<"current" | "ahead", readonly ChannelSecret[]> & { readonly authors: readonly string[] } {
+  const lineage = lineageOf(ledger);
+  const removals = ledger.state.constitution.former.length;
+  const reader = { ledger, logId: logIdOf(boardKey, NOTICES_LOG) };
+  const valid = notices
+    .filter((notice) => {
+      const author = lineage
+        .filter(({ former }) => former.length >= Math.min(notice.left, removals))
+        .flatMap(({ voters }) => voters)
+        .find(({ id }) => id === notice.from);
+      const isCounted = author !== undefined && notice.serial < notices.length;
+      return isCounted && isSignedWith(author.signingKey, notice, reader);
+    })
+    .toSorted(
+      (a, b) => b.left - a.left || b.serial - a.serial || (a.commitment < b.commitment ? -1 : 1),
+    );
+  const announced = [
+    ...new Map(valid.map((one) => [`${one.left} ${one.commitment}`, one])).values(),
+  ].flatMap(({ left, commitment }) => {
+    const found = keys.find(({ roomKey }) => commitmentTo(roomKey) === commitment);
+    return found === undefined ? [] : { ...found, left };
+  });
+  const first = keys.find(({ roomKey }) => equalBytes(firstBoardKey(roomKey), boardKey));
+  return {
+    current: [
+      ...announced.filter(({ left }) => left <= removals),
+      ...(first === undefined ? [] : [{ roomKey: first.roomKey, left: 0 }]),
+    ],
+    ahead: announced.filter(({ left }) => left > removals).slice(0, 1),
+    authors: [...new Set(valid.filter(({ left }) => left > removals).map(({ from }) => from))],
+  };
+}
+
+function unknownKit({ url }: RelayVisit, problem: string): ProtocolError {
+  return new ProtocolError({
+    code: "NotAdmitted",
+    reason: "UnknownKit",
+    what: `the relay at ${new URL(url).host} ${problem}`,
+    todo: "Pass the URL of the relay that the account used last. If that has lost its data, open a remaining device, which posts it again",
+  });
+}
+
+function revoked(id: string): ProtocolError {
+  return new ProtocolError({
+    code: "NotAdmitted",
+    reason: "Revoked",
+    what: `the recovery kit ${id} was revoked`,
+    todo: "Use the words of a later kit, or have a guardian call recover",
+  });
+}
