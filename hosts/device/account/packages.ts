@@ -40,6 +40,7 @@ import { SessionLog } from "./session-log.ts";
 import type { LoggedSession } from "./session-log.ts";
 import { guardiansOf, idsOf, withoutFormer } from "./sharing.ts";
 import { isRecoveryKit } from "../../../runtime/membership/kit.ts";
+import { neededShares } from "./kits/sealed-shares.ts";
 
 /** The content of a note that records a package dealt to guardians. */
 interface GuardianRecord {
@@ -139,9 +140,18 @@ export class Packages {
    */
   find(hash: Uint8Array): PublicPackage | undefined {
     const found =
-      this.#found.get(toHex(hash)) ?? this.#findInNotes(hash) ?? this.#findInResharings(hash);
+      this.#found.get(toHex(hash)) ??
+      this.#findInNotes(hash) ??
+      this.#findInResharings(hash) ??
+      this.#findInSealedShares(hash);
     this.#found.set(toHex(hash), found);
     return found;
+  }
+
+  /** The shares that are sealed to a kit describe their package, and outlast their authors' removal. */
+  #findInSealedShares(hash: Uint8Array): PublicPackage | undefined {
+    return neededShares(this.#context.ledger).find(({ shared }) => equalBytes(shared.hash, hash))
+      ?.shared;
   }
 
   #findInResharings(hash: Uint8Array): PublicPackage | undefined {

@@ -12,6 +12,8 @@ import { bytes, deviceId, list, nothing, oneOf, record, text } from "../../../..
 export interface KitCard {
   /** The hashes of the maker's roster, oldest first. The last, the *anchor*, has added the kit. */
   readonly roster: readonly Uint8Array[];
+  /** The id of the device that has made the kit. */
+  readonly maker: string;
   /** A hash of the board's key. */
   readonly board: Uint8Array;
   readonly address: Uint8Array;
@@ -34,6 +36,7 @@ export const kitCards: NoteType<KitCard> = noteType(
   "KitCard",
   record<KitCard>({
     roster: list(bytes(32)),
+    maker: deviceId,
     board: bytes(32),
     address: bytes(32),
     sealingKey: bytes(SEALING_KEY_BYTES),

@@ -5,14 +5,14 @@ import { isShareAt, sumOfShares, weightIn } from "../../../../runtime/crypto/sec
 import { isSignedBy } from "../../../../runtime/event/envelope.ts";
 import { getOrMake } from "../../../../runtime/get-or-make.ts";
 import type { GroupKey, Ledger, SignedEvent } from "../../../../runtime/index.ts";
-import { copiedBy, currentAndFormerDevices } from "../../../../runtime/ledger/kept-notes.ts";
+import { copies, currentAndFormerDevices } from "../../../../runtime/ledger/kept-notes.ts";
 import { secretNotes } from "../secret-records.ts";
 import { withKeyId } from "../secrets/data-keys.ts";
 import type { DataKey } from "../secrets/data-keys.ts";
 import { unsealWith } from "../secrets/recipients.ts";
-import { idsOf } from "../sharing.ts";
 import { sealedShares } from "./notes.ts";
 import { packageIn } from "./sealed-shares.ts";
+import { eventsIn } from "./succession.ts";
 
 /** What a kit's words have found. */
 export interface KitFindings {
@@ -44,7 +44,9 @@ export async function openKey(
   { groupKey }: GroupKey,
 ): Promise<Uint8Array | undefined> {
   const { ledger } = found;
-  const copied = copiedBy(ledger, idsOf(ledger.state.constitution.members));
+  const copied = eventsIn(
+    found.events.filter(copies.matches).flatMap(({ payload }) => payload.events),
+  );
   const sharings = new Map<string, Map<number, Uint8Array>>();
   for (const note of [...found.events, ...copied].filter(sealedShares.matches)) {
     const shared = note.payload.to === found.id ? packageIn(note) : undefined;

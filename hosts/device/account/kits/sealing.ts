@@ -21,7 +21,6 @@ import { isKeptBy, neededShares } from "./sealed-shares.ts";
 
 /**
  * Asks the user the question of an `entrust` of every key to the kit, and records a consent.
- * @param proposer the device that has made the kit, if this one knows it
  */
 export async function askToEntrust(
   context: KeyContext,
@@ -157,14 +156,13 @@ export class KitSealing {
 
   /** Asks a holder whose vote for the kit was not needed. */
   async #ask(kit: Kit): Promise<void> {
-    const { ledger, signal } = this.#context;
-    const [maker] = kitConsents
-      .read(ledger)
-      .filter(({ payload }) => equalBytes(payload.signingKey, kit.signingKey))
-      .toSorted((a, b) => a.epoch - b.epoch);
+    const { ledger, device, signal } = this.#context;
+    // A policy may approve its own device's proposals, and a real maker is never asked.
+    const { maker } = kit.card.payload;
+    const proposer = maker === device.id ? kit.id : maker;
     const isLate = (): boolean => ledger.state.member(kit.id) === undefined;
     const verdict = await askWhileWanted({ ledger, signal, isLate }, (asking) =>
-      askToEntrust(this.#context, kit, maker?.author ?? kit.id, asking),
+      askToEntrust(this.#context, kit, proposer, asking),
     );
     if (verdict?.accepted === false) this.#refused.add(kit.id);
   }

@@ -234,7 +234,10 @@ export class Recoveries {
       return agent.decline(invitation, "its sponsor did not start this recovery");
     if (recoveries.isCommitted(attempt)) {
       const steps = ["DistributeSubShare", "Acknowledge", "Finalize"];
-      if (!steps.some((step) => this.#resharings.hasWritten(session.id, step))) return;
+      // A kit commits before its new device has to take a step.
+      const isAwaited = recoveries.isByKit(attempt) && roles.includes("seeker");
+      if (!isAwaited && !steps.some((step) => this.#resharings.hasWritten(session.id, step)))
+        return;
     } else {
       const fault = this.#invalidParticipants(invitation);
       if (fault !== undefined) return agent.decline(invitation, fault);

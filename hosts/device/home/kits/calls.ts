@@ -78,7 +78,7 @@ export async function makeRecoveryKit(open: OpenDevice, options: KitOptions): Pr
   const earlier = ledger.state.roster.earlier.map(({ hash }) => hash);
   const roster = [...earlier.filter((hash) => hash !== anchor), anchor].map(fromHex);
   const board = boardHash(relay.accountChannel.board.key);
-  kitCards.write(kit, { roster, board, address, sealingKey });
+  kitCards.write(kit, { roster, maker: device.id, board, address, sealingKey });
   await untilUploaded(open, () => isComplete(open, id), options.signal);
   open.requireOpen("Open it again, call revokeKit for the unfinished kit, and make another");
   issuedKits.write(kit, {});

@@ -43,6 +43,8 @@ import { READING_RELAY } from "../lifecycle.ts";
 const RETRY_AFTER = 5;
 /** Epochs that `Home.open` waits for the session, so that the status does not show an earlier attempt as the latest. */
 const START_WAIT = 5;
+/** Epochs for the steps of the session that follow the commit. Nothing depends on them. */
+const WIND_DOWN = 5;
 const CHANGED = "the account's members or keys have changed since the words were entered";
 
 /** Continues this device's recovery from a kit, if it has one. Resolves once that has begun, or after a short wait. */
@@ -68,7 +70,8 @@ class KitRecovery {
   #stored: StoredSeed;
   /** The commit in progress. It may succeed even if the session fails meanwhile. */
   #committing: Promise<unknown> | undefined;
-  #hasKeys = false;
+  /** True once the ledger has the commit, and the keys are stored. */
+  #isCommitted = false;
   #isFollowing = false;
 
   constructor(open: OpenDevice, stored: StoredSeed) {
@@ -131,12 +134,18 @@ class KitRecovery {
     open.requireOpen();
     const kit: Device = { ...device, id: view.id, signing: this.#secrets.signing };
     const run = await this.#play(new DeviceAgent({ device: kit, ledger, time, off }), kit);
-    const [outcome] = await Promise.allSettled([run.result]);
+    let outcome: PromiseSettledResult<unknown> | undefined;
+    void Promise.allSettled([run.result]).then(([settled]) => {
+      outcome = settled;
+      open.notify();
+    });
+    await open.until(() => outcome !== undefined || this.#isCommitted, Infinity);
     await Promise.allSettled([this.#committing]);
+    await open.until(() => outcome !== undefined, WIND_DOWN);
     open.requireOpen();
-    if (outcome.status === "fulfilled") return undefined;
-    if (await this.#learn(await this.#visit(async (found) => found))) return undefined;
-    const { reason } = outcome;
+    if (this.#isCommitted || (await this.#learn(await this.#visit(async (found) => found))))
+      return undefined;
+    const reason: unknown = outcome?.status === "rejected" ? outcome.reason : undefined;
     if (reason instanceof ProtocolError && reason.code !== "Storage") return reason;
     throw reason;
   }
@@ -276,10 +285,12 @@ class KitRecovery {
     receive(view.events.filter((event) => !isCommit(event)));
     relay?.accountChannel.offerKeys(view.roomKeys);
     if (own === undefined) return false;
-    if (!this.#hasKeys) await this.#takeKeys(view, idsOf(own.result.members));
-    this.#hasKeys = true;
+    if (this.#isCommitted) return true;
+    await this.#takeKeys(view, idsOf(own.result.members));
     receive(own.proof);
+    this.#isCommitted = true;
     relay?.accountChannel.storedSets.flush();
+    this.#open.notify();
     return true;
   }
 

@@ -6,7 +6,7 @@ import { fromHex, labelled, sha256Hex, toHex } from "../../../../runtime/crypto/
 import { getOrMake } from "../../../../runtime/get-or-make.ts";
 import type { Constitution, SignedEvent } from "../../../../runtime/index.ts";
 import { copiedBy, copyEvents } from "../../../../runtime/ledger/kept-notes.ts";
-import { allKits } from "../../../../runtime/membership/kit.ts";
+import { allKits, isKitId } from "../../../../runtime/membership/kit.ts";
 import { integer, list, record, text } from "../../../../runtime/schema.ts";
 import type { LogClient } from "../../../wire/log-client.ts";
 import { voterIds } from "../../account/calls.ts";
@@ -164,18 +164,34 @@ export class KitUpkeep {
           this.#lastSeen.save({ complete, rereadAt: mustReread ? time.epoch() : rereadAt });
         }),
       );
-    if (standing !== "voter") return due;
     const paths = this.#anchors().map((anchor) => ({
       anchor,
       path: follow(anchor, this.#linksIn(logs)),
     }));
     const unvoted = [...new Set(paths.flatMap(({ path }) => path))].filter((one) => !isVoted(one));
+    // A kit that lacked the latest channel key has run its recovery where this member does not read.
+    const commit = unvoted
+      .find((link) => this.#isUnknownCommit(link))
+      ?.proof.map(({ bytes }) => bytes);
+    if (commit !== undefined)
+      due.push(work(ledger.state.constitution.hash, async () => ledger.receive(commit, [])));
+    if (standing !== "voter") return due;
     const tips = new Set(paths.map(({ anchor, path }) => (path.at(-1)?.result ?? anchor).hash));
     for (const { log, message, secret } of this.#missing(logs, relay, tips, unvoted))
       due.push(work(`${log.losses} ${sha256Hex(message)}`, () => log.append(message, secret)));
     for (const { result, proof } of this.#uncopied(unvoted))
       due.push(work(`copy ${result.hash}`, async () => copyEvents(this.#open, proof)));
     return due;
+  }
+
+  /** Returns true for a kit's recovery from this member's constitution that the ledger lacks. */
+  #isUnknownCommit({ admitted, proof }: Link): boolean {
+    const { ledger } = this.#open;
+    const { constitution } = beforeAdmission(ledger) ?? ledger.state;
+    return (
+      admitted?.previous === constitution.hash &&
+      proof.some(({ author, hash }) => isKitId(constitution, author) && ledger.lacks(hash))
+    );
   }
 
   /** Returns the constitution that has added each kit. A revoked kit must be able to read its revocation. */
