@@ -2,8 +2,9 @@
 import { existsSync } from "node:fs";
 import { resolve } from "node:path";
 import type { Command } from "commander";
-import type { HomeFolder } from "../../hosts/device/index.ts";
+import type { HomeFolder, KitWords } from "../../hosts/device/index.ts";
 import type { AddCommand, CommandHost } from "../../codegen/command.ts";
+import { ProtocolError } from "../../dsl/errors/errors.ts";
 import { present } from "../../dsl/support/defined-fields.ts";
 import { wallClock } from "../../runtime/time/wall-clock.ts";
 import type { Observer } from "../../runtime/index.ts";
@@ -66,6 +67,7 @@ export const addDevice: AddCommand = (program, host) => {
         return joinAccount({ ...home, onFingerprint, signal: cancel.signal }, name, code.join(" "));
       }),
     );
+  addRecover(command, host);
   command(
     "open <name>",
     "run an existing device; asks for its passphrase unless AURA_PASSPHRASE is set",
@@ -78,17 +80,40 @@ export const addDevice: AddCommand = (program, host) => {
     );
 };
 
+function addRecover(
+  command: (usage: string, description: string) => Command,
+  host: CommandHost,
+): void {
+  command("recover <name>", "ask for a recovery kit's words, and run the account's new device")
+    .requiredOption("--relay <address>", "the URL of the account's relay")
+    .option("--lost <devices...>", "the devices to remove (default: all)")
+    .option("--passphrase", PASSPHRASE_HELP)
+    .allowExcessArguments()
+    .action((name: string, kit: Omit<KitWords, "words">, invokedCommand: Command) => {
+      if (invokedCommand.args.length > 1)
+        throw new ProtocolError({
+          code: "InvalidInput",
+          what: "recover takes only the new device's name, and asks for the kit's words",
+          todo: "If you have typed them here, delete them from the shell's history, and replace the kit afterwards",
+        });
+      return runDevice(name, invokedCommand, host, async (home, keyboard) => {
+        const { recoverFromKit } = await import("../device/kits.ts");
+        await recoverFromKit(home, name, kit, keyboard, (line) => host.out(line));
+      });
+    });
+}
+
 /**
  * Gets the passphrase, opens the device, and runs its console until the user quits. An existing
  * device uses a passphrase only if its keys are encrypted. A new device is encrypted if
  * `AURA_PASSPHRASE` is set or `--passphrase` is passed.
- * @param setUp creates or joins the account first. Absent for an existing device
+ * @param setUp creates, joins or recovers the account first. Absent for an existing device
  */
 async function runDevice(
   name: string,
   invokedCommand: Command,
   host: CommandHost,
-  setUp?: (home: HomeFolder) => Promise<void>,
+  setUp?: (home: HomeFolder, keyboard: Keyboard) => Promise<void>,
 ): Promise<void> {
   const flags = invokedCommand.opts<DeviceFlags>();
   const { needsPassphrase } = await import("../../hosts/device/index.ts");
@@ -106,8 +131,10 @@ async function runDevice(
     if (passphrase === name && followsFlag(invokedCommand, name))
       throw takesNoValue("the passphrase would also be the device's name, which is not secret");
     const home = { folder, ...present({ passphrase }) };
-    await setUp?.(home);
-    const { restored, relay, cooldown, yes: agrees = false } = flags;
+    await setUp?.(home, keyboard);
+    const { restored, cooldown, yes: agrees = false } = flags;
+    // `recover` may have followed a move, which the typed URL would undo.
+    const relay = setUp === undefined ? flags.relay : undefined;
     const observe = flags.log === true ? await jsonLog(host) : undefined;
     const options = {
       ...home,

@@ -4,6 +4,7 @@ import type { Duration } from "../../dsl/model/duration.ts";
 import { secondsOf } from "../../dsl/model/duration.ts";
 import { ProtocolError } from "../../dsl/errors/errors.ts";
 import type { Asking } from "../../protocols/index.ts";
+import type { Keyboard } from "../terminal/keyboard.ts";
 
 export interface AskOptions extends Asking {
   /**
@@ -44,6 +45,8 @@ interface Command {
    * one prints this command's usage.
    */
   readonly methods?: readonly string[];
+  /** Reads further lines, before the console takes any as a command. The result becomes `text`. */
+  readonly readMore?: (keyboard: Keyboard, text: string) => Promise<string>;
   readonly run: (input: CommandInput) => Promise<void> | void;
 }
 

@@ -10,6 +10,7 @@ import { DEFAULT_COOLDOWN, saveCooldown, savedCooldown } from "./cooldown.ts";
 import { lockCommands, ticketCommands } from "./coordination.ts";
 import type { Keyboard } from "../terminal/keyboard.ts";
 import { keyCommands, linkCommands, sharingCommands } from "./keys.ts";
+import { kitCommands } from "./kits.ts";
 import { memberCommands, recoveryCommands } from "./members.ts";
 import { interactivePolicy } from "./policy.ts";
 import { overrideCommands } from "./override.ts";
@@ -32,6 +33,7 @@ export interface ConsoleOptions extends Omit<OpenHomeOptions, "policy" | "onErro
 const COMMAND_GROUPS = [
   statusCommands,
   memberCommands,
+  kitCommands,
   recoveryCommands,
   overrideCommands,
   sharingCommands,
@@ -92,7 +94,13 @@ export class DeviceConsole {
       },
       help: { usage: "", summary: "show this list", run: () => this.#help() },
     };
+    let { standing } = home.snapshot();
     home.subscribe((change) => {
+      if (change.kind === "status") {
+        if (standing === "awaiting-recovery" && change.status.standing === "voter")
+          context.print("This device has the account. Type status to see its keys.");
+        ({ standing } = change.status);
+      }
       if (change.kind === "losses") for (const loss of change.losses) context.print(lossLine(loss));
       if (change.kind === "restoring" && change.restoring === undefined)
         context.print("This device has caught up.");
@@ -112,9 +120,12 @@ export class DeviceConsole {
     const questions = new Questions((line) => host.out(escaped(line)), options.time);
     const ask: Ask = async (...question) => agrees || questions.ask(...question);
     let opened: DeviceConsole | undefined = undefined;
+    let onOpen: (home: Home) => void = () => undefined;
+    const opening = new Promise<Home>((resolve) => (onOpen = resolve));
     const policy = interactivePolicy({
       ask,
       cooldown,
+      constitution: async () => (await opening).constitution,
       own: () => (opened === undefined ? "" : opened.#context.home.id),
       onDeclined: (request) => {
         if (opened !== undefined) void opened.#printDeclined(request);
@@ -129,14 +140,12 @@ export class DeviceConsole {
     const home = await Home.open({ ...options, policy, observe, onError });
     if (cooldownFlag !== undefined) await saveCooldown(options, cooldownFlag).catch(onError);
     host.out(`${home.id} is running. Type help to list the commands.`);
-    if (
-      configuredCooldown === undefined &&
-      home.constitution.members.some(({ kind }) => kind === "guardian")
-    )
+    if (configuredCooldown === undefined && home.snapshot().guardians.length > 0)
       host.out(
         `The recovery cooldown is ${DEFAULT_COOLDOWN}s. For a longer one, reopen with --cooldown, which is saved.`,
       );
     opened = new DeviceConsole(host, questions, { home, ask, cooldown });
+    onOpen(home);
     return opened;
   }
 
@@ -148,9 +157,13 @@ export class DeviceConsole {
       if (name === "quit") return;
       if (/^(y|yes|n|no)$/.test(name)) this.#questions.answer(name.startsWith("y"));
       else if (name === "passphrase") await this.#passphrase(keyboard, words).catch(report);
-      // Not awaited: the command may be waiting for an answer on the next line.
-      else if (name !== "")
-        this.#execute(name, words, line.trimStart().slice(name.length + 1)).catch(report);
+      else if (name !== "") {
+        const rest = line.trimStart().slice(name.length + 1);
+        const { readMore = async () => rest } = this.#commands[name] ?? {};
+        const text = await readMore(keyboard, rest).catch(report);
+        // Not awaited: the command may be waiting for an answer on the next line.
+        if (text !== undefined) this.#execute(name, words, text).catch(report);
+      }
     }
     // Stdin has ended, as it does without a terminal. Keep the device running until it is
     // interrupted.
@@ -177,7 +190,7 @@ export class DeviceConsole {
 
   async #printDeclined(request: RecoveryRequest): Promise<void> {
     const { home, print } = this.#context;
-    print(declinedLine(home.id, request, await this.#status()));
+    print(declinedLine(home, request, await this.#status()));
   }
 
   /**
@@ -192,7 +205,7 @@ export class DeviceConsole {
       return warn(
         `The device closed during ${command}. Reopen it, and type status to see what is pending.`,
       );
-    const removed = removedLine(home.id, await this.#status());
+    const removed = removedLine(home, await this.#status());
     if (removed === undefined) throw error;
     warn(escaped(`${removed} (${error.what})`));
   }
@@ -206,7 +219,8 @@ export class DeviceConsole {
     const found = Object.entries(this.#commands).find(
       ([own, { methods = [] }]) => own === name || methods.includes(name),
     );
-    if (found === undefined) return print(`There is no command ${name}. Type help.`);
+    // The name is not repeated, since it may be a kit's word that was pasted at the wrong moment.
+    if (found === undefined) return print("There is no such command. Type help.");
     const [own, command] = found;
     // Library errors name `Home` methods. A user who types such a name is shown the command that
     // stands for it.

@@ -3,7 +3,7 @@
  * (its *keyset*): `dkd` derives application keys, `sig` signs, and `link` computes secrets shared
  * with other accounts.
  */
-import { toHex } from "../../runtime/index.ts";
+import { isRecoveryKit, toHex } from "../../runtime/index.ts";
 import { parseDuration, fromPastedCode, requireKey, toBase64Url } from "./command.ts";
 import type { CommandContext, Commands } from "./command.ts";
 
@@ -13,7 +13,9 @@ import type { CommandContext, Commands } from "./command.ts";
  */
 export function sharingCommands({ home, print }: CommandContext): Commands {
   const memberIds = (kind: string): readonly string[] =>
-    home.constitution.members.filter((member) => member.kind === kind).map(({ id }) => id);
+    home.constitution.members
+      .filter((member) => member.kind === kind && !isRecoveryKit(member))
+      .map(({ id }) => id);
   const keysets = (): readonly string[] => home.constitution.keys.map(({ keyset }) => keyset);
   return {
     share: {

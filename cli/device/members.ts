@@ -61,6 +61,10 @@ export function memberCommands({ home, print }: CommandContext): Commands {
         print(
           "The account has moved. Keep the old relay running until every device and guardian has been online.",
         );
+        if (home.snapshot().kits.length > 0)
+          print(
+            "Write the new URL on each recovery kit: the old one works only while that relay runs.",
+          );
       },
     },
   };
@@ -75,7 +79,9 @@ export function recoveryCommands({ home, print, cooldown }: CommandContext): Com
         if (
           !home.constitution.members.some(({ id, kind }) => id === home.id && kind === "guardian")
         )
-          return print(`Type it on a guardian's device: ${home.id} is not a guardian.`);
+          return print(
+            `Type it on a guardian's device: ${home.id} is not a guardian.${home.snapshot().kits.length > 0 ? " To use a recovery kit, run aura device recover on the new device." : ""}`,
+          );
         const recovery = await home.recover(words.length === 0 ? undefined : words, {
           lifetime: INVITATION_LIFETIME,
           signal,

@@ -9,6 +9,7 @@ import { errorMessage } from "../../dsl/support/built-ins.ts";
 import { ProtocolError } from "../../dsl/errors/errors.ts";
 import { changedByHand, codeOf, encodeRoster, readRoster } from "../../runtime/index.ts";
 import type { CommandContext, Commands } from "./command.ts";
+import { kindInWords } from "./status.ts";
 
 const UNCHANGED = "Nothing was changed.";
 
@@ -43,7 +44,7 @@ export function overrideCommands(context: CommandContext): Commands {
           readFileSync(resolve(cwd, text.trim())),
         );
         const roster = readRoster(new Uint8Array(bytes));
-        const members = roster.constitution.members.map(({ id, kind }) => `${id} (${kind})`);
+        const members = roster.constitution.members.map((one) => `${one.id} (${kindInWords(one)})`);
         const question = `The members will be ${members.join(", ")}. Does the owner confirm that, and does their device show ${codeOf(roster)}?`;
         if (!(await ask(question, { signal }))) return print(UNCHANGED);
         await home.adopt(roster);
@@ -61,7 +62,8 @@ async function override(
   remove: readonly string[],
   signal: AbortSignal,
 ): Promise<void> {
-  const { members, voters } = home.constitution;
+  const { voters } = home.constitution;
+  const { members, keys, kits } = await home.status();
   if (voters.every(({ id }) => id !== home.id))
     return print(`Type it on one of the account's devices: ${home.id} has no vote.`);
   const others = members.map(({ id }) => id).filter((id) => id !== home.id);
@@ -69,7 +71,7 @@ async function override(
     return print(
       `Name the lost ones among the other members: ${others.join(", ") || "there are none"}.`,
     );
-  const lostKeys = (await home.status()).keys
+  const lostKeys = keys
     .filter(
       ({ members: holders, missing = [], threshold }) =>
         holders.filter((id) => ![...remove, ...missing].includes(id)).length < threshold,
@@ -79,13 +81,18 @@ async function override(
     lostKeys.length === 0
       ? ""
       : ` Too few shares will be left of ${lostKeys.join(", ")}: these keys, and all keys derived from them, are lost for good.`;
-  const question = `This removes ${remove.join(", ")} for good, without a vote.${cost} Continue?`;
+  const kit =
+    kits.length === 0
+      ? ""
+      : ` No recovery kit follows an override. With a kit's words, run aura device recover --lost ${remove.join(" ")} on a new device instead, which keeps the keys.`;
+  const question = `This removes ${remove.join(", ")} for good, without a vote.${cost}${kit} Continue?`;
   if (!(await ask(question, { signal }))) return print(UNCHANGED);
   await home.adopt(changedByHand(home.account.agent.ledger, { remove }));
   print(`The account continues without ${remove.join(", ")}.`);
   const remaining = others.filter((id) => !remove.includes(id));
   if (remaining.length > 0) print(`Type roster <file>, and have ${remaining.join(", ")} adopt it.`);
   for (const keyset of lostKeys) print(`Type replace ${keyset} for a new ${keyset} key.`);
+  for (const { id } of kits) print(`Type make-kit, and then revoke-kit ${id}.`);
 }
 
 function withFile<Result>(todo: string, access: () => Result): Result {

@@ -8,10 +8,11 @@ import type { KeyChange, Policy } from "../../hosts/device/index.ts";
 import { accepted, rejected } from "../../dsl/index.ts";
 import type { Asking, RecoveryRequest } from "../../protocols/index.ts";
 import { keyFingerprint } from "../../runtime/index.ts";
-import type { Proposal } from "../../runtime/index.ts";
+import type { Constitution, Member, Proposal } from "../../runtime/index.ts";
+import { cooldownOfKit, isKitId, isRecoveryKit } from "../../runtime/membership/kit.ts";
 import { toBase64Url } from "./command.ts";
 import type { Ask } from "./command.ts";
-import { recoveryQuestion } from "./recovery.ts";
+import { durationInWords, kitRecoveryQuestion, recoveryQuestion } from "./recovery.ts";
 import { signBytesQuestion } from "./sign-bytes.ts";
 import { thresholdText } from "./status.ts";
 
@@ -22,6 +23,8 @@ interface PolicyOptions {
    * itself needs no approval.
    */
   readonly own: () => string;
+  /** Resolves once the device is open. Most requests name a recovery kit only by its id. */
+  readonly constitution: () => Promise<Constitution>;
   /**
    * The time during which a recovery can be vetoed, in epochs. In `aura device`, an epoch is one
    * second.
@@ -31,17 +34,30 @@ interface PolicyOptions {
   readonly onDeclined: (request: RecoveryRequest) => void;
 }
 
-export function interactivePolicy({ ask, own, cooldown, onDeclined }: PolicyOptions): Policy {
+type IsKit = (id: string) => boolean;
+
+export function interactivePolicy(options: PolicyOptions): Policy {
+  const { ask, own, cooldown, onDeclined } = options;
+  // The keys are entrusted to a kit before the constitution lists it.
+  const proposedKits = new Set<string>();
+  const kitTest = async (): Promise<IsKit> => {
+    const constitution = await options.constitution();
+    const isMember: IsKit = (id) => constitution.members.some((one) => one.id === id);
+    return (id) => isKitId(constitution, id) || (proposedKits.has(id) && !isMember(id));
+  };
   const verdict = async (question: string, asking: Asking) =>
     (await ask(question, asking)) ? accepted : rejected("Refused", "its user refused");
   return {
-    change: (proposal, asking) => ask(membershipQuestion(proposal), asking),
+    change: (proposal, asking) => {
+      for (const { id } of proposal.added.filter(isRecoveryKit)) proposedKits.add(id);
+      return ask(membershipQuestion(proposal), asking);
+    },
     derive: ({ coordinator, application, context, devices }, asking) =>
       verdict(
         `${coordinator} wants to derive the key of ${application} ${context}. This device will learn the key, as will ${devices.filter((id) => id !== own()).join(", ")}.`,
         asking,
       ),
-    keyChange: (change, asking) => ask(keyChangeQuestion(change), asking),
+    keyChange: async (change, asking) => ask(keyChangeQuestion(change, await kitTest()), asking),
     link: ({ coordinator, peer, groupKey }, asking) =>
       coordinator === own()
         ? accepted
@@ -52,7 +68,9 @@ export function interactivePolicy({ ask, own, cooldown, onDeclined }: PolicyOpti
     recovery: {
       cooldown,
       isWanted: async (request, { signal }) => {
-        const isWanted = await ask(recoveryQuestion(request), { signal, isRepeated: true });
+        const isKit = await kitTest();
+        const question = isKit(request.sponsor) ? kitRecoveryQuestion : recoveryQuestion;
+        const isWanted = await ask(question(request), { signal, isRepeated: true });
         if (!isWanted && !signal.aborted) onDeclined(request);
         return isWanted;
       },
@@ -73,7 +91,13 @@ export function interactivePolicy({ ask, own, cooldown, onDeclined }: PolicyOpti
   };
 }
 
-function keyChangeQuestion({ operation, proposer, keys, remove }: KeyChange): string {
+function keyChangeQuestion({ operation, proposer, keys, remove }: KeyChange, isKit: IsKit): string {
+  const holders = [...new Set(keys.flatMap(({ after }) => after.members))];
+  // Only a kit is entrusted with the keys of an account that has none yet.
+  if (operation === "entrust" && remove.length === 0 && holders.every(isKit)) {
+    const present = keys.map(({ keyset }) => `the ${keyset} key and `).join("");
+    return `${proposer} wants to entrust ${present}every later key to the recovery kit${holders.map((id) => ` ${id}`).join()}. Whoever has its words can use them without any device.`;
+  }
   const changes = keys.map(({ keyset, before, after, guardians }) => {
     const key =
       operation === "replace"
@@ -83,16 +107,31 @@ function keyChangeQuestion({ operation, proposer, keys, remove }: KeyChange): st
     const entrusted = guardians === undefined ? "" : `, recoverable by ${thresholdText(guardians)}`;
     return `${thresholdText(after)} to ${operation === "entrust" ? "be able to recover" : "use"} ${key}${now}${entrusted}`;
   });
-  return `${proposer} wants ${[...remove.map((id) => `to remove ${id}`), ...changes].join("; and ")}.`;
+  return `${proposer} wants ${[...remove.map((id) => `to ${removal(id, isKit(id))}`), ...changes].join("; and ")}.`;
 }
 
 function membershipQuestion({ from, added, removed, keys, lost }: Proposal): string {
   if (lost !== undefined)
     return `${from} reports ${lost} as lost, and wants to remove it for good. Is it really lost?`;
   const changes = [
-    ...added.map((one) => `add ${one.id} as a ${one.kind}, which must show ${keyFingerprint(one)}`),
-    ...removed.map(({ id }) => `remove ${id}`),
+    ...added.map(addition),
+    ...removed.map((one) => removal(one.id, isRecoveryKit(one))),
     ...keys.map(({ keyset }) => `have a new ${keyset} key`),
   ];
   return `${from} wants the account to ${changes.join(" and ")}.`;
+}
+
+function addition(member: Member): string {
+  const { id, kind } = member;
+  if (!isRecoveryKit(member))
+    return `add ${id} as a ${kind}, which must show ${keyFingerprint(member)}`;
+  const cooldown = cooldownOfKit(id);
+  const veto = cooldown === 0 ? "at once" : `unless one vetoes within ${durationInWords(cooldown)}`;
+  return `add the recovery kit ${id}, whose words can read every key and document, and remove all devices ${veto}`;
+}
+
+function removal(id: string, isKit: boolean): string {
+  return isKit
+    ? `revoke the recovery kit ${id}, so that its words no longer bring the account back`
+    : `remove ${id}`;
 }

@@ -1,11 +1,14 @@
 /**
  * The messages that the interactive device prints about an account recovery. In a recovery,
  * guardians give the account to a new device after a cooldown, in which the owner's devices can
- * veto. The *sponsor* is the guardian that started it.
+ * veto. The *sponsor* is the guardian that started it, or the recovery kit whose words were used.
  */
-import type { HomeStatus } from "../../hosts/device/index.ts";
+import type { Home, HomeStatus } from "../../hosts/device/index.ts";
 import type { RecoveryRequest } from "../../protocols/index.ts";
+import { cooldownOfKit, isKitId } from "../../runtime/membership/kit.ts";
 import { durationText } from "../output/duration.ts";
+
+export const AFTER_THEFT = "type replace <key> for each key";
 
 const UNITS: Readonly<Record<string, string>> = { d: "day", h: "hour", m: "minute", s: "second" };
 
@@ -35,12 +38,27 @@ export function recoveryQuestion({
     : `${gives}. ${wait}. Do the new device and all guardians show ${code}?`;
 }
 
+/** Words the request to follow a recovery by a kit. Only a kit with a cooldown can be vetoed. */
+export function kitRecoveryQuestion({ sponsor, add, remove }: RecoveryRequest): string {
+  const cooldown = cooldownOfKit(sponsor);
+  const removal = remove.length === 0 ? "" : `, and to remove ${remove.join(", ")}`;
+  const refusal =
+    cooldown === 0
+      ? "There is no veto: after no, this device stays out of the recovered account"
+      : `The cooldown is ${durationInWords(cooldown)}, during which no is a veto`;
+  return `The words of the recovery kit ${sponsor} were used to give the account to ${add.join(", ")}${removal}. Whoever entered them can read every key and document. ${refusal}. Was it the owner?`;
+}
+
 /** Describes the effect of declining a recovery, which depends on this device's part in it. */
 export function declinedLine(
-  ownId: string,
+  { id: ownId, constitution }: Home,
   { sponsor, add, code }: RecoveryRequest,
   { recoveries }: HomeStatus,
 ): string {
+  if (isKitId(constitution, sponsor))
+    return cooldownOfKit(sponsor) === 0
+      ? "This device stays out of the recovered account. If the words were stolen, treat every key and document as stolen too. If not, reopen it and answer yes."
+      : `This device refuses the recovery. If the words were stolen, type revoke-kit ${sponsor}, and then ${AFTER_THEFT}.`;
   const state = recoveries.findLast(
     (one) => one.sponsor === sponsor && one.add.join() === add.join(),
   )?.state;
@@ -56,7 +74,10 @@ export function declinedLine(
 }
 
 /** Returns a notice if this device was removed from the account. */
-export function removedLine(ownId: string, status: HomeStatus): string | undefined {
+export function removedLine(
+  { id: ownId, constitution }: Home,
+  status: HomeStatus,
+): string | undefined {
   const { standing, recoveries } = status;
   if (standing !== "removed") return undefined;
   const recovery = recoveries.find(
@@ -64,7 +85,10 @@ export function removedLine(ownId: string, status: HomeStatus): string | undefin
   );
   if (recovery === undefined)
     return "This device was removed from the account. To use it, join again from a new folder under a new name.";
-  return `This device was removed from the account by a recovery to ${recovery.add.join(", ")}. If you asked for that, join again from a new folder under a new name. If not, contact the guardians.`;
+  const alarm = isKitId(constitution, recovery.sponsor)
+    ? `someone else has the words of ${recovery.sponsor}, and with them every key`
+    : "contact the guardians";
+  return `This device was removed from the account by a recovery to ${recovery.add.join(", ")}. If you asked for that, join again from a new folder under a new name. If not, ${alarm}.`;
 }
 
 /** Returns true if this device started a recovery that is still in progress. */

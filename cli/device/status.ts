@@ -1,9 +1,11 @@
 /**
  * The `aura device` commands that show the state of the account. Its members are the owner's
- * devices, and *guardians*: friends' devices that can recover it. Each threshold key has a name
- * (`keyset`) and is split into shares. It is *entrusted* if guardians can recover it.
+ * devices, its recovery kits, and *guardians*: friends' devices that can recover it. Each threshold
+ * key has a name (`keyset`) and is split into shares. It is *entrusted* if guardians can recover it.
  */
 import type { HomeStatus, Sharing } from "../../hosts/device/index.ts";
+import { isRecoveryKit } from "../../runtime/index.ts";
+import type { Member } from "../../runtime/index.ts";
 import type { CommandContext, Commands } from "./command.ts";
 import { durationInWords, removedLine } from "./recovery.ts";
 
@@ -11,10 +13,10 @@ export function statusCommands({ home, print }: CommandContext): Commands {
   return {
     status: {
       usage: "",
-      summary: "show members, keys, recoverability and pending work",
+      summary: "show members, keys, kits, recoverability and pending work",
       run: async () => {
         const status = await home.status();
-        const removed = removedLine(home.id, status);
+        const removed = removedLine(home, status);
         if (removed !== undefined) print(`${removed} The status below is the last that it knows.`);
         for (const line of statusLines(status)) print(line);
       },
@@ -23,18 +25,24 @@ export function statusCommands({ home, print }: CommandContext): Commands {
       usage: "",
       summary: "list the members",
       run: () => {
-        for (const { id, kind } of home.constitution.members) {
+        for (const member of home.constitution.members) {
+          const { id, kind } = member;
           const state =
             id === home.id
               ? "this device"
               : home.network.connected.includes(id)
                 ? "online"
                 : "offline";
-          print(`  ${id.padEnd(15)} ${state}${kind === "guardian" ? ", a guardian" : ""}`);
+          const about = `${state}${kind === "guardian" ? ", a guardian" : ""}`;
+          print(`  ${id.padEnd(15)} ${isRecoveryKit(member) ? "a recovery kit" : about}`);
         }
       },
     },
   };
+}
+
+export function kindInWords(member: Member): string {
+  return isRecoveryKit(member) ? "recovery kit" : member.kind;
 }
 
 export function thresholdText({ threshold, members }: Sharing): string {
@@ -93,6 +101,10 @@ function statusLines(status: HomeStatus): readonly string[] {
         ...(key.missing === undefined ? [] : [`share lost on ${key.missing.join(", ")}`]),
         ...(key.usable ? [] : [whyUnusable(key.keyset, status)]),
       ].join("; "),
+    ),
+    ...status.kits.map(
+      ({ id, recoverable, cooldown }) =>
+        `Recovery kit ${id}: ${recoverable ? "recovers everything" : "does not recover everything now"}${cooldown === undefined ? "" : `; cooldown of ${durationInWords(cooldown)}`}`,
     ),
     ...status.guardians.flatMap(({ id, behindSince }) =>
       behindSince === undefined

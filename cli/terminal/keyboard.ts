@@ -1,4 +1,4 @@
-/** Reads lines and passphrases from a terminal or a pipe. */
+/** Reads lines and secrets from a terminal or a pipe. */
 import { createInterface } from "node:readline";
 import { ReadStream } from "node:tty";
 import { ProtocolError } from "../../dsl/errors/errors.ts";
@@ -25,20 +25,35 @@ export class Keyboard {
     return next.done === true ? undefined : next.value;
   }
 
-  /** Reads a line without echoing it. */
-  async secret(prompt: string): Promise<string> {
+  /** Prints the prompt, and keeps the terminal from echoing for as long as `read` takes lines. */
+  async withoutEcho<Result>(
+    prompt: string,
+    read: (
+      next: () => Promise<string | undefined>,
+      print: (line: string) => void,
+    ) => Promise<Result>,
+  ): Promise<Result> {
     const terminal = this.#input instanceof ReadStream ? this.#input : undefined;
     // Raw mode disables the terminal's Ctrl+C and line editing along with echo, so both are
     // reimplemented here.
     const interrupt = (typed: Buffer): void => {
       if (typed.includes(CTRL_C)) process.kill(process.pid, "SIGINT");
     };
+    const next = async (): Promise<string | undefined> => {
+      const line = await this.line();
+      return terminal === undefined || line === undefined ? line : applyLineEditing(line);
+    };
     terminal?.setRawMode(true).on("data", interrupt);
     this.#print(prompt);
-    const line = await this.line().finally(() =>
+    return read(next, this.#print).finally(() =>
       terminal?.setRawMode(false).off("data", interrupt),
     );
-    if (line !== undefined) return terminal === undefined ? line : applyLineEditing(line);
+  }
+
+  /** Reads a passphrase without echoing it. */
+  async secret(prompt: string): Promise<string> {
+    const line = await this.withoutEcho(prompt, (next) => next());
+    if (line !== undefined) return line;
     throw new ProtocolError({
       code: "InvalidInput",
       what: "the input ended before a passphrase was entered",

@@ -1,18 +1,16 @@
 /** The interactive device, in the simulator. */
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { PassThrough } from "node:stream";
 import { beforeEach, expect, it, onTestFinished } from "vitest";
 import { createAccount, needsPassphrase } from "../../hosts/device/index.ts";
 import { platformOf } from "../../hosts/device/home/platform.ts";
 import { writeWhole } from "../../runtime/platform/files.ts";
-import { DeviceConsole } from "../../cli/device/console.ts";
 import { savedCooldown } from "../../cli/device/cooldown.ts";
-import { Keyboard } from "../../cli/terminal/keyboard.ts";
 import { Questions } from "../../cli/device/questions.ts";
 import { virtualClock } from "../../runtime/index.ts";
 import { isValid } from "../hosts/device/sign-bytes/scene.ts";
 import { DAY, World } from "../hosts/device/world/world.ts";
+import { seatIn } from "./seat.ts";
 
 let world = new World();
 beforeEach(() => void (world = new World()));
@@ -21,35 +19,8 @@ const create = (name: string, relay?: string): Promise<void> =>
   createAccount(world.device(name).options(), name, relay);
 const lastWord = (line: string): string => line.split(" ").at(-1) ?? "";
 
-async function sitAt(name: string, agrees: boolean, cooldown?: number) {
-  const said: string[] = [];
-  const say = (line: string): void => void said.push(line);
-  const console = await DeviceConsole.open(
-    { ...world.device(name).options(), agrees, cooldown },
-    { cwd: "/", out: say, error: say },
-  );
-  const keyboard = new PassThrough();
-  void console.run(new Keyboard(keyboard, say));
-  const type = (line: string): void => void keyboard.write(`${line}\n`);
-  /** Waits for a line, and consumes it. */
-  const hears = async (what: RegExp): Promise<string> => {
-    const index = (): number => said.findIndex((line) => what.test(line));
-    await world
-      .until(() => index() >= 0, 600)
-      .catch(() => expect.fail(`no ${what} in:\n${said.join("\n")}`));
-    return said.splice(index(), 1).join();
-  };
-  const answers = (line: string, what: RegExp): Promise<string> => (type(line), hears(what));
-  /** Types status until it has the line. */
-  const shows = async (what: RegExp): Promise<string> => {
-    for (let tries = 0; tries < 40 && !said.some((line) => what.test(line)); tries += 1) {
-      await world.pass(30);
-      await answers("status", /^Relay/);
-    }
-    return hears(what);
-  };
-  return { type, hears, answers, shows, said, quit: () => world.run(console.close()) };
-}
+const sitAt = (name: string, agrees: boolean, cooldown?: number) =>
+  seatIn(world, name, agrees, cooldown);
 
 it("encrypts, counts, links, issues tickets and sets a passphrase", async () => {
   for (const name of ["ann", "ben"]) await create(name);
@@ -348,7 +319,7 @@ it("who leaves something out is told what to type", async () => {
   await desktop.answers("invite guardian 0m", /lifetime cannot be "0m"/);
   await desktop.answers("ticket 10m", /^Ticket: /);
   desktop.type("veto");
-  await desktop.hears(/^There is no command veto/);
+  await desktop.hears(/^There is no such command/);
   desktop.type("sign invoice 7");
   await desktop.hears(/no sig key yet. Type share <threshold> sig/);
   desktop.type("entrust 1");

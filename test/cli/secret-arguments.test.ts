@@ -17,6 +17,8 @@ it.each([
   ["explore --passphrase sesame", "without a value"],
   ["device create --passphrase sesame", "without a value"],
   ["device join --passphrase sesame phone code", "without a value"],
+  ["device recover phone sesame sesame --relay ws://relay.invalid", "shell's history"],
+  ["device recover phone --relay ws://relay.invalid", "words 1, 2 are not"],
   ["ledger inspect . --passphrase=sesame", "unknown option '--passphrase=…'"],
   ["ledger inspect . --passphrase=it's\nsesame", "unknown option '--passphrase=…'"],
   ["relay --databse=postgres://aura:sesame@localhost/db", "unknown option '--databse=…'"],
