@@ -218,7 +218,11 @@ function recoveryStatus(context: KeyContext): readonly RecoveryStatus[] {
     const summary = { session: attempt.id, sponsor, add, remove, waitingFor: [] };
     if (log.adopted(attempt) !== undefined) return { ...summary, state: "adopted" };
     if (log.isAuthentic(attempt)) return { ...summary, state: "committed" };
-    if (!log.sessions.isOpen(attempt, time.epoch())) return { ...summary, state: "failed" };
+    // A kit cannot withdraw its attempt from a channel that the account has left.
+    const isOvertaken =
+      log.isByKit(attempt) && (log.hasRival(attempt) || ledger.state.member(sponsor) === undefined);
+    if (isOvertaken || !log.sessions.isOpen(attempt, time.epoch()))
+      return { ...summary, state: "failed" };
     const vetoedBy = abortedBy(ledger, attempt, "owner");
     // The session stays open until the guardian that started it returns, which can take days.
     const isEnded =

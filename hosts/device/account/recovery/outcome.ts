@@ -28,6 +28,7 @@ import { beforeAdopting } from "../recovery-set/lost-history.ts";
 import { REJOIN } from "../refusal.ts";
 import { abortedBy, authorsOf } from "../session-log.ts";
 import { guardiansOf, idsOf, isSameSet } from "../sharing.ts";
+import { membershipOf } from "../standing.ts";
 import { keepSealedShares } from "../kits/sealing.ts";
 import { rosterAfter } from "../recovery-log.ts";
 import type { Attempt } from "../recovery-log.ts";
@@ -196,7 +197,10 @@ export class RecoveryOutcomes {
     if (remove.some((one) => one.device === device.id))
       return async () => this.#reportNotAdopted(attempt, "removed");
     const base = this.#knownBase(attempt);
-    if (base === undefined) return undefined;
+    // A new device whose rival has used the kit first reports the failure of its own attempt.
+    const hasLost =
+      recoveries.isByKit(attempt) && membershipOf(this.#context) === "awaiting-recovery";
+    if (base === undefined || hasLost) return undefined;
     const isGuardian = guardiansOf(ledger).includes(device.id);
     // The recovery's `owner` role lists the voters that the guardian who started it knew. If they
     // differ from this member's, the two disagree about the membership.
