@@ -1,5 +1,5 @@
 /** Background work that seals this device's shares to each recovery kit, and asks its user first. */
-import { accepted, rejected } from "../../../../dsl/index.ts";
+import { ProtocolError, accepted, rejected } from "../../../../dsl/index.ts";
 import type { Verdict } from "../../../../dsl/index.ts";
 import { packageHash } from "../../../../protocols/index.ts";
 import type { Asking, KeyShare } from "../../../../protocols/index.ts";
@@ -94,10 +94,11 @@ export class KitSealing {
       for (const share of shares) {
         const hash = packageHash(share.publicPackage);
         if (hasSealed(device.id, hash)) continue;
-        const run = this.#refused.has(kit.id) ? undefined : () => this.#seal(kit, share);
+        const obstacle = this.#refused.has(kit.id) ? refusedError(kit) : undefined;
+        const run = obstacle ? undefined : () => this.#seal(kit, share);
         // A question is asked once, whichever shares wait for its answer.
         const subject = this.#hasConsent(kit) ? `${kit.id} ${toHex(hash)}` : `${kit.id} consent`;
-        work.push({ subject, waitingFor: [device.id], run });
+        work.push({ subject, waitingFor: [device.id], run, obstacle });
       }
       const waitingFor = ledger.state.constitution.keys.flatMap((key) =>
         ableHolders(this.#context, key.keyset).members.filter(
@@ -166,4 +167,13 @@ export class KitSealing {
     );
     if (verdict?.accepted === false) this.#refused.add(kit.id);
   }
+}
+
+function refusedError({ id }: Kit): ProtocolError {
+  return new ProtocolError({
+    code: "Aborted",
+    reason: "Declined",
+    what: `this device's user has refused to entrust its shares to ${id}`,
+    todo: "Open the device again to be asked once more, or call revokeKit",
+  });
 }

@@ -4,6 +4,7 @@ import { earlierKeys } from "../../../../protocols/kept-shares.ts";
 import { equalBytes } from "../../../../runtime/crypto/hash.ts";
 import { cooldownOfKit } from "../../../../runtime/membership/kit.ts";
 import type { KeyContext } from "../key-change/context.ts";
+import { dueSharing, isStranded } from "../key-change/targets.ts";
 import type { PendingWork } from "../reconcile.ts";
 import { readRecords } from "../secret-records.ts";
 import type { DataKeys } from "../secrets/data-keys.ts";
@@ -50,9 +51,23 @@ export async function reportKits(context: KeyContext, dataKeys: DataKeys): Promi
     const recoverable = state === "stored" && (await hasEverything(context, dataKeys, id));
     kits.push({ id, recoverable, ...present({ cooldown: cooldownOfKit(id) || undefined }) });
     if (state === "stored") keysets.push(...sealedKeysets(context, id));
-    else pending.push({ kind: "kit", subject: id, waitingFor: [], error: OBSTACLES[state] });
+    const errors = state === "stored" ? unsealable(context, id) : [OBSTACLES[state]];
+    pending.push(...errors.map((error) => ({ kind: "kit", subject: id, waitingFor: [], error })));
   }
   return { kits, keysets, pending };
+}
+
+/** Describes each key that the kit lacks, and that the devices cannot seal to it. */
+function unsealable(context: KeyContext, kit: string): readonly string[] {
+  const sealed = sealedKeysets(context, kit);
+  return context.ledger.state.constitution.keys
+    .map(({ keyset }) => keyset)
+    .filter((keyset) => !sealed.includes(keyset) && isStranded(context, keyset))
+    .filter((keyset) => dueSharing(context, keyset) === undefined)
+    .map(
+      (keyset) =>
+        `This kit lacks the ${keyset} key, of which too few shares are left. Recover that with guardians or an earlier kit, or call replaceKey`,
+    );
 }
 
 /** Returns true if the ledger has every key and data key sealed to the kit. */
