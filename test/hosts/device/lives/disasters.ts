@@ -23,13 +23,14 @@ function prospectAfter(life: Life, { all }: View, gone: readonly string[]): Pros
 export function noteRelayLoss(life: Life): void {
   life.model.isRelayWiped = true;
   life.model.documents.forgetRelay();
+  life.model.kits.forgetRelay();
   for (const [id, machine] of life.machines) machine.hasLostProof ||= !life.isCurrent(id);
   // A lost device has not read the proof of its own removal.
   for (const machine of life.lostMachines) machine.hasLostProof = true;
 }
 
 /** The devices are gone, sometimes with the relay's database, and it can be a year until the owner acts. */
-async function strike(life: Life, gone: readonly string[], wipeRate: number): Promise<void> {
+export async function strike(life: Life, gone: readonly string[], wipeRate: number): Promise<void> {
   life.remember();
   life.note(`lose ${gone.join() || "no device"}`);
   for (const id of gone) life.lose(id);
@@ -93,6 +94,7 @@ async function override(life: Life, on: string, gone: readonly string[]): Promis
     remove: life.withUnjoined(gone),
   });
   life.model.overrides += 1;
+  life.model.kits.fallBehind();
   for (const id of life.healthy) {
     life.note(`${id}: adopt a roster without ${gone.join()}`);
     await life.world.run(life.home(id).adopt(roster));

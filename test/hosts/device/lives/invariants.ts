@@ -13,6 +13,9 @@ import {
   acceptWhereAdvised,
   checkDocuments,
 } from "./documents/invariants.ts";
+import { statusByGuardians } from "./kits/by-guardians.ts";
+import { followKitAdvice } from "./kits/calls.ts";
+import { checkKits } from "./kits/invariants.ts";
 import type { Life } from "./life.ts";
 import { checkKnowsRemoval, checkStandings } from "./standings.ts";
 
@@ -38,7 +41,7 @@ export async function check(life: Life): Promise<void> {
     if (devices.some((id) => readers.has(id))) for (const id of devices) readers.add(id);
   for (const id of devices) await checkSecretsOn(life, id);
   for (const id of devices.slice(0, 1)) {
-    const status = await life.home(id).status();
+    const status = await statusByGuardians(life, id);
     if (life.faults.size === 0 && status.pending.every(({ kind }) => kind !== "key-change"))
       model.isChanging = false;
     checkKeys(life, status);
@@ -47,6 +50,7 @@ export async function check(life: Life): Promise<void> {
     await checkShares(life, status);
   }
   await checkDocuments(life, devices, isTogether);
+  await checkKits(life, devices, isTogether);
   checkReports(life);
 }
 
@@ -74,6 +78,7 @@ async function divergence(life: Life, isTogether: boolean): Promise<string | und
   await adoptWhereAdvised(life);
   await acceptWhereAdvised(life);
   await acceptLossWhereAdvised(life);
+  if (isTogether) await followKitAdvice(life);
   const reference = life.callers.find((id) => life.healthy.includes(id));
   if (reference === undefined) return isTogether ? "no device is up to date" : undefined;
   const keysIn = ({ keys }: HomeStatus): string =>
@@ -103,13 +108,13 @@ async function divergence(life: Life, isTogether: boolean): Promise<string | und
 async function checkRecoverable(life: Life): Promise<void> {
   const shares = new Map<string, Promise<readonly KeyShare[]>>();
   for (const id of life.healthy) {
-    const { recoverable, keys, pending } = await life.home(id).status();
-    if (!recoverable) continue;
+    const { recoverable, keys, pending, kits } = await statusByGuardians(life, id);
+    if (!recoverable && kits.every((kit) => !kit.recoverable)) continue;
     assert(
       pending.every(({ kind }) => kind !== "membership"),
       `${id} says recoverable, but the account has continued without it`,
     );
-    for (const { keyset, guardians } of life.isCurrent(id) ? keys : []) {
+    for (const { keyset, guardians } of recoverable && life.isCurrent(id) ? keys : []) {
       const key = life.constitution.keys.find((one) => one.keyset === keyset);
       const isOfKey = ({ publicPackage }: KeyShare): boolean =>
         key !== undefined && toHex(publicPackage.groupKey) === toHex(key.groupKey);

@@ -5,6 +5,7 @@ import type { HomeStatus, OpenHomeOptions } from "../../../../hosts/device/index
 import { present } from "../../../../dsl/support/defined-fields.ts";
 import { pingPong } from "../../../fixtures/protocols/ping-pong/generated/ping-pong.protocol.ts";
 import { checkout } from "../../../fixtures/protocols/checkout/generated/checkout.protocol.ts";
+import { isRecoveryKit } from "../../../../runtime/index.ts";
 import type { Constitution } from "../../../../runtime/index.ts";
 import { Chance } from "../../../../runtime/simulator/world/chance.ts";
 import type { Backup } from "../world/disk.ts";
@@ -130,7 +131,13 @@ export class Life {
   }
 
   get guardians(): readonly string[] {
-    return this.constitution.members.filter(({ kind }) => kind === "guardian").map(({ id }) => id);
+    return this.constitution.members
+      .filter((member) => member.kind === "guardian" && !isRecoveryKit(member))
+      .map(({ id }) => id);
+  }
+
+  get kits(): readonly string[] {
+    return this.constitution.members.filter(isRecoveryKit).map(({ id }) => id);
   }
 
   get members(): readonly string[] {

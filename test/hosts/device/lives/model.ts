@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import type { OwnLock } from "../../../../hosts/device/index.ts";
 import type { Link } from "../../../../protocols/index.ts";
 import { DocumentModel } from "./documents/model.ts";
+import { KitModel } from "./kits/model.ts";
 
 /** A ciphertext or a link. */
 interface Secret {
@@ -49,6 +50,7 @@ export class Model {
   /** The relay has lost its database, and the members have not all been online together since. */
   isRelayWiped = false;
   readonly documents = new DocumentModel();
+  readonly kits = new KitModel();
   readonly #results = new Map<string, Uint8Array>();
 
   get secrets(): readonly Secret[] {

@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import type { KeyStatus } from "../../../../hosts/device/index.ts";
 import type { ProtocolErrorCode as Code } from "../../../../dsl/errors/errors.ts";
 import { ProtocolError } from "../../../../dsl/index.ts";
+import { isRecoveryKit } from "../../../../runtime/index.ts";
 import type { FaultKind, Life } from "./life.ts";
 
 export interface Quorum {
@@ -127,7 +128,7 @@ export class Prediction {
     const [life, troubles] = [this.#life, this.#troubles];
     const { members, former } = life.constitution;
     const asks = this.#terms.ifRefused !== undefined;
-    for (const { id } of [...members, ...former])
+    for (const { id } of [...members, ...former].filter((one) => !isRecoveryKit(one)))
       if (!life.machines.has(id) || life.away.includes(id)) troubles.set(id, "is away");
       else if (!life.isCurrent(id)) troubles.set(id, "is behind");
     for (const { id, kind } of life.faults)

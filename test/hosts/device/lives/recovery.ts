@@ -1,5 +1,6 @@
 /** A recovery as its owner would arrange it: with as few guardians as it takes. */
 import assert from "node:assert/strict";
+import { partsOf } from "../../../../hosts/device/account/device.ts";
 import type { HomeStatus, KeyStatus } from "../../../../hosts/device/index.ts";
 import { ProtocolError } from "../../../../dsl/index.ts";
 import { checkReceipt, makeReceipt } from "../../../../runtime/index.ts";
@@ -108,7 +109,7 @@ function recovering(life: Life, id: string, { prospect, gone, attendance }: Reco
 }
 
 /** Waits while the member's status shows a recovery, and fetches the devices that it names. */
-async function awaitRecovery(life: Life, id: string): Promise<void> {
+export async function awaitRecovery(life: Life, id: string): Promise<void> {
   for (let days = 0; days < 30; days += 1) {
     const { recoveries, pending } = await life.home(id).status();
     const work = pending.filter(({ kind }) => FOLLOW_UPS.includes(kind));
@@ -159,14 +160,27 @@ export async function recover(life: Life, recovery: Recovery): Promise<void> {
     if (life.devices.includes(id)) await awaitRecovery(life, id);
   }
   await life.world.settle();
+  if (hasUsedReplacedKey(life, id)) life.model.kits.fallBehind();
   for (const { readers } of prospect.secrets) readers.add(id);
   life.model.dropUnreadable();
   await checkRecovered(life, id, { ...prospect, sessionEpoch });
   if (attendance === "in turns") life.world.online(...prospect.guardians);
 }
 
+/** Whether the guardians have given the new device a key that the account no longer had. */
+function hasUsedReplacedKey(life: Life, id: string): boolean {
+  const { recoveries, packages } = partsOf(life.home(id).account);
+  const last = recoveries.chronological().findLast((one) => recoveries.adopted(one));
+  const shared = last && packages.find(last.params.packageHash);
+  return shared !== undefined && !packages.isOfCurrentKey(shared);
+}
+
 /** A revocation that only the lost devices and a wiped relay knew is gone. Their tickets end with their membership. */
-function survivingEpoch(life: Life, prospect: Prospect, survivors: readonly string[]): number {
+export function survivingEpoch(
+  life: Life,
+  prospect: Prospect,
+  survivors: readonly string[],
+): number {
   if (!life.model.isRelayWiped) return prospect.sessionEpoch;
   const known = [...prospect.guardians, ...survivors].map(
     (id) => life.machines.get(id)?.home?.account.agent.ledger.state.sessionEpoch ?? 0,
@@ -175,7 +189,7 @@ function survivingEpoch(life: Life, prospect: Prospect, survivors: readonly stri
 }
 
 /** Every entrusted key, secret and document is back, and counters and locks continue. */
-async function checkRecovered(life: Life, id: string, prospect: Prospect): Promise<void> {
+export async function checkRecovered(life: Life, id: string, prospect: Prospect): Promise<void> {
   const home = life.home(id);
   const { ledger } = home.account.agent;
   assert(life.devices.includes(id), `${id} has no vote`);

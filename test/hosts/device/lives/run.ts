@@ -13,6 +13,8 @@ import { withAccount } from "./documents/with-account.ts";
 import { everyday } from "./everyday.ts";
 import { clearEndedFaults, injectClosings, injectFault, outlastFaults } from "./faults.ts";
 import { check } from "./invariants.ts";
+import { statusByGuardians } from "./kits/by-guardians.ts";
+import { kitOperations, kitRecoveries } from "./kits/operations.ts";
 import { Life } from "./life.ts";
 import type { Operation, View } from "./life.ts";
 import { restores } from "./restores.ts";
@@ -21,7 +23,8 @@ import { watchStanding } from "./standings.ts";
 
 const ofAccount = { ...everyday, ...settings, ...changes, ...absences, ...disasters, ...restores };
 const operations = { ...ofAccount, ...documentOperations, ...withAccount };
-export type OperationName = keyof typeof operations;
+const withKits = { ...operations, ...kitOperations };
+export type OperationName = keyof typeof withKits;
 
 function weighted(table: Readonly<Record<string, Operation>>): readonly Operation[] {
   return Object.values(table).flatMap((operation) =>
@@ -52,13 +55,51 @@ export function randomLife(
     if (life.chance.happens(0.15))
       for (const name of ["makeKey", "makeKey", "link"] as const)
         await perform(life, operations[name]);
-    for (let done = 0; done < length;) {
-      const operation = life.pick(choices);
-      if (await perform(life, operation, 0.3)) done += stepsFor(life, operation);
-    }
+    await performDrawn(life, choices, length);
     if (life.chance.happens(0.7)) await perform(life, operations.recoverByVisits);
     await meetAgain(life);
   });
+}
+
+/** Like `randomLife`, with a kit that is usually used at the end. Some accounts never have a guardian, or a key. */
+export function randomLifeWithKits(seed: number, length: number): Promise<readonly string[]> {
+  return live(new Life(seed, { hasDocuments: true }), async (life) => {
+    const omitted = life.pick<readonly Operation[]>([
+      [],
+      [],
+      [operations.addGuardian],
+      [operations.addGuardian, operations.makeKey],
+    ]);
+    const repeated = (name: OperationName, counts: readonly number[]): readonly OperationName[] =>
+      Array.from({ length: life.pick(counts) }, () => name);
+    const setUp: OperationName[] = [
+      ...repeated("addDevice", [0, 0, 0, 1, 1, 1, 2, 2, 3]),
+      ...repeated("addGuardian", [0, 1, 1, 2, 3]),
+      ...repeated("makeKey", [1, 1, 1, 2, 3]),
+      ...(["entrust", "link", "derive", "encrypt", "count", "createDocument"] as const),
+    ];
+    setUp.splice(life.chance.below(setUp.length + 1), 0, "makeKit");
+    for (const name of [...setUp, "backup", "backUpRelay"] as const)
+      if (!omitted.includes(withKits[name]))
+        await perform(life, withKits[name], name === "makeKit" ? 0.5 : 0);
+    if (life.chance.happens(0.4)) await perform(life, operations.guardiansLeave);
+    const choices = weighted(withKits).filter((one) => !omitted.includes(one));
+    await performDrawn(life, choices, length);
+    for (const name of repeated("useKit", [0, 1, 1, 1, 2]))
+      await perform(life, withKits[name], 0.3);
+    await meetAgain(life);
+  });
+}
+
+async function performDrawn(
+  life: Life,
+  choices: readonly Operation[],
+  length: number,
+): Promise<void> {
+  for (let done = 0; done < length;) {
+    const operation = life.pick(choices);
+    if (await perform(life, operation, 0.3)) done += stepsFor(life, operation);
+  }
 }
 
 /** Everybody comes by and agrees. A removed device then reads nothing that the others write. */
@@ -81,6 +122,7 @@ function stepsFor(life: Life, operation: Operation): number {
   );
   const isHeavy = [
     ...Object.values<Operation>(disasters),
+    ...Object.values<Operation>(kitRecoveries),
     ...recoveries,
     restores.restore,
   ].includes(operation);
@@ -92,10 +134,10 @@ export function scriptedLife(
   seed: number,
   script: readonly OperationName[],
 ): Promise<readonly string[]> {
-  const hasDocuments = script.some((name) => !(name in ofAccount));
+  const hasDocuments = script.some((name) => name in documentOperations || name in withAccount);
   return live(new Life(seed, { isScripted: true, hasDocuments }), async (life) => {
     for (const name of script)
-      if (!(await perform(life, operations[name]))) throw new Error(`${name} is not possible`);
+      if (!(await perform(life, withKits[name]))) throw new Error(`${name} is not possible`);
     if (hasDocuments) await compareDocuments(life);
   });
 }
@@ -129,10 +171,10 @@ async function prepare(life: Life): Promise<View> {
   assert(life.callers.length > 0, "no device has the latest constitution");
   for (const { id, kind } of life.constitution.members)
     // The vote has passed, but the answer has not reached the new member. Its error says to try again.
-    if (!life.machines.has(id))
+    if (!life.machines.has(id) && !life.kits.includes(id))
       await insist(life, inviting(life, life.pick(life.callers), id, kind));
   const all = new Map<string, HomeStatus>();
-  for (const id of life.open) all.set(id, await life.home(id).status());
+  for (const id of life.open) all.set(id, await statusByGuardians(life, id));
   const reference = life.callers.find((id) => !life.hasFault(id)) ?? life.pick(life.callers);
   return { all, status: all.get(reference) ?? assert.fail(`${reference} is closed`) };
 }

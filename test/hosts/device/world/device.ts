@@ -44,13 +44,13 @@ export class SimulatedHome {
   isOnline = true;
   isSuspended = false;
   skew = 0;
+  crashes = 0;
   /** The device crashes instead of making the next disk write after this many. */
   writesUntilCrash = Infinity;
   /** Asked before each disk write. True fails it, as a full disk does. */
   failsWrite: (operation: string) => boolean = () => false;
   readonly #environment: Environment;
   readonly #random: RandomBytes;
-  #crashes = 0;
 
   constructor(name: string, environment: Environment) {
     const chance = new Chance(environment.seed, "disk", name);
@@ -62,8 +62,8 @@ export class SimulatedHome {
   /** Options for `createAccount`, `joinAccount` and `Home.open`. They stop working at the next crash. */
   options(): OpenHomeOptions & { readonly time: TimeSource } {
     const { clock, relay } = this.#environment;
-    const crashes = this.#crashes;
-    const isAlive = (): boolean => this.#crashes === crashes;
+    const crashes = this.crashes;
+    const isAlive = (): boolean => this.crashes === crashes;
     const isSuspended = (): boolean => this.isSuspended;
     const files = this.disk.mount(isAlive, (operation) => {
       clock.markBusy();
@@ -107,7 +107,7 @@ export class SimulatedHome {
   /** Cuts the power. The dead `Home` is closed without disk or network, only so that its pending calls reject. */
   crash(): void {
     const { home } = this;
-    this.#crashes += 1;
+    this.crashes += 1;
     [this.home, this.writesUntilCrash] = [undefined, Infinity];
     this.disk.losePower();
     queueMicrotask(() => void home?.close().catch(() => undefined));
