@@ -72,6 +72,8 @@ export interface AccountContext
     isRelayUnread?: () => boolean;
     /** Returns true if this device's event with this hash has yet to reach the relay. */
     isUnsent?: (hash: string) => boolean;
+    /** Returns true while this new device has a kit's seed, and so has yet to take the account's keys. */
+    hasKitSeed?: () => boolean;
     kitAtRelay?: (kit: Kit) => KitAtRelay;
   };
 }

@@ -43,6 +43,7 @@ import type { Closers, DiskListener, Storage } from "./parts.ts";
 import { platformOf, relayAccess } from "./platform.ts";
 import { isCopy, stampFolder, voidStamp } from "./stamp.ts";
 import type { ProtocolErrorReason } from "../../../dsl/errors/errors.ts";
+import { hasSeed } from "./kits/stored-seed.ts";
 
 /** Epochs that a call waits for a restored device to catch up. */
 export const CATCH_UP_WAIT = 20;
@@ -559,6 +560,7 @@ export class OpenDevice {
       this.relay?.accountChannel.mailboxes.isUnsent(hash) === true;
     partsOf(account).hooks.missedChange = () => this.missedChange?.();
     partsOf(account).hooks.kitAtRelay = (kit) => this.kitAtRelay?.(kit) ?? "unsent";
+    partsOf(account).hooks.hasKitSeed = () => hasSeed(storage.store);
     partsOf(account).hooks.untilConnected = (isEnough, signal) =>
       this.standing === "left-behind"
         ? this.#untilRelayIsRead(signal)

@@ -190,6 +190,7 @@ export class RecoveryOutcomes {
       )
     )
       return undefined;
+    if (this.#context.hooks.hasKitSeed?.() === true) return undefined;
     const admissionBase = this.#baseIfJustAdmitted(attempt);
     if (admissionBase !== undefined && (recoveries.isByKit(attempt) || this.#hasTakenPart(attempt)))
       return () => this.#adopt(attempt, admissionBase);

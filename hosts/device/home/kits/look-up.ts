@@ -40,8 +40,8 @@ export interface KitView extends KitFindings {
   readonly roomKeys: readonly Uint8Array[];
   /** The voters that have announced a key for a removal that the kit cannot verify. */
   readonly ahead: readonly string[];
-  /** Appends the links that lead to the ledger's constitution, and then this one. */
-  readonly extend: (link: Link) => Promise<void>;
+  /** Appends the links that lead to the ledger's constitution, and then this one. Returns the new `path`. */
+  readonly extend: (link: Link) => Promise<readonly Link[]>;
   /** Reads the events in the account's mailbox, without admitting them. */
   readonly readMailbox: () => Promise<readonly SignedEvent[]>;
 }
@@ -102,12 +102,11 @@ async function lookUp(visit: RelayVisit, secrets: KitSecrets): Promise<KitView> 
   const keys = await openChannelKeys(atAddress, card, secrets);
   const boardKey = keys[0]?.boardKey;
   if (boardKey === undefined) throw unknownKit(visit, "has lost part of this kit's account");
-  const [entries, announced, votes] = await Promise.all([
-    visit.read(boardKey, SUCCESSION_LOG),
+  const [links, announced, votes] = await Promise.all([
+    readLinks(visit, boardKey),
     visit.read(boardKey, NOTICES_LOG),
     visit.readEvents(boardKey, MEMBERSHIP_LOG),
   ]);
-  const links = entries.flatMap((message) => readLink(message) ?? []);
   const start = startingRoster(card, links);
   if (start === undefined) throw unknownKit(visit, "has lost part of this kit's account");
   const path = follow(start.constitution, links);
@@ -151,10 +150,15 @@ async function lookUp(visit: RelayVisit, secrets: KitSecrets): Promise<KitView> 
       extend: async (link) => {
         for (const one of [...linksFrom(ledger, tip.hash), link])
           await visit.append(boardKey, SUCCESSION_LOG, encodeLink(one));
+        return follow(start.constitution, await readLinks(visit, boardKey));
       },
       readMailbox: () => visit.readEvents(channel.roomKey, "events"),
     };
   }
+}
+
+async function readLinks(visit: RelayVisit, boardKey: Uint8Array): Promise<readonly Link[]> {
+  return (await visit.read(boardKey, SUCCESSION_LOG)).flatMap((message) => readLink(message) ?? []);
 }
 
 /** Returns the roster that the card names, if the succession has its first constitution and its anchor. */

@@ -128,8 +128,7 @@ export class AccountChannel {
     this.#secret = options.kept;
     this.board = new Board(options, options.kept, () => this.refresh());
     const onProgress = (): void => options.onProgress?.();
-    const isSuperseded = (): boolean =>
-      this.board.hasMovedFrom(this.#secret) || this.board.aheadOfDevice().length > 0;
+    const isSuperseded = (): boolean => this.isSuperseded;
     const stored = { ...options, device: options.device.id, onProgress, isSuperseded };
     this.storedSets = new StoredSets(stored, this.board.relayChannel);
     this.#parts = this.#openKeyedParts();
@@ -156,6 +155,11 @@ export class AccountChannel {
     if (!this.storedSets.isCurrent) return "loading";
     if (this.board.hasMovedFrom(this.#secret)) return "locked-out";
     return this.mailboxes.state;
+  }
+
+  /** True if a voter has announced a later channel key than this device's. */
+  get isSuperseded(): boolean {
+    return this.board.hasMovedFrom(this.#secret) || this.board.aheadOfDevice().length > 0;
   }
 
   /** True while this device tries to decrypt a later channel key, under which it may read more. */
