@@ -1,0 +1,328 @@
+/** Who can make a kit, what a dishonest holder or a thief achieves, and what `status()` counts. */
+import { expect, it } from "vitest";
+import { partsOf } from "../../../../hosts/device/account/device.ts";
+import { sealedShares } from "../../../../hosts/device/account/kits/notes.ts";
+import { openDataKeys, openKey } from "../../../../hosts/device/account/kits/open-keys.ts";
+import { kitSecrets } from "../../../../hosts/device/account/kits/secrets.ts";
+import { eventsIn } from "../../../../hosts/device/account/kits/succession.ts";
+import { seedOf } from "../../../../hosts/device/account/kits/words.ts";
+import { openDevices } from "../../../../hosts/device/home/lifecycle.ts";
+import { findCard, openChannelKeys } from "../../../../hosts/device/home/kits/card-log.ts";
+import { isRecoveryKit } from "../../../../index.ts";
+import { readBatch } from "../../../../hosts/device/network/channel/event-batch.ts";
+import { RelayChannel, logIdOf } from "../../../../hosts/device/network/channel/relay-channel.ts";
+import { systemEntropy } from "../../../../runtime/crypto/system-entropy.ts";
+import { toHex } from "../../../../runtime/crypto/hash.ts";
+import { scalars } from "../../../../runtime/crypto/ristretto.ts";
+import { found } from "../../../runtime/stage.ts";
+import { DAY, HOUR, World } from "../world/world.ts";
+import { enter, fill, hasSeed, lose, makeKit, recoverWith, statusOf, withKit } from "./scene.ts";
+
+const THREE = ["laptop", "phone", "tablet"];
+const never = () => new Promise<boolean>(() => undefined);
+const sealers = (world: World, name: string) =>
+  [
+    ...new Set(
+      sealedShares.read(world.home(name).account.agent.ledger).map(({ author }) => author),
+    ),
+  ].toSorted();
+
+it("does not let one device of three make a kit", async () => {
+  const world = new World();
+  const laptop = await world.account(THREE);
+  await world.run(laptop.makeKey("dkd", { members: THREE, threshold: 2 }));
+  for (const policy of [{ change: () => false }, { reshare: () => false }]) {
+    world.device("tablet").policy = policy;
+    await expect(makeKit(world, "laptop")).rejects.toMatchObject({
+      code: "Aborted",
+      reason: "Declined",
+    });
+  }
+  expect(
+    world.device("phone").questions.findLast(({ kind }) => kind === "change")?.about,
+  ).toSatisfy(({ added }) => added.length === 1 && added.every(isRecoveryKit));
+  await world.close("phone", "tablet");
+  await expect(makeKit(world, "laptop")).rejects.toMatchObject({
+    code: "Timeout",
+    missing: ["phone", "tablet"],
+  });
+  expect(await statusOf(world, "laptop")).toMatchObject({ kits: [], recoverable: false });
+  expect(sealers(world, "laptop")).toEqual([]);
+}, 120_000);
+
+it("asks a holder that has not voted before its share moves", async () => {
+  const world = new World();
+  const members = [...THREE, "watch"];
+  const laptop = await world.account(members);
+  await world.run(laptop.makeKey("dkd", { members, threshold: 4 }));
+  await world.close("watch");
+  const { id, words } = await makeKit(world, "laptop");
+  const asked: unknown[] = [];
+  const keyChange = (change: unknown) => asked.push(change) > 1;
+  await world.open("watch", { policy: { keyChange } });
+  await world.pass(HOUR);
+  expect(asked).toEqual([
+    {
+      operation: "entrust",
+      proposer: "laptop",
+      remove: [],
+      keys: [{ keyset: "dkd", after: { members: [id], threshold: 1 } }],
+    },
+  ]);
+  expect(sealers(world, "laptop")).toEqual(THREE);
+  expect(await statusOf(world, "laptop")).toMatchObject({
+    recoverable: false,
+    pending: [{ kind: "kit", waitingFor: ["watch"] }],
+  });
+  expect(await world.run(laptop.checkKit(words))).toBe(false);
+  await world.close("watch");
+  await world.open("watch", { policy: { keyChange } });
+  await world.settle();
+  expect(await statusOf(world, "laptop")).toMatchObject({ recoverable: true, pending: [] });
+}, 120_000);
+
+it("recovers although one holder seals a wrong share and a wrong data key", async () => {
+  const world = new World();
+  const laptop = await world.account(THREE);
+  await world.run(laptop.makeKey("dkd", { members: THREE, threshold: 2 }));
+  const check = await fill(world, "phone");
+  const { shares, dataKeys } = partsOf(laptop.account);
+  const wrong = scalars.toBytes(7n);
+  const [all, keys] = [await shares.all(), await dataKeys.all()];
+  shares.all = async () => all.map((share) => ({ ...share, secret: wrong }));
+  dataKeys.all = async () => keys.map(({ id }) => ({ id, key: wrong }));
+  const { words, id } = await makeKit(world, "laptop");
+  // It also describes a sharing in which it has the whole key.
+  const { publicPackage } = found(all[0]);
+  const whole = { keyset: "dkd", members: ["laptop"], commitments: [publicPackage.groupKey] };
+  sealedShares.write(partsOf(laptop.account), { ...whole, to: id, sealed: wrong });
+  expect(await world.run(world.home("phone").checkKit(words))).toBe(true);
+  await lose(world, "phone", "laptop", "tablet");
+  await recoverWith(world, "new", words);
+  await check("new");
+}, 120_000);
+
+it("gives a revoked kit nothing new, whatever it decrypts at the relay", async () => {
+  const { world, home, words, id } = await withKit(["laptop", "phone"], { threshold: 2 });
+  await fill(world, "laptop");
+  const secrets = kitSecrets(seedOf(words));
+  /** Tries every key that the words give on every message that the relay stores. */
+  const steal = async () => {
+    const opened = (key: Uint8Array) =>
+      world.relay
+        .stored()
+        .flatMap((message) => new RelayChannel(key, systemEntropy).open(message) ?? []);
+    const atAddress = opened(secrets.address);
+    const channels = await openChannelKeys(atAddress, found(findCard(atAddress, secrets)), secrets);
+    const messages = channels.flatMap(({ roomKey, boardKey }) =>
+      [roomKey, boardKey].flatMap(opened),
+    );
+    const events = eventsIn(messages.flatMap((message) => readBatch(message) ?? [message]));
+    const loot = { id, sealing: secrets.sealing, ledger: home.account.agent.ledger, events };
+    return {
+      roomKeys: channels.map(({ roomKey }) => toHex(roomKey)),
+      dataKeys: (await openDataKeys(loot)).map((key) => key.id),
+      key: await openKey(loot, found(home.constitution.keys[0])),
+      latest: Math.max(
+        ...events
+          .filter(({ session }) => session.length === 64 && session !== loot.ledger.account)
+          .map(({ epoch }) => epoch),
+        0,
+      ),
+    };
+  };
+  const before = await steal();
+  expect(before).toMatchObject({
+    key: expect.any(Uint8Array),
+    dataKeys: partsOf(home.account).dataKeys.currentIds(),
+  });
+  await world.run(home.revokeKit(id));
+  const revokedAt = world.clock.now;
+  await expect(enter(world, "new", words)).rejects.toMatchObject({ reason: "Revoked" });
+  expect(await world.run(home.checkKit(words))).toBe(false);
+  await world.pass(5);
+  await world.run(home.reshare("dkd"));
+  await fill(world, "phone");
+  const after = await steal();
+  expect(after).toMatchObject({ roomKeys: before.roomKeys, dataKeys: before.dataKeys });
+  expect(after.latest).toBeLessThanOrEqual(revokedAt);
+  expect(
+    partsOf(home.account)
+      .dataKeys.currentIds()
+      .filter((one) => after.dataKeys.includes(one)),
+  ).toEqual([]);
+  await world.pass(31 * DAY);
+  expect(await steal()).toMatchObject({ key: undefined, dataKeys: [] });
+  expect(await statusOf(world, "phone")).toMatchObject({
+    kits: [],
+    recoverable: false,
+    pending: [],
+  });
+  expect(world.errors).toEqual([]);
+}, 120_000);
+
+it("does not let a stolen sole device undo the recovery", async () => {
+  const { world, words, id } = await withKit(["phone"], { threshold: 1 });
+  const check = await fill(world, "phone");
+  world.offline("phone");
+  await recoverWith(world, "second", words);
+  await check("second");
+  await world.run(world.home("phone").revokeKit(id));
+  world.online("phone");
+  await world.pass(HOUR);
+  await lose(world, "second");
+  await recoverWith(world, "third", words);
+  await check("third");
+}, 120_000);
+
+it("counts a kit only once the relay has everything, and still after a restart without a network", async () => {
+  const { world, home, words } = await withKit(["phone"]);
+  await world.settle();
+  await world.close("phone");
+  world.offline("phone");
+  const phone = await world.open(home.id);
+  expect(await phone.status()).toMatchObject({ recoverable: true });
+  await world.run(phone.makeKey("dkd", { members: ["phone"], threshold: 1 }));
+  await world.pass(60);
+  expect(await phone.status()).toMatchObject({
+    recoverable: false,
+    keys: [{ recoverable: false }],
+  });
+  await expect(world.run(phone.checkKit(words))).rejects.toMatchObject({ reason: "Disconnected" });
+  world.online("phone");
+  await world.settle();
+  expect(await phone.status()).toMatchObject({ recoverable: true, keys: [{ recoverable: true }] });
+  const other = await withKit(["tablet"]);
+  const foreign = (await makeKit(other.world, "tablet")).words;
+  await expect(world.run(phone.checkKit(foreign))).rejects.toMatchObject({
+    reason: "OtherAccount",
+  });
+}, 120_000);
+
+it("notices within a day that the start of the recovery set was deleted", async () => {
+  const { world, home, words } = await withKit(["phone"], { threshold: 1 });
+  await world.settle();
+  const logs = found(world.relay.connect(() => true).logs?.());
+  const channel = logIdOf(found(openDevices.get(home)?.relay).place().roomKey, "recovery-set");
+  let cursor = "";
+  const stop = logs.read(channel, "", (page) => (cursor = page.cursor));
+  await world.until(() => cursor !== "");
+  stop();
+  await world.run(logs.append(channel, Uint8Array.of(1), "until-truncated"));
+  await world.settle();
+  await world.run(logs.truncate(channel, cursor));
+  expect(await world.run(home.checkKit(words))).toBe(false);
+  await world.pass(DAY + HOUR);
+  expect(await world.run(home.checkKit(words))).toBe(true);
+}, 120_000);
+
+it("never counts a kit whose words were not returned", async () => {
+  let unfinished = 0;
+  for (let writes = 0; ; writes += 1) {
+    const world = new World();
+    const phone = await world.account(["phone"]);
+    await world.settle();
+    world.crash("phone", writes);
+    const kit = await world.run(phone.makeRecoveryKit()).catch(() => undefined);
+    if (kit !== undefined) return expect(unfinished).toBeGreaterThan(0);
+    const reopened = await world.open("phone");
+    await world.settle();
+    const { kits, recoverable, pending } = await reopened.status();
+    expect(recoverable).toBe(false);
+    for (const { id } of kits) {
+      unfinished += 1;
+      expect(pending).toMatchObject([{ subject: id, error: expect.stringContaining("revokeKit") }]);
+      await world.run(reopened.revokeKit(id));
+      expect(await reopened.status()).toMatchObject({ kits: [], pending: [] });
+    }
+  }
+}, 240_000);
+
+it("waits for a kit's cooldown across restarts, and then removes a device whose user never answers", async () => {
+  const { world, words } = await withKit(["phone"], { threshold: 1, cooldown: "2d" });
+  const check = await fill(world, "phone");
+  world.device("phone").policy = { recovery: never };
+  await enter(world, "new", words);
+  await world.open("new");
+  await world.pass(HOUR);
+  const cooldownEndsAt = expect.closeTo(world.clock.now - HOUR + 2 * DAY, -2);
+  for (const name of ["new", "phone"])
+    expect((await statusOf(world, name)).recoveries).toMatchObject([
+      { state: "open", waitingFor: [], cooldownEndsAt },
+    ]);
+  await world.close("new");
+  await world.pass(DAY);
+  await world.open("new");
+  await world.pass(DAY - 2 * HOUR);
+  expect(await world.device("new").storedShares()).toEqual([]);
+  await world.pass(2 * HOUR);
+  expect(await statusOf(world, "phone")).toMatchObject({ standing: "removed" });
+  await check("new");
+  expect(hasSeed(world, "new", words)).toBe(false);
+}, 120_000);
+
+it("fails after a veto, erases the seed, and succeeds later in the same folder", async () => {
+  const { world, words } = await withKit(["laptop", "phone"], { threshold: 2, cooldown: "1d" });
+  const check = await fill(world, "laptop");
+  // A thief has the phone.
+  world.device("phone").policy = { recovery: () => false };
+  await enter(world, "new", words, { lost: ["phone"] });
+  await world.open("new");
+  await world.pass(HOUR);
+  expect(await statusOf(world, "new")).toMatchObject({ recoveries: [{ state: "failed" }] });
+  expect(world.device("new").errors).toMatchObject([{ reason: "Vetoed" }]);
+  expect(hasSeed(world, "new", words)).toBe(false);
+  await world.close("new");
+  await enter(world, "new", words, { lost: ["phone"] });
+  const home = await world.open("new");
+  expect((await home.status()).recoveries.at(-1)).toMatchObject({ state: "open" });
+  await world.pass(3 * DAY + HOUR);
+  await check("new");
+}, 120_000);
+
+it("keeps the membership from a thief who sets his clock forward", async () => {
+  const { world, home, words, id } = await withKit(["laptop", "phone"], {
+    threshold: 2,
+    cooldown: "2d",
+    guardians: ["bob"],
+  });
+  const check = await fill(world, "laptop");
+  await world.close("phone");
+  await world.pass(10 * DAY);
+  for (const name of ["phone", "bob"]) world.device(name).policy = { recovery: never };
+  world.device("laptop").policy = { recovery: () => world.sleep(HOUR).then(() => false) };
+  await enter(world, "thief", words);
+  await world.open("thief");
+  await world.pass(60);
+  world.skew("thief", 3 * DAY);
+  await world.pass(60);
+  expect(await statusOf(world, "thief")).toMatchObject({ standing: "voter" });
+  await world.open("phone");
+  await world.pass(3 * DAY);
+  for (const name of ["laptop", "phone"])
+    expect(await statusOf(world, name)).toMatchObject({ standing: "voter", recoverable: false });
+  await world.run(home.revokeKit(id));
+  await world.settle();
+  expect(world.home("bob").constitution.hash).toBe(home.constitution.hash);
+  await check("phone");
+  const next = await makeKit(world, "laptop");
+  await lose(world, "laptop", "phone", "thief");
+  await recoverWith(world, "new", next.words);
+  await check("new");
+}, 120_000);
+
+it("gets a channel key that a survivor announces during the cooldown", async () => {
+  const { world, home, words } = await withKit(["laptop", "phone"], {
+    threshold: 2,
+    cooldown: "1d",
+    guardians: ["bob"],
+  });
+  const check = await fill(world, "laptop");
+  await world.run(home.removeDevice("bob"));
+  await world.close("laptop", "phone");
+  await enter(world, "new", words, { lost: ["phone"] });
+  await world.open("new");
+  await world.open("laptop");
+  await world.pass(DAY + HOUR);
+  await check("new");
+}, 120_000);

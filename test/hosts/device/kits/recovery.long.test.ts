@@ -1,0 +1,312 @@
+/** A kit's words after other changes of the account, and twice. */
+import { expect, it } from "vitest";
+import { hasAccount } from "../../../../hosts/device/index.ts";
+import { changedByHand } from "../../../../runtime/index.ts";
+import { DAY } from "../world/world.ts";
+import { enter, fill, hasSeed, lose, makeKit, recoverWith, statusOf, withKit } from "./scene.ts";
+import { openDevices } from "../../../../hosts/device/home/lifecycle.ts";
+import { found } from "../../../runtime/stage.ts";
+
+it("recovers an account without a key, a year later and then again", async () => {
+  const { world, words, id } = await withKit(["phone"]);
+  expect(hasSeed(world, "phone", words)).toBe(false);
+  expect(await statusOf(world, "phone")).toMatchObject({
+    recoverable: true,
+    kits: [{ id, recoverable: true }],
+    guardians: [],
+    members: [{ id: "phone" }],
+  });
+  const checks = [];
+  for (const [lost, name] of [
+    ["phone", "second"],
+    ["second", "third"],
+    ["third", "fourth"],
+  ] as const) {
+    checks.push(await fill(world, lost));
+    await lose(world, lost);
+    await world.pass(365 * DAY);
+    await recoverWith(world, name, words);
+    for (const check of checks) await check(name);
+    expect(world.device(name).questions).toEqual([]);
+  }
+  const { ledger } = world.home("fourth").account.agent;
+  expect(ledger.sessions().flatMap((session) => ledger.forks(session))).toEqual([]);
+  expect(await statusOf(world, "fourth")).toMatchObject({ recoverable: true, pending: [] });
+  expect(world.errors).toEqual([]);
+}, 120_000);
+
+it("follows later devices, resharings, a loss and a replaced key", async () => {
+  const { world, home, words } = await withKit(["laptop"], { threshold: 1 });
+  const members = ["laptop", "phone", "tablet"];
+  for (const name of members.slice(1)) await world.add("laptop", name);
+  await world.run(home.replaceKey("dkd", { members, threshold: 2 }));
+  await world.run(
+    world.home("phone").makeKey("sig", { members: ["phone", "tablet"], threshold: 2 }),
+  );
+  await world.run(world.home("phone").reshare("sig", { members, threshold: 2 }));
+  const before = await fill(world, "laptop");
+  world.crash("laptop");
+  await world.run(world.home("phone").lost("laptop"));
+  const after = await fill(world, "tablet");
+  expect(await world.run(world.home("phone").checkKit(words))).toBe(true);
+  const { first: value } = await world.run(world.home("phone").count("bills"));
+  await lose(world, "phone", "tablet");
+  await world.pass(40 * DAY);
+  const recovered = await recoverWith(world, "new", words);
+  for (const check of [before, after]) await check("new");
+  await world.run(recovered.sign({ purpose: "login", message: Uint8Array.of(1), until: "1m" }));
+  expect((await world.run(recovered.count("bills"))).first).toBeGreaterThan(value);
+  expect(world.errors).toEqual([]);
+}, 120_000);
+
+it("brings in a survivor that slept for a year, and never gives the new device a key that is still usable", async () => {
+  const { world, home, words } = await withKit(["laptop", "phone"], { threshold: 2 });
+  await world.run(home.makeKey("sig", { members: ["laptop"], threshold: 1 }));
+  const check = await fill(world, "phone");
+  await world.close("laptop");
+  await lose(world, "phone");
+  await world.pass(365 * DAY);
+  await recoverWith(world, "new", words, { lost: ["phone"] });
+  await world.close("new");
+  await world.pass(365 * DAY);
+  for (const name of ["laptop", "new"]) await world.open(name);
+  await world.settle();
+  await check("new");
+  expect((await world.device("new").storedShares()).map((one) => one.publicPackage)).toMatchObject([
+    { keyset: "dkd", members: ["laptop", "new"], threshold: 2 },
+  ]);
+  expect(await statusOf(world, "laptop")).toMatchObject({ recoverable: true, pending: [] });
+}, 120_000);
+
+it("works beside guardians in both orders, and returns a key that they lacked", async () => {
+  const { world, home, words } = await withKit(["phone"], { threshold: 1, guardians: ["bob"] });
+  await world.run(home.entrust("dkd", { members: ["bob"], threshold: 1 }));
+  await world.run(home.makeKey("token", { members: ["phone"], threshold: 1, entrust: false }));
+  const check = await fill(world, "phone");
+  await lose(world, "phone");
+  await world.pass(40 * DAY);
+  await world.run((await world.recover("bob", "second")).recovered);
+  await world.settle();
+  expect(await statusOf(world, "second")).toMatchObject({
+    keys: [{ usable: true }, { usable: false, recoverable: true }],
+    kits: [{ recoverable: true }],
+  });
+  await world.close("bob");
+  await lose(world, "second");
+  await world.pass(40 * DAY);
+  const third = await recoverWith(world, "third", words);
+  await check("third");
+  await world.run(third.signBytes("token", Uint8Array.of(1)));
+  await world.open("bob");
+  await lose(world, "third");
+  await world.run((await world.recover("bob", "fourth")).recovered);
+  await check("fourth");
+  expect(world.errors).toEqual([]);
+}, 120_000);
+
+it("ends a guardians' recovery that is still in its cooldown", async () => {
+  const { world, home, words } = await withKit(["phone"], { threshold: 1, guardians: ["bob"] });
+  await world.run(home.entrust("dkd", { members: ["bob"], threshold: 1 }));
+  await lose(world, "phone");
+  const { recovered } = await world.recover("bob", "slow");
+  await world.pass(DAY);
+  const fast = await recoverWith(world, "fast", words);
+  await expect(world.run(recovered)).rejects.toMatchObject({ reason: "Conflict" });
+  await world.pass(3 * DAY);
+  expect(world.home("bob").constitution.hash).toBe(fast.constitution.hash);
+  expect(await world.device("slow").storedShares()).toEqual([]);
+}, 120_000);
+
+it.each(["ws://relay.invalid", "ws://second.invalid", "ws://third.invalid"])(
+  "follows two moves, given %s",
+  async (relay) => {
+    const { world, home, words } = await withKit(["phone"], { threshold: 1 });
+    for (const url of ["ws://second.invalid", "ws://third.invalid"])
+      await world.run(home.moveRelay(url));
+    await world.run(home.replaceKey("dkd"));
+    const check = await fill(world, "phone");
+    await lose(world, "phone");
+    await recoverWith(world, "new", words, { relay });
+    await check("new");
+  },
+  120_000,
+);
+
+it("refuses a relay that the devices have left, or never used, and leaves the folder free", async () => {
+  const { world, words } = await withKit(["phone"], { threshold: 1 });
+  await world.close("phone");
+  await world.open("phone", { relay: "ws://second.invalid" });
+  const check = await fill(world, "phone");
+  await lose(world, "phone");
+  await expect(enter(world, "new", words)).rejects.toThrow("have left this relay");
+  await expect(enter(world, "new", words, { relay: "ws://other.invalid" })).rejects.toMatchObject({
+    reason: "UnknownKit",
+    what: "the relay at other.invalid has no kit with these words",
+  });
+  const relay = "ws://second.invalid";
+  await expect(enter(world, "new", words, { relay, lost: ["fone"] })).rejects.toThrow(
+    "among phone",
+  );
+  await expect(enter(world, "phone-", words, { relay, lost: words })).rejects.toThrow("entry 1 of");
+  world.offline("new");
+  await expect(enter(world, "new", words, { relay })).rejects.toMatchObject({
+    reason: "Disconnected",
+  });
+  world.online("new");
+  expect(await hasAccount(world.device("new").options())).toBe(false);
+  expect(hasSeed(world, "new", words)).toBe(false);
+  await recoverWith(world, "new", words, { relay });
+  await check("new");
+}, 120_000);
+
+it("posts everything again at a relay that has lost its database", async () => {
+  const { world, words } = await withKit(["phone"], { threshold: 1 });
+  const check = await fill(world, "phone");
+  await lose(world, "phone");
+  await world.pass(40 * DAY);
+  await recoverWith(world, "second", words);
+  await check("second");
+  const third = await world.add("second", "third");
+  await world.run(world.home("second").removeDevice("second"));
+  await check("third");
+  await world.close("second", "third");
+  world.relay.wipe();
+  await expect(enter(world, "new", words)).rejects.toMatchObject({ reason: "UnknownKit" });
+  await world.open(third.id);
+  await lose(world, "third");
+  await recoverWith(world, "new", words);
+  await check("new");
+}, 120_000);
+
+it("lets only one of two simultaneous uses succeed, and the other try again", async () => {
+  const { world, words } = await withKit(["phone"], { threshold: 1 });
+  const check = await fill(world, "phone");
+  await lose(world, "phone");
+  const names = ["one", "two"];
+  for (const name of names) await enter(world, name, words);
+  world.offline(...names);
+  for (const name of names) await world.open(name);
+  world.online(...names);
+  await world.pass(120);
+  const standings = await Promise.all(
+    names.map(async (name) => (await statusOf(world, name)).standing),
+  );
+  expect(standings.toSorted()).toEqual(["awaiting-recovery", "voter"]);
+  const [loser = "", winner = ""] = standings[0] === "voter" ? names.toReversed() : names;
+  expect(hasSeed(world, loser, words)).toBe(false);
+  expect(await world.device(loser).storedShares()).toEqual([]);
+  expect(String(world.device(loser).errors)).toContain("call recoverAccount again");
+  await world.close(loser);
+  await recoverWith(world, loser, words, { lost: [] });
+  expect(world.home(winner).constitution.hash).toBe(world.home(loser).constitution.hash);
+  await check(winner);
+}, 120_000);
+
+it.each(["resumes", "is replaced"])(
+  "survives a crash during the recovery, when the new device %s",
+  async (how) => {
+    for (let writes = 0; ; writes += writes < 120 ? 7 : 57) {
+      const { world, words } = await withKit(["phone"], { threshold: 1 });
+      const check = await fill(world, "phone");
+      await lose(world, "phone");
+      await enter(world, "new", words);
+      world.crash("new", writes);
+      await world.open("new").catch(() => undefined);
+      await world.pass(60);
+      if (world.device("new").writesUntilCrash !== Infinity)
+        return expect(writes).toBeGreaterThan(20);
+      world.crash("new");
+      if (how === "is replaced") {
+        await recoverWith(world, "other", words);
+        await check("other");
+      }
+      await world.open("new");
+      await world.pass(120);
+      expect(hasSeed(world, "new", words), `after ${writes} writes`).toBe(false);
+      const live = how === "resumes" ? "new" : "other";
+      expect(await statusOf(world, live), `after ${writes} writes`).toMatchObject({
+        recoverable: true,
+        pending: [],
+      });
+      if (how === "resumes") await check("new");
+      else
+        expect((await statusOf(world, "new")).standing, `after ${writes} writes`).not.toBe("voter");
+    }
+  },
+  600_000,
+);
+
+it("stops counting a kit after a manual override, until there is a new one", async () => {
+  const { world, home, words, id } = await withKit(["laptop", "phone"]);
+  world.crash("phone");
+  await world.run(home.adopt(changedByHand(home.account.agent.ledger, { remove: ["phone"] })));
+  const check = await fill(world, "laptop");
+  expect(await statusOf(world, "laptop")).toMatchObject({
+    recoverable: false,
+    pending: [{ kind: "kit", subject: id, error: expect.stringContaining("Make a new kit") }],
+  });
+  expect(await world.run(home.checkKit(words))).toBe(false);
+  await expect(enter(world, "new", words, { lost: ["phone"] })).rejects.toMatchObject({
+    missing: ["laptop"],
+  });
+  const next = await makeKit(world, "laptop");
+  await world.run(home.revokeKit(id));
+  await lose(world, "laptop");
+  await recoverWith(world, "new", next.words);
+  await check("new");
+}, 120_000);
+
+it("reaches a survivor that was closed between announcing a channel key and sealing it to the kit", async () => {
+  const { world, home, words } = await withKit(["laptop", "phone"], {
+    threshold: 2,
+    guardians: ["bob"],
+  });
+  const check = await fill(world, "laptop");
+  await world.run(home.removeDevice("bob"));
+  world.crash("phone");
+  const { relay, storage } = found(openDevices.get(home));
+  world.device("laptop").failsWrite = () => {
+    if (
+      storage.saved().place?.left === 0 &&
+      relay?.accountChannel.board.hasMovedFrom(relay.place())
+    )
+      world.crash("laptop");
+    return false;
+  };
+  await world.until(() => world.device("laptop").home === undefined);
+  world.device("laptop").failsWrite = () => false;
+  await world.pass(40 * DAY);
+  await recoverWith(world, "new", words, { lost: ["phone"] });
+  await world.open("laptop");
+  await world.pass(120);
+  await check("new");
+}, 120_000);
+
+it.each([0, DAY])(
+  "recovers an account that is over its quota, with a cooldown of %i",
+  async (cooldown) => {
+    const { world, words } = await withKit(["phone"], { threshold: 1, cooldown });
+    const check = await fill(world, "phone");
+    await lose(world, "phone");
+    world.relay.quota = world.relay.storedBytes() - 1;
+    await enter(world, "new", words);
+    await world.open("new");
+    await world.pass(cooldown + 120);
+    await check("new");
+  },
+  120_000,
+);
+
+it("recovers the account as it was before a manual override, if every device is lost", async () => {
+  const { world, home, words } = await withKit(["laptop", "phone"], { cooldown: DAY });
+  const before = await fill(world, "laptop");
+  world.crash("phone");
+  await world.run(home.adopt(changedByHand(home.account.agent.ledger, { remove: ["phone"] })));
+  const after = await fill(world, "laptop");
+  world.crash("laptop");
+  await enter(world, "new", words);
+  await world.open("new");
+  await world.pass(DAY + 120);
+  for (const check of [before, after]) await check("new");
+  expect(await statusOf(world, "new")).toMatchObject({ recoverable: true });
+}, 120_000);
