@@ -24,16 +24,18 @@ const PASSPHRASE = "correct horse";
 const BLOCKING_SCRYPT = `import { scrypt } from "@noble/hashes/scrypt.js";
 setTimeout(() => (document.title = scrypt("horse", "salt", { N: 2 ** 17, r: 8, p: 1 }).length));`;
 
-/** The example asks for no passphrase, so this passes it the one in the page's URL. */
+/** Passes the example the passphrase in the page's URL, in place of one that a passkey unwraps. */
 const passphraseFromUrl: Plugin = {
   name: "passphrase-from-url",
   enforce: "pre",
   transform: (code) =>
     code.includes("folder: FOLDER")
-      ? code.replaceAll(
-          "folder: FOLDER",
-          '$&, passphrase: new URLSearchParams(location.search).get("passphrase") ?? undefined',
-        )
+      ? code
+          .replace("needsPassphrase({ folder: FOLDER })", "Promise.resolve(false)")
+          .replaceAll(
+            "folder: FOLDER",
+            '$&, passphrase: new URLSearchParams(location.search).get("passphrase") ?? undefined',
+          )
       : null,
 };
 

@@ -1,7 +1,7 @@
-/** The URL that `aura relay` prints. Only a new account needs it: an invitation code contains it. */
+/** The URL that `aura relay` prints. A new account and a recovery kit need it. An invitation code contains it. */
 export const RELAY = import.meta.env.VITE_RELAY;
 
-/** How long the owner's devices can stop a recovery. */
+/** How long the owner's devices can stop a recovery by guardians. */
 export const COOLDOWN_SECONDS = Number(import.meta.env.VITE_COOLDOWN_SECONDS ?? 2 * 86_400);
 
 /**

@@ -17,10 +17,10 @@ await server.listen();
 
 process.stdout.write(`Encrypted notes. Each address is another device:
 
-  http://127.0.0.1:4712/                 Create an account, and write a note
-  http://127.0.0.1:4712/?profile=phone   Join with the code from Devices > Link a device
-  http://127.0.0.1:4712/?profile=friend  Join with the code from Devices > Invite a guardian
-  http://127.0.0.1:4712/?profile=new     Join with the friend's code, to recover the account
+  http://localhost:4712/                 Create an account and its recovery kit, and write a note
+  http://localhost:4712/?profile=phone   Join with the code from Devices > Link a device
+  http://localhost:4712/?profile=friend  Join with the code from Devices > Invite a guardian
+  http://localhost:4712/?profile=new     Recover the account, with the kit's words or the friend's code
 
 Open one address twice to move a device between tabs. Ctrl-C stops the relay and the page.
 `);

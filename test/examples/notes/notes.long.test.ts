@@ -1,17 +1,16 @@
 /** The notes example in Chromium, as somebody who has copied it runs it. */
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { readFileSync, writeFileSync } from "node:fs";
 import { createRequire } from "node:module";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
-import type { BrowserContext } from "playwright-core";
-import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
-import { startRelay } from "../../../hosts/relay/index.ts";
+import { expect, onTestFinished, test } from "vitest";
 import manifest from "../../../package.json" with { type: "json" };
-import { browserTest as it, openProfile } from "../../browser.ts";
+import { browserTest as it } from "../../browser.ts";
 import { tsc } from "../../package/project.ts";
 import { sampled } from "../../seed.ts";
-import { copyExample, dependencies, serve } from "./project.ts";
-import { Tab } from "./tab.ts";
+import { dependencies } from "./project.ts";
+import { stage } from "./scene.ts";
+import type { Scene } from "./scene.ts";
+import type { Tab } from "./tab.ts";
 import { filesIn, placesWithChunks, placesWithText, storageOf, untilWritten } from "./traces.ts";
 
 const JAM = "Quince marmalade\n\nTwo kilos of fruit";
@@ -21,67 +20,7 @@ const MARKUP = "<img src=x onerror=alert(1)> Zürich";
 const LATER = "Surprise party for Ada";
 const WORDS = ["marmalade", "kilos of", "cardamom", "Zürich", "Surprise party"];
 
-const scratch = mkdtempSync(join(tmpdir(), "notes-"));
-const project = join(scratch, "project");
-beforeAll(() => copyExample(project));
-afterAll(() => rmSync(scratch, { recursive: true, force: true }));
-
-interface Scene {
-  readonly profile: BrowserContext;
-  readonly folders: { readonly relay: string; readonly profile: string };
-  /** Uncaught errors, and what React or the app logs as one. */
-  readonly errors: readonly string[];
-  readonly tab: (name: string) => Promise<Tab>;
-  readonly withoutRelay: (work: () => Promise<void>) => Promise<void>;
-}
-
-async function start(mode: "dev" | "build"): Promise<Scene> {
-  const folder = mkdtempSync(join(scratch, `${mode}-`));
-  const folders = { relay: join(folder, "relay"), profile: join(folder, "profile") };
-  let relay = await startRelay({ port: 0, folder: folders.relay });
-  onTestFinished(() => relay.close());
-  const url = await serve(project, mode, relay.url);
-  const profile = await openProfile(folders.profile);
-  onTestFinished(() => profile.close());
-  profile.setDefaultTimeout(40_000);
-  await profile.addInitScript(countWasmInstances);
-  const errors: string[] = [];
-  profile.on("weberror", (error) => errors.push(String(error.error())));
-  profile.on("console", (line) => {
-    const isOutage = line.text().startsWith("WebSocket connection to");
-    if (line.type() === "error" && !isOutage) errors.push(line.text());
-  });
-  onTestFinished(async ({ task }) => {
-    if (task.result?.state !== "fail") return;
-    const screens = await Promise.all(profile.pages().map((page) => page.innerText("body")));
-    console.error(errors, screens);
-  });
-  const tab = async (name: string): Promise<Tab> => {
-    const page = await profile.newPage();
-    await page.goto(`${url}?profile=${name}`);
-    return new Tab(page, name);
-  };
-  const withoutRelay = async (work: () => Promise<void>): Promise<void> => {
-    await relay.close();
-    await work();
-    relay = await startRelay({ port: Number(new URL(relay.url).port), folder: folders.relay });
-  };
-  return { profile, folders, errors, tab, withoutRelay };
-}
-
-declare global {
-  var wasmInstances: number;
-}
-
-function countWasmInstances(): void {
-  globalThis.wasmInstances = 0;
-  const counted = <Make extends object>(make: Make): Make =>
-    new Proxy(make, {
-      apply: (...call): unknown => (++globalThis.wasmInstances, Reflect.apply(...call)),
-    });
-  WebAssembly.instantiate = counted(WebAssembly.instantiate);
-  WebAssembly.instantiateStreaming = counted(WebAssembly.instantiateStreaming);
-}
+const { scratch, project, start, patch } = stage();
 
 async function link({ tab }: Scene, laptop: Tab): Promise<Tab> {
   const phone = await tab("phone");
@@ -254,10 +193,7 @@ const UNVERIFIED = `documents(home);
   };`;
 
 it("the user decides on unverified edits", async () => {
-  const file = join(project, "src/notes/notebook.ts");
-  const source = readFileSync(file, "utf8");
-  writeFileSync(file, source.replace("documents(home);", UNVERIFIED));
-  onTestFinished(() => writeFileSync(file, source));
+  patch("notes/notebook.ts", "documents(home);", UNVERIFIED);
   const laptop = await (await start("build")).tab("laptop");
   await laptop.createAccount();
   await laptop.picture("unverified");

@@ -29,7 +29,7 @@ export function copyExample(
   }
 }
 
-/** Serves the project until the test ends. Returns its URL. */
+/** Serves the project until the test ends. Returns its URL, on localhost, since WebAuthn refuses an IP address. */
 export async function serve(
   project: string,
   mode: "dev" | "build",
@@ -53,7 +53,7 @@ export async function serve(
   return new Promise((resolve, reject) => {
     server.stdout.on("data", (chunk) => {
       const [url] = /http:\S+\//.exec((output += String(chunk))) ?? [];
-      if (url !== undefined) resolve(url);
+      if (url !== undefined) resolve(url.replace("127.0.0.1", "localhost"));
     });
     server.on("exit", () => reject(new Error(`Vite has ended: ${output}`)));
   });

@@ -2,6 +2,13 @@
 import type { Locator, Page } from "playwright-core";
 import { expect } from "vitest";
 
+/** What a kit's page says. */
+export interface Paper {
+  readonly id: string;
+  readonly relay: string;
+  readonly words: readonly string[];
+}
+
 export class Tab {
   readonly page: Page;
   readonly name: string;
@@ -27,11 +34,54 @@ export class Tab {
     if (folder !== undefined) await this.page.screenshot({ path: `${folder}/${name}.png` });
   }
 
-  async createAccount(): Promise<void> {
+  /** Creates an account, up to the offer of a recovery kit. */
+  async begin(): Promise<void> {
     await this.page.getByLabel("Name of this device").fill(this.name);
     await this.picture("welcome");
     await this.click("Create an account");
+    await this.sees("Make a recovery kit");
+  }
+
+  /** Creates an account without a kit. */
+  async createAccount(): Promise<void> {
+    await this.begin();
+    await this.click("Not now");
     await this.sees("No notes yet.");
+  }
+
+  /** Reads the page of a new kit. */
+  async copyKit(): Promise<Paper> {
+    await this.sees("Your recovery kit for Notes");
+    const [relay = "", id = ""] = await this.page.getByRole("definition").allInnerTexts();
+    return { relay, id, words: await this.page.getByRole("listitem").allInnerTexts() };
+  }
+
+  async check(words: readonly string[]): Promise<void> {
+    await this.page.getByLabel("Your 24 words").fill(words.join(" "));
+    await this.click("Check the words");
+  }
+
+  /** Fills in the form. A second attempt asks for no name. */
+  async restore({ relay, words }: Paper, name?: string): Promise<void> {
+    const typed = words.map((word, index) => `${index + 1}. ${word.toUpperCase()}`);
+    await this.page.getByLabel("Your 24 words").fill(typed.join("\n"));
+    await this.page.getByLabel("Relay address").fill(relay);
+    if (name !== undefined) await this.page.getByLabel("Name of this device").fill(name);
+    await this.click("Restore");
+  }
+
+  async isTold(problem: RegExp): Promise<void> {
+    await this.page.getByRole("alert").filter({ hasText: problem }).waitFor();
+  }
+
+  /** Clears the site's data as the browser's settings do, which keeps passkeys. */
+  async clearSiteData(): Promise<void> {
+    const url = this.page.url();
+    await this.page.goto("about:blank");
+    const session = await this.page.context().newCDPSession(this.page);
+    const { origin } = new URL(url);
+    await session.send("Storage.clearDataForOrigin", { origin, storageTypes: "all" });
+    await this.page.goto(url);
   }
 
   async enter(code: string): Promise<void> {

@@ -25,7 +25,9 @@ export function Members({
     // One of two devices cannot remove the other alone, or a thief with one device could evict the
     // owner's.
     if (isLost && members.length === 2)
-      throw new Error(`Open Notes on ${id} first. If it is lost, ask a guardian to replace it.`);
+      throw new Error(
+        `Open Notes on ${id} first. If it is lost, replace it with your recovery kit or a guardian.`,
+      );
     const text = "Your other devices may have to confirm this. It cannot be undone.";
     if (await ask({ title: `Remove ${id}?`, text, yes: "Remove", no: "Keep" }))
       await (isLost ? home.lost(id) : home.removeDevice(id));

@@ -16,6 +16,11 @@ export function Recovery({ home, status }: AccountProps): ReactNode {
   const guardians = idsOf("guardian");
   const key = status.keys.find(({ keyset }) => keyset === KEY);
   const holders = key?.guardians;
+  // `recoverable` is also true with a kit alone, so count the guardians that are up to date.
+  const ready = status.guardians.filter(
+    ({ id, behindSince }) => behindSince === undefined && holders?.members.includes(id) === true,
+  );
+  const isOn = status.recoverable && holders !== undefined && ready.length >= holders.threshold;
   const outOfDate = status.pending.some(({ kind }) => kind === "documents")
     ? "A recovery could miss notes that are not synced yet. Keep Notes open and online, or export them."
     : "Recovery is out of date. Ask your guardians to open Notes.";
@@ -31,14 +36,15 @@ export function Recovery({ home, status }: AccountProps): ReactNode {
     <section className="card">
       <h2>Guardians</h2>
       <p>
-        People you trust, who get your notes back if you lose your devices. They receive no notes.
+        Optional: people you trust, who get your notes back if you lose your devices and your kit.
+        They receive no notes.
       </p>
-      <p className={status.recoverable ? "state good" : "state warning"}>
-        {status.recoverable && holders
+      <p className={isOn ? "state good" : holders ? "state warning" : "state"}>
+        {isOn
           ? `Recovery is on. It takes ${holders.threshold} of ${holders.members.length}.`
           : holders
             ? outOfDate
-            : "Recovery is off."}
+            : "Recovery by guardians is off."}
       </p>
       <Members home={home} status={status} kind="guardian" />
       <Problem error={enabling.error} />

@@ -5,7 +5,7 @@ import { FOLDER } from "../settings.ts";
 import { report } from "../ui/problems.ts";
 import { policy } from "./policy.ts";
 
-export type Opening = Pick<OpenHomeOptions, "ifOpen" | "signal">;
+export type Opening = Pick<OpenHomeOptions, "ifOpen" | "passphrase" | "signal">;
 
 /** Owns this browser's `Home` and its notebook, and closes them in the right order. */
 export class Device {

@@ -2,7 +2,7 @@
 import type { Policy } from "aura-choreography";
 import type { KeyChange } from "aura-choreography/agent";
 import type { RecoveryRequest } from "aura-choreography/protocols";
-import { keyFingerprint } from "aura-choreography";
+import { isRecoveryKit, keyFingerprint } from "aura-choreography";
 import type { Proposal } from "aura-choreography/runtime";
 import { COOLDOWN_SECONDS } from "../settings.ts";
 import { Store } from "../ui/store.ts";
@@ -25,9 +25,19 @@ export const policy: Policy = {
   },
 };
 
+/** For the questions that give only a member's id, which `isRecoveryKit` cannot check. */
+const isKitId = (id: string): boolean => /^kit-[\da-f]{12}\b/.test(id);
+
 function aboutMembers({ from, added: [member], removed }: Proposal): Wording {
   const leaving = removed.map(({ id }) => id);
   if (member === undefined) return aboutRemoval(from, leaving);
+  if (isRecoveryKit(member))
+    return {
+      title: "Add a recovery kit?",
+      text: `${from} is making 24 words. Whoever has them can read all your notes, now and later, and remove your devices. Refuse unless you are doing this yourself.`,
+      yes: "Add the kit",
+      no: "Refuse",
+    };
   return {
     title: `Add ${member.id} as a ${member.kind}?`,
     text: `Continue only if ${member.id} shows the same digits.`,
@@ -37,12 +47,27 @@ function aboutMembers({ from, added: [member], removed }: Proposal): Wording {
   };
 }
 
-function aboutKeys({ proposer, remove, keys }: KeyChange): Wording {
+function aboutKeys({ operation, proposer, remove, keys }: KeyChange): Wording {
   if (remove.length > 0) return aboutRemoval(proposer, remove);
-  return aboutSharing(keys.flatMap(({ after }) => after.members));
+  const holders = keys.flatMap(({ after }) => after.members);
+  // A kit is asked for even if the account has no threshold key, and `keys` is empty.
+  if (operation !== "entrust" || !holders.every(isKitId)) return aboutSharing(holders);
+  return {
+    title: "Give the recovery kit your keys?",
+    text: `The words that ${proposer} shows will then open your account without any of your devices.`,
+    yes: "Give the keys",
+    no: "Refuse",
+  };
 }
 
 function aboutRemoval(proposer: string, ids: readonly string[]): Wording {
+  if (ids.every(isKitId))
+    return {
+      title: `Revoke ${ids.join(", ")}?`,
+      text: `${proposer} asks for this. The words of that recovery kit will no longer restore your notes.`,
+      yes: "Revoke",
+      no: "Keep",
+    };
   return {
     title: `Remove ${ids.join(", ")}?`,
     text: `${proposer} asks for this. A removed device gets no new notes.`,
@@ -65,11 +90,19 @@ function aboutSharing(ids: readonly string[]): Wording {
  * owner's other devices, "no" is a veto.
  */
 function aboutRecovery({ sponsor, add, remove, code }: RecoveryRequest): Wording {
-  const plan = `${sponsor} is replacing ${remove.join(", ")} with ${add.join(", ")}.`;
+  const plan = `replacing ${remove.join(", ")} with ${add.join(", ")}.`;
+  // This app's kits have no cooldown and allow no veto, so this device can only decline to follow.
+  if (isKitId(sponsor))
+    return {
+      title: "Your recovery kit was used",
+      text: `Somebody with its words is ${plan} If that is not you, they can read all your notes, and you cannot stop them.`,
+      yes: "It is me",
+      no: "It is not me",
+    };
   const check = "Owner and guardians must all see this code. Compare it in a call.";
   return {
     title: "Recover the account?",
-    text: `${plan} ${code === undefined ? "Stop it unless you asked for it." : check}`,
+    text: `${sponsor} is ${plan} ${code === undefined ? "Stop it unless you asked for it." : check}`,
     digits: code,
     yes: "Recover",
     no: "Stop it",
