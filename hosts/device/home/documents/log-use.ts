@@ -8,6 +8,7 @@ import { partsOf } from "../../account/device.ts";
 import { readRecords, writeRecord } from "../../account/secret-records.ts";
 import type { OpenDevice } from "../lifecycle.ts";
 import type { DocumentLog } from "./log.ts";
+import { kitsOf } from "../../account/kits/notes.ts";
 
 /** Returns the ids of the keys whose logs have had documents that were neither moved nor given up. */
 export function idsOfUsedLogs(context: AccountContext): readonly string[] {
@@ -25,7 +26,7 @@ export function idsOfFormerUse(context: AccountContext): readonly string[] {
 
 /**
  * Records that the log is in use. Returns false while the device must not post to an empty log,
- * because the relay lacks that record.
+ * because the relay lacks that record, or the key as wrapped for a recovery kit.
  */
 export function announceUse(open: OpenDevice, { key, bytes }: DocumentLog): boolean {
   const context = partsOf(open.account);
@@ -41,6 +42,11 @@ export function announceUse(open: OpenDevice, { key, bytes }: DocumentLog): bool
       throw error;
     }
   }
+  if (bytes > 0) return true;
+  const wraps = readRecords(context, "WrappedDataKey").filter(
+    ({ id, isByVoter }) => id === key.id && isByVoter,
+  );
+  if (kitsOf(open.ledger).some((kit) => wraps.every(({ to }) => to !== kit.id))) return false;
   // A relay that is too full for the record must still get the chance to refuse the post.
-  return bytes > 0 || sets?.isComplete !== false || sets.isRefused;
+  return sets?.isComplete !== false || sets.isRefused;
 }

@@ -1,7 +1,7 @@
 /** Reads an account from a relay with nothing but a recovery kit's words. */
 import { ProtocolError } from "../../../../dsl/errors/errors.ts";
 import { recoveryParams } from "../../../../protocols/recovery/context.ts";
-import { equalBytes, toHex } from "../../../../runtime/crypto/hash.ts";
+import { toHex } from "../../../../runtime/crypto/hash.ts";
 import { openedStep, readRecord } from "../../../../runtime/event/record.ts";
 import { MemoryLedger } from "../../../../runtime/index.ts";
 import type { AccountRoster, SignedEvent } from "../../../../runtime/index.ts";
@@ -16,16 +16,14 @@ import { SUCCESSION_LOG, encodeLink, follow } from "../../account/kits/successio
 import { isVoted, linksFrom, provenLink, readLink } from "../../account/kits/succession.ts";
 import type { Link } from "../../account/kits/succession.ts";
 import { rosterAfter } from "../../account/recovery-log.ts";
-import { lineageOf } from "../../account/sharing.ts";
-import { NOTICES_LOG, firstBoardKey } from "../../network/channel/board.ts";
+import { NOTICES_LOG } from "../../network/channel/board.ts";
 import { MOVES_LOG, MoveList } from "../../network/channel/moves.ts";
-import { commitmentTo, isSignedWith, readNotice } from "../../network/channel/notice.ts";
-import type { ChannelNotice } from "../../network/channel/notice.ts";
+import { readNotice } from "../../network/channel/notice.ts";
 import { logIdOf } from "../../network/channel/relay-channel.ts";
 import { MEMBERSHIP_LOG, RECORDS_LOG } from "../../network/channel/stored-sets.ts";
-import type { AccountPlace, ChannelSecret } from "../../transport/place.ts";
+import type { AccountPlace } from "../../transport/place.ts";
 import { CARD_LOG, findCard, openChannelKeys } from "./card-log.ts";
-import type { ChannelKeys } from "./card-log.ts";
+import { channelsOf } from "./channels.ts";
 import { RelayVisit } from "./relay-visit.ts";
 import type { VisitOptions } from "./relay-visit.ts";
 import type { RecoveryParams } from "../../../../protocols/recovery/context.ts";
@@ -46,8 +44,6 @@ export interface KitView extends KitFindings {
   readonly readMailbox: () => Promise<readonly SignedEvent[]>;
 }
 
-/** The most channel keys whose records are read. A device deletes an earlier key's only once the next has all. */
-const MAX_CHANNELS = 4;
 const MAX_MOVES = 16;
 
 /**
@@ -62,36 +58,31 @@ export async function withKitView<Result>(
   use: (view: KitView) => Promise<Result>,
 ): Promise<Result> {
   const visits: RelayVisit[] = [];
-  const visit = async (at: string): Promise<KitView> => {
+  const visit = async (at: string, moves: number): Promise<KitView> => {
     const opened = await RelayVisit.open(at, options);
     visits.push(opened);
-    return lookUp(opened, secrets);
+    const view = await lookUp(opened, secrets);
+    const destination = moves < MAX_MOVES ? await destinationOf(view, opened) : undefined;
+    if (destination === undefined) return view;
+    return visit(destination, moves + 1).catch((error: unknown) => {
+      // The device that announced the move may have been lost before it reached the new relay.
+      if (error instanceof ProtocolError && error.reason === "UnknownKit") return view;
+      throw error;
+    });
   };
   try {
-    let view = await visit(url);
-    for (let moves = 0; moves < MAX_MOVES; moves += 1) {
-      const destination = await destinationOf(view, visits.at(-1));
-      // The device that announced the move may have been lost before it reached the new relay.
-      const next = destination && (await visit(destination).catch(unlessUnknown));
-      if (!next) break;
-      view = next;
-    }
-    return await use(view);
+    return await use(await visit(url, 0));
   } finally {
     await Promise.all(visits.map((one) => one.close()));
   }
 }
 
-function unlessUnknown(error: unknown): undefined {
-  if (!(error instanceof ProtocolError) || error.reason !== "UnknownKit") throw error;
-}
-
 async function destinationOf(
   { ledger, place }: KitView,
-  visit: RelayVisit | undefined,
+  visit: RelayVisit,
 ): Promise<string | undefined> {
   const moves = new MoveList(ledger, logIdOf(place.roomKey, MOVES_LOG));
-  moves.add((await visit?.read(place.roomKey, MOVES_LOG)) ?? []);
+  moves.add(await visit.read(place.roomKey, MOVES_LOG));
   return moves.destination(place.url);
 }
 
@@ -129,24 +120,25 @@ async function lookUp(visit: RelayVisit, secrets: KitSecrets): Promise<KitView> 
   const read = new Set<Uint8Array>();
   for (;;) {
     if (ledger.state.member(card.author) === undefined) throw revoked(card.author);
-    const { current, ahead, authors } = channelsOf(ledger, notices, keys, boardKey);
-    const unread = [...current.slice(0, MAX_CHANNELS), ...ahead].filter(
-      ({ roomKey }) => !read.has(roomKey),
-    );
-    for (const { roomKey } of unread) {
+    const { current: channel, readable, ahead } = channelsOf(ledger, notices, keys, boardKey);
+    const unread = readable.filter((roomKey) => !read.has(roomKey));
+    for (const roomKey of unread) {
       read.add(roomKey);
       receive(await visit.readEvents(roomKey, RECORDS_LOG));
     }
     if (followRecovery(ledger) || unread.length > 0) continue;
-    const [channel] = current;
     if (channel === undefined || !events.has(card.hash))
       throw unknownKit(visit, "has lost part of this kit's account");
     const tip = path.at(-1)?.result ?? start.constitution;
     return {
-      ...{ id: card.author, sealing: secrets.sealing, ledger, events: [...events.values()], path },
+      id: card.author,
+      sealing: secrets.sealing,
+      ledger,
+      events: [...events.values()],
+      path,
       place: { url: visit.url, ...channel },
       roomKeys: keys.map(({ roomKey }) => roomKey),
-      ahead: authors,
+      ahead,
       extend: async (link) => {
         for (const one of [...linksFrom(ledger, tip.hash), link])
           await visit.append(boardKey, SUCCESSION_LOG, encodeLink(one));
@@ -197,48 +189,6 @@ function recoveredOrNone(ledger: MemoryLedger, params: RecoveryParams): AccountR
     if (!(error instanceof ProtocolError)) throw error;
     return undefined;
   }
-}
-
-/**
- * Sorts out the channel keys. The `current` ones, newest first, are the account's first key and those
- * that a voter of their time has announced. The key `ahead` is for a removal that the ledger does not show.
- */
-function channelsOf(
-  ledger: MemoryLedger,
-  notices: readonly ChannelNotice[],
-  keys: readonly ChannelKeys[],
-  boardKey: Uint8Array,
-): Record<"current" | "ahead", readonly ChannelSecret[]> & { readonly authors: readonly string[] } {
-  const lineage = lineageOf(ledger);
-  const removals = ledger.state.constitution.former.length;
-  const reader = { ledger, logId: logIdOf(boardKey, NOTICES_LOG) };
-  const valid = notices
-    .filter((notice) => {
-      const author = lineage
-        .filter(({ former }) => former.length >= Math.min(notice.left, removals))
-        .flatMap(({ voters }) => voters)
-        .find(({ id }) => id === notice.from);
-      const isCounted = author !== undefined && notice.serial < notices.length;
-      return isCounted && isSignedWith(author.signingKey, notice, reader);
-    })
-    .toSorted(
-      (a, b) => b.left - a.left || b.serial - a.serial || (a.commitment < b.commitment ? -1 : 1),
-    );
-  const announced = [
-    ...new Map(valid.map((one) => [`${one.left} ${one.commitment}`, one])).values(),
-  ].flatMap(({ left, commitment }) => {
-    const found = keys.find(({ roomKey }) => commitmentTo(roomKey) === commitment);
-    return found === undefined ? [] : { ...found, left };
-  });
-  const first = keys.find(({ roomKey }) => equalBytes(firstBoardKey(roomKey), boardKey));
-  return {
-    current: [
-      ...announced.filter(({ left }) => left <= removals),
-      ...(first === undefined ? [] : [{ roomKey: first.roomKey, left: 0 }]),
-    ],
-    ahead: announced.filter(({ left }) => left > removals).slice(0, 1),
-    authors: [...new Set(valid.filter(({ left }) => left > removals).map(({ from }) => from))],
-  };
 }
 
 function unknownKit({ url }: RelayVisit, problem: string): ProtocolError {

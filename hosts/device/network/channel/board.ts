@@ -24,7 +24,14 @@ import type { RelayClient, RelayLog } from "../../../wire/relay-client.ts";
 import { isNewcomer, makeForward, readForward } from "./key-forward.ts";
 import { makeKeyRequest, readKeyRequest, requesters } from "./key-request.ts";
 import type { KeyRequest } from "./key-request.ts";
-import { commitmentTo, isSignedWith, makeNotice, openNotice, readNotice } from "./notice.ts";
+import {
+  byPrecedence,
+  commitmentTo,
+  isSignedWith,
+  makeNotice,
+  openNotice,
+  readNotice,
+} from "./notice.ts";
 import type { NoticeReader, ChannelNotice } from "./notice.ts";
 import { CHANNEL_KEY_BYTES } from "../../transport/place.ts";
 import type { ChannelSecret } from "../../transport/place.ts";
@@ -410,9 +417,7 @@ export class Board {
     const removedCount = this.#reader.ledger.state.constitution.former.length;
     return this.#announcements
       .filter(({ left }) => left === removedCount || (from.left < left && left < removedCount))
-      .toSorted(
-        (a, b) => b.left - a.left || b.serial - a.serial || (a.commitment < b.commitment ? -1 : 1),
-      )
+      .toSorted(byPrecedence)
       .find((announcement) => this.#isByVoter(announcement));
   }
 

@@ -155,6 +155,11 @@ export function readNotice(encoded: Uint8Array): ChannelNotice | undefined {
   return reading.ok && fits(notice, reading.value) ? reading.value : undefined;
 }
 
+/** Orders announcements so that the one that members follow comes first. */
+export function byPrecedence(a: ChannelNotice, b: ChannelNotice): number {
+  return b.left - a.left || b.serial - a.serial || (a.commitment < b.commitment ? -1 : 1);
+}
+
 export function isSignedWith(
   key: Uint8Array,
   body: ChannelNotice,

@@ -31,6 +31,10 @@ it("does not let one device of three make a kit", async () => {
   const world = new World();
   const laptop = await world.account(THREE);
   await world.run(laptop.makeKey("dkd", { members: THREE, threshold: 2 }));
+  const asked: boolean[] = [];
+  world.device("phone").policy = {
+    change: ({ added }) => asked.push(...added.map(isRecoveryKit)) > 0,
+  };
   for (const policy of [{ change: () => false }, { reshare: () => false }]) {
     world.device("tablet").policy = policy;
     await expect(makeKit(world, "laptop")).rejects.toMatchObject({
@@ -38,9 +42,7 @@ it("does not let one device of three make a kit", async () => {
       reason: "Declined",
     });
   }
-  expect(
-    world.device("phone").questions.findLast(({ kind }) => kind === "change")?.about,
-  ).toSatisfy(({ added }) => added.length === 1 && added.every(isRecoveryKit));
+  expect(asked).toEqual([true, true]);
   await world.close("phone", "tablet");
   await expect(makeKit(world, "laptop")).rejects.toMatchObject({
     code: "Timeout",

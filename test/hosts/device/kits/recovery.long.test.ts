@@ -29,7 +29,7 @@ it("recovers an account without a key, a year later and then again", async () =>
     for (const check of checks) await check(name);
     expect(world.device(name).questions).toEqual([]);
   }
-  const { ledger } = world.home("fourth").account.agent;
+  const { ledger } = found(openDevices.get(world.home("fourth")));
   expect(ledger.sessions().flatMap((session) => ledger.forks(session))).toEqual([]);
   expect(await statusOf(world, "fourth")).toMatchObject({ recoverable: true, pending: [] });
   expect(world.errors).toEqual([]);
@@ -268,7 +268,7 @@ it("reaches a survivor that was closed between announcing a channel key and seal
   world.device("laptop").failsWrite = () => {
     if (
       storage.saved().place?.left === 0 &&
-      relay?.accountChannel.board.hasMovedFrom(relay.place())
+      relay?.accountChannel.board.hasMovedFrom(relay.place()) === true
     )
       world.crash("laptop");
     return false;

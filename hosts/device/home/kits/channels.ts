@@ -1,0 +1,58 @@
+/** Chooses among the channel keys that are sealed to a recovery kit. Any present or former member can seal one. */
+import { equalBytes } from "../../../../runtime/crypto/hash.ts";
+import type { Ledger } from "../../../../runtime/index.ts";
+import { voterIds } from "../../account/calls.ts";
+import { idsOf, lineageOf } from "../../account/sharing.ts";
+import { NOTICES_LOG, firstBoardKey } from "../../network/channel/board.ts";
+import { byPrecedence, commitmentTo, isSignedWith } from "../../network/channel/notice.ts";
+import type { ChannelNotice } from "../../network/channel/notice.ts";
+import { logIdOf } from "../../network/channel/relay-channel.ts";
+import type { ChannelSecret } from "../../transport/place.ts";
+import type { ChannelKeys } from "./card-log.ts";
+
+interface Channels {
+  /** The latest key that a voter of its time has announced, or else the account's first. */
+  readonly current: ChannelSecret | undefined;
+  /** The keys under which the recovery set may be. A device deletes it under one key only once the next has all. */
+  readonly readable: readonly Uint8Array[];
+  /** The voters that have announced a key for a removal that the ledger does not show. */
+  readonly ahead: readonly string[];
+}
+
+const MAX_READ = 4;
+
+export function channelsOf(
+  ledger: Ledger,
+  notices: readonly ChannelNotice[],
+  keys: readonly ChannelKeys[],
+  boardKey: Uint8Array,
+): Channels {
+  const lineage = lineageOf(ledger);
+  const reader = { ledger, logId: logIdOf(boardKey, NOTICES_LOG) };
+  const everVoters = lineage.flatMap(({ voters }) => voters);
+  const signed = notices.toSorted(byPrecedence).filter((notice) => {
+    const author = everVoters.find(({ id }) => id === notice.from);
+    const isCounted = author !== undefined && notice.serial < notices.length;
+    return isCounted && isSignedWith(author.signingKey, notice, reader);
+  });
+  const isValid = ({ from, left }: ChannelNotice): boolean =>
+    lineage.some(({ former, voters }) => former.length >= left && idsOf(voters).includes(from));
+  const secretOf = ({ left, commitment }: ChannelNotice): readonly ChannelSecret[] =>
+    keys
+      .filter(({ roomKey }) => commitmentTo(roomKey) === commitment)
+      .map((key) => ({ ...key, left }));
+  const first = keys.filter(({ roomKey }) => equalBytes(firstBoardKey(roomKey), boardKey));
+  const valid = [
+    ...signed.filter(isValid).flatMap(secretOf),
+    ...first.map(({ roomKey }) => ({ roomKey, left: 0 })),
+  ];
+  // After a manual override, the records are under a key whose announcement the kit cannot verify.
+  const unverified = signed.filter((notice) => !isValid(notice));
+  const distinct = (all: readonly ChannelSecret[]): readonly Uint8Array[] =>
+    [...new Set(all.map(({ roomKey }) => roomKey))].slice(0, MAX_READ);
+  return {
+    current: valid[0],
+    readable: [...new Set([...distinct(valid), ...distinct(unverified.flatMap(secretOf))])],
+    ahead: voterIds({ ledger }).filter((id) => unverified.some(({ from }) => from === id)),
+  };
+}
