@@ -76,7 +76,7 @@ export type {
 } from "./account/constitution.ts";
 export type { DeviceMember } from "./event/device.ts";
 export { accountSays } from "./membership/account-says.ts";
-export { isRecoveryKit } from "./membership/kit.ts";
+export { isRecoveryKit } from "./account/kit.ts";
 export { changedBack, changedByHand, codeOf, keyFingerprint } from "./membership/by-hand.ts";
 export { encodeRoster, readRoster } from "./account/roster-encoding.ts";
 export type { Motion } from "./membership/cast-vote.ts";

@@ -9,7 +9,7 @@ import { accepted, rejected } from "../../dsl/index.ts";
 import type { Asking, RecoveryRequest } from "../../protocols/index.ts";
 import { keyFingerprint } from "../../runtime/index.ts";
 import type { Constitution, Member, Proposal } from "../../runtime/index.ts";
-import { cooldownOfKit, isKitId, isRecoveryKit } from "../../runtime/membership/kit.ts";
+import { cooldownOfKit, isKitId, isRecoveryKit } from "../../runtime/account/kit.ts";
 import { toBase64Url } from "./command.ts";
 import type { Ask } from "./command.ts";
 import { durationInWords, kitRecoveryQuestion, recoveryQuestion } from "./recovery.ts";

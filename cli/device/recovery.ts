@@ -5,7 +5,7 @@
  */
 import type { Home, HomeStatus } from "../../hosts/device/index.ts";
 import type { RecoveryRequest } from "../../protocols/index.ts";
-import { cooldownOfKit, isKitId } from "../../runtime/membership/kit.ts";
+import { cooldownOfKit, isKitId } from "../../runtime/account/kit.ts";
 import { durationText } from "../output/duration.ts";
 
 export const AFTER_THEFT = "type replace <key> for each key";

@@ -18,7 +18,7 @@ import type { EventBody } from "../event/envelope.ts";
 import type { Session } from "../event/session.ts";
 import type { Ledger } from "./ledger.ts";
 import { FORMAT, FORMAT_SESSION } from "../format.ts";
-import { isKitId } from "../membership/kit.ts";
+import { isKitId } from "../account/kit.ts";
 
 export { FORMAT_SESSION };
 

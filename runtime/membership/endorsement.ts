@@ -16,7 +16,7 @@ import { show } from "../event/show.ts";
 import { noteType } from "../ledger/notes.ts";
 import { bytes, fits, integer, list, record, text } from "../schema.ts";
 import type { Constitution } from "../account/constitution.ts";
-import { isRecoveryKit } from "./kit.ts";
+import { isRecoveryKit } from "../account/kit.ts";
 
 interface Endorsement {
   /** The recovery's session. */

@@ -16,8 +16,7 @@ import type { AccountDeviceOptions } from "./options.ts";
 import type { Reconciler } from "./reconcile.ts";
 import { removalOf } from "./standing.ts";
 import type { OwnRecords } from "./standing.ts";
-import type { Kit } from "./kits/notes.ts";
-import type { KitAtRelay } from "./kits/status.ts";
+import type { Kit, KitAtRelay } from "./kit-records/notes.ts";
 import { liveMembers } from "./sharing.ts";
 
 /**

@@ -74,7 +74,7 @@ import { retentionOf, startRetention } from "./history/retention.ts";
 import { dueShareReports } from "./key-change/missing-shares.ts";
 import { startHighMarks } from "./recovery-set/lost-history.ts";
 import { warnOfUnit } from "./calls.ts";
-import { KitCooldowns } from "./kits/cooldown.ts";
+import { KitCooldowns } from "./recovery/kit-cooldown.ts";
 import { KitSealing } from "./kits/sealing.ts";
 
 /**

@@ -39,8 +39,8 @@ import type { DueWork } from "./reconcile.ts";
 import { SessionLog } from "./session-log.ts";
 import type { LoggedSession } from "./session-log.ts";
 import { guardiansOf, idsOf, withoutFormer } from "./sharing.ts";
-import { isRecoveryKit } from "../../../runtime/membership/kit.ts";
-import { neededShares } from "./kits/sealed-shares.ts";
+import { isRecoveryKit } from "../../../runtime/account/kit.ts";
+import { neededShares } from "./kit-records/sealed-shares.ts";
 
 /** The content of a note that records a package dealt to guardians. */
 interface GuardianRecord {

@@ -34,10 +34,10 @@ import type { Packages } from "./packages.ts";
 import { SessionLog, authorsOf } from "./session-log.ts";
 import type { LoggedSession } from "./session-log.ts";
 import { guardiansOf, idsOf, isSameSharing, lineageOf } from "./sharing.ts";
-import { kitVerdicts, kitsOf } from "./kits/notes.ts";
+import { kitVerdicts, kitsOf } from "./kit-records/notes.ts";
 import { packageHash as hashOf, publicPackageOf } from "../../../protocols/shared-key.ts";
 import { endorsements } from "../../../runtime/membership/endorsement.ts";
-import { cooldownOfKit, isKitId } from "../../../runtime/membership/kit.ts";
+import { cooldownOfKit, isKitId } from "../../../runtime/account/kit.ts";
 
 export type Attempt = LoggedSession<RecoveryParams>;
 
@@ -167,14 +167,14 @@ export class RecoveryLog {
    */
   hasRival(attempt: Attempt): boolean {
     const { former } = this.#context.ledger.state.constitution;
-    const known = [...membersOf(attempt.participants, "owner"), ...idsOf(former)];
+    const known = new Set([...membersOf(attempt.participants, "owner"), ...idsOf(former)]);
     return this.sessions
       .all()
       .some(
         (other) =>
           other.id !== attempt.id &&
           (this.isByKit(attempt) || this.isByKit(other)) &&
-          other.params.add.some(({ device }) => !known.includes(device)) &&
+          other.params.add.some(({ device }) => !known.has(device)) &&
           this.isAuthentic(other),
       );
   }

@@ -4,7 +4,7 @@
 import { ProtocolError } from "../../../dsl/index.ts";
 import type { Constitution, Ledger, Member } from "../../../runtime/index.ts";
 import type { Sharing } from "./options.ts";
-import { isRecoveryKit } from "../../../runtime/membership/kit.ts";
+import { isRecoveryKit } from "../../../runtime/account/kit.ts";
 
 /** Copies only `members` and `threshold` out of a larger object, such as a key's public package. */
 export function sharingOf({ members, threshold }: Sharing): Sharing {

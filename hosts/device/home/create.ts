@@ -32,7 +32,7 @@ import { isBrowser, platformOf, relayAccess } from "./platform.ts";
 import { stampFolder } from "./stamp.ts";
 import { acquireFolderMutex } from "./folder-mutex.ts";
 import type { MutexWaitOptions } from "./folder-mutex.ts";
-import { eraseSeed } from "./kits/stored-seed.ts";
+import { eraseSeed } from "../disk/kit-seed.ts";
 
 /**
  * Creates an account with this device as its only member.

@@ -43,7 +43,7 @@ import type { Closers, DiskListener, Storage } from "./parts.ts";
 import { platformOf, relayAccess } from "./platform.ts";
 import { isCopy, stampFolder, voidStamp } from "./stamp.ts";
 import type { ProtocolErrorReason } from "../../../dsl/errors/errors.ts";
-import { hasSeed } from "./kits/stored-seed.ts";
+import { hasSeed } from "../disk/kit-seed.ts";
 
 /** Epochs that a call waits for a restored device to catch up. */
 export const CATCH_UP_WAIT = 20;

@@ -29,7 +29,7 @@ import { RelayChannel } from "./channel/relay-channel.ts";
 import { peerText } from "../../../runtime/event/peer-text.ts";
 import { anySignal } from "../../../runtime/time/signals.ts";
 import { refuseNewerMessage } from "../../../runtime/value/newer-message.ts";
-import { allKits, isRecoveryKit } from "../../../runtime/membership/kit.ts";
+import { allKits, isRecoveryKit } from "../../../runtime/account/kit.ts";
 
 /** The inviter's first message, sent to any device that has the code. */
 interface Welcome {

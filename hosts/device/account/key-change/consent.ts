@@ -30,8 +30,8 @@ import { NO, PlanQuestion, previewProposal } from "./plan-question.ts";
 import { answersTo, ownAnswer, reply } from "./quorums.ts";
 import type { Answer } from "./quorums.ts";
 import { dueSharing } from "./targets.ts";
-import { isRecoveryKit } from "../../../../runtime/membership/kit.ts";
-import { askToEntrust } from "../kits/sealing.ts";
+import { isRecoveryKit } from "../../../../runtime/account/kit.ts";
+import { askToEntrust } from "./kit-consent.ts";
 
 export class Consent {
   readonly #context: KeyContext;

@@ -10,8 +10,8 @@ import { secretNotes } from "../secret-records.ts";
 import { withKeyId } from "../secrets/data-keys.ts";
 import type { DataKey } from "../secrets/data-keys.ts";
 import { unsealWith } from "../secrets/recipients.ts";
-import { sealedShares } from "./notes.ts";
-import { packageIn } from "./sealed-shares.ts";
+import { sealedShares } from "../kit-records/notes.ts";
+import { packageIn } from "../kit-records/sealed-shares.ts";
 import { eventsIn } from "./succession.ts";
 
 /** What a kit's words have found. */

@@ -1,66 +1,21 @@
 /** Background work that seals this device's shares to each recovery kit, and asks its user first. */
-import { ProtocolError, accepted, rejected } from "../../../../dsl/index.ts";
-import type { Verdict } from "../../../../dsl/index.ts";
+import { ProtocolError } from "../../../../dsl/index.ts";
 import { packageHash } from "../../../../protocols/index.ts";
-import type { Asking, KeyShare } from "../../../../protocols/index.ts";
+import type { KeyShare } from "../../../../protocols/index.ts";
 import { equalBytes, toHex } from "../../../../runtime/crypto/hash.ts";
 import type { Constitution } from "../../../../runtime/index.ts";
-import { copyEvents } from "../../../../runtime/ledger/kept-notes.ts";
 import { askWhileWanted } from "../asking.ts";
 import { voterIds } from "../calls.ts";
 import { onClose } from "../context.ts";
 import type { KeyContext } from "../key-change/context.ts";
 import { ableHolders } from "../key-change/targets.ts";
-import { askPolicy } from "../policy.ts";
+import { askToEntrust } from "../key-change/kit-consent.ts";
 import type { DueWork } from "../reconcile.ts";
 import { sealTo } from "../secrets/recipients.ts";
 import { idsOf, lineageOf } from "../sharing.ts";
-import { KITS_SESSION, kitConsents, kitsOf, sealedShares } from "./notes.ts";
-import type { Kit } from "./notes.ts";
-import { isKeptBy, neededShares } from "./sealed-shares.ts";
-
-/**
- * Asks the user the question of an `entrust` of every key to the kit, and records a consent.
- */
-export async function askToEntrust(
-  context: KeyContext,
-  { id, signingKey }: Pick<Kit, "id" | "signingKey">,
-  proposer: string,
-  asking: Asking,
-): Promise<Verdict> {
-  const { policy, ledger } = context;
-  const after = { members: [id], threshold: 1 };
-  const keys = ledger.state.constitution.keys.map(({ keyset }) => ({ keyset, after }));
-  const change = { operation: "entrust", proposer, keys, remove: [] } as const;
-  const questions =
-    policy?.keyChange === undefined
-      ? keys.map(({ keyset }) => () => {
-          const request = { ...after, keyset, proposer, replaces: false };
-          return askPolicy(policy, "reshare", request, asking);
-        })
-      : [() => askPolicy(policy, "keyChange", change, asking)];
-  for (const ask of questions) {
-    const verdict = await ask();
-    if (!verdict.accepted) return verdict;
-  }
-  if (asking.signal.aborted) return rejected("Withdrawn", "the question was withdrawn");
-  kitConsents.write(context, { signingKey });
-  return accepted;
-}
-
-/**
- * Copies the sealed shares that no voter of `next` has written or copied. Call it before adopting a
- * recovery, which can retract the lost devices' notes, and with them a key that only a kit still has.
- */
-export function keepSealedShares(context: KeyContext, next: Constitution): void {
-  const voters = idsOf(next.voters);
-  const unkept = neededShares(context.ledger).filter((share) => !isKeptBy(share, voters));
-  if (unkept.length > 0 && voters.includes(context.device.id))
-    copyEvents(
-      context,
-      unkept.map(({ note }) => note),
-    );
-}
+import { KITS_SESSION, kitConsents, kitsOf, sealedShares } from "../kit-records/notes.ts";
+import type { Kit } from "../kit-records/notes.ts";
+import { isKeptBy, keepSealedShares, neededShares } from "../kit-records/sealed-shares.ts";
 
 export class KitSealing {
   readonly #context: KeyContext;

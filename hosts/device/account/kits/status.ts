@@ -2,15 +2,15 @@
 import { present } from "../../../../dsl/support/defined-fields.ts";
 import { earlierKeys } from "../../../../protocols/kept-shares.ts";
 import { equalBytes } from "../../../../runtime/crypto/hash.ts";
-import { cooldownOfKit } from "../../../../runtime/membership/kit.ts";
+import { cooldownOfKit } from "../../../../runtime/account/kit.ts";
 import type { KeyContext } from "../key-change/context.ts";
 import { dueSharing, isStranded } from "../key-change/targets.ts";
 import type { PendingWork } from "../reconcile.ts";
 import { readRecords } from "../secret-records.ts";
 import type { DataKeys } from "../secrets/data-keys.ts";
 import { idsOf, isSameSharing } from "../sharing.ts";
-import { isIssued, kitMembers, kitsOf } from "./notes.ts";
-import { isKeptBy, neededShares } from "./sealed-shares.ts";
+import { isIssued, kitMembers, kitsOf } from "../kit-records/notes.ts";
+import { isKeptBy, neededShares } from "../kit-records/sealed-shares.ts";
 
 /** The state of one recovery kit. @tier advanced */
 export interface KitStatus {
@@ -21,9 +21,6 @@ export interface KitStatus {
   /** The epochs in which a device can veto a recovery with this kit. Absent if there are none. */
   readonly cooldown?: number;
 }
-
-/** Whether the relay has a kit's card, succession and recovery set. It cannot if the account has `diverged` from the kit. */
-export type KitAtRelay = "stored" | "unsent" | "diverged";
 
 interface KitsReport {
   readonly kits: readonly KitStatus[];

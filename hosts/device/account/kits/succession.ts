@@ -18,7 +18,7 @@ import { getOrMake } from "../../../../runtime/get-or-make.ts";
 import type { Constitution, Ledger, SignedEvent } from "../../../../runtime/index.ts";
 import { copiedBy } from "../../../../runtime/ledger/kept-notes.ts";
 import { endorsements, endorsingQuorum } from "../../../../runtime/membership/endorsement.ts";
-import { isKitId } from "../../../../runtime/membership/kit.ts";
+import { isKitId } from "../../../../runtime/account/kit.ts";
 import { lossProof, lossReports } from "../../../../runtime/membership/loss.ts";
 import { isVoteFor } from "../../../../runtime/receipt/history.ts";
 import { fits } from "../../../../runtime/schema.ts";

@@ -50,9 +50,9 @@ import type { Resharings } from "./reshare.ts";
 import type { Rewrap } from "./rewrap.ts";
 import { SponsorAdmission } from "../recovery/admission.ts";
 import { SUPERSEDED, isSuperseded } from "../recovery/superseded.ts";
-import { cooldownOfKit } from "../../../../runtime/membership/kit.ts";
+import { cooldownOfKit } from "../../../../runtime/account/kit.ts";
 import { endorsements } from "../../../../runtime/membership/endorsement.ts";
-import { kitMembers } from "../kits/notes.ts";
+import { kitMembers } from "../kit-records/notes.ts";
 
 type RecoveryInvitation =
   typeof recoveryProtocol extends Protocol<infer Params, infer Who, infer Inputs, infer Result>

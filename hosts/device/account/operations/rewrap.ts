@@ -24,7 +24,7 @@ import {
 import { requireStanding } from "../refusal.ts";
 import { membershipOf } from "../standing.ts";
 import { guardiansOf } from "../sharing.ts";
-import { kitsOf } from "../kits/notes.ts";
+import { kitsOf } from "../kit-records/notes.ts";
 
 /**
  * Epochs that the other devices wait for the first online device to rotate the data key. Two new

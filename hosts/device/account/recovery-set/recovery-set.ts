@@ -32,7 +32,7 @@ import { guardiansOf, idsOf } from "../sharing.ts";
 import { noteType } from "../../../../runtime/ledger/notes.ts";
 import { integer, record } from "../../../../runtime/schema.ts";
 import { pendingSwitches, separatedSince } from "./relay-switches.ts";
-import { kitConsents, kitMembers } from "../kits/notes.ts";
+import { kitConsents, kitMembers } from "../kit-records/notes.ts";
 
 /**
  * One record of the recovery set, with the devices that signed it (`authors`) and the members that

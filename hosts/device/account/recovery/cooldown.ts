@@ -13,7 +13,7 @@ import { fits, integer, oneOf, record, text } from "../../../../runtime/schema.t
 import { encode, readCbor } from "../../../../runtime/value/cbor.ts";
 import type { KeyContext } from "../key-change/context.ts";
 import type { Attempt } from "../recovery-log.ts";
-import { cooldownOfKit } from "../../../../runtime/membership/kit.ts";
+import { cooldownOfKit } from "../../../../runtime/account/kit.ts";
 
 /** The step of the recovery protocol in which each guardian approves. */
 const APPROVAL = "CollectGuardianApproval";

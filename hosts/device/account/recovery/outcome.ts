@@ -29,7 +29,7 @@ import { REJOIN } from "../refusal.ts";
 import { abortedBy, authorsOf } from "../session-log.ts";
 import { guardiansOf, idsOf, isSameSet } from "../sharing.ts";
 import { membershipOf } from "../standing.ts";
-import { keepSealedShares } from "../kits/sealing.ts";
+import { keepSealedShares } from "../kit-records/sealed-shares.ts";
 import { rosterAfter } from "../recovery-log.ts";
 import type { Attempt } from "../recovery-log.ts";
 import { confirmRecovery } from "./release.ts";

@@ -17,7 +17,7 @@ import type { AccountContext } from "../context.ts";
 import { readRecords, retiresReplacedKeys, writeRecord } from "../secret-records.ts";
 import { idsOf } from "../sharing.ts";
 import { recipientKeys } from "./recipients.ts";
-import { isRecoveryKit } from "../../../../runtime/membership/kit.ts";
+import { isRecoveryKit } from "../../../../runtime/account/kit.ts";
 
 export const KEY_ID_BYTES = 16;
 

@@ -8,7 +8,7 @@ import { partsOf } from "../../account/device.ts";
 import { readRecords, writeRecord } from "../../account/secret-records.ts";
 import type { OpenDevice } from "../lifecycle.ts";
 import type { DocumentLog } from "./log.ts";
-import { kitsOf } from "../../account/kits/notes.ts";
+import { kitsOf } from "../../account/kit-records/notes.ts";
 
 /** Returns the ids of the keys whose logs have had documents that were neither moved nor given up. */
 export function idsOfUsedLogs(context: AccountContext): readonly string[] {

@@ -6,7 +6,7 @@ import { equalBytes, fromHex } from "../../../../runtime/crypto/hash.ts";
 import { sealingKeyOf } from "../../../../runtime/crypto/hpke.ts";
 import type { Member } from "../../../../runtime/index.ts";
 import { requireRelease } from "../../../../runtime/ledger/format-support.ts";
-import { allKits, kitId } from "../../../../runtime/membership/kit.ts";
+import { allKits, kitId } from "../../../../runtime/account/kit.ts";
 import { epochsOf } from "../../../../runtime/time/durations.ts";
 import { waitUntil } from "../../../../runtime/time/wait-until.ts";
 import { ifDeviceIsLost } from "../../account/advice.ts";
@@ -14,7 +14,13 @@ import { PEER_WAIT, voterIds } from "../../account/calls.ts";
 import type { CallOptions } from "../../account/calls.ts";
 import { partsOf } from "../../account/device.ts";
 import { WEEK } from "../../account/key-change/context.ts";
-import { issuedKits, kitCards, kitConsents, kitMembers, kitsOf } from "../../account/kits/notes.ts";
+import {
+  issuedKits,
+  kitCards,
+  kitConsents,
+  kitMembers,
+  kitsOf,
+} from "../../account/kit-records/notes.ts";
 import { openDataKeys, openKey } from "../../account/kits/open-keys.ts";
 import { kitSecrets } from "../../account/kits/secrets.ts";
 import { hasEverything } from "../../account/kits/status.ts";

@@ -9,7 +9,7 @@ import type { Note } from "../../../../runtime/ledger/notes.ts";
 import { rosterWithOverride } from "../../../../runtime/membership/by-hand.ts";
 import { endorsements } from "../../../../runtime/membership/endorsement.ts";
 import { fits } from "../../../../runtime/schema.ts";
-import type { KitCard } from "../../account/kits/notes.ts";
+import type { KitCard } from "../../account/kit-records/notes.ts";
 import type { KitFindings } from "../../account/kits/open-keys.ts";
 import type { KitSecrets } from "../../account/kits/secrets.ts";
 import { SUCCESSION_LOG, encodeLink, follow } from "../../account/kits/succession.ts";

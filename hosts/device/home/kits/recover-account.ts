@@ -20,7 +20,7 @@ import { withKitView } from "./look-up.ts";
 import type { KitView } from "./look-up.ts";
 import { noLogsError } from "./relay-visit.ts";
 import type { VisitOptions } from "./relay-visit.ts";
-import { saveSeed } from "./stored-seed.ts";
+import { saveSeed } from "../../disk/kit-seed.ts";
 
 /** What `recoverAccount` needs. @tier everyday */
 export interface KitWords {
@@ -47,7 +47,8 @@ export async function recoverAccount(
   kit: KitWords,
   time: TimeSource = defaultTime(),
 ): Promise<void> {
-  const { relay = "", words = "", lost }: Partial<KitWords> = { ...kit };
+  // The spread lets a missing argument fail as missing words.
+  const { relay, words, lost } = { ...kit };
   const seed = seedOf(words);
   const url = readAddress(relay, home);
   if (!Array.isArray(lost ?? []))
@@ -86,9 +87,9 @@ async function admit({ ledger }: KitView, device: Device): Promise<AccountRoster
 function lostMembers({ id: kit, ledger }: KitView, lost?: readonly string[]): readonly string[] {
   const { members, former } = ledger.state.constitution;
   const voters = voterIds({ ledger });
-  const known = idsOf([...members, ...former]).filter((id) => id !== kit);
+  const known = new Set(idsOf([...members, ...former]));
   // The list is not quoted, in case it holds the words.
-  const at = lost?.findIndex((id) => !known.includes(id)) ?? -1;
+  const at = lost?.findIndex((id) => id === kit || !known.has(id)) ?? -1;
   if (at < 0) return idsOf(members).filter((id) => (lost ?? voters).includes(id));
   throw invalid(
     `entry ${at + 1} of lost is not a device of the account`,

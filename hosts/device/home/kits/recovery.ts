@@ -8,7 +8,7 @@ import type { Verdict } from "../../../../dsl/index.ts";
 import { publicPackageOf } from "../../../../protocols/shared-key.ts";
 import { equalBytes } from "../../../../runtime/crypto/hash.ts";
 import type { SignedEvent } from "../../../../runtime/index.ts";
-import { cooldownOfKit } from "../../../../runtime/membership/kit.ts";
+import { cooldownOfKit } from "../../../../runtime/account/kit.ts";
 import { anySignal } from "../../../../runtime/time/signals.ts";
 import { partsOf } from "../../account/device.ts";
 import { ROUND_TRIP } from "../../account/key-change/context.ts";
@@ -21,13 +21,12 @@ import { beforeAdmission } from "../../account/recovery/admission.ts";
 import { isVetoed } from "../../account/recovery/progress.ts";
 import { isSuperseded } from "../../account/recovery/superseded.ts";
 import { idsOf } from "../../account/sharing.ts";
-import { READING_RELAY } from "../lifecycle.ts";
 import type { OpenDevice } from "../lifecycle.ts";
 import { withKitView } from "./look-up.ts";
 import type { KitView } from "./look-up.ts";
 import { KitSponsor } from "./sponsor.ts";
-import { eraseSeed, hasSeed, loadSeed, saveSeed } from "./stored-seed.ts";
-import type { StoredSeed } from "./stored-seed.ts";
+import { eraseSeed, hasSeed, loadSeed, saveSeed } from "../../disk/kit-seed.ts";
+import type { StoredSeed } from "../../disk/kit-seed.ts";
 import { backoff } from "../../../../runtime/time/backoff.ts";
 import type { DueWork } from "../../account/reconcile.ts";
 
@@ -53,17 +52,16 @@ export async function resumeKitRecovery(open: OpenDevice): Promise<void> {
   open.reconciler.add({
     kind: "recovery",
     on: "all",
-    due: () => (recovery.isOver || open.standing === "restoring" ? [] : recovery.due()),
+    due: () => (recovery.isOver() || open.standing === "restoring" ? [] : recovery.due()),
   });
   await open.until(() => recovery.hasBegun, START_WAIT);
 }
 
 class KitRecovery {
-  /** True once the recovery has committed or failed, and the seed is erased. */
-  isOver = false;
   readonly #open: OpenDevice;
   readonly #secrets: KitSecrets;
   #stored: StoredSeed;
+  #isOver = false;
   /** The commit in progress. It may succeed even if the session fails meanwhile. */
   #committing: Promise<Failure | undefined> | undefined;
 
@@ -73,8 +71,13 @@ class KitRecovery {
     this.#secrets = kitSecrets(stored.seed);
   }
 
+  /** Returns true once the recovery has committed or failed. */
+  isOver(): boolean {
+    return this.#isOver;
+  }
+
   get hasBegun(): boolean {
-    return this.isOver || this.#stored.session !== undefined;
+    return this.isOver() || this.#stored.session !== undefined;
   }
 
   due(): readonly DueWork[] {
@@ -90,10 +93,10 @@ class KitRecovery {
     const stop = new AbortController();
     try {
       const failure = await this.#play(anySignal([stop.signal, this.#open.closing]));
-      if (!this.isOver) this.#fail(failure ?? CHANGED);
+      if (!this.isOver()) this.#fail(failure ?? CHANGED);
     } catch (error) {
       if (!(error instanceof ProtocolError) || error.code !== "NotAdmitted") throw error;
-      if (!this.isOver) this.#fail(error, error.todo);
+      if (!this.isOver()) this.#fail(error, error.todo);
     } finally {
       stop.abort();
     }
@@ -103,7 +106,7 @@ class KitRecovery {
   async #play(off: AbortSignal): Promise<Failure | undefined> {
     const open = this.#open;
     const id = await this.#visit((view) => this.#learn(view).then(() => view.id));
-    if (this.isOver) return undefined;
+    if (this.isOver()) return undefined;
     const hasRead = (): boolean => !["disconnected", "loading"].includes(open.relay?.state() ?? "");
     await open.untilRead(hasRead, undefined, Infinity);
     open.requireOpen();
@@ -119,19 +122,18 @@ class KitRecovery {
     });
     const run =
       sponsor.resume(this.#stored.session ?? "") ?? (await sponsor.start(this.#stored.lost));
-    if (!this.isOver && run.session.id !== this.#stored.session)
+    if (!this.isOver() && run.session.id !== this.#stored.session)
       saveSeed(open.storage.store, (this.#stored = { ...this.#stored, session: run.session.id }));
     let outcome: PromiseSettledResult<unknown> | undefined;
-    void Promise.allSettled([run.result]).then(([settled]) => {
-      outcome = settled;
-      open.notify();
-    });
+    void Promise.allSettled([run.result])
+      .then(([settled]) => (outcome = settled))
+      .finally(() => open.notify());
     open.notify();
-    await open.until(() => outcome !== undefined || this.isOver, Infinity);
+    await open.until(() => outcome !== undefined || this.isOver(), Infinity);
     const refusal = await this.#committing?.catch(() => undefined);
     await open.until(() => outcome !== undefined, WIND_DOWN);
     open.requireOpen();
-    if (!this.isOver) await this.#visit((view) => this.#learn(view));
+    if (!this.isOver()) await this.#visit((view) => this.#learn(view));
     const cause: unknown = outcome?.status === "rejected" ? outcome.reason : undefined;
     return refusal ?? (cause instanceof ProtocolError ? cause : undefined);
   }
@@ -142,7 +144,7 @@ class KitRecovery {
     const { recoveries, recoverySet } = partsOf(account);
     return this.#visit(async (view) => {
       await this.#learn(view);
-      if (this.isOver) return undefined;
+      if (this.isOver()) return undefined;
       const base = beforeAdmission(ledger)?.constitution;
       if (attempt === undefined || base?.hash !== view.ledger.state.constitution.hash)
         return CHANGED;
@@ -151,7 +153,7 @@ class KitRecovery {
       recoverySet.copyAs({ ledger, time, device: sponsor.device });
       await this.#untilStored(ROUND_TRIP);
       await this.#learn({ ...view, path: await view.extend(sponsor.endorse(attempt, base)) });
-      return this.isOver ? undefined : CHANGED;
+      return this.isOver() ? undefined : CHANGED;
     });
   }
 
@@ -169,7 +171,7 @@ class KitRecovery {
       [],
     );
     relay?.accountChannel.offerKeys(view.roomKeys);
-    if (own === undefined || this.isOver) return;
+    if (own === undefined || this.isOver()) return;
     await this.#takeKeys(view, idsOf(own.result.members));
     await open.storage.disk.settle();
     this.#end();
@@ -204,7 +206,7 @@ class KitRecovery {
     const open = this.#open;
     open.requireOpen();
     eraseSeed(open.storage.store);
-    this.isOver = true;
+    this.#isOver = true;
     open.account.reconcile();
     open.notify();
   }
@@ -224,9 +226,10 @@ class KitRecovery {
     const open = this.#open;
     const isStored = (): boolean => {
       if (open.relay === undefined) return true;
-      const { storedSets, isSuperseded } = open.relay.accountChannel;
+      const { accountChannel } = open.relay;
+      const { storedSets } = accountChannel;
       storedSets.flush();
-      return storedSets.isComplete || storedSets.isRefused || isSuperseded;
+      return storedSets.isComplete || storedSets.isRefused || accountChannel.isSuperseded;
     };
     await open.untilRead(isStored, undefined, epochs);
     open.requireOpen();
@@ -239,8 +242,13 @@ class KitRecovery {
   async #visit<Result>(use: (view: KitView) => Promise<Result>): Promise<Result> {
     const open = this.#open;
     const options = { connect: open.connectTo.bind(open), time: open.time, signal: open.closing };
-    let entry = { ...READING_RELAY, kind: "recovery" };
-    const hide = open.reconciler.show(() => entry);
+    let obstacle = "Waiting for the relay";
+    const hide = open.reconciler.show(() => ({
+      kind: "recovery",
+      subject: "kit",
+      waitingFor: [],
+      error: obstacle,
+    }));
     try {
       for (let tries = 0; ; tries += 1) {
         // The device may have been opened with another relay since.
@@ -251,7 +259,7 @@ class KitRecovery {
           const reasons = ["Disconnected", ...(this.hasBegun ? ["UnknownKit"] : [])];
           if (!(error instanceof ProtocolError) || !reasons.includes(error.reason ?? ""))
             throw error;
-          entry = { ...entry, error: error.message };
+          obstacle = error.message;
         }
         const wasConnected = open.relay?.isConnected();
         open.notify();

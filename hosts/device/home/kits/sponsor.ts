@@ -12,7 +12,7 @@ import { openedStep } from "../../../../runtime/event/record.ts";
 import { DeviceAgent, votingKeyMade } from "../../../../runtime/index.ts";
 import type { Constitution, Device, SessionRun } from "../../../../runtime/index.ts";
 import { endorse, endorsements } from "../../../../runtime/membership/endorsement.ts";
-import { cooldownOfKit } from "../../../../runtime/membership/kit.ts";
+import { cooldownOfKit } from "../../../../runtime/account/kit.ts";
 import { partsOf } from "../../account/device.ts";
 import { WEEK } from "../../account/key-change/context.ts";
 import type { KitSecrets } from "../../account/kits/secrets.ts";

@@ -6,13 +6,12 @@ import { fromHex, labelled, sha256Hex, toHex } from "../../../../runtime/crypto/
 import { getOrMake } from "../../../../runtime/get-or-make.ts";
 import type { Constitution, SignedEvent } from "../../../../runtime/index.ts";
 import { copiedBy, copyEvents } from "../../../../runtime/ledger/kept-notes.ts";
-import { allKits, isKitId } from "../../../../runtime/membership/kit.ts";
+import { allKits, isKitId } from "../../../../runtime/account/kit.ts";
 import { integer, list, record, text } from "../../../../runtime/schema.ts";
 import type { LogClient } from "../../../wire/log-client.ts";
 import { voterIds } from "../../account/calls.ts";
-import { KITS_SESSION, issuedKits, kitsOf } from "../../account/kits/notes.ts";
-import type { Kit } from "../../account/kits/notes.ts";
-import type { KitAtRelay } from "../../account/kits/status.ts";
+import { KITS_SESSION, issuedKits, kitsOf } from "../../account/kit-records/notes.ts";
+import type { Kit, KitAtRelay } from "../../account/kit-records/notes.ts";
 import { SUCCESSION_LOG, encodeLink, follow, isVoted } from "../../account/kits/succession.ts";
 import { linksFrom, readLink } from "../../account/kits/succession.ts";
 import type { Link } from "../../account/kits/succession.ts";

@@ -7,7 +7,7 @@ import { EVENT_HASH } from "../../../../runtime/event/envelope.ts";
 import type { SignedEvent } from "../../../../runtime/event/envelope.ts";
 import type { MemoryLedger } from "../../../../runtime/ledger/memory.ts";
 import { votedConstitutions } from "../../../../runtime/membership/voted.ts";
-import { isKitId } from "../../../../runtime/membership/kit.ts";
+import { isKitId } from "../../../../runtime/account/kit.ts";
 
 /** The protocols whose sessions belong to the proof. */
 const PROOF_PROTOCOLS = new Set(["recovery", "resharing", "protected-resharing"]);

@@ -1,7 +1,7 @@
 /** Who can make a kit, what a dishonest holder or a thief achieves, and what `status()` counts. */
 import { expect, it } from "vitest";
 import { partsOf } from "../../../../hosts/device/account/device.ts";
-import { sealedShares } from "../../../../hosts/device/account/kits/notes.ts";
+import { sealedShares } from "../../../../hosts/device/account/kit-records/notes.ts";
 import { openDataKeys, openKey } from "../../../../hosts/device/account/kits/open-keys.ts";
 import { kitSecrets } from "../../../../hosts/device/account/kits/secrets.ts";
 import { eventsIn } from "../../../../hosts/device/account/kits/succession.ts";

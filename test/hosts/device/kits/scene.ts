@@ -7,7 +7,7 @@ import { appOn } from "../../automerge/documents/apps.ts";
 import { storedOn } from "../keys/stores.ts";
 import { World } from "../world/world.ts";
 
-export const RELAY = "ws://relay.invalid";
+const RELAY = "ws://relay.invalid";
 const MAIL = { application: "mail", context: "ada" };
 
 export const statusOf = (world: World, name: string) => world.home(name).status();

@@ -4,7 +4,7 @@ import { ProtocolError } from "../../../../dsl/index.ts";
 import { kitSecrets } from "../../../../hosts/device/account/kits/secrets.ts";
 import { seedOf, wordsOf } from "../../../../hosts/device/account/kits/words.ts";
 import { fromHex, toHex } from "../../../../runtime/crypto/hash.ts";
-import { isRecoveryKit, kitId } from "../../../../runtime/membership/kit.ts";
+import { isRecoveryKit, kitId } from "../../../../runtime/account/kit.ts";
 import bip39 from "../../../vectors/bip39.json" with { type: "json" };
 
 const SEED = fromHex("066dca1a2bb7e8a1db2832148ce9933eea0f3ac9548d793112d9a95c9407efad");

@@ -5,15 +5,15 @@
  */
 import { ProtocolError } from "../../../../dsl/index.ts";
 import { membersOf } from "../../../../runtime/event/session.ts";
-import { cooldownOfKit } from "../../../../runtime/membership/kit.ts";
+import { cooldownOfKit } from "../../../../runtime/account/kit.ts";
 import { askWhileWanted } from "../asking.ts";
 import type { KeyContext } from "../key-change/context.ts";
 import type { DueWork } from "../reconcile.ts";
 import type { Attempt } from "../recovery-log.ts";
-import { confirmRecovery } from "../recovery/release.ts";
+import { confirmRecovery } from "./release.ts";
 import { abortedBy } from "../session-log.ts";
-import { kitVerdicts } from "./notes.ts";
-import type { KitVerdict } from "./notes.ts";
+import { kitVerdicts } from "../kit-records/notes.ts";
+import type { KitVerdict } from "../kit-records/notes.ts";
 
 export class KitCooldowns {
   readonly #context: KeyContext;

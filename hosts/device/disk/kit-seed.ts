@@ -1,10 +1,10 @@
 /** The record in which a new device keeps a kit's seed while its recovery runs. */
-import { ProtocolError } from "../../../../dsl/errors/errors.ts";
-import { present } from "../../../../dsl/support/defined-fields.ts";
-import { refuseNewer } from "../../../../runtime/format.ts";
-import { bytes, deviceId, fits, list, oneOf, optional } from "../../../../runtime/schema.ts";
-import { record, text } from "../../../../runtime/schema.ts";
-import type { KeyStore } from "../../disk/key-store.ts";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
+import { present } from "../../../dsl/support/defined-fields.ts";
+import { refuseNewer } from "../../../runtime/format.ts";
+import { bytes, deviceId, fits, list, oneOf, optional } from "../../../runtime/schema.ts";
+import { record, text } from "../../../runtime/schema.ts";
+import type { KeyStore } from "./key-store.ts";
 
 export interface StoredSeed {
   readonly seed: Uint8Array;

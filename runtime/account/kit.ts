@@ -3,7 +3,7 @@
  * whose id follows from its signing key, so it needs no new format. The id also holds the kit's
  * cooldown, which the vote that adds it thereby fixes.
  */
-import type { ConstitutionDocument, Member } from "../account/constitution.ts";
+import type { ConstitutionDocument, Member } from "./constitution.ts";
 import { labelled, toHex } from "../crypto/hash.ts";
 
 type Identity = Pick<Member, "id" | "kind" | "signingKey">;

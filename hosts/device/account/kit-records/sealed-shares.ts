@@ -7,10 +7,10 @@ import type { PublicPackage } from "../../../../protocols/index.ts";
 import { describedPackage } from "../../../../protocols/resharing/certificate.ts";
 import { equalBytes } from "../../../../runtime/crypto/hash.ts";
 import { getOrMake } from "../../../../runtime/get-or-make.ts";
-import type { Ledger, SignedEvent } from "../../../../runtime/index.ts";
-import { keptNotes } from "../../../../runtime/ledger/kept-notes.ts";
+import type { Constitution, Ledger, SignedEvent } from "../../../../runtime/index.ts";
+import { copyEvents, keptNotes } from "../../../../runtime/ledger/kept-notes.ts";
 import type { KeptNote } from "../../../../runtime/ledger/kept-notes.ts";
-import type { Note } from "../../../../runtime/ledger/notes.ts";
+import type { Note, NoteAuthor } from "../../../../runtime/ledger/notes.ts";
 import { kitMembers, sealedShares } from "./notes.ts";
 import type { SealedShare } from "./notes.ts";
 
@@ -59,4 +59,18 @@ export function neededShares(ledger: Ledger): readonly KeptShare[] {
 /** Returns true if the share's author or one of its keepers is among these members. */
 export function isKeptBy({ note, keepers }: KeptShare, members: readonly string[]): boolean {
   return [note.author, ...keepers].some((id) => members.includes(id));
+}
+
+/**
+ * Copies the sealed shares that no voter of `next` has written or copied. Call it before adopting a
+ * recovery, which can retract the lost devices' notes, and with them a key that only a kit still has.
+ */
+export function keepSealedShares(author: NoteAuthor, next: Constitution): void {
+  const voters = next.voters.map(({ id }) => id);
+  const unkept = neededShares(author.ledger).filter((share) => !isKeptBy(share, voters));
+  if (unkept.length > 0 && voters.includes(author.device.id))
+    copyEvents(
+      author,
+      unkept.map(({ note }) => note),
+    );
 }

@@ -5,7 +5,7 @@ import type { Ledger, Member } from "../../../../runtime/index.ts";
 import { keptNotes } from "../../../../runtime/ledger/kept-notes.ts";
 import { noteType } from "../../../../runtime/ledger/notes.ts";
 import type { Note, NoteType } from "../../../../runtime/ledger/notes.ts";
-import { isRecoveryKit } from "../../../../runtime/membership/kit.ts";
+import { isRecoveryKit } from "../../../../runtime/account/kit.ts";
 import { bytes, deviceId, list, nothing, oneOf, record, text } from "../../../../runtime/schema.ts";
 
 /** What a kit signs when it is made, so that its words can later tell its account from a forged one. */
@@ -82,6 +82,9 @@ export const KITS_SESSION: string = kitCards.session;
 export interface Kit extends Pick<Member, "id" | "signingKey"> {
   readonly card: Note<KitCard>;
 }
+
+/** Whether the relay has a kit's card, succession and recovery set. It cannot if the account has `diverged` from the kit. */
+export type KitAtRelay = "stored" | "unsent" | "diverged";
 
 /** Returns the members that are kits, whether or not they were completed. */
 export function kitMembers({ state }: Ledger): readonly Member[] {
