@@ -189,16 +189,7 @@ export class AccountDevice {
     this.#tickets = new Tickets(context);
     this.#tickets.respond();
 
-    if (membership() !== "removed") {
-      agent.offerSealingKey().catch((error: unknown) => {
-        if (!signal.aborted) onError(error);
-      });
-    }
-    keys.eraseSupersededShares(onError);
-    startRetention(context);
-    // Keep counter values and lock tokens from repeating after a restore or a recovery.
-    startHighMarks(context);
-    reconciler.add({ kind: "record", due: () => dueShareReports(this.#context) });
+    startUpkeep(this.#context);
 
     this.#keyChanges = new KeyChanges(this.#context, rewrap, this.#locks);
     this.#recoveries = new Recoveries(this.#context, this.#keyChanges.resharings, rewrap);
@@ -212,8 +203,6 @@ export class AccountDevice {
       supervise,
     });
     this.#sponsor = new Sponsor(this.#context, this.#recoveries);
-    new KitSealing(this.#context).start();
-    new KitCooldowns(this.#context).start();
   }
 
   /** Returns the records from which this device's standing follows. */
@@ -516,4 +505,21 @@ export class AccountDevice {
     this.#suspension = undefined;
     this.#closing.abort("the device was closed");
   }
+}
+
+/** Starts the background work that belongs to no call. */
+function startUpkeep(context: KeyContext): void {
+  const { agent, keys, reconciler, signal, onError } = context;
+  if (membershipOf(context) !== "removed") {
+    agent.offerSealingKey().catch((error: unknown) => {
+      if (!signal.aborted) onError(error);
+    });
+  }
+  keys.eraseSupersededShares(onError);
+  startRetention(context);
+  // Keep counter values and lock tokens from repeating after a restore or a recovery.
+  startHighMarks(context);
+  reconciler.add({ kind: "record", due: () => dueShareReports(context) });
+  new KitSealing(context).start();
+  new KitCooldowns(context).start();
 }
