@@ -52,6 +52,8 @@ interface Missing {
 }
 
 export class KitUpkeep {
+  /** True if the relay has all that this device can post. */
+  isIdle = false;
   readonly #open: OpenDevice;
   readonly #lastSeen: PositionStore<LastSeen>;
   readonly #links = new WeakMap<Uint8Array, Link | undefined>();
@@ -70,7 +72,7 @@ export class KitUpkeep {
         this.isIdle = due?.length === 0;
         return due ?? [];
       },
-      dueAt: () => [(this.#lastSeen.load()?.rereadAt ?? 0) + DAY],
+      dueAt: () => [(this.#lastSeen.load()?.rereadAt ?? Infinity) + DAY],
     });
     const stop = open.ledger.subscribe(() => open.notify(), { session: KITS_SESSION });
     open.onClose(async () => {
@@ -78,9 +80,6 @@ export class KitUpkeep {
       this.#closeLogs();
     });
   }
-
-  /** True if the relay has all that this device can post. */
-  isIdle = false;
 
   #stateOf(kit: Kit): KitAtRelay {
     const { relay, ledger } = this.#open;

@@ -103,6 +103,8 @@ export class StoredSet {
   readonly #reportNewer: (bytes: Uint8Array | undefined) => void;
   readonly #unsubscribe: () => void;
   readonly #hashesAtRelay: Set<string>;
+  /** What the log held before `reread`, until that has reached the end. */
+  #heldBeforeReread: ReadonlySet<string> | undefined;
   readonly #inFlight = new Set<string>();
   /** Maps the hash of each event that the log lacks to the epoch at which it is to be posted. */
   #due = new Map<string, number>();
@@ -147,9 +149,10 @@ export class StoredSet {
 
   /** Returns true if the relay had all of the set's events that match, when its log was last read. */
   holds(matters: (event: SignedEvent) => boolean): boolean {
+    const held = this.#heldBeforeReread ?? this.#hashesAtRelay;
     return this.#contents
       .events()
-      .every((event) => !matters(event) || this.#hashesAtRelay.has(shortHash(event.hash)));
+      .every((event) => !matters(event) || held.has(shortHash(event.hash)));
   }
 
   /** Reads the log again from its start. A reader does not notice the deletion of messages before its cursor. */
@@ -157,6 +160,7 @@ export class StoredSet {
     this.#stopReading?.();
     this.#stopReading = undefined;
     this.#cursor = "";
+    this.#heldBeforeReread ??= new Set(this.#hashesAtRelay);
     this.#forgetLogContents();
     this.isCurrent = false;
     this.#relayLostMessages = true;
@@ -244,7 +248,9 @@ export class StoredSet {
     }
     this.#cursor = cursor;
     this.isCurrent = isCurrent;
-    if (isCurrent) onProgress();
+    if (!isCurrent) return;
+    this.#heldBeforeReread = undefined;
+    onProgress();
   }
 
   #forgetLogContents(): void {

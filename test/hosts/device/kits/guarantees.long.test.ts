@@ -204,6 +204,10 @@ it("counts a kit only once the relay has everything, and still after a restart w
 it("notices within a day that the start of the recovery set was deleted", async () => {
   const { world, home, words } = await withKit(["phone"], { threshold: 1 });
   await world.settle();
+  const shown = new Set([(await home.status()).recoverable]);
+  home.subscribe(() => shown.add(home.snapshot().recoverable));
+  await world.pass(2 * DAY);
+  expect([...shown]).toEqual([true]);
   const logs = found(world.relay.connect(() => true).logs?.());
   const channel = logIdOf(found(openDevices.get(home)?.relay).place().roomKey, "recovery-set");
   let cursor = "";
