@@ -8,7 +8,7 @@ import { PEER_WAIT } from "./calls.ts";
 import type { Call } from "./calls.ts";
 import { onlineMembers } from "./context.ts";
 import type { AccountContext } from "./context.ts";
-import { ifDeviceIsLost } from "./advice.ts";
+import { ifDeviceIsLost, kitOr } from "./advice.ts";
 import { guardiansOf } from "./sharing.ts";
 
 /**
@@ -62,14 +62,11 @@ export function remainingHolders(
   if (members.length - removed.length >= threshold)
     return members.filter((id) => !removed.includes(id));
   const what = `needs ${threshold} shares of the ${keyset} key, and too few are left without ${removed.join(", ")}`;
-  throw call.error(
-    "InvalidState",
-    what,
+  const todo =
     guardiansOf(ledger).length > 0
       ? "Recover the account through its guardians, or call replaceKey"
-      : "Call replaceKey for a new key",
-    removed,
-  );
+      : "Call replaceKey for a new key";
+  throw call.error("InvalidState", what, kitOr(ledger, todo, []), removed);
 }
 
 /**

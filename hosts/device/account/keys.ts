@@ -13,6 +13,7 @@ import { show } from "../../../runtime/event/show.ts";
 import { accountSays } from "../../../runtime/index.ts";
 import type { GroupKey, Ledger, TimeSource } from "../../../runtime/index.ts";
 import { anySignal } from "../../../runtime/time/signals.ts";
+import { kitOr } from "./advice.ts";
 
 /** Epochs to wait for a constitution that other devices may already have adopted. */
 const ADOPTION_WAIT = 10;
@@ -154,8 +155,9 @@ export class AccountKeys {
     this.require(keyset);
     const share = await this.usable(keyset);
     if (share !== undefined) return share;
-    const todo =
-      "Call reshare on a device that has a share, and list this one in members. If none has, have a guardian call recover, or call replaceKey if the guardians have no shares of it either";
+    const otherwise =
+      "have a guardian call recover, or call replaceKey if the guardians have no shares of it either";
+    const todo = `Call reshare on a device that has a share, and list this one in members. If none has, ${kitOr(this.#options.ledger, otherwise, [])}`;
     throw this.stateError(`this device has no share of the account's ${keyset} key`, todo);
   }
 

@@ -1,6 +1,8 @@
 /** Refuses the calls that this device's standing rules out, with advice for that standing. */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
+import { isKitId } from "../../../runtime/membership/kit.ts";
 import { anySignal, isSignal } from "../../../runtime/time/signals.ts";
+import { WORDS_STOLEN, kitOr, repeatRecovery } from "./advice.ts";
 import { onlineMembers } from "./context.ts";
 import type { AccountContext } from "./context.ts";
 import { guardiansOf, idsOf } from "./sharing.ts";
@@ -14,8 +16,6 @@ export const MEMBER: readonly Standing[] = ["voter", "guardian", "awaiting-recov
 /** The standings for a call that needs only this device's data keys. */
 export const WITH_DATA_KEYS: readonly Standing[] = ["voter", "left-behind", "removed"];
 
-const AWAIT_RECOVERY =
-  "Wait for its recovery, which status().recoveries shows. If that has failed, have a guardian call recover again";
 export const REJOIN = "join again from a new folder under a new name";
 
 /**
@@ -154,16 +154,24 @@ function obstacleTo(context: AccountContext, allowed: readonly Standing[]): Obst
     : `Call it on a guardian's device: ${guardians.join(", ") || "the account has none"}`;
   switch (membership) {
     case "voter":
-      return { what: `${device.id} is not a guardian`, todo: elsewhere };
+      return {
+        what: `${device.id} is not a guardian`,
+        todo: guardians.length > 0 ? elsewhere : kitOr(ledger, elsewhere),
+      };
     case "guardian":
       return { what: `${device.id} is a guardian`, todo: elsewhere };
     case "awaiting-recovery":
-      return { what: `${device.id} has no vote yet`, todo: AWAIT_RECOVERY };
+      return {
+        what: `${device.id} has no vote yet`,
+        todo: `Wait for its recovery, which status().recoveries shows. If that has failed, ${repeatRecovery(ledger)}`,
+      };
     case "removed": {
       const recovery = `by a recovery to ${context.replacement()?.add.join(", ")}`;
       const how = { vote: "from the account", loss: "as lost", recovery }[removal?.by ?? "vote"];
-      const alarm =
-        removal?.by === "vote" ? "" : ". If you did not ask for that, contact the guardians";
+      const remedy = isKitId(ledger.state.constitution, context.replacement()?.sponsor ?? "")
+        ? WORDS_STOLEN
+        : kitOr(ledger, "contact the guardians", removal?.remaining);
+      const alarm = removal?.by === "vote" ? "" : `. If you did not ask for that, ${remedy}`;
       const partners = partnersAmong(context, voters).filter((id) => id !== device.id);
       const keys =
         partners.length === 0

@@ -14,8 +14,9 @@ export type Membership = "voter" | "guardian" | "awaiting-recovery" | "removed";
 
 export type Standing = Membership | "restoring" | "left-behind" | "closed";
 
-/** The ids of the devices that a recovery adds and removes. */
+/** The ids of a recovery's sponsor, and of the devices that it adds and removes. */
 interface Replacement {
+  readonly sponsor: string;
   readonly add: readonly string[];
   readonly remove: readonly string[];
 }

@@ -26,6 +26,7 @@ import { membershipOf, standingOf } from "./standing.ts";
 import type { Standing } from "./standing.ts";
 import { reportKits } from "./kits/status.ts";
 import type { KitStatus } from "./kits/status.ts";
+import { kitOr } from "./advice.ts";
 
 /** The state of one threshold key. `members` are the holders that still belong to the account. @tier advanced */
 export interface KeyStatus extends Sharing {
@@ -133,7 +134,9 @@ export async function statusOf(
   const pending = isMember
     ? [
         ...(await reconciler.pending()),
-        ...keys.filter(({ keyset }) => isLost(context, keyset)).map(lostKeyWork),
+        ...keys
+          .filter(({ keyset }) => isLost(context, keyset))
+          .map((key) => lostKeyWork(context, key)),
         ...report.pending,
         ...pendingProposals(context),
         ...pendingSessions(context),
@@ -184,8 +187,8 @@ export async function statusOf(
   };
 }
 
-function lostKeyWork({ keyset }: KeyStatus): PendingWork {
-  const error = `The new ${keyset} key was lost before it reached the guardians. Call replaceKey on a device`;
+function lostKeyWork({ ledger }: KeyContext, { keyset }: KeyStatus): PendingWork {
+  const error = `The new ${keyset} key was lost before it reached the guardians. ${kitOr(ledger, "Call replaceKey on a device", [])}`;
   return { kind: "lost-key", subject: keyset, waitingFor: [], error };
 }
 

@@ -5,9 +5,10 @@
  * that predates this catch-up.
  */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
-import type { SignedEvent, TimeSource } from "../../../runtime/index.ts";
+import type { Ledger, SignedEvent, TimeSource } from "../../../runtime/index.ts";
 import type { ChannelState } from "../network/channel/account-channel.ts";
-import { OVERRIDE } from "../account/advice.ts";
+import { kitOr, overrideAdvice } from "../account/advice.ts";
+import { voterIds } from "../account/calls.ts";
 
 /**
  * The condition that a restored device is waiting for before it may write: a connection to the
@@ -28,6 +29,7 @@ const COPY_INTERVAL = 10;
 
 interface CatchUpOptions {
   readonly device: string;
+  readonly ledger: Ledger;
   readonly time: TimeSource;
   /** Returns how far the account's events have been read from the relay. */
   readonly channel: () => ChannelState;
@@ -87,7 +89,7 @@ export class CatchUp {
 
   /** Returns the error for a refused write, which says what the device is waiting for. */
   error(): ProtocolError {
-    const [reason, todo] = EXPLANATIONS[this.#need];
+    const [reason, todo] = explanations(this.#options.ledger)[this.#need];
     const what = `this device runs from a copied or restored folder, and is read-only ${reason}`;
     return new ProtocolError({
       code: "Storage",
@@ -120,7 +122,9 @@ const NEEDS: Readonly<Record<ChannelState, RestoreNeed>> = {
   loaded: "events",
 };
 
-const EXPLANATIONS: Readonly<Record<RestoreNeed, readonly [reason: string, todo: string]>> = {
+type Explanation = readonly [reason: string, todo: string];
+
+const explanations = (ledger: Ledger): Readonly<Record<RestoreNeed, Explanation>> => ({
   relay: [
     "until it reaches its relay",
     "Connect it. If the device was not used after the copy was made, open it with `restored: false` (aura device open --no-restored)",
@@ -128,10 +132,10 @@ const EXPLANATIONS: Readonly<Record<RestoreNeed, readonly [reason: string, todo:
   events: ["until it has caught up with the account", "Try again in a few seconds"],
   "another-device": [
     "until it gets the relay channel's new key, or events that the relay no longer stores",
-    `Bring another, upgraded device of the account online. If none is left, have a guardian call recover, or ${OVERRIDE}`,
+    `Bring another, upgraded device of the account online. If none is left, ${kitOr(ledger, `have a guardian call recover, or ${overrideAdvice(ledger)}`, voterIds({ ledger }))}`,
   ],
   "copy-closed": [
     "while another copy of it is running",
     "Close one of the two. To use both machines, invite the second as a new device",
   ],
-};
+});

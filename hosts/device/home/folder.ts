@@ -78,7 +78,7 @@ export function readAccount(
     throw new ProtocolError({
       code: "Storage",
       what: `${folder} holds no account`,
-      todo: "Check the folder, or call createAccount or joinAccount first (aura device create, or join)",
+      todo: "Check the folder, or call createAccount, joinAccount or recoverAccount first (aura device create, join or recover)",
     });
   }
   const kept = store.load(NAME);

@@ -594,6 +594,7 @@ export class OpenDevice {
     this.wasRestored = true;
     this.catchUp = new CatchUp({
       device: this.device.id,
+      ledger: this.ledger,
       time: this.time,
       channel: () => this.#channelState(),
       onChange: () => {

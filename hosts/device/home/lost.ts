@@ -29,7 +29,7 @@ import type { Standing } from "../account/standing.ts";
 import { devicesAhead } from "./left-behind.ts";
 import type { OpenDevice } from "./lifecycle.ts";
 import { DAY } from "./options.ts";
-import { OVERRIDE } from "../account/advice.ts";
+import { kitOr, overrideAdvice } from "../account/advice.ts";
 import { partsOf } from "../account/device.ts";
 
 /** A report that a device is lost, whose removal this device has not adopted yet. */
@@ -292,7 +292,7 @@ export class Losses {
       throw open.error(
         "NotAdmitted",
         `${reporter} and ${witness} have removed this device as lost`,
-        "Join again under a new name. If they were stolen, have a guardian start a recovery at once",
+        `Join again under a new name. If they were stolen, ${kitOr(open.ledger, "have a guardian start a recovery", [reporter, witness])} at once`,
       );
     }
   }
@@ -346,15 +346,15 @@ export class Losses {
     const removal =
       voters.length > 2
         ? `pass abandonKeys: true (in aura device: lost ${id} abandonKeys)`
-        : OVERRIDE;
+        : overrideAdvice(this.#open.ledger);
     const discard = `${removal}, which discards these keys, and then call replaceKey for each`;
     const keysets = stranded.map(({ keyset }) => keyset);
     throw this.#open.error("InvalidState", what, this.#withRecoveryAdvice(discard, [id], keysets));
   }
 
   /**
-   * Returns the advice `otherwise`, preceded by a suggestion to recover if the guardians hold one
-   * of `keysets` (by default, any key).
+   * Returns the advice `otherwise`, preceded by a suggestion to recover with a kit, and with the
+   * guardians if they hold one of `keysets` (by default, any key).
    */
   #withRecoveryAdvice(
     otherwise: string,
@@ -365,9 +365,8 @@ export class Losses {
     const canRecover =
       keysets?.some((keyset) => packages.recoverable(keyset) !== undefined) ??
       ledger.state.constitution.keys.some(({ keyset }) => packages.held(keyset) !== undefined);
-    return canRecover
-      ? `Have a guardian call recover(${JSON.stringify(lost)}), or ${otherwise}`
-      : otherwise;
+    const byGuardians = `Have a guardian call recover(${JSON.stringify(lost)}), or ${otherwise}`;
+    return kitOr(ledger, canRecover ? byGuardians : otherwise, lost);
   }
 
   /**
@@ -388,7 +387,7 @@ export class Losses {
       throw open.error(
         "InvalidState",
         "one device of two cannot remove the other, since a thief could do the same",
-        this.#withRecoveryAdvice(OVERRIDE, [id]),
+        this.#withRecoveryAdvice(overrideAdvice(open.ledger), [id]),
       );
     // Loss reports need ledger format 2, so give the other survivor time to advertise it.
     await open.untilUpgraded(`removing ${id}`, survivors, signal);
@@ -427,7 +426,7 @@ export class Losses {
     throw this.#open.error(
       "InvalidState",
       `without ${lost.join(" and ")}, too few devices are left to remove ${id}`,
-      this.#withRecoveryAdvice(OVERRIDE, lost),
+      this.#withRecoveryAdvice(overrideAdvice(this.#open.ledger), lost),
       lost,
     );
   }

@@ -170,7 +170,7 @@ export async function invite(context: InviteContext): Promise<DeviceInvitation> 
       } catch (error) {
         admission = undefined;
         if (time.epoch() >= expires && error instanceof ProtocolError && error.missing.length > 0) {
-          const expired = unapprovedError(error.missing);
+          const expired = unapprovedError(error.missing, context.roster());
           reject(expired);
           throw expired;
         }
@@ -509,12 +509,15 @@ function closedInvitationError(state: string): ProtocolError {
   return new ProtocolError({ code: "NotAdmitted", reason, what, todo: "Use a new invitation" });
 }
 
-function unapprovedError(missing: readonly string[]): ProtocolError {
+function unapprovedError(missing: readonly string[], roster: AccountRoster): ProtocolError {
+  const otherwise = roster.constitution.members.some(isRecoveryKit)
+    ? "recoverAccount, the recovery kit's words and lost"
+    : "a recovery or the manual override";
   return new ProtocolError({
     code: "NotAdmitted",
     reason: "Expired",
     what: `the invitation has expired without the approval of ${missing.join(", ")}`,
-    todo: "Bring them online and invite again. Remove a lost device first: with Home.lost if two others remain, or else with a recovery or the manual override",
+    todo: `Bring them online and invite again. Remove a lost device first: with Home.lost if two others remain, or else with ${otherwise}`,
     missing,
   });
 }

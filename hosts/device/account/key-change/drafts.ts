@@ -10,6 +10,7 @@ import type { NewSharing, Sharing } from "../options.ts";
 import { fillToThreshold, idsOf, requireMembers, sharingOf, withoutFormer } from "../sharing.ts";
 import type { KeyContext } from "./context.ts";
 import { ableHolders, dueSharing, holdersOf, isStranded } from "./targets.ts";
+import { kitOr } from "../advice.ts";
 
 /**
  * Describes a key's new holders and threshold, with its current state in `before`, so that a
@@ -97,7 +98,7 @@ export async function keysToReshareWithout(
     ) {
       throw keys.stateError(
         `the ${keyset} key would be lost with ${remove.join(", ")}, and this device has no share of it`,
-        `Call this on ${members.join(" or ")}. If they are lost, recover the key through the guardians or replace it with replaceKey`,
+        `Call this on ${members.join(" or ")}. If they are lost, ${kitOr(ledger, "recover the key through the guardians or replace it with replaceKey")}`,
       );
     }
   }

@@ -25,6 +25,7 @@ import { retiresReplacedKeys } from "../secret-records.ts";
 import { guardiansOf, withoutFormer } from "../sharing.ts";
 import { hasApproved } from "../../../../protocols/recovery/account.ts";
 import type { Recoveries } from "./recover.ts";
+import { kitOr } from "../advice.ts";
 
 export class Sponsor {
   readonly #context: KeyContext;
@@ -67,7 +68,7 @@ export class Sponsor {
     }
     throw keys.stateError(
       what,
-      "Ask another guardian, or call entrust on a device that holds the key",
+      kitOr(ledger, "Ask another guardian, or call entrust on a device that holds the key"),
     );
   }
 

@@ -15,6 +15,8 @@ import { votedConstitutions } from "../../../../runtime/membership/voted.ts";
 import type { KeyContext } from "../key-change/context.ts";
 import type { DueWork, PendingWork } from "../reconcile.ts";
 import { guardiansOf, idsOf } from "../sharing.ts";
+import { REPEAT_WITH_KIT } from "../advice.ts";
+import { kitMembers } from "../kits/notes.ts";
 
 /**
  * The name of the marker that a guardian stores while it admits a recovery's new device. It holds
@@ -107,10 +109,14 @@ export function beforeAdmission(ledger: Ledger): AccountRoster | undefined {
   return isAdmission && !votedConstitutions(ledger).has(constitution.hash) ? before : undefined;
 }
 
+const GUARDIAN_MUST_START =
+  "The guardian that made the code must come online, and call recover again if its status shows no open recovery";
+const KIT_MUST_START = `If a kit's words were entered here and the relay is connected, ${REPEAT_WITH_KIT}`;
+
 /**
  * On a new device that has been admitted but has not yet seen its recovery session, returns an
  * entry for `status().pending`. The entry waits for all guardians, since only the session says
- * which one started the recovery.
+ * which one started the recovery, or whether a kit did.
  */
 export function pendingRecoveryStart({
   ledger,
@@ -119,13 +125,16 @@ export function pendingRecoveryStart({
 }: KeyContext): readonly PendingWork[] {
   const before = beforeAdmission(ledger);
   const waitingFor = guardiansOf(ledger);
-  if (before === undefined || waitingFor.length === 0) return [];
+  const remedies = [
+    ...(waitingFor.length === 0 ? [] : [GUARDIAN_MUST_START]),
+    ...(kitMembers(ledger).length === 0 ? [] : [KIT_MUST_START]),
+  ];
+  if (before === undefined || remedies.length === 0) return [];
   const known = [
     ...idsOf(before.constitution.members),
     ...recoveries.sessions.all().flatMap((attempt) => recoveries.request(attempt).add),
   ];
   if (known.includes(device.id)) return [];
-  const error =
-    "The recovery has not reached this device yet. The guardian that made the code must come online, and call recover again if its status shows no open recovery";
+  const error = ["The recovery has not reached this device yet", ...remedies].join(". ");
   return [{ kind: "recovery", subject: device.id, waitingFor, error }];
 }

@@ -25,6 +25,7 @@ import { onClose } from "../context.ts";
 import type { KeyContext } from "../key-change/context.ts";
 import type { DueWork } from "../reconcile.ts";
 import { beforeAdopting } from "../recovery-set/lost-history.ts";
+import { WORDS_STOLEN } from "../advice.ts";
 import { REJOIN } from "../refusal.ts";
 import { abortedBy, authorsOf } from "../session-log.ts";
 import { guardiansOf, idsOf, isSameSet } from "../sharing.ts";
@@ -51,7 +52,7 @@ export const NOT_ADOPTED = {
   ],
   diverged: [
     DIVERGED,
-    `export this device's documents, have one of those guardians call recover with it as lost, and ${REJOIN}`,
+    `export this device's documents, repeat that recovery with this device as lost, and ${REJOIN}`,
   ],
   guardianDiverged: [DIVERGED, REJOIN],
 } as const;
@@ -320,7 +321,7 @@ export class RecoveryOutcomes {
     this.#outcomes.set(attempt.id, outcome);
     const { add } = recoveries.request(attempt);
     const [by, alarm] = recoveries.isByKit(attempt)
-      ? [`the words of ${attempt.leader}`, "someone else has the words, and with them every key"]
+      ? [`the words of ${attempt.leader}`, WORDS_STOLEN]
       : [
           `the guardians ${recoveries.dealersOf(attempt).join(", ")}`,
           "contact the guardians: someone else now holds the entrusted keys",
