@@ -1,6 +1,6 @@
 /** The devices of Ada and her friends, each a `Home` with its own folder. */
-import { Home, accepted, createAccount, joinAccount } from "aura-choreography";
-import type { OpenHomeOptions, Policy } from "aura-choreography";
+import { Home, accepted, createAccount, joinAccount, recoverAccount } from "aura-choreography";
+import type { HomeStatus, OpenHomeOptions, Policy } from "aura-choreography";
 import type { Member } from "aura-choreography/runtime";
 
 export type DeviceOptions = (id: string) => Omit<OpenHomeOptions, "policy">;
@@ -35,6 +35,15 @@ export class Household {
     return this.#open(id);
   }
 
+  /** Resolves once the new device has the account. */
+  async recover(id: string, relay: string, words: readonly string[]): Promise<Home> {
+    const options = this.#optionsOf(id);
+    await recoverAccount(options, id, { relay, words }, options.time);
+    const home = await this.#open(id);
+    await untilStatus(home, ({ standing }) => standing === "voter");
+    return home;
+  }
+
   async close(): Promise<void> {
     await Promise.all(this.#homes.map((home) => home.close()));
   }
@@ -58,4 +67,16 @@ export class Household {
     this.#homes.push(home);
     return home;
   }
+}
+
+export function untilStatus(home: Home, condition: (status: HomeStatus) => boolean): Promise<void> {
+  return new Promise((resolve) => {
+    const check = (): void => {
+      if (!condition(home.snapshot())) return;
+      unsubscribe();
+      resolve();
+    };
+    const unsubscribe = home.subscribe(check);
+    check();
+  });
 }

@@ -1,12 +1,12 @@
 /**
- * Tells the story of an account through the public methods of `Home`: keys, a lost device,
- * guardians and a recovery.
+ * Tells the story of an account through the public methods of `Home`: one device and a recovery
+ * kit, more devices with threshold keys, and guardians.
  */
 import type { Home } from "aura-choreography";
 import { verifyStatement } from "aura-choreography";
 import { toHex } from "aura-choreography/runtime";
 import type { Observer, Receipt } from "aura-choreography/runtime";
-import { Household } from "./household.ts";
+import { Household, untilStatus } from "./household.ts";
 import type { DeviceOptions } from "./household.ts";
 
 export interface Setting {
@@ -34,22 +34,31 @@ export async function live(setting: Setting): Promise<void> {
 }
 
 async function tell(household: Household, { relay, print }: Setting): Promise<Home> {
-  const laptop = await household.create("laptop", relay);
+  const first = await household.create("first-phone", relay);
+  const { words } = await first.makeRecoveryKit();
+  print(`Ada starts with one phone, and writes down its recovery kit: ${words.length} words.`);
+  const note = await first.encrypt(new TextEncoder().encode("The spare key is under the fern"));
+  await untilStatus(first, ({ recoverable }) => recoverable);
+  print("The phone encrypts a note.");
+
+  await first.close();
+  const laptop = await household.recover("laptop", relay, words);
+  print("She loses the phone, and types the words into her laptop.");
+  print(`It decrypts the note:                ${await read(laptop, note)}`);
+
   const phone = await household.add(laptop, "phone");
   const tablet = await household.add(laptop, "tablet");
-  print("Ada's laptop, phone and tablet form an account.");
+  print("She adds another phone and a tablet.");
 
   for (const keyset of ["dkd", "sig"])
     await laptop.makeKey(keyset, { members: ["laptop", "phone", "tablet"], threshold: 2 });
   print("They generate two keys. No device has either; any two can use them.");
   print(`They derive her mail key:            ${await mailKey(laptop)}`);
   print(`They sign a login, verified with:    ${await signLogin(laptop)}`);
-  const note = await phone.encrypt(new TextEncoder().encode("The spare key is under the fern"));
-  print("The phone encrypts a note.");
 
   await phone.close();
   await laptop.lost("phone");
-  print("She loses the phone. The other two remove it and reshare both keys.");
+  print("She loses that phone too. The other two remove it and reshare both keys.");
 
   const desktop = await household.add(laptop, "desktop");
   await laptop.reshare("dkd", { members: ["laptop", "tablet", "desktop"], threshold: 3 });
@@ -66,14 +75,16 @@ async function tell(household: Household, { relay, print }: Setting): Promise<Ho
   const newPhone = await household.join("new-phone", code);
   await recovered;
   print(
-    `She loses every device. Her friends compare ${await household.recoveryCode} with her new phone.`,
+    `She loses every device and the words. Her friends compare ${await household.recoveryCode} with her new phone.`,
   );
   print(`It derives her mail key:             ${await mailKey(newPhone)}`);
   print(`It signs a login, verified with:     ${await signLogin(newPhone)}`);
-  print(
-    `It decrypts the note:                ${new TextDecoder().decode(await newPhone.decrypt(note))}`,
-  );
+  print(`It decrypts the note:                ${await read(newPhone, note)}`);
   return newPhone;
+}
+
+async function read(home: Home, note: Uint8Array): Promise<string> {
+  return new TextDecoder().decode(await home.decrypt(note));
 }
 
 async function mailKey(home: Home): Promise<string> {
