@@ -26,6 +26,7 @@ import { kitSecrets } from "../../account/kits/secrets.ts";
 import { hasEverything } from "../../account/kits/status.ts";
 import { SEED_BYTES, seedOf, wordsOf } from "../../account/kits/words.ts";
 import type { KeyChangeOptions } from "../../account/options.ts";
+import { beforeAdmission } from "../../account/recovery/admission.ts";
 import { MEMBER, whileMember } from "../../account/refusal.ts";
 import { readRecords } from "../../account/secret-records.ts";
 import { idsOf, liveMembers } from "../../account/sharing.ts";
@@ -167,7 +168,8 @@ export async function checkKit(
 /** Returns true if the kit finds this device's membership and channel, and opens every key. */
 async function opensAll(open: OpenDevice, view: KitView): Promise<boolean> {
   const context = partsOf(open.account);
-  const { hash, keys } = open.ledger.state.constitution;
+  // A recovery's new device is no member for the kit until that recovery commits.
+  const { hash, keys } = (beforeAdmission(open.ledger) ?? open.ledger.state).constitution;
   if (view.ledger.state.constitution.hash !== hash) return false;
   if (!equalBytes(view.place.roomKey, requireRelay(open).place().roomKey)) return false;
   for (const key of keys) if ((await openKey(view, key)) === undefined) return false;

@@ -48,6 +48,7 @@ export const METHODS = {
     const { offer: own } = standing === "voter" ? await home.offerLink() : evesOffer;
     return home.link({ own, ...evesOffer });
   },
+  checkKit: async (home, w) => assert.equal(await home.checkKit(w.kit.words), !w.wasOverridden),
   invite: async (home) => (await home.invite()).withdraw(),
   recover: async (home) => (await home.recover()).withdraw(),
   makeKey: (home) => home.makeKey("mail", { ...of(2, ...votersOf(home)), entrust: false }),
@@ -56,6 +57,8 @@ export const METHODS = {
   replaceKey: (home) => home.replaceKey("sig"),
   removeDevice: (home) => home.removeDevice("cy"),
   lost: (home) => home.lost("di"),
+  makeRecoveryKit: (home) => home.makeRecoveryKit(),
+  revokeKit: (home, w) => home.revokeKit(w.kit.id),
   moveRelay: (home) => home.moveRelay("ws://second.invalid"),
   adopt: (home) => home.adopt(home.account.agent.ledger.state.roster),
   close: (home) => home.close(),

@@ -1,5 +1,5 @@
 /** One account for each way in which a device can come to a standing. */
-import type { Home, OfferedLink } from "../../../../hosts/device/index.ts";
+import type { Home, OfferedLink, RecoveryKit } from "../../../../hosts/device/index.ts";
 import { changedByHand } from "../../../../runtime/index.ts";
 import { pingPong } from "../../../fixtures/protocols/ping-pong/generated/ping-pong.protocol.ts";
 import { of } from "../account/scene.ts";
@@ -10,10 +10,12 @@ const KEYSETS = ["dkd", "sig", "link", "token"];
 export const OTHERS = ["laptop", "tablet", "bob", "cy", "di"];
 export const NOTE = Uint8Array.of(1, 2, 3);
 
-/** Three devices with 2-of-3 keys. Bob guards the keys, and Cy and Di are there to be removed. Eve has another account. */
+/** Three devices with 2-of-3 keys and a kit. Bob guards the keys, and Cy and Di are there to be removed. Eve has another account. */
 export class Family extends World {
   ciphertext: Uint8Array = new Uint8Array();
   session = "";
+  kit: RecoveryKit = { id: "", words: [] };
+  wasOverridden = false;
   evesOffer: OfferedLink = { offer: new Uint8Array(), publicKey: new Uint8Array() };
 
   static async create(): Promise<Family> {
@@ -24,6 +26,7 @@ export class Family extends World {
       await w.run(eve.makeKey(keyset, of(1, "eve")));
     }
     await w.run(laptop.entrust(KEYSETS, of(1, "bob")));
+    w.kit = await w.run(laptop.makeRecoveryKit());
     w.ciphertext = await w.run(laptop.encrypt(NOTE));
     w.evesOffer = await w.run(eve.offerLink({ until: "1000d" }));
     await w.close("eve");
@@ -38,6 +41,7 @@ export class Family extends World {
   /** Removes the tablet by a manual override, which only these members adopt. */
   async override(...adopters: readonly string[]): Promise<void> {
     await this.close("tablet");
+    this.wasOverridden = true;
     const roster = changedByHand(this.home("laptop").account.agent.ledger, { remove: ["tablet"] });
     for (const id of adopters) await this.run(this.home(id).adopt(roster));
     await this.pass(60);

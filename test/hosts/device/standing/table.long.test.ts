@@ -27,8 +27,14 @@ const DATA: Method[] = ["encrypt", "decrypt", "links"];
 /** The standing in each scene, and the members of `Home` that work there. */
 const TABLE: Record<keyof typeof SCENES, readonly [HomeStatus["standing"], Method[]]> = {
   voter: ["voter", ALL.filter((method) => method !== "recover")],
-  guardian: ["guardian", [...OPEN, "adopt", "secrets", "start", "checkTicket", "recover"]],
-  "new device of a recovery": ["awaiting-recovery", [...OPEN, "adopt", "secrets", "checkTicket"]],
+  guardian: [
+    "guardian",
+    [...OPEN, "adopt", "secrets", "start", "checkTicket", "checkKit", "recover"],
+  ],
+  "new device of a recovery": [
+    "awaiting-recovery",
+    [...OPEN, "adopt", "secrets", "checkTicket", "checkKit"],
+  ],
   "device that missed an override": [
     "left-behind",
     [...OPEN, ...DATA, "adopt", "issueTicket", "checkTicket"],
