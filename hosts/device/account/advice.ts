@@ -1,17 +1,20 @@
 /** Advice in error messages on how an account can continue without a lost device. */
-import { toHex } from "../../../runtime/crypto/hash.ts";
+import { equalBytes, toHex } from "../../../runtime/crypto/hash.ts";
 import type { Ledger } from "../../../runtime/index.ts";
 import { isIssued, kitMembers, kitsOf } from "./kits/notes.ts";
+import { neededShares } from "./kits/sealed-shares.ts";
+import type { KeptShare } from "./kits/sealed-shares.ts";
 import { linksFrom } from "./kits/succession.ts";
-import { guardiansOf } from "./sharing.ts";
+import { guardiansOf, idsOf } from "./sharing.ts";
 
-/** Returns true if somebody has the words of a kit that has followed every change of members. */
-function hasKit(ledger: Ledger): boolean {
-  return kitsOf(ledger).some(({ id, card }) => {
+/** Returns the ids of the kits whose words somebody has, and that have followed every change of members. */
+function usableKits(ledger: Ledger): readonly string[] {
+  const usable = kitsOf(ledger).filter(({ id, card }) => {
     const anchor = toHex(card.payload.roster.at(-1) ?? new Uint8Array());
     const reached = linksFrom(ledger, anchor).at(-1)?.result.hash ?? anchor;
     return isIssued(ledger, id) && reached === ledger.state.constitution.hash;
   });
+  return idsOf(usable);
 }
 
 /**
@@ -19,15 +22,33 @@ function hasKit(ledger: Ledger): boolean {
  * @param lost the devices to remove, if the error knows them
  */
 export function kitOr(ledger: Ledger, otherwise: string, lost?: readonly string[]): string {
-  if (!hasKit(ledger)) return otherwise;
+  if (usableKits(ledger).length === 0) return otherwise;
   const list = lost === undefined ? "the lost ones in lost" : `lost: ${JSON.stringify(lost)}`;
   const kit = `recoverAccount on a new device, with the recovery kit's words and ${list} (aura device recover)`;
   const clause = otherwise.replace(/^[A-Z]/, (capital) => capital.toLowerCase());
   return clause === otherwise ? `call ${kit}, or ${clause}` : `Call ${kit}. Or ${clause}`;
 }
 
+/** Like `kitOr`, for keys of which too few shares are left. A kit that was made after their loss lacks them. */
+export function kitWithKeysOr(
+  ledger: Ledger,
+  keysets: readonly string[],
+  otherwise: string,
+): string {
+  const hasKeys = usableKits(ledger).some((kit) => {
+    const sealed = neededShares(ledger).filter(({ note }) => note.payload.to === kit);
+    const isEnough = ({ shared }: KeptShare): boolean =>
+      sealed.filter((other) => equalBytes(other.shared.hash, shared.hash)).length >=
+      shared.threshold;
+    return keysets.every((keyset) =>
+      sealed.some((one) => one.shared.keyset === keyset && isEnough(one)),
+    );
+  });
+  return hasKeys ? kitOr(ledger, otherwise, []) : otherwise;
+}
+
 export function overrideAdvice(ledger: Ledger): string {
-  const cost = hasKit(ledger) ? "; it leaves the kit behind" : "";
+  const cost = usableKits(ledger).length > 0 ? "; it leaves the kit behind" : "";
   return `use changedByHand and Home.adopt (in aura device: override${cost})`;
 }
 

@@ -8,7 +8,7 @@ import { PEER_WAIT } from "./calls.ts";
 import type { Call } from "./calls.ts";
 import { onlineMembers } from "./context.ts";
 import type { AccountContext } from "./context.ts";
-import { ifDeviceIsLost, kitOr } from "./advice.ts";
+import { ifDeviceIsLost, kitWithKeysOr } from "./advice.ts";
 import { guardiansOf } from "./sharing.ts";
 
 /**
@@ -66,7 +66,7 @@ export function remainingHolders(
     guardiansOf(ledger).length > 0
       ? "Recover the account through its guardians, or call replaceKey"
       : "Call replaceKey for a new key";
-  throw call.error("InvalidState", what, kitOr(ledger, todo, []), removed);
+  throw call.error("InvalidState", what, kitWithKeysOr(ledger, [keyset], todo), removed);
 }
 
 /**

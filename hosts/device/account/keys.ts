@@ -13,7 +13,7 @@ import { show } from "../../../runtime/event/show.ts";
 import { accountSays } from "../../../runtime/index.ts";
 import type { GroupKey, Ledger, TimeSource } from "../../../runtime/index.ts";
 import { anySignal } from "../../../runtime/time/signals.ts";
-import { kitOr } from "./advice.ts";
+import { kitWithKeysOr } from "./advice.ts";
 
 /** Epochs to wait for a constitution that other devices may already have adopted. */
 const ADOPTION_WAIT = 10;
@@ -157,7 +157,7 @@ export class AccountKeys {
     if (share !== undefined) return share;
     const otherwise =
       "have a guardian call recover, or call replaceKey if the guardians have no shares of it either";
-    const todo = `Call reshare on a device that has a share, and list this one in members. If none has, ${kitOr(this.#options.ledger, otherwise, [])}`;
+    const todo = `Call reshare on a device that has a share, and list this one in members. If none has, ${kitWithKeysOr(this.#options.ledger, [keyset], otherwise)}`;
     throw this.stateError(`this device has no share of the account's ${keyset} key`, todo);
   }
 

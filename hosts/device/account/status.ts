@@ -26,7 +26,7 @@ import { membershipOf, standingOf } from "./standing.ts";
 import type { Standing } from "./standing.ts";
 import { reportKits } from "./kits/status.ts";
 import type { KitStatus } from "./kits/status.ts";
-import { kitOr } from "./advice.ts";
+import { kitWithKeysOr } from "./advice.ts";
 
 /** The state of one threshold key. `members` are the holders that still belong to the account. @tier advanced */
 export interface KeyStatus extends Sharing {
@@ -188,7 +188,7 @@ export async function statusOf(
 }
 
 function lostKeyWork({ ledger }: KeyContext, { keyset }: KeyStatus): PendingWork {
-  const error = `The new ${keyset} key was lost before it reached the guardians. ${kitOr(ledger, "Call replaceKey on a device", [])}`;
+  const error = `The new ${keyset} key was lost before it reached the guardians. ${kitWithKeysOr(ledger, [keyset], "Call replaceKey on a device")}`;
   return { kind: "lost-key", subject: keyset, waitingFor: [], error };
 }
 

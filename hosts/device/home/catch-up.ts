@@ -8,7 +8,6 @@ import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { Ledger, SignedEvent, TimeSource } from "../../../runtime/index.ts";
 import type { ChannelState } from "../network/channel/account-channel.ts";
 import { kitOr, overrideAdvice } from "../account/advice.ts";
-import { voterIds } from "../account/calls.ts";
 
 /**
  * The condition that a restored device is waiting for before it may write: a connection to the
@@ -132,7 +131,7 @@ const explanations = (ledger: Ledger): Readonly<Record<RestoreNeed, Explanation>
   events: ["until it has caught up with the account", "Try again in a few seconds"],
   "another-device": [
     "until it gets the relay channel's new key, or events that the relay no longer stores",
-    `Bring another, upgraded device of the account online. If none is left, ${kitOr(ledger, `have a guardian call recover, or ${overrideAdvice(ledger)}`, voterIds({ ledger }))}`,
+    `Bring another, upgraded device of the account online. If none is left, ${kitOr(ledger, `have a guardian call recover, or ${overrideAdvice(ledger)}`)}`,
   ],
   "copy-closed": [
     "while another copy of it is running",

@@ -27,7 +27,7 @@ import type { KeyContext, Plan } from "./context.ts";
 import { answersTo, blockers, requiredQuorums, refusersOf, remainingKeys } from "./quorums.ts";
 import { describePlan, planBlockers, readinessTest } from "./progress.ts";
 import type { DutyTest } from "./quorums.ts";
-import { ifDeviceIsLost, kitOr } from "../advice.ts";
+import { ifDeviceIsLost, kitWithKeysOr } from "../advice.ts";
 
 /** The content of a key change, before the deadline and the devices to ask are added. */
 export type Draft = Pick<KeyPlan, "operation" | "keys" | "remove">;
@@ -377,10 +377,10 @@ export class PlanRunner {
     const { ledger } = this.#context;
     const todo =
       missing.length === 0
-        ? kitOr(
+        ? kitWithKeysOr(
             ledger,
+            ledger.state.constitution.keys.map(({ keyset }) => keyset),
             "Recover the key through the guardians, or generate another with replaceKey",
-            [],
           )
         : `Bring ${missing.join(", ")} online and try again, or pass pace to wait longer. ${ifDeviceIsLost(ledger)}`;
     return new ProtocolError({

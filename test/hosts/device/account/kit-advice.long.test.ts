@@ -68,6 +68,14 @@ it("advises the kit for a key that a removal has stranded", async () => {
   await follow(await todoOf(home.derive(MAIL)));
 });
 
+it("does not advise a kit for a key that was stranded before it was made", async () => {
+  const { world, home, todoOf } = await scene(["laptop", "phone"], false);
+  await world.close("phone");
+  await world.run(home.adopt(changedByHand(home.account.agent.ledger, { remove: ["phone"] })));
+  await world.run(home.makeRecoveryKit());
+  expect(await todoOf(home.derive(MAIL))).toBe("Call replaceKey for a new key");
+});
+
 it("advises the kit to a device that two others have removed as lost", async () => {
   const { world, home, follow } = await scene(["laptop", "phone", "tablet"]);
   await world.close("tablet");
