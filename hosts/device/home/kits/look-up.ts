@@ -95,7 +95,8 @@ async function lookUp(visit: RelayVisit, secrets: KitSecrets): Promise<KitView> 
   if (boardKey === undefined) throw unknownKit(visit, "has lost part of this kit's account");
   const [links, announced, votes] = await Promise.all([
     readLinks(visit, boardKey),
-    visit.read(boardKey, NOTICES_LOG),
+    // Members repeat an announcement until the log is as long as its serial number requires.
+    visit.read(boardKey, NOTICES_LOG, "repeated"),
     visit.readEvents(boardKey, MEMBERSHIP_LOG),
   ]);
   const start = startingRoster(card, links);

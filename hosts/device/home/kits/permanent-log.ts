@@ -7,6 +7,8 @@ import { RelayChannel } from "../../network/channel/relay-channel.ts";
 export class PermanentLog {
   /** The distinct messages, decrypted, in the relay's order. The list is replaced if the relay has lost some. */
   messages: Uint8Array[] = [];
+  /** Like `messages`, with every repetition. */
+  repeated: Uint8Array[] = [];
   /** Counts the times that the relay has lost messages. */
   losses = 0;
   /** True if the last page reached the log's end. */
@@ -26,12 +28,14 @@ export class PermanentLog {
     this.close = logs.read(this.#id, "", ({ messages, isGap, isCurrent }) => {
       if (isGap) {
         this.messages = [];
+        this.repeated = [];
         this.#hashes.clear();
         this.losses += 1;
       }
       for (const sealed of messages) {
         const message = channel.open(sealed);
         if (message === undefined) continue;
+        this.repeated.push(message);
         if (!this.has(message)) this.messages.push(message);
         this.#hashes.add(sha256Hex(sealed)).add(sha256Hex(message));
       }

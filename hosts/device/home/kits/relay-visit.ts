@@ -39,11 +39,15 @@ export class RelayVisit {
     return visit;
   }
 
-  /** Returns a log's messages, decrypted. */
-  async read(key: Uint8Array, name: string): Promise<readonly Uint8Array[]> {
+  /** Returns a log's messages, decrypted: by default, the distinct ones. */
+  async read(
+    key: Uint8Array,
+    name: string,
+    which: "messages" | "repeated" = "messages",
+  ): Promise<readonly Uint8Array[]> {
     const log = this.#log(key, name);
     await this.#until(() => log.isCurrent).finally(log.close);
-    return log.messages;
+    return log[which];
   }
 
   async readEvents(key: Uint8Array, name: string): Promise<readonly SignedEvent[]> {

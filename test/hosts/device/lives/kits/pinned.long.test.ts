@@ -1,0 +1,12 @@
+/** Lives with kits whose seeds have found a fault. */
+import { expect, it } from "vitest";
+import { randomLifeWithKits } from "../run.ts";
+
+it.each([["finds a channel key whose announcement was repeated at a new relay", 201]])(
+  "%s",
+  async (_, seed) => {
+    expect(await randomLifeWithKits(seed, 12)).toContainEqual(
+      expect.stringMatching(/everybody comes online/),
+    );
+  },
+);
