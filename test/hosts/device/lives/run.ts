@@ -187,6 +187,7 @@ async function live(life: Life, body: (life: Life) => Promise<void>): Promise<re
     const id = life.newMachine("device");
     await world.run(createAccount(world.device(id).options(), id, `ws://${life.relayHost}`));
     await world.run(life.start(id));
+    life.remember();
     await body(life);
     return log;
   } catch (cause) {

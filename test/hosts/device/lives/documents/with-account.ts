@@ -4,6 +4,7 @@ import { ProtocolError } from "../../../../../dsl/index.ts";
 import { leave } from "../absences.ts";
 import { changes } from "../changes.ts";
 import { noteRelayLoss } from "../disasters.ts";
+import { kitProspectOf, recoverByKit } from "../kits/recovery.ts";
 import type { Life, Operation, Plan, View } from "../life.ts";
 import { prospectOf, recover } from "../recovery.ts";
 import { moveRelay } from "../settings.ts";
@@ -36,20 +37,28 @@ async function restoreRelay(life: Life): Promise<void> {
   await life.world.pass(40);
 }
 
-/** Runs a story around the loss of all devices, if the status says that the account is recoverable. */
-function aroundLoss(story: (life: Life, id: string, loseAll: Loss) => Promise<void>): Plan {
+/**
+ * Runs a story around the loss of all devices, if the status says that the account is recoverable.
+ * @param mayUseKit false if the story takes from the relay what a kit needs
+ */
+function aroundLoss(
+  story: (life: Life, id: string, loseAll: Loss) => Promise<void>,
+  mayUseKit = true,
+): Plan {
   return (life, { status }) => {
     const id = life.pick(life.callers);
     const isCalm = life.faults.size === 0 && !life.model.isChanging && !life.model.isRelayWiped;
     const prospect = isCalm && status.recoverable ? prospectOf(life, id, status) : undefined;
-    if (prospect === undefined) return undefined;
+    const byKit = isCalm && mayUseKit ? kitProspectOf(life, id, status) : undefined;
+    if (prospect === undefined && byKit === undefined) return undefined;
     const loseAll: Loss = async (meanwhile) => {
       const gone = life.devices;
       life.remember();
       life.note(`lose ${gone.join()}`);
       for (const device of gone) life.lose(device);
       meanwhile?.();
-      await recover(life, { prospect, gone });
+      if (byKit !== undefined) await recoverByKit(life, byKit, gone);
+      else if (prospect !== undefined) await recover(life, { prospect, gone });
       return life.pick(life.devices);
     };
     return () => story(life, id, loseAll);
@@ -156,7 +165,11 @@ export const withAccount = {
   restoreRelay: { weight: 5, plan: planRestore },
   moveBack: { weight: 6, plan: planMoveBack },
   recoverAndMove: { weight: 3, isUndisturbed: true, plan: aroundLoss(recoverAndMove) },
-  recoverBeforeRestore: { weight: 3, isUndisturbed: true, plan: aroundLoss(recoverBeforeRestore) },
+  recoverBeforeRestore: {
+    weight: 3,
+    isUndisturbed: true,
+    plan: aroundLoss(recoverBeforeRestore, false),
+  },
   recoverAtQuota: { weight: 2, isUndisturbed: true, plan: recoverAtQuota(5000) },
   recoverNearQuota: { weight: 1, isUndisturbed: true, plan: recoverAtQuota(900_000) },
   removeWithUnsent: { weight: 3, isUndisturbed: true, plan: removeWithUnsent },

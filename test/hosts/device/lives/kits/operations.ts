@@ -1,8 +1,11 @@
 /** Operations with recovery kits. Only lives with kits draw them. */
 import assert from "node:assert/strict";
 import { DAY } from "../../world/world.ts";
-import { MOST_DEVICES } from "../changes.ts";
+import { summon } from "../absences.ts";
+import { MOST_DEVICES, changes } from "../changes.ts";
 import { strike } from "../disasters.ts";
+import { outlastFaults } from "../faults.ts";
+import { settings } from "../settings.ts";
 import type { Life, Operation, Plan, View } from "../life.ts";
 import { anyCooldown, checkKit, makeKit, revokeKit } from "./calls.ts";
 import { allowThresholds, enterWords, finishRecovery, kitProspectOf } from "./recovery.ts";
@@ -84,6 +87,45 @@ const vetoKit: Plan = (life, view) => {
   };
 };
 
+/** All devices are lost between two steps of a change. The words were good before it, and must stay so. */
+const loseAmidChange: Plan = (life, view) => {
+  const [{ world }, gone] = [life, life.devices];
+  const prospect = isCalm(life) ? prospectAfter(life, view, gone) : undefined;
+  const { reshare, remove, entrust } = changes;
+  const plans = [reshare, remove, remove, entrust, settings.moveRelay].map(({ plan }) => plan);
+  const change = prospect && life.pick([...plans, makeKit(anyCooldown)])(life, view);
+  if (prospect === undefined || change === undefined) return undefined;
+  return async () => {
+    let left = life.chance.below(life.pick([3, 10, 30]));
+    world.relay.onAppend = () => {
+      if (left-- !== 0) return;
+      life.note(`  ${gone.join()} crash`);
+      for (const id of gone) world.crash(id);
+    };
+    await change();
+    await world.pass(2);
+    world.relay.onAppend = () => undefined;
+    await strike(life, gone, 0);
+    await recoverByKit(life, prospect, gone);
+  };
+};
+
+/** The relay loses its database too. The words work again once a surviving device has been opened. */
+const loseRelayToo: Plan = (life, { all }) => {
+  const witness = life.pick(life.callers);
+  const gone = some(life).filter((id) => id !== witness);
+  const status = isCalm(life) && gone.length > 0 ? all.get(witness) : undefined;
+  const prospect = status && kitProspectOf(life, witness, status);
+  if (prospect === undefined) return undefined;
+  return async () => {
+    await strike(life, gone, 1);
+    await outlastFaults(life);
+    await summon(life, [witness]);
+    await life.world.pass(60);
+    await recoverByKit(life, prospect, gone);
+  };
+};
+
 function some(life: Life): readonly string[] {
   const { devices } = life;
   const count = life.varies(0.4) ? life.chance.below(devices.length) : 1;
@@ -93,6 +135,8 @@ function some(life: Life): readonly string[] {
 export const kitRecoveries = {
   useKit: { weight: 10, plan: lose((life) => life.devices) },
   useKitWithSurvivors: { weight: 10, plan: lose(some) },
+  useKitAmidChange: { weight: 8, isUndisturbed: true, plan: loseAmidChange },
+  useKitAfterWipe: { weight: 4, isUndisturbed: true, plan: loseRelayToo },
   useKitTwiceAtOnce: { weight: 3, isUndisturbed: true, plan: useTwiceAtOnce },
   vetoKit: { weight: 4, isUndisturbed: true, closesOwnSubject: true, plan: vetoKit },
 } satisfies Record<string, Operation>;

@@ -15,6 +15,7 @@ const stories: Readonly<Record<string, readonly OperationName[]>> = {
   ],
   "two uses at once": ["makeKey", "makeKit", "useKitTwiceAtOnce"],
   "a veto": ["makeKey", "makeKitWithCooldown", "vetoKit", "useKit"],
+  "a loss in the middle of a change": ["addDevice", "makeKey", "makeKit", "useKitAmidChange"],
   "a move and a revocation": ["makeKit", "moveRelay", "revokeKit", "makeKit", "useKit"],
 };
 
