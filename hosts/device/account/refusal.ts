@@ -1,6 +1,6 @@
 /** Refuses the calls that this device's standing rules out, with advice for that standing. */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
-import { isKitId } from "../../../runtime/membership/kit.ts";
+import { isKitId } from "../../../runtime/account/kit.ts";
 import { anySignal, isSignal } from "../../../runtime/time/signals.ts";
 import { WORDS_STOLEN, kitOr, repeatRecovery } from "./advice.ts";
 import { onlineMembers } from "./context.ts";
