@@ -1,9 +1,9 @@
 /** Advice in error messages on how an account can continue without a lost device. */
 import { equalBytes, toHex } from "../../../runtime/crypto/hash.ts";
 import type { Ledger } from "../../../runtime/index.ts";
-import { isIssued, kitMembers, kitsOf } from "./kits/notes.ts";
-import { neededShares } from "./kits/sealed-shares.ts";
-import type { KeptShare } from "./kits/sealed-shares.ts";
+import { isIssued, kitMembers, kitsOf } from "./kit-records/notes.ts";
+import { neededShares } from "./kit-records/sealed-shares.ts";
+import type { KeptShare } from "./kit-records/sealed-shares.ts";
 import { linksFrom } from "./kits/succession.ts";
 import { guardiansOf, idsOf } from "./sharing.ts";
 

@@ -16,7 +16,7 @@ import type { KeyContext } from "../key-change/context.ts";
 import type { DueWork, PendingWork } from "../reconcile.ts";
 import { guardiansOf, idsOf } from "../sharing.ts";
 import { REPEAT_WITH_KIT } from "../advice.ts";
-import { kitMembers } from "../kits/notes.ts";
+import { kitMembers } from "../kit-records/notes.ts";
 
 /**
  * The name of the marker that a guardian stores while it admits a recovery's new device. It holds
