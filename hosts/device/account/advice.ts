@@ -1,28 +1,30 @@
 /** Advice in error messages on how an account can continue without a lost device. */
-import { equalBytes, toHex } from "../../../runtime/crypto/hash.ts";
+import { equalBytes } from "../../../runtime/crypto/hash.ts";
 import type { Ledger } from "../../../runtime/index.ts";
 import { isIssued, kitMembers, kitsOf } from "./kit-records/notes.ts";
+import type { Kit } from "./kit-records/notes.ts";
 import { neededShares } from "./kit-records/sealed-shares.ts";
 import type { KeptShare } from "./kit-records/sealed-shares.ts";
-import { linksFrom } from "./kits/succession.ts";
 import { guardiansOf, idsOf } from "./sharing.ts";
 
-/** Returns the ids of the kits whose words somebody has, and that have followed every change of members. */
-function usableKits(ledger: Ledger): readonly string[] {
-  const usable = kitsOf(ledger).filter(({ id, card }) => {
-    const anchor = toHex(card.payload.roster.at(-1) ?? new Uint8Array());
-    const reached = linksFrom(ledger, anchor).at(-1)?.result.hash ?? anchor;
-    return isIssued(ledger, id) && reached === ledger.state.constitution.hash;
-  });
-  return idsOf(usable);
+/** The part of an account's context on which advice depends. */
+export interface Advised {
+  readonly ledger: Ledger;
+  readonly hooks: { readonly kitAtRelay?: (kit: Kit) => string };
+}
+
+/** Returns the ids of the kits whose words somebody has, and that are not known to have fallen behind. */
+function usableKits({ ledger, hooks }: Advised): readonly string[] {
+  const issued = kitsOf(ledger).filter(({ id }) => isIssued(ledger, id));
+  return idsOf(issued.filter((kit) => hooks.kitAtRelay?.(kit) !== "diverged"));
 }
 
 /**
  * Returns the advice `otherwise`, a sentence or a clause, preceded by the account's recovery kit if it has one.
  * @param lost the devices to remove, if the error knows them
  */
-export function kitOr(ledger: Ledger, otherwise: string, lost?: readonly string[]): string {
-  if (usableKits(ledger).length === 0) return otherwise;
+export function kitOr(account: Advised, otherwise: string, lost?: readonly string[]): string {
+  if (usableKits(account).length === 0) return otherwise;
   const list = lost === undefined ? "the lost ones in lost" : `lost: ${JSON.stringify(lost)}`;
   const kit = `recoverAccount on a new device, with the recovery kit's words and ${list} (aura device recover)`;
   const clause = otherwise.replace(/^[A-Z]/, (capital) => capital.toLowerCase());
@@ -31,12 +33,12 @@ export function kitOr(ledger: Ledger, otherwise: string, lost?: readonly string[
 
 /** Like `kitOr`, for keys of which too few shares are left. A kit that was made after their loss lacks them. */
 export function kitWithKeysOr(
-  ledger: Ledger,
+  account: Advised,
   keysets: readonly string[],
   otherwise: string,
 ): string {
-  const hasKeys = usableKits(ledger).some((kit) => {
-    const sealed = neededShares(ledger).filter(({ note }) => note.payload.to === kit);
+  const hasKeys = usableKits(account).some((kit) => {
+    const sealed = neededShares(account.ledger).filter(({ note }) => note.payload.to === kit);
     const isEnough = ({ shared }: KeptShare): boolean =>
       sealed.filter((other) => equalBytes(other.shared.hash, shared.hash)).length >=
       shared.threshold;
@@ -44,11 +46,11 @@ export function kitWithKeysOr(
       sealed.some((one) => one.shared.keyset === keyset && isEnough(one)),
     );
   });
-  return hasKeys ? kitOr(ledger, otherwise, []) : otherwise;
+  return hasKeys ? kitOr(account, otherwise, []) : otherwise;
 }
 
-export function overrideAdvice(ledger: Ledger): string {
-  const cost = usableKits(ledger).length > 0 ? "; it leaves the kit behind" : "";
+export function overrideAdvice(account: Advised): string {
+  const cost = usableKits(account).length > 0 ? "; it leaves the kit behind" : "";
   return `use changedByHand and Home.adopt (in aura device: override${cost})`;
 }
 
@@ -56,14 +58,15 @@ export function overrideAdvice(ledger: Ledger): string {
  * Returns the remedies that this account has for a lost device. With two voters or fewer
  * `Home.lost` refuses, so it suggests the manual override.
  */
-export function ifDeviceIsLost(ledger: Ledger): string {
+export function ifDeviceIsLost(account: Advised): string {
+  const { ledger } = account;
   const ways = [
     ...(guardiansOf(ledger).length > 0 ? ["have a guardian call recover"] : []),
     ledger.state.constitution.voters.length > 2
       ? "remove it with Home.lost"
-      : overrideAdvice(ledger),
+      : overrideAdvice(account),
   ];
-  return `If a device is permanently lost, ${kitOr(ledger, ways.join(", or "))}`;
+  return `If a device is permanently lost, ${kitOr(account, ways.join(", or "))}`;
 }
 
 export const REPEAT_WITH_KIT =

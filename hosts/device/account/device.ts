@@ -145,7 +145,8 @@ export class AccountDevice {
     const { signal } = this.#closing;
     const shares = new KeptShares(device.erasable);
     const nonces = new NonceVault({ marks: options.marks, random: device.random });
-    const keys = new AccountKeys({ device: device.id, ledger, time, shares, signal });
+    const hooks: AccountContext["hooks"] = {};
+    const keys = new AccountKeys({ device: device.id, ledger, hooks, time, shares, signal });
     const group = countersigning({ key: () => keys.currentShare("sig"), nonces, onError, signal });
     // An orphan is a side effect that no session's result accounts for. Report only those of `once`
     // steps: built-in protocols have none, and their other orphans contain key shares.
@@ -157,7 +158,6 @@ export class AccountDevice {
       this.#keyChanges.consent.toVote(proposal, asking);
     const keeper = new AccountKeeper({ device, ledger, time, approve, onError });
     signal.addEventListener("abort", () => keeper.close(), { once: true });
-    const hooks: AccountContext["hooks"] = {};
     const own = this.#ownRecords(options, hooks);
     const membership = (): Membership => membershipOf(own);
     const reconciler = new Reconciler({ ...own, time, membership, onError });

@@ -43,7 +43,7 @@ export function noQuorumError(
   const causes = missing.map(
     (id) => `${id} ${online.includes(id) ? "did not answer" : "is offline"}`,
   );
-  const todo = `Try again when ${missing.join(", ")} can answer. ${ifDeviceIsLost(context.ledger)}`;
+  const todo = `Try again when ${missing.join(", ")} can answer. ${ifDeviceIsLost(context)}`;
   const about = call.about(`needs ${needed} devices, but ${causes.join(" and ")}`);
   return new ProtocolError({ code, reason: "NoQuorum", ...about, todo, missing });
 }
@@ -53,10 +53,11 @@ export function noQuorumError(
  * threshold.
  */
 export function remainingHolders(
-  { ledger }: AccountContext,
+  context: AccountContext,
   call: Call,
   { publicPackage }: KeyShare,
 ): readonly string[] {
+  const { ledger } = context;
   const { members, threshold, keyset } = publicPackage;
   const removed = members.filter((id) => ledger.state.member(id) === undefined);
   if (members.length - removed.length >= threshold)
@@ -66,7 +67,7 @@ export function remainingHolders(
     guardiansOf(ledger).length > 0
       ? "Recover the account through its guardians, or call replaceKey"
       : "Call replaceKey for a new key";
-  throw call.error("InvalidState", what, kitWithKeysOr(ledger, [keyset], todo), removed);
+  throw call.error("InvalidState", what, kitWithKeysOr(context, [keyset], todo), removed);
 }
 
 /**

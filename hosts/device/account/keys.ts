@@ -11,17 +11,17 @@ import { earlierKeys } from "../../../protocols/kept-shares.ts";
 import { equalBytes } from "../../../runtime/crypto/hash.ts";
 import { show } from "../../../runtime/event/show.ts";
 import { accountSays } from "../../../runtime/index.ts";
-import type { GroupKey, Ledger, TimeSource } from "../../../runtime/index.ts";
+import type { GroupKey, TimeSource } from "../../../runtime/index.ts";
 import { anySignal } from "../../../runtime/time/signals.ts";
 import { kitWithKeysOr } from "./advice.ts";
+import type { Advised } from "./advice.ts";
 
 /** Epochs to wait for a constitution that other devices may already have adopted. */
 const ADOPTION_WAIT = 10;
 
-interface AccountKeysOptions {
+interface AccountKeysOptions extends Advised {
   /** This device's id. */
   readonly device: string;
-  readonly ledger: Ledger;
   readonly time: TimeSource;
   readonly shares: KeptShares;
   /** Fires when the device closes, which ends all waits. */
@@ -157,7 +157,7 @@ export class AccountKeys {
     if (share !== undefined) return share;
     const otherwise =
       "have a guardian call recover, or call replaceKey if the guardians have no shares of it either";
-    const todo = `Call reshare on a device that has a share, and list this one in members. If none has, ${kitWithKeysOr(this.#options.ledger, [keyset], otherwise)}`;
+    const todo = `Call reshare on a device that has a share, and list this one in members. If none has, ${kitWithKeysOr(this.#options, [keyset], otherwise)}`;
     throw this.stateError(`this device has no share of the account's ${keyset} key`, todo);
   }
 

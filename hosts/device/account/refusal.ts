@@ -156,7 +156,7 @@ function obstacleTo(context: AccountContext, allowed: readonly Standing[]): Obst
     case "voter":
       return {
         what: `${device.id} is not a guardian`,
-        todo: guardians.length > 0 ? elsewhere : kitOr(ledger, elsewhere),
+        todo: guardians.length > 0 ? elsewhere : kitOr(context, elsewhere),
       };
     case "guardian":
       return { what: `${device.id} is a guardian`, todo: elsewhere };
@@ -170,7 +170,7 @@ function obstacleTo(context: AccountContext, allowed: readonly Standing[]): Obst
       const how = { vote: "from the account", loss: "as lost", recovery }[removal?.by ?? "vote"];
       const remedy = isKitId(ledger.state.constitution, context.replacement()?.sponsor ?? "")
         ? WORDS_STOLEN
-        : kitOr(ledger, "contact the guardians", removal?.remaining);
+        : kitOr(context, "contact the guardians", removal?.remaining);
       const alarm = removal?.by === "vote" ? "" : `. If you did not ask for that, ${remedy}`;
       const partners = partnersAmong(context, voters).filter((id) => id !== device.id);
       const keys =

@@ -187,8 +187,8 @@ export async function statusOf(
   };
 }
 
-function lostKeyWork({ ledger }: KeyContext, { keyset }: KeyStatus): PendingWork {
-  const error = `The new ${keyset} key was lost before it reached the guardians. ${kitWithKeysOr(ledger, [keyset], "Call replaceKey on a device")}`;
+function lostKeyWork(context: KeyContext, { keyset }: KeyStatus): PendingWork {
+  const error = `The new ${keyset} key was lost before it reached the guardians. ${kitWithKeysOr(context, [keyset], "Call replaceKey on a device")}`;
   return { kind: "lost-key", subject: keyset, waitingFor: [], error };
 }
 

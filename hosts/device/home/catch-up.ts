@@ -8,6 +8,7 @@ import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { Ledger, SignedEvent, TimeSource } from "../../../runtime/index.ts";
 import type { ChannelState } from "../network/channel/account-channel.ts";
 import { kitOr, overrideAdvice } from "../account/advice.ts";
+import type { Advised } from "../account/advice.ts";
 
 /**
  * The condition that a restored device is waiting for before it may write: a connection to the
@@ -88,7 +89,7 @@ export class CatchUp {
 
   /** Returns the error for a refused write, which says what the device is waiting for. */
   error(): ProtocolError {
-    const [reason, todo] = explanations(this.#options.ledger)[this.#need];
+    const [reason, todo] = explanations({ ledger: this.#options.ledger, hooks: {} })[this.#need];
     const what = `this device runs from a copied or restored folder, and is read-only ${reason}`;
     return new ProtocolError({
       code: "Storage",
@@ -123,7 +124,7 @@ const NEEDS: Readonly<Record<ChannelState, RestoreNeed>> = {
 
 type Explanation = readonly [reason: string, todo: string];
 
-const explanations = (ledger: Ledger): Readonly<Record<RestoreNeed, Explanation>> => ({
+const explanations = (account: Advised): Readonly<Record<RestoreNeed, Explanation>> => ({
   relay: [
     "until it reaches its relay",
     "Connect it. If the device was not used after the copy was made, open it with `restored: false` (aura device open --no-restored)",
@@ -131,7 +132,7 @@ const explanations = (ledger: Ledger): Readonly<Record<RestoreNeed, Explanation>
   events: ["until it has caught up with the account", "Try again in a few seconds"],
   "another-device": [
     "until it gets the relay channel's new key, or events that the relay no longer stores",
-    `Bring another, upgraded device of the account online. If none is left, ${kitOr(ledger, `have a guardian call recover, or ${overrideAdvice(ledger)}`)}`,
+    `Bring another, upgraded device of the account online. If none is left, ${kitOr(account, `have a guardian call recover, or ${overrideAdvice(account)}`)}`,
   ],
   "copy-closed": [
     "while another copy of it is running",

@@ -292,7 +292,7 @@ export class Losses {
       throw open.error(
         "NotAdmitted",
         `${reporter} and ${witness} have removed this device as lost`,
-        `Join again under a new name. If they were stolen, ${kitOr(open.ledger, "have a guardian start a recovery", [reporter, witness])} at once`,
+        `Join again under a new name. If they were stolen, ${kitOr(partsOf(this.#open.account), "have a guardian start a recovery", [reporter, witness])} at once`,
       );
     }
   }
@@ -346,7 +346,7 @@ export class Losses {
     const removal =
       voters.length > 2
         ? `pass abandonKeys: true (in aura device: lost ${id} abandonKeys)`
-        : overrideAdvice(this.#open.ledger);
+        : overrideAdvice(partsOf(this.#open.account));
     const discard = `${removal}, which discards these keys, and then call replaceKey for each`;
     const keysets = stranded.map(({ keyset }) => keyset);
     throw this.#open.error("InvalidState", what, this.#withRecoveryAdvice(discard, [id], keysets));
@@ -366,7 +366,7 @@ export class Losses {
       keysets?.some((keyset) => packages.recoverable(keyset) !== undefined) ??
       ledger.state.constitution.keys.some(({ keyset }) => packages.held(keyset) !== undefined);
     const byGuardians = `Have a guardian call recover(${JSON.stringify(lost)}), or ${otherwise}`;
-    return kitOr(ledger, canRecover ? byGuardians : otherwise, lost);
+    return kitOr(partsOf(this.#open.account), canRecover ? byGuardians : otherwise, lost);
   }
 
   /**
@@ -387,7 +387,7 @@ export class Losses {
       throw open.error(
         "InvalidState",
         "one device of two cannot remove the other, since a thief could do the same",
-        this.#withRecoveryAdvice(overrideAdvice(open.ledger), [id]),
+        this.#withRecoveryAdvice(overrideAdvice(partsOf(this.#open.account)), [id]),
       );
     // Loss reports need ledger format 2, so give the other survivor time to advertise it.
     await open.untilUpgraded(`removing ${id}`, survivors, signal);
@@ -426,7 +426,7 @@ export class Losses {
     throw this.#open.error(
       "InvalidState",
       `without ${lost.join(" and ")}, too few devices are left to remove ${id}`,
-      this.#withRecoveryAdvice(overrideAdvice(this.#open.ledger), lost),
+      this.#withRecoveryAdvice(overrideAdvice(partsOf(this.#open.account)), lost),
       lost,
     );
   }

@@ -98,7 +98,7 @@ export async function keysToReshareWithout(
     ) {
       throw keys.stateError(
         `the ${keyset} key would be lost with ${remove.join(", ")}, and this device has no share of it`,
-        `Call this on ${members.join(" or ")}. If they are lost, ${kitOr(ledger, "recover the key through the guardians or replace it with replaceKey")}`,
+        `Call this on ${members.join(" or ")}. If they are lost, ${kitOr(context, "recover the key through the guardians or replace it with replaceKey")}`,
       );
     }
   }

@@ -378,11 +378,11 @@ export class PlanRunner {
     const todo =
       missing.length === 0
         ? kitWithKeysOr(
-            ledger,
+            this.#context,
             ledger.state.constitution.keys.map(({ keyset }) => keyset),
             "Recover the key through the guardians, or generate another with replaceKey",
           )
-        : `Bring ${missing.join(", ")} online and try again, or pass pace to wait longer. ${ifDeviceIsLost(ledger)}`;
+        : `Bring ${missing.join(", ")} online and try again, or pass pace to wait longer. ${ifDeviceIsLost(this.#context)}`;
     return new ProtocolError({
       code,
       what,

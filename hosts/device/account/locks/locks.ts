@@ -96,7 +96,7 @@ export class Locks {
     throw new ProtocolError({
       code: "InvalidState",
       what: `the lock needs ${needed} voting devices, and has ${voters.length} without ${missing.join(", ")}`,
-      todo: `Bring more devices online and list them in \`devices\`, this one too. ${ifDeviceIsLost(this.#context.ledger)}`,
+      todo: `Bring more devices online and list them in \`devices\`, this one too. ${ifDeviceIsLost(this.#context)}`,
       where: { device: this.#context.device.id },
       missing,
     });

@@ -68,7 +68,7 @@ export class Sponsor {
     }
     throw keys.stateError(
       what,
-      kitOr(ledger, "Ask another guardian, or call entrust on a device that holds the key"),
+      kitOr(this.#context, "Ask another guardian, or call entrust on a device that holds the key"),
     );
   }
 

@@ -127,7 +127,7 @@ async function requireQuorum(open: OpenDevice, signal: AbortSignal): Promise<voi
   throw open.error(
     "Timeout",
     `${MAKING} needs the consent of ${ledger.state.constitution.quorum} devices, and ${offline().join(", ")} did not come online`,
-    `Bring them online, and try again. ${ifDeviceIsLost(ledger)}`,
+    `Bring them online, and try again. ${ifDeviceIsLost(partsOf(open.account))}`,
     offline(),
   );
 }

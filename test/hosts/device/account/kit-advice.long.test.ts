@@ -2,7 +2,7 @@
 import { expect, it } from "vitest";
 import { ProtocolError } from "../../../../dsl/index.ts";
 import { recoverAccount } from "../../../../hosts/device/index.ts";
-import { eraseSeed } from "../../../../hosts/device/home/kits/stored-seed.ts";
+import { eraseSeed } from "../../../../hosts/device/disk/kit-seed.ts";
 import { platformOf } from "../../../../hosts/device/home/platform.ts";
 import { openKeyStore } from "../../../../hosts/device/home/folder.ts";
 import { changedByHand } from "../../../../runtime/index.ts";
@@ -33,7 +33,7 @@ async function scene(members: readonly string[], hasKit = true) {
   /** Recovers with the list that the advice has, and expects the same key. */
   const follow = async (todo: string): Promise<void> => {
     expect(todo).toMatch(ADVICE);
-    await enter(JSON.parse(/lost: (\[.*?\])/.exec(todo)?.[1] ?? ""));
+    await enter(/lost: \[(.*?)\]/.exec(todo)?.[1]?.match(/\w+/g) ?? []);
     const recovered = await world.open("new");
     await world.pass(120);
     expect((await world.run(recovered.derive(MAIL))).publicKey).toEqual(publicKey);
