@@ -60,6 +60,8 @@ export class KitUpkeep {
   /** The channel key as sealed to each kit, by `#digest` without the constitution. */
   readonly #sealedKeys = new Map<string, Uint8Array>();
   #logs: Logs | undefined;
+  /** The channel key under which this device has last filled the recovery set. */
+  #filledUnder: string | undefined;
 
   constructor(open: OpenDevice) {
     this.#open = open;
@@ -174,12 +176,22 @@ export class KitUpkeep {
     if (commit !== undefined)
       due.push(work(ledger.state.constitution.hash, async () => ledger.receive(commit, [])));
     if (standing !== "voter") return due;
+    if (kits.length > 0) this.#fillRecoverySet(relay);
     const tips = new Set(paths.map(({ anchor, path }) => (path.at(-1)?.result ?? anchor).hash));
     for (const { log, message, secret } of this.#missing(logs, relay, tips, unvoted))
       due.push(work(`${log.losses} ${sha256Hex(message)}`, () => log.append(message, secret)));
     for (const { result, proof } of this.#uncopied(unvoted))
       due.push(work(`copy ${result.hash}`, async () => copyEvents(this.#open, proof)));
     return due;
+  }
+
+  /** Skips the usual wait for other authors after a key rotation, since a kit reads the new set at once. */
+  #fillRecoverySet(relay: RelayConnection): void {
+    const { storedSets } = relay.accountChannel;
+    const key = toHex(relay.place().roomKey);
+    if (key === this.#filledUnder || !storedSets.isCurrent) return;
+    this.#filledUnder = key;
+    storedSets.flush();
   }
 
   /** Returns true for a kit's recovery from this member's constitution that the ledger lacks. */
