@@ -120,12 +120,9 @@ export class DeviceConsole {
     const questions = new Questions((line) => host.out(escaped(line)), options.time);
     const ask: Ask = async (...question) => agrees || questions.ask(...question);
     let opened: DeviceConsole | undefined = undefined;
-    let onOpen: (home: Home) => void = () => undefined;
-    const opening = new Promise<Home>((resolve) => (onOpen = resolve));
     const policy = interactivePolicy({
       ask,
       cooldown,
-      constitution: async () => (await opening).constitution,
       own: () => (opened === undefined ? "" : opened.#context.home.id),
       onDeclined: (request) => {
         if (opened !== undefined) void opened.#printDeclined(request);
@@ -145,7 +142,6 @@ export class DeviceConsole {
         `The recovery cooldown is ${DEFAULT_COOLDOWN}s. For a longer one, reopen with --cooldown, which is saved.`,
       );
     opened = new DeviceConsole(host, questions, { home, ask, cooldown });
-    onOpen(home);
     return opened;
   }
 

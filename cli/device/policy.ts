@@ -8,8 +8,8 @@ import type { KeyChange, Policy } from "../../hosts/device/index.ts";
 import { accepted, rejected } from "../../dsl/index.ts";
 import type { Asking, RecoveryRequest } from "../../protocols/index.ts";
 import { keyFingerprint } from "../../runtime/index.ts";
-import type { Constitution, Member, Proposal } from "../../runtime/index.ts";
-import { cooldownOfKit, isKitId, isRecoveryKit } from "../../runtime/account/kit.ts";
+import type { Member, Proposal } from "../../runtime/index.ts";
+import { cooldownOfKit, isRecoveryKit } from "../../runtime/account/kit.ts";
 import { toBase64Url } from "./command.ts";
 import type { Ask } from "./command.ts";
 import { durationInWords, kitRecoveryQuestion, recoveryQuestion } from "./recovery.ts";
@@ -23,8 +23,6 @@ interface PolicyOptions {
    * itself needs no approval.
    */
   readonly own: () => string;
-  /** Resolves once the device is open. Most requests name a recovery kit only by its id. */
-  readonly constitution: () => Promise<Constitution>;
   /**
    * The time during which a recovery can be vetoed, in epochs. In `aura device`, an epoch is one
    * second.
@@ -34,30 +32,17 @@ interface PolicyOptions {
   readonly onDeclined: (request: RecoveryRequest) => void;
 }
 
-type IsKit = (id: string) => boolean;
-
-export function interactivePolicy(options: PolicyOptions): Policy {
-  const { ask, own, cooldown, onDeclined } = options;
-  // The keys are entrusted to a kit before the constitution lists it.
-  const proposedKits = new Set<string>();
-  const kitTest = async (): Promise<IsKit> => {
-    const constitution = await options.constitution();
-    const isMember: IsKit = (id) => constitution.members.some((one) => one.id === id);
-    return (id) => isKitId(constitution, id) || (proposedKits.has(id) && !isMember(id));
-  };
+export function interactivePolicy({ ask, own, cooldown, onDeclined }: PolicyOptions): Policy {
   const verdict = async (question: string, asking: Asking) =>
     (await ask(question, asking)) ? accepted : rejected("Refused", "its user refused");
   return {
-    change: (proposal, asking) => {
-      for (const { id } of proposal.added.filter(isRecoveryKit)) proposedKits.add(id);
-      return ask(membershipQuestion(proposal), asking);
-    },
+    change: (proposal, asking) => ask(membershipQuestion(proposal), asking),
     derive: ({ coordinator, application, context, devices }, asking) =>
       verdict(
         `${coordinator} wants to derive the key of ${application} ${context}. This device will learn the key, as will ${devices.filter((id) => id !== own()).join(", ")}.`,
         asking,
       ),
-    keyChange: async (change, asking) => ask(keyChangeQuestion(change, await kitTest()), asking),
+    keyChange: (change, asking) => ask(keyChangeQuestion(change), asking),
     link: ({ coordinator, peer, groupKey }, asking) =>
       coordinator === own()
         ? accepted
@@ -68,8 +53,7 @@ export function interactivePolicy(options: PolicyOptions): Policy {
     recovery: {
       cooldown,
       isWanted: async (request, { signal }) => {
-        const isKit = await kitTest();
-        const question = isKit(request.sponsor) ? kitRecoveryQuestion : recoveryQuestion;
+        const question = request.isByKit ? kitRecoveryQuestion : recoveryQuestion;
         const isWanted = await ask(question(request), { signal, isRepeated: true });
         if (!isWanted && !signal.aborted) onDeclined(request);
         return isWanted;
@@ -91,12 +75,10 @@ export function interactivePolicy(options: PolicyOptions): Policy {
   };
 }
 
-function keyChangeQuestion({ operation, proposer, keys, remove }: KeyChange, isKit: IsKit): string {
-  const holders = [...new Set(keys.flatMap(({ after }) => after.members))];
-  // Only a kit is entrusted with the keys of an account that has none yet.
-  if (operation === "entrust" && remove.length === 0 && holders.every(isKit)) {
+function keyChangeQuestion({ operation, proposer, keys, remove, kits = [] }: KeyChange): string {
+  if (operation === "entrust" && remove.length === 0 && kits.length > 0) {
     const present = keys.map(({ keyset }) => `the ${keyset} key and `).join("");
-    return `${proposer} wants to entrust ${present}every later key to the recovery kit${holders.map((id) => ` ${id}`).join()}. Whoever has its words can use them without any device.`;
+    return `${proposer} wants to entrust ${present}every later key to the recovery kit ${kits.join(", ")}. Whoever has its words can use them without any device.`;
   }
   const changes = keys.map(({ keyset, before, after, guardians }) => {
     const key =
@@ -107,7 +89,7 @@ function keyChangeQuestion({ operation, proposer, keys, remove }: KeyChange, isK
     const entrusted = guardians === undefined ? "" : `, recoverable by ${thresholdText(guardians)}`;
     return `${thresholdText(after)} to ${operation === "entrust" ? "be able to recover" : "use"} ${key}${now}${entrusted}`;
   });
-  return `${proposer} wants ${[...remove.map((id) => `to ${removal(id, isKit(id))}`), ...changes].join("; and ")}.`;
+  return `${proposer} wants ${[...remove.map((id) => `to ${removal(id, kits.includes(id))}`), ...changes].join("; and ")}.`;
 }
 
 function membershipQuestion({ from, added, removed, keys, lost }: Proposal): string {

@@ -5,7 +5,7 @@
  */
 import type { Home, HomeStatus } from "../../hosts/device/index.ts";
 import type { RecoveryRequest } from "../../protocols/index.ts";
-import { cooldownOfKit, isKitId } from "../../runtime/account/kit.ts";
+import { isKitId } from "../../runtime/account/kit.ts";
 import { durationText } from "../output/duration.ts";
 
 export const AFTER_THEFT = "type replace <key> for each key";
@@ -39,8 +39,7 @@ export function recoveryQuestion({
 }
 
 /** Words the request to follow a recovery by a kit. Only a kit with a cooldown can be vetoed. */
-export function kitRecoveryQuestion({ sponsor, add, remove }: RecoveryRequest): string {
-  const cooldown = cooldownOfKit(sponsor);
+export function kitRecoveryQuestion({ sponsor, add, remove, cooldown }: RecoveryRequest): string {
   const removal = remove.length === 0 ? "" : `, and to remove ${remove.join(", ")}`;
   const refusal =
     cooldown === 0
@@ -51,12 +50,12 @@ export function kitRecoveryQuestion({ sponsor, add, remove }: RecoveryRequest): 
 
 /** Describes the effect of declining a recovery, which depends on this device's part in it. */
 export function declinedLine(
-  { id: ownId, constitution }: Home,
-  { sponsor, add, code }: RecoveryRequest,
+  { id: ownId }: Home,
+  { sponsor, add, code, isByKit, cooldown }: RecoveryRequest,
   { recoveries }: HomeStatus,
 ): string {
-  if (isKitId(constitution, sponsor))
-    return cooldownOfKit(sponsor) === 0
+  if (isByKit)
+    return cooldown === 0
       ? "This device stays out of the recovered account. If the words were stolen, treat every key and document as stolen too. If not, reopen it and answer yes."
       : `This device refuses the recovery. If the words were stolen, type revoke-kit ${sponsor}, and then ${AFTER_THEFT}.`;
   const state = recoveries.findLast(

@@ -72,8 +72,10 @@ export interface RecoveryRequest {
    * same devices and keys. Absent on the owner's existing devices, which do not know the new ones.
    */
   readonly code?: string;
-  /** Id of the guardian that started the recovery. */
+  /** Id of the guardian or recovery kit that started the recovery. */
   readonly sponsor: string;
+  /** Present if `sponsor` is a recovery kit. If `cooldown` is 0, a refusal is then no veto. */
+  readonly isByKit?: true;
   /** Ids of the new devices. */
   readonly add: readonly string[];
   /** Ids of the devices reported as lost. */

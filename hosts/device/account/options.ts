@@ -170,6 +170,8 @@ export interface KeyChange {
   }[];
   /** Ids of the members that leave the account. */
   readonly remove: readonly string[];
+  /** Ids of the recovery kits that get the keys, or that `remove` revokes. Absent if there are none. */
+  readonly kits?: readonly string[];
 }
 
 /** Options of `Home.lock`. @tier everyday */

@@ -81,7 +81,7 @@ import { watchSwitches } from "./switch-relay.ts";
 import type { PublicPackage } from "../../../dsl/index.ts";
 import { awaitPackage } from "../account/key-holder.ts";
 import { checkKit, makeRecoveryKit, revokeKit } from "./kits/calls.ts";
-import type { KitOptions, RecoveryKit } from "./kits/calls.ts";
+import type { CheckKitOptions, KitOptions, RecoveryKit } from "./kits/calls.ts";
 import { resumeKitRecovery } from "./kits/recovery.ts";
 import { KitUpkeep } from "./kits/upkeep.ts";
 
@@ -369,7 +369,10 @@ export class Home {
    * @throws ProtocolError `InvalidInput` for a wrong word or checksum, or the words of another account; `InvalidState`
    *   if the relay is unreachable
    */
-  async checkKit(words: string | readonly string[], options: CallOptions = {}): Promise<boolean> {
+  async checkKit(
+    words: string | readonly string[],
+    options: CheckKitOptions = {},
+  ): Promise<boolean> {
     return checkKit(this.#open, words, options);
   }
 

@@ -25,12 +25,9 @@ export const policy: Policy = {
   },
 };
 
-/** For the questions that give only a member's id, which `isRecoveryKit` cannot check. */
-const isKitId = (id: string): boolean => /^kit-[\da-f]{12}\b/.test(id);
-
 function aboutMembers({ from, added: [member], removed }: Proposal): Wording {
   const leaving = removed.map(({ id }) => id);
-  if (member === undefined) return aboutRemoval(from, leaving);
+  if (member === undefined) return aboutRemoval(from, leaving, removed.every(isRecoveryKit));
   if (isRecoveryKit(member))
     return {
       title: "Add a recovery kit?",
@@ -47,11 +44,9 @@ function aboutMembers({ from, added: [member], removed }: Proposal): Wording {
   };
 }
 
-function aboutKeys({ operation, proposer, remove, keys }: KeyChange): Wording {
-  if (remove.length > 0) return aboutRemoval(proposer, remove);
-  const holders = keys.flatMap(({ after }) => after.members);
-  // A kit is asked for even if the account has no threshold key, and `keys` is empty.
-  if (operation !== "entrust" || !holders.every(isKitId)) return aboutSharing(holders);
+function aboutKeys({ proposer, remove, keys, kits }: KeyChange): Wording {
+  if (remove.length > 0) return aboutRemoval(proposer, remove, kits?.length === remove.length);
+  if (kits === undefined) return aboutSharing(keys.flatMap(({ after }) => after.members));
   return {
     title: "Give the recovery kit your keys?",
     text: `The words that ${proposer} shows will then open your account without any of your devices.`,
@@ -60,8 +55,8 @@ function aboutKeys({ operation, proposer, remove, keys }: KeyChange): Wording {
   };
 }
 
-function aboutRemoval(proposer: string, ids: readonly string[]): Wording {
-  if (ids.every(isKitId))
+function aboutRemoval(proposer: string, ids: readonly string[], areKits: boolean): Wording {
+  if (areKits)
     return {
       title: `Revoke ${ids.join(", ")}?`,
       text: `${proposer} asks for this. The words of that recovery kit will no longer restore your notes.`,
@@ -89,10 +84,10 @@ function aboutSharing(ids: readonly string[]): Wording {
  * Words the question about a recovery. Only guardians and the new device have a code. On the
  * owner's other devices, "no" is a veto.
  */
-function aboutRecovery({ sponsor, add, remove, code }: RecoveryRequest): Wording {
+function aboutRecovery({ sponsor, add, remove, code, isByKit }: RecoveryRequest): Wording {
   const plan = `replacing ${remove.join(", ")} with ${add.join(", ")}.`;
   // This app's kits have no cooldown and allow no veto, so this device can only decline to follow.
-  if (isKitId(sponsor))
+  if (isByKit)
     return {
       title: "Your recovery kit was used",
       text: `Somebody with its words is ${plan} If that is not you, they can read all your notes, and you cannot stop them.`,

@@ -3,15 +3,17 @@ import { useState } from "react";
 import type { ReactNode, SyntheticEvent } from "react";
 import { Problem } from "../ui/Problem.tsx";
 import { useTask } from "../ui/use-task.ts";
+import { setChecked } from "./unchecked.ts";
 import { WordsField } from "./WordsField.tsx";
 
 interface Props {
   home: Home;
-  /** Gets the text as typed, if it would restore the account. */
-  onRight: (typed: string) => void | Promise<void>;
+  /** The words must be those of one of these kits. */
+  kits: readonly { id: string }[];
+  onRight: () => void;
 }
 
-export function CheckWords({ home, onRight }: Props): ReactNode {
+export function CheckWords({ home, kits, onRight }: Props): ReactNode {
   const [words, setWords] = useState("");
   const checking = useTask();
 
@@ -19,11 +21,14 @@ export function CheckWords({ home, onRight }: Props): ReactNode {
     event.preventDefault();
     checking.run(async () => {
       // A mistyped word throws an error that names its position.
-      if (!(await home.checkKit(words)))
-        throw new Error(
-          "These words would not restore everything. Their kit is revoked, or not ready.",
-        );
-      await onRight(words);
+      for (const { id } of kits) {
+        if (!(await home.checkKit(words, { id }))) continue;
+        setChecked(id, true);
+        return onRight();
+      }
+      throw new Error(
+        "These are the words of an earlier kit, or of one that is revoked or not ready.",
+      );
     });
   }
 

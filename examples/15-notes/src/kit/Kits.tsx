@@ -6,7 +6,7 @@ import { Problem } from "../ui/Problem.tsx";
 import { useTask } from "../ui/use-task.ts";
 import { CheckWords } from "./CheckWords.tsx";
 import { kitOrder } from "./NewKit.tsx";
-import { setChecked, useUnchecked } from "./unchecked.ts";
+import { useUnchecked } from "./unchecked.ts";
 
 /** Lists the account's kits, with buttons to check, replace and revoke them. */
 export function Kits({ home, status: { kits } }: AccountProps): ReactNode {
@@ -19,12 +19,6 @@ export function Kits({ home, status: { kits } }: AccountProps): ReactNode {
     if (!(await ask({ title: `Revoke ${id}?`, text, yes: "Revoke", no: "Keep" }))) return;
     setCheck("closed");
     await home.revokeKit(id);
-  }
-
-  function pass(): void {
-    // `checkKit` does not say which kit the words belong to, so only a sole kit counts as checked.
-    if (kits.length === 1) for (const { id } of kits) setChecked(id, true);
-    setCheck("passed");
   }
 
   return (
@@ -68,7 +62,7 @@ export function Kits({ home, status: { kits } }: AccountProps): ReactNode {
           Make a recovery kit
         </button>
       ) : check === "open" ? (
-        <CheckWords home={home} onRight={pass} />
+        <CheckWords home={home} kits={kits} onRight={() => setCheck("passed")} />
       ) : (
         <button onClick={() => setCheck("open")}>Check my words</button>
       )}

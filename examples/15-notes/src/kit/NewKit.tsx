@@ -36,11 +36,7 @@ export function NewKit({
     kitOrder.set(undefined);
   }
 
-  function finish({ id, words }: RecoveryKit, typed: string): void {
-    // `checkKit` accepts every kit of the account, including the one that is about to be revoked.
-    if (!words.every((word) => typed.toLowerCase().includes(word.slice(0, 4))))
-      throw new Error("These are the words of an earlier kit. Type those of the new one.");
-    setChecked(id, true);
+  function finish(): void {
     // The old kit goes last, so that the account always has one whose words are on paper.
     if (replaces !== undefined) home.revokeKit(replaces).catch(report);
     leave();
@@ -52,7 +48,7 @@ export function NewKit({
     return (
       <Card title="Check your copy">
         <p>Type the words from your paper, so that you find a mistake while you can correct it.</p>
-        <CheckWords home={home} onRight={(typed) => finish(shown.kit, typed)} />
+        <CheckWords home={home} kits={[shown.kit]} onRight={finish} />
         <button className="link" onClick={() => show({ ...shown, step: "print" })}>
           Show the words again
         </button>

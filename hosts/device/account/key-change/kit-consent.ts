@@ -19,7 +19,7 @@ export async function askToEntrust(
   const { policy, ledger } = context;
   const after = { members: [id], threshold: 1 };
   const keys = ledger.state.constitution.keys.map(({ keyset }) => ({ keyset, after }));
-  const change = { operation: "entrust", proposer, keys, remove: [] } as const;
+  const change = { operation: "entrust", proposer, keys, remove: [], kits: [id] } as const;
   const questions =
     policy?.keyChange === undefined
       ? keys.map(({ keyset }) => () => {

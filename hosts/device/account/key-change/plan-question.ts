@@ -24,6 +24,7 @@ import type { KeyContext, Plan } from "./context.ts";
 import { ownAnswer } from "./quorums.ts";
 import type { Answer } from "./quorums.ts";
 import { holdersOf, dealersFor } from "./targets.ts";
+import { isKitId } from "../../../../runtime/account/kit.ts";
 
 export const NO: Answer = { deals: false, votes: false };
 const YES: Answer = { deals: true, votes: true };
@@ -199,7 +200,9 @@ export class PlanQuestion {
         ...present({ before: held && sharingOf(held), guardians }),
       };
     });
-    return { operation, proposer, keys: described, remove };
+    const change = { operation, proposer, keys: described, remove };
+    const kits = remove.filter((id) => isKitId(this.#context.ledger.state.constitution, id));
+    return kits.length === 0 ? change : { ...change, kits };
   }
 }
 

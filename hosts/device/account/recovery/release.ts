@@ -10,6 +10,7 @@ import { getOrMake } from "../../../../runtime/get-or-make.ts";
 import type { KeyContext } from "../key-change/context.ts";
 import { toVerdict } from "../policy.ts";
 import { idsOf, isSameSharing } from "../sharing.ts";
+import { cooldownOfKit, isKitId } from "../../../../runtime/account/kit.ts";
 
 /** Each device's pending or given answers, by recovery session id. */
 const questions = new WeakMap<KeyContext, Map<string, Promise<boolean>>>();
@@ -33,7 +34,10 @@ export function confirmRecovery(
       return true;
     const forget = (): void => void asked.delete(session);
     asking.signal.addEventListener("abort", forget);
-    const answer = await policy?.recovery?.isWanted?.(request, asking);
+    const shown: RecoveryRequest = isKitId(ledger.state.constitution, request.sponsor)
+      ? { ...request, isByKit: true, cooldown: cooldownOfKit(request.sponsor) }
+      : request;
+    const answer = await policy?.recovery?.isWanted?.(shown, asking);
     const isWanted = toVerdict(answer)?.accepted === true;
     asking.signal.removeEventListener("abort", forget);
     if (isWanted && !context.signal.aborted)

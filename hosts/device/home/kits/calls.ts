@@ -51,6 +51,12 @@ export interface KitOptions extends CallOptions {
   readonly cooldown?: number | Duration;
 }
 
+/** Options of `Home.checkKit`. @tier everyday */
+export interface CheckKitOptions extends CallOptions {
+  /** The kit whose words are expected, as when a new one replaces another. Those of the account's other kits give `false`. */
+  readonly id?: string;
+}
+
 /** A new recovery kit. Show the words once, and store them nowhere. @tier everyday */
 export interface RecoveryKit {
   /** Names the kit in `status().kits` and `revokeKit`. It is no secret. */
@@ -135,7 +141,7 @@ async function requireQuorum(open: OpenDevice, signal: AbortSignal): Promise<voi
 export async function checkKit(
   open: OpenDevice,
   words: string | readonly string[],
-  { signal }: CallOptions,
+  { id, signal }: CheckKitOptions,
 ): Promise<boolean> {
   const secrets = kitSecrets(seedOf(words));
   await open.readyAfterReading(signal);
@@ -151,7 +157,7 @@ export async function checkKit(
       what: "the words are valid, but are not those of a kit of this account",
       todo: "Enter the words that makeRecoveryKit has returned for this account",
     });
-  if (ledger.state.member(kit.id) === undefined) return false;
+  if (ledger.state.member(kit.id) === undefined || (id ?? kit.id) !== kit.id) return false;
   const relay = requireRelay(open);
   await untilUploaded(open, () => isComplete(open, kit.id), signal);
   const stop = signal === undefined ? open.closing : anySignal([signal, open.closing]);

@@ -68,6 +68,7 @@ it("asks a holder that has not voted before its share moves", async () => {
       operation: "entrust",
       proposer: "laptop",
       remove: [],
+      kits: [id],
       keys: [{ keyset: "dkd", after: { members: [id], threshold: 1 } }],
     },
   ]);
@@ -199,6 +200,37 @@ it("counts a kit only once the relay has everything, and still after a restart w
   await expect(world.run(phone.checkKit(foreign))).rejects.toMatchObject({
     reason: "OtherAccount",
   });
+}, 120_000);
+
+it("keeps counting a kit when the channel key changes", async () => {
+  const { world, home } = await withKit(THREE, { threshold: 2 });
+  await world.settle();
+  world.crash("tablet");
+  await world.run(home.lost("tablet"));
+  for (let seconds = 0; seconds < 40; seconds += 2) {
+    await world.pass(2);
+    expect(await home.status()).toMatchObject({ kits: [{ recoverable: true }] });
+  }
+}, 120_000);
+
+it("tells kits apart in checkKit and in the questions of other devices", async () => {
+  const { world, home, id, words } = await withKit(["laptop", "phone"]);
+  const next = await makeKit(world, "laptop");
+  expect(await world.run(home.checkKit(words, { id }))).toBe(true);
+  expect(await world.run(home.checkKit(words, { id: next.id }))).toBe(false);
+  const asked: unknown[] = [];
+  const approve = (request: unknown) => asked.push(request) > 0;
+  await world.close("phone");
+  await world.open("phone", {
+    policy: { keyChange: approve, recovery: { cooldown: 10, isWanted: approve } },
+  });
+  await world.run(home.revokeKit(id));
+  await lose(world, "laptop");
+  await recoverWith(world, "new", next.words, { lost: ["laptop"] });
+  expect(asked).toMatchObject([
+    { operation: "remove", remove: [id], kits: [id] },
+    { sponsor: next.id, isByKit: true, cooldown: 0 },
+  ]);
 }, 120_000);
 
 it("notices within a day that the start of the recovery set was deleted", async () => {
