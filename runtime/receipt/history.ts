@@ -12,6 +12,7 @@ import { endorsements, endorsingQuorum } from "../membership/endorsement.ts";
 import { toHex } from "../crypto/hash.ts";
 import type { SignedEvent } from "../event/envelope.ts";
 import { checkForm, voteFault } from "../ledger/admission.ts";
+import { copiedBy } from "../ledger/kept-notes.ts";
 import type { Ledger } from "../ledger/ledger.ts";
 import { lossProof, lossReports } from "../membership/loss.ts";
 import { successorIn } from "../account/successor.ts";
@@ -51,14 +52,22 @@ export function historyOf(ledger: Ledger, devices: readonly string[]): History {
   const all = [...byHash.values()].toSorted((a, b) => a.height - b.height);
   const known = devices.filter((id) => memberOf(constitution, id) !== undefined);
   const end = all.findIndex((one) => known.every((id) => memberOf(one, id) !== undefined));
-  const endorsed = endorsements.read(ledger);
+  // A copy outlasts the removal of its author, which can retract the original.
+  const copied = copiedBy(
+    ledger,
+    constitution.members.map(({ id }) => id),
+  );
+  const endorsed = [...endorsements.read(ledger), ...copied];
   // A recovery makes two constitutions: one admits the new devices, and the guardians endorse the
   // next. Include that one too, as the proof.
   const last =
     all[recoveryProofAt(all, end + 1, endorsed).length > 0 ? end + 1 : end] ?? constitution;
   const before = all.slice(0, all.indexOf(last));
   const votes = ledger.events({ session: account, type: "AdoptConstitution" });
-  const losses = ledger.events({ session: lossReports.session });
+  const losses = [
+    ...ledger.events({ session: lossReports.session }),
+    ...copied.filter(({ session }) => session === lossReports.session),
+  ];
   const needed = [...before, last].flatMap((one, at, chain) => {
     const previous = chain[at - 1];
     if (previous === undefined) return [];

@@ -212,7 +212,7 @@ export async function checkRecovered(life: Life, id: string, prospect: Prospect)
   const { unproved } = checkReceipt(JSON.stringify(makeReceipt(ledger, session?.id ?? "")));
   assert(
     life.model.overrides > 0 || unproved.length <= 2 * life.model.recoveriesByReplacedKey,
-    "a receipt does not prove the recovery",
+    `a receipt does not prove the recovery: ${JSON.stringify(unproved)}`,
   );
 }
 

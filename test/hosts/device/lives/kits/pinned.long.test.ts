@@ -2,11 +2,11 @@
 import { expect, it } from "vitest";
 import { randomLifeWithKits } from "../run.ts";
 
-it.each([["finds a channel key whose announcement was repeated at a new relay", 201]])(
-  "%s",
-  async (_, seed) => {
-    expect(await randomLifeWithKits(seed, 12)).toContainEqual(
-      expect.stringMatching(/everybody comes online/),
-    );
-  },
-);
+it.each([
+  ["finds a channel key whose announcement was repeated at a new relay", 201],
+  ["proves a recovery in a receipt after the removal of one of its guardians", 238],
+])("%s", async (_, seed) => {
+  expect(await randomLifeWithKits(seed, 12)).toContainEqual(
+    expect.stringMatching(/everybody comes online/),
+  );
+});
