@@ -3,7 +3,6 @@
  * the keyboard, since a shell keeps its arguments in a history and shows them to other users.
  */
 import { ProtocolError } from "../../dsl/errors/errors.ts";
-import { openDevices } from "../../hosts/device/home/lifecycle.ts";
 import { recoverAccount } from "../../hosts/device/index.ts";
 import type { HomeFolder, KitWords } from "../../hosts/device/index.ts";
 import type { TimeSource } from "../../runtime/index.ts";
@@ -23,13 +22,13 @@ export function kitCommands({ home, print }: CommandContext): Commands {
       summary:
         "show 24 words that bring the account back; with a cooldown such as 2d, the devices can veto their use",
       run: async ({ words: [cooldown], signal }) => {
-        const { id, words } = await home.makeRecoveryKit({
+        const { id, words, relay } = await home.makeRecoveryKit({
           cooldown: cooldown === undefined ? 0 : parseDuration("cooldown", cooldown),
           signal,
         });
         print(`Write down the words of ${id} and the relay's URL. They are shown only once.`);
         for (const line of numberedRows(words)) print(line);
-        print(`Relay URL: ${openDevices.get(home)?.relay?.place().url}`);
+        print(`Relay URL: ${relay}`);
         print(
           "Whoever has both can read every key and document. Type check-kit to test your copy.",
         );

@@ -1,6 +1,5 @@
 import type { RecoveryKit } from "aura-choreography/agent";
 import type { ReactNode } from "react";
-import { RELAY } from "../settings.ts";
 
 /** The page to print. It has everything that a recovery needs, for a reader years from now. */
 export function Sheet({
@@ -24,7 +23,7 @@ export function Sheet({
       </ol>
       <dl>
         <dt>Relay address</dt>
-        <dd>{RELAY}</dd>
+        <dd>{kit.relay}</dd>
         <dt>Name of this kit</dt>
         <dd>{id}</dd>
       </dl>

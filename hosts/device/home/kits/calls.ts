@@ -63,6 +63,8 @@ export interface RecoveryKit {
   readonly id: string;
   /** 24 words. With the relay's URL, they open every key and document of the account. */
   readonly words: readonly string[];
+  /** The relay's URL with its token, to be written down with the words. */
+  readonly relay: string;
 }
 
 const MAKING = "making a recovery kit";
@@ -96,7 +98,7 @@ export async function makeRecoveryKit(open: OpenDevice, options: KitOptions): Pr
   open.requireOpen("Open it again, call revokeKit for the unfinished kit, and make another");
   issuedKits.write(kit, {});
   relay.accountChannel.storedSets.flush();
-  return { id, words: wordsOf(seed) };
+  return { id, words: wordsOf(seed), relay: relay.place().url };
 }
 
 /** Has the account vote for the kit, and returns the hash of the constitution that adds it. */

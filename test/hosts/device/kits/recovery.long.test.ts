@@ -128,6 +128,7 @@ it.each(["ws://relay.invalid", "ws://second.invalid", "ws://third.invalid"])(
     await lose(world, "phone");
     await recoverWith(world, "new", words, { relay });
     await check("new");
+    expect(await makeKit(world, "new")).toMatchObject({ relay: "ws://third.invalid" });
   },
   120_000,
 );
