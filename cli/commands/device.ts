@@ -1,6 +1,7 @@
 /** `aura device`: runs one device of an account from a folder. */
 import { existsSync } from "node:fs";
 import { resolve } from "node:path";
+import { Option } from "commander";
 import type { Command } from "commander";
 import type { HomeFolder, KitWords } from "../../hosts/device/index.ts";
 import type { AddCommand, CommandHost } from "../../codegen/command.ts";
@@ -87,6 +88,7 @@ function addRecover(
   command("recover <name>", "ask for a recovery kit's words, and run the account's new device")
     .requiredOption("--relay <address>", "the URL of the account's relay")
     .option("--lost <devices...>", "the devices to remove (default: all)")
+    .addOption(new Option("--keep-all", "remove no device").conflicts("lost").implies({ lost: [] }))
     .option("--passphrase", PASSPHRASE_HELP)
     .allowExcessArguments()
     .action((name: string, kit: Omit<KitWords, "words">, invokedCommand: Command) => {

@@ -1,16 +1,14 @@
 /** Advice in error messages on how an account can continue without a lost device. */
-import { equalBytes } from "../../../runtime/crypto/hash.ts";
 import type { Ledger } from "../../../runtime/index.ts";
 import { isIssued, kitMembers, kitsOf } from "./kit-records/notes.ts";
-import type { Kit } from "./kit-records/notes.ts";
-import { neededShares } from "./kit-records/sealed-shares.ts";
-import type { KeptShare } from "./kit-records/sealed-shares.ts";
+import type { Kit, KitAtRelay } from "./kit-records/notes.ts";
+import { completeKeysets, neededShares } from "./kit-records/sealed-shares.ts";
 import { guardiansOf, idsOf } from "./sharing.ts";
 
 /** The part of an account's context on which advice depends. */
 export interface Advised {
   readonly ledger: Ledger;
-  readonly hooks: { readonly kitAtRelay?: (kit: Kit) => string };
+  readonly hooks: { readonly kitAtRelay?: (kit: Kit) => KitAtRelay };
 }
 
 /** Returns the ids of the kits whose words somebody has, and that are not known to have fallen behind. */
@@ -26,7 +24,8 @@ function usableKits({ ledger, hooks }: Advised): readonly string[] {
 export function kitOr(account: Advised, otherwise: string, lost?: readonly string[]): string {
   if (usableKits(account).length === 0) return otherwise;
   const list = lost === undefined ? "the lost ones in lost" : `lost: ${JSON.stringify(lost)}`;
-  const kit = `recoverAccount on a new device, with the recovery kit's words and ${list} (aura device recover)`;
+  const flag = lost?.length === 0 ? "--keep-all" : `--lost ${lost?.join(" ") ?? "…"}`;
+  const kit = `recoverAccount on a new device, with the recovery kit's words and ${list} (aura device recover ${flag})`;
   const clause = otherwise.replace(/^[A-Z]/, (capital) => capital.toLowerCase());
   return clause === otherwise ? `call ${kit}, or ${clause}` : `Call ${kit}. Or ${clause}`;
 }
@@ -39,12 +38,7 @@ export function kitWithKeysOr(
 ): string {
   const hasKeys = usableKits(account).some((kit) => {
     const sealed = neededShares(account.ledger).filter(({ note }) => note.payload.to === kit);
-    const isEnough = ({ shared }: KeptShare): boolean =>
-      sealed.filter((other) => equalBytes(other.shared.hash, shared.hash)).length >=
-      shared.threshold;
-    return keysets.every((keyset) =>
-      sealed.some((one) => one.shared.keyset === keyset && isEnough(one)),
-    );
+    return keysets.every((keyset) => completeKeysets(sealed).includes(keyset));
   });
   return hasKeys ? kitOr(account, otherwise, []) : otherwise;
 }

@@ -511,7 +511,7 @@ function closedInvitationError(state: string): ProtocolError {
 
 function unapprovedError(missing: readonly string[], roster: AccountRoster): ProtocolError {
   const otherwise = roster.constitution.members.some(isRecoveryKit)
-    ? "recoverAccount, the recovery kit's words and lost"
+    ? "the recovery kit (recoverAccount, naming it in lost)"
     : "a recovery or the manual override";
   return new ProtocolError({
     code: "NotAdmitted",

@@ -56,6 +56,15 @@ export function neededShares(ledger: Ledger): readonly KeptShare[] {
   );
 }
 
+/** Returns the names of the keys of which these shares include a threshold of one sharing. */
+export function completeKeysets(shares: readonly KeptShare[]): readonly string[] {
+  const complete = shares.filter(({ shared }) => {
+    const same = shares.filter((other) => equalBytes(other.shared.hash, shared.hash));
+    return new Set(same.map(({ note }) => note.author)).size >= shared.threshold;
+  });
+  return [...new Set(complete.map(({ shared }) => shared.keyset))];
+}
+
 /** Returns true if the share's author or one of its keepers is among these members. */
 export function isKeptBy({ note, keepers }: KeptShare, members: readonly string[]): boolean {
   return [note.author, ...keepers].some((id) => members.includes(id));
