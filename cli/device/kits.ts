@@ -32,6 +32,8 @@ export function kitCommands({ home, print }: CommandContext): Commands {
         print(
           "Whoever has both can read every key and document. Type check-kit to test your copy.",
         );
+        if (!(await home.status()).kits.some((kit) => kit.id === id && kit.recoverable))
+          print("The words do not recover everything yet. Type status to see what they wait for.");
       },
     },
     "check-kit": {
@@ -48,10 +50,10 @@ export function kitCommands({ home, print }: CommandContext): Commands {
     },
     "revoke-kit": {
       methods: ["revokeKit"],
-      usage: "<kit>",
+      usage: "<kit> [abandonKeys]",
       summary: "revoke a recovery kit, by the id that status shows",
-      run: async ({ words: [id = ""], signal }) => {
-        await home.revokeKit(id, { signal });
+      run: async ({ words: [id = "", flag], signal }) => {
+        await home.revokeKit(id, { signal, abandonKeys: flag === "abandonKeys" });
         print(`${id} is revoked. If its words were stolen, ${AFTER_THEFT}.`);
       },
     },
@@ -67,7 +69,9 @@ export async function recoverFromKit(
   print: (line: string) => void,
 ): Promise<void> {
   if (lost === undefined)
-    print("This removes all other devices. To keep some, press Ctrl+C and pass --lost.");
+    print(
+      "This removes all other devices. To keep some, press Ctrl+C and pass --lost or --keep-all.",
+    );
   const words = await readWords(keyboard, "");
   await recoverAccount(home, name, { relay, words, lost }, home.time);
 }

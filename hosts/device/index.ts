@@ -35,7 +35,12 @@ export type { JoiningFolder } from "./home/create.ts";
 export type { HomeFolder } from "./home/folder.ts";
 export type { Handler, HandlerAnswer } from "./home/handlers.ts";
 export type { DeviceRecovery, InviteOptions } from "./home/invitations.ts";
-export type { CheckKitOptions, KitOptions, RecoveryKit } from "./home/kits/calls.ts";
+export type {
+  CheckKitOptions,
+  KitOptions,
+  RecoveryKit,
+  RevokeKitOptions,
+} from "./home/kits/calls.ts";
 export { recoverAccount } from "./home/kits/recover-account.ts";
 export type { KitWords } from "./home/kits/recover-account.ts";
 export type { KitStatus } from "./account/kits/status.ts";

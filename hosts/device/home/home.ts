@@ -81,7 +81,7 @@ import { watchSwitches } from "./switch-relay.ts";
 import type { PublicPackage } from "../../../dsl/index.ts";
 import { awaitPackage } from "../account/key-holder.ts";
 import { checkKit, makeRecoveryKit, revokeKit } from "./kits/calls.ts";
-import type { CheckKitOptions, KitOptions, RecoveryKit } from "./kits/calls.ts";
+import type { CheckKitOptions, KitOptions, RecoveryKit, RevokeKitOptions } from "./kits/calls.ts";
 import { resumeKitRecovery } from "./kits/recovery.ts";
 import { KitUpkeep } from "./kits/upkeep.ts";
 
@@ -354,10 +354,10 @@ export class Home {
   /**
    * Makes a recovery kit: 24 words with which `recoverAccount` brings the account back, also after later changes of
    * devices and keys. They are returned once, and not stored. Each other device asks `policy.change`, and then as for
-   * an `entrust` of every key.
+   * an `entrust` of every key. `status().kits` shows when the words would recover everything.
    *
    * @throws ProtocolError `Outdated` if a member runs version 0.4 or earlier; `InvalidState` if the account has no relay;
-   *   `Timeout` if no quorum is online; `Aborted` if a device refuses
+   *   `Timeout` if no quorum is online, or the relay is not; `Storage` if that is full; `Aborted` if a device refuses
    */
   async makeRecoveryKit(options: KitOptions = {}): Promise<RecoveryKit> {
     return this.#open.mayComplete(makeRecoveryKit(this.#open, options));
@@ -381,8 +381,10 @@ export class Home {
    * `replaceKey` for each key.
    *
    * @param id from `makeRecoveryKit` or `status().kits`
+   * @throws ProtocolError `Timeout` if the relay has not learned of it, so that the words still work; `InvalidState` if
+   *   it is the last way to a key
    */
-  async revokeKit(id: string, options: KeyChangeOptions = {}): Promise<void> {
+  async revokeKit(id: string, options: RevokeKitOptions = {}): Promise<void> {
     return this.#open.mayComplete(revokeKit(this.#open, this.#kits, id, options));
   }
 

@@ -10,7 +10,7 @@ import { readRecords } from "../secret-records.ts";
 import type { DataKeys } from "../secrets/data-keys.ts";
 import { idsOf, isSameSharing } from "../sharing.ts";
 import { isIssued, kitMembers, kitsOf } from "../kit-records/notes.ts";
-import { isKeptBy, neededShares } from "../kit-records/sealed-shares.ts";
+import { completeKeysets, isKeptBy, neededShares } from "../kit-records/sealed-shares.ts";
 
 /** The state of one recovery kit. @tier advanced */
 export interface KitStatus {
@@ -67,6 +67,18 @@ function unsealable(context: KeyContext, kit: string): readonly string[] {
     );
 }
 
+/** Returns the names of the keys that the kit has, and that no device, guardian or other kit could bring back. */
+export function keysOnlyIn(context: KeyContext, kit: string): readonly string[] {
+  const { ledger, packages } = context;
+  const elsewhere = idsOf(kitMembers(ledger))
+    .filter((id) => id !== kit && isIssued(ledger, id))
+    .flatMap((id) => sealedKeysets(context, id));
+  const own = neededShares(ledger).filter(({ note }) => note.payload.to === kit);
+  return (isIssued(ledger, kit) ? completeKeysets(own) : [])
+    .filter((keyset) => isStranded(context, keyset) && dueSharing(context, keyset) === undefined)
+    .filter((keyset) => !elsewhere.includes(keyset) && packages.recoverable(keyset) === undefined);
+}
+
 /** Returns true if the ledger has every key and data key sealed to the kit. */
 export async function hasEverything(
   context: KeyContext,
@@ -89,11 +101,7 @@ function sealedKeysets({ ledger, recoveries }: KeyContext, kit: string): readonl
       (adopted.some(({ packageHash }) => equalBytes(packageHash, share.shared.hash)) ||
         isSameSharing(share.shared, recoveries.awaitingKey(share.shared.keyset)?.newDevices)),
   );
-  const complete = counted.filter(({ shared }) => {
-    const same = counted.filter((other) => equalBytes(other.shared.hash, shared.hash));
-    return new Set(same.map(({ note }) => note.author)).size >= shared.threshold;
-  });
-  return [...new Set(complete.map(({ shared }) => shared.keyset))];
+  return completeKeysets(counted);
 }
 
 /** Returns true if each data key that a device is known to have is wrapped for the kit, by this device if it has the key. */

@@ -34,16 +34,20 @@ export function confirmRecovery(
       return true;
     const forget = (): void => void asked.delete(session);
     asking.signal.addEventListener("abort", forget);
-    const shown: RecoveryRequest = isKitId(ledger.state.constitution, request.sponsor)
-      ? { ...request, isByKit: true, cooldown: cooldownOfKit(request.sponsor) }
-      : request;
-    const answer = await policy?.recovery?.isWanted?.(shown, asking);
+    const answer = await policy?.recovery?.isWanted?.(withKit(context, request), asking);
     const isWanted = toVerdict(answer)?.accepted === true;
     asking.signal.removeEventListener("abort", forget);
     if (isWanted && !context.signal.aborted)
       await unguarded(device.erasable).save(mark, Uint8Array.of(1));
     return isWanted;
   });
+}
+
+/** Marks a kit's request. Its session has a cooldown of at least one epoch, even if the kit has none. */
+function withKit({ ledger }: KeyContext, request: RecoveryRequest): RecoveryRequest {
+  if (!isKitId(ledger.state.constitution, request.sponsor)) return request;
+  const cooldown = cooldownOfKit(request.sponsor) === 0 ? 0 : request.cooldown;
+  return { ...request, isByKit: true, cooldown };
 }
 
 /**

@@ -23,7 +23,7 @@ import {
 } from "../../account/kit-records/notes.ts";
 import { openDataKeys, openKey } from "../../account/kits/open-keys.ts";
 import { kitSecrets } from "../../account/kits/secrets.ts";
-import { hasEverything } from "../../account/kits/status.ts";
+import { hasEverything, keysOnlyIn } from "../../account/kits/status.ts";
 import { SEED_BYTES, seedOf, wordsOf } from "../../account/kits/words.ts";
 import type { KeyChangeOptions } from "../../account/options.ts";
 import { beforeAdmission } from "../../account/recovery/admission.ts";
@@ -41,6 +41,7 @@ import { noLogsError } from "./relay-visit.ts";
 import type { KitUpkeep } from "./upkeep.ts";
 import { anySignal } from "../../../../runtime/time/signals.ts";
 import { throwIfCancelled } from "../folder-mutex.ts";
+import type { KitAtRelay } from "../../account/kit-records/notes.ts";
 
 /** Options of `Home.makeRecoveryKit`. @tier everyday */
 export interface KitOptions extends CallOptions {
@@ -57,6 +58,12 @@ export interface CheckKitOptions extends CallOptions {
   readonly id?: string;
 }
 
+/** Options of `Home.revokeKit`. @tier everyday */
+export interface RevokeKitOptions extends KeyChangeOptions {
+  /** Revokes the kit even if it is the last way to a key of which the devices have too few shares. */
+  readonly abandonKeys?: boolean;
+}
+
 /** A new recovery kit. Show the words once, and store them nowhere. @tier everyday */
 export interface RecoveryKit {
   /** Names the kit in `status().kits` and `revokeKit`. It is no secret. */
@@ -69,17 +76,21 @@ export interface RecoveryKit {
 
 const MAKING = "making a recovery kit";
 /** The release that introduced kits. */
-const RELEASE = 5;
+const FIRST_RELEASE = 5;
 /** The most epochs that a call waits for a kit's records to reach the relay. */
 const UPLOAD_WAIT = 20;
 
 export async function makeRecoveryKit(open: OpenDevice, options: KitOptions): Promise<RecoveryKit> {
   const { ledger, device, time } = open;
-  // A veto triples the cooldown, and the protocol accepts at most 2^32.
-  const cooldown = epochsOf("cooldown", options.cooldown ?? 0, time, { min: 0, max: 2 ** 30 });
+  const cooldown = cooldownIn(options, open);
   await open.readyAfterReading(options.signal);
   open.require(MAKING);
   const relay = requireRelay(open);
+  await open.untilRead(() => relay.isConnected(), options.signal, PEER_WAIT);
+  open.requireOpen();
+  throwIfCancelled(options.signal);
+  if (!relay.isConnected())
+    throw open.error("Timeout", `${MAKING} needs the relay`, "Connect this device, and try again");
   const seed = device.random(SEED_BYTES);
   const { signing, sealing, address } = kitSecrets(seed);
   const sealingKey = await sealingKeyOf(sealing);
@@ -94,11 +105,37 @@ export async function makeRecoveryKit(open: OpenDevice, options: KitOptions): Pr
   const roster = [...earlier.filter((hash) => hash !== anchor), anchor].map(fromHex);
   const board = boardHash(relay.accountChannel.board.key);
   kitCards.write(kit, { roster, maker: device.id, board, address, sealingKey });
-  await untilUploaded(open, () => isComplete(open, id), options.signal);
+  await untilUploaded(open, () => isUploadSettled(open, id), options.signal);
   open.requireOpen("Open it again, call revokeKit for the unfinished kit, and make another");
+  if (stateAtRelay(open, id) === "unsent") throw unsentError(open, id);
   issuedKits.write(kit, {});
   relay.accountChannel.storedSets.flush();
   return { id, words: wordsOf(seed), relay: relay.place().url };
+}
+
+function cooldownIn(options: KitOptions, open: OpenDevice): number {
+  if (typeof options !== "object")
+    throw open.error("InvalidInput", "the options are not an object", 'Pass { cooldown: "2d" }');
+  const { cooldown = 0 } = options;
+  // A veto triples the cooldown, and the protocol accepts at most 2^32.
+  return cooldown === 0 ? 0 : epochsOf("cooldown", cooldown, open.time, { max: 2 ** 30 });
+}
+
+function unsentError(open: OpenDevice, id: string): ProtocolError {
+  const again = `call revokeKit for the unfinished ${id}, and make another`;
+  if (open.relay?.accountChannel.storedSets.isRefused !== true)
+    return open.error(
+      "Timeout",
+      "the kit has not reached the relay",
+      `Connect this device, ${again}`,
+    );
+  return new ProtocolError({
+    code: "Storage",
+    reason: "LimitExceeded",
+    what: "the kit is not stored: the account is over its quota at the relay",
+    todo: `Have the quota raised or remove documents, ${again}`,
+    where: { device: open.device.id },
+  });
 }
 
 /** Has the account vote for the kit, and returns the hash of the constitution that adds it. */
@@ -108,7 +145,7 @@ async function addKit(open: OpenDevice, kit: Member, signal: AbortSignal): Promi
     const { hash } = ledger.state.constitution;
     const members = idsOf(liveMembers(ledger));
     await open.untilUpgraded(MAKING, members, signal);
-    requireRelease(ledger, members, RELEASE, MAKING, { device: device.id });
+    requireRelease(ledger, members, FIRST_RELEASE, MAKING, { device: device.id });
     await requireQuorum(open, signal);
     if (isFirst) kitConsents.write(open, { signingKey: kit.signingKey });
     try {
@@ -161,7 +198,7 @@ export async function checkKit(
     });
   if (ledger.state.member(kit.id) === undefined || (id ?? kit.id) !== kit.id) return false;
   const relay = requireRelay(open);
-  await untilUploaded(open, () => isComplete(open, kit.id), signal);
+  await untilUploaded(open, () => isUploadSettled(open, kit.id), signal);
   const stop = signal === undefined ? open.closing : anySignal([signal, open.closing]);
   const options = { connect: open.connectTo.bind(open), time, signal: stop };
   return withKitView(relay.place().url, secrets, options, (view) => opensAll(open, view)).catch(
@@ -189,12 +226,12 @@ async function opensAll(open: OpenDevice, view: KitView): Promise<boolean> {
   );
 }
 
-/** Removes the kit, and waits briefly until the relay shows that and has a new channel key. */
+/** Removes the kit, and waits until the relay shows that, and briefly for a new channel key. */
 export async function revokeKit(
   open: OpenDevice,
   upkeep: KitUpkeep,
   id: string,
-  options: KeyChangeOptions,
+  { abandonKeys, ...options }: RevokeKitOptions,
 ): Promise<void> {
   const account = await open.readyAfterReading(options.signal);
   open.require("revoking a recovery kit");
@@ -205,6 +242,7 @@ export async function revokeKit(
       "the account has no recovery kit with this id",
       `Pass one of these ids: ${idsOf(kitMembers(ledger)).join(", ") || "there are none"}`,
     );
+  if (abandonKeys !== true) requireSpareKit(open, id);
   await account.removeDevice(id, options);
   const isDone = (): boolean =>
     relay?.place().left === ledger.state.constitution.former.length &&
@@ -212,12 +250,40 @@ export async function revokeKit(
     relay.accountChannel.storedSets.isComplete &&
     upkeep.isIdle;
   await untilUploaded(open, isDone, options.signal);
+  if (upkeep.hasRevoked(id)) return;
+  throwIfCancelled(options.signal);
+  const todo = "Keep this device online, and call revokeKit again";
+  open.requireOpen(`Open it again. ${todo}`);
+  throw open.error(
+    "Timeout",
+    `${id} is removed, but the relay does not have that yet, so its words still work`,
+    todo,
+  );
 }
 
-function isComplete(open: OpenDevice, id: string): Awaitable<boolean> {
-  const context = partsOf(open.account);
+function requireSpareKit(open: OpenDevice, id: string): void {
+  const keysets = keysOnlyIn(partsOf(open.account), id);
+  if (keysets.length === 0) return;
+  const recovery =
+    stateAtRelay(open, id) === "diverged"
+      ? "and without lost, which gives it the account as it was before the kit fell behind"
+      : "and lost: []";
+  throw open.error(
+    "InvalidState",
+    `only ${id} can still bring back ${keysets.join(", ")}`,
+    `First call recoverAccount on a new device, with its words ${recovery}. Or pass abandonKeys: true (in aura device: revoke-kit ${id} abandonKeys), and then call replaceKey for each`,
+  );
+}
+
+function stateAtRelay(open: OpenDevice, id: string): KitAtRelay {
   const kit = kitsOf(open.ledger).find((one) => one.id === id);
-  const state = kit && context.hooks.kitAtRelay?.(kit);
+  return (kit && open.kitAtRelay?.(kit)) ?? "unsent";
+}
+
+/** Returns true if the relay has all that the kit needs, or no upload would help. */
+function isUploadSettled(open: OpenDevice, id: string): Awaitable<boolean> {
+  const context = partsOf(open.account);
+  const state = stateAtRelay(open, id);
   return (
     state === "diverged" || (state === "stored" && hasEverything(context, context.dataKeys, id))
   );
@@ -230,9 +296,12 @@ async function untilUploaded(
   signal: AbortSignal | undefined,
 ): Promise<void> {
   const { time, relay } = open;
+  relay?.accountChannel.storedSets.flush();
   const mayStop = (): Awaitable<boolean> => {
     if (open.isClosed || relay?.isConnected() !== true) return true;
-    relay.accountChannel.storedSets.flush();
+    const { storedSets } = relay.accountChannel;
+    // Each refusal wakes this wait, so the set's own backoff must pace the retries.
+    if (!storedSets.isRefused) storedSets.flush();
     return condition();
   };
   const watch = (wake: () => void): (() => void) => {

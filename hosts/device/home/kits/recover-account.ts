@@ -26,15 +26,15 @@ import { saveSeed } from "../../disk/kit-seed.ts";
 export interface KitWords {
   /** The URL of the account's relay, or of one that it has moved away from. */
   readonly relay: string;
-  /** The kit's 24 words, as a list or as typed. Case, numbers and punctuation do not matter, and four letters of each are enough. */
+  /** The kit's 24 words, as a list or as typed. They may be numbered, case and punctuation do not matter, and four letters of each are enough. */
   readonly words: string | readonly string[];
-  /** Ids of the lost devices. By default, all devices. */
+  /** Ids of the members to remove. By default, all devices. */
   readonly lost?: readonly string[] | undefined;
 }
 
 /**
  * Sets up a new device from a recovery kit. `Home.open` then recovers the account, which `status().recoveries` shows.
- * If that fails, call this again with the same folder and name.
+ * The device stores the words, protected like its keys, until that has ended. If it fails, call this again with the same folder and name.
  *
  * @param id a name that the account has never used
  * @throws ProtocolError `InvalidInput` for a wrong word, checksum or name; `NotAdmitted` if the relay does not know the

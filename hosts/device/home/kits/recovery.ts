@@ -29,6 +29,8 @@ import { eraseSeed, hasSeed, loadSeed, saveSeed } from "../../disk/kit-seed.ts";
 import type { StoredSeed } from "../../disk/kit-seed.ts";
 import { backoff } from "../../../../runtime/time/backoff.ts";
 import type { DueWork } from "../../account/reconcile.ts";
+import { isIssued, issuedKits } from "../../account/kit-records/notes.ts";
+import { switchesNotYetAt } from "../../account/recovery-set/relay-switches.ts";
 
 /** Epochs before the second attempt to read the relay. The pause then grows. */
 const RETRY = { first: 4, max: 600 };
@@ -42,6 +44,10 @@ const CHANGED = {
   what: "the account's members or keys have changed since the words were entered",
 } as const;
 const VETOED = { reason: "Vetoed", what: "one of the account's devices has vetoed it" } as const;
+const EXPIRED = {
+  reason: "Expired",
+  what: "it has expired, since this device was not online in the two weeks after the cooldown",
+} as const;
 type Failure = Pick<ProtocolError, "reason" | "what">;
 
 /** Continues this device's recovery from a kit, if it has one. Resolves once that has begun, or after a short wait. */
@@ -84,7 +90,7 @@ class KitRecovery {
     const work = [{ subject: "kit", waitingFor: [], run: () => this.#run() }];
     if (this.#open.relay?.state() !== "locked-out") return work;
     // A device that announces a channel key does not know this one, but seals the key to the kit.
-    const run = (): Promise<void> => this.#visit((view) => this.#learn(view));
+    const run = (): Promise<void> => this.#visit((view) => this.#finishIfCommitted(view));
     return [...work, { subject: "channel key", waitingFor: [], run }];
   }
 
@@ -105,11 +111,12 @@ class KitRecovery {
   /** Runs the kit's roles, and returns the cause if they have failed. */
   async #play(off: AbortSignal): Promise<Failure | undefined> {
     const open = this.#open;
-    const id = await this.#visit((view) => this.#learn(view).then(() => view.id));
+    const id = await this.#visit((view) => this.#finishIfCommitted(view).then(() => view.id));
     if (this.isOver()) return undefined;
     const hasRead = (): boolean => !["disconnected", "loading"].includes(open.relay?.state() ?? "");
     await open.untilRead(hasRead, undefined, Infinity);
     open.requireOpen();
+    this.#warnOfOtherRelay();
     const sponsor: KitSponsor = new KitSponsor(open, {
       id,
       secrets: this.#secrets,
@@ -133,9 +140,22 @@ class KitRecovery {
     const refusal = await this.#committing?.catch(() => undefined);
     await open.until(() => outcome !== undefined, WIND_DOWN);
     open.requireOpen();
-    if (!this.isOver()) await this.#visit((view) => this.#learn(view));
+    if (!this.isOver()) await this.#visit((view) => this.#finishIfCommitted(view));
+    if (open.time.epoch() >= (run.session.expires ?? Infinity)) return EXPIRED;
     const cause: unknown = outcome?.status === "rejected" ? outcome.reason : undefined;
     return refusal ?? (cause instanceof ProtocolError ? cause : undefined);
+  }
+
+  /** Only warns, since one stolen device could otherwise prevent every recovery by pretending to leave. */
+  #warnOfOtherRelay(): void {
+    const open = this.#open;
+    const left = this.#stored.lost.filter(
+      (id) => switchesNotYetAt(open.ledger, id, "arrived").length > 0,
+    );
+    if (left.length === 0) return;
+    const what = `${left.join(", ")} had left for another relay, so this one may lack later data`;
+    const todo = "To get that data, call recoverAccount in a new folder with the other URL";
+    open.options.onError(open.error("InvalidState", what, todo));
   }
 
   /** Appends the kit's endorsement to the succession. It is the commit if no rival is before it. */
@@ -143,22 +163,28 @@ class KitRecovery {
     const { ledger, time, account } = this.#open;
     const { recoveries, recoverySet } = partsOf(account);
     return this.#visit(async (view) => {
-      await this.#learn(view);
+      await this.#finishIfCommitted(view);
       if (this.isOver()) return undefined;
       const base = beforeAdmission(ledger)?.constitution;
       if (attempt === undefined || base?.hash !== view.ledger.state.constitution.hash)
         return CHANGED;
       if (isSuperseded(ledger, attempt, base) || recoveries.hasRival(attempt)) return CHANGED;
       if (cooldownOfKit(view.id) > 0 && isVetoed(ledger, attempt)) return VETOED;
+      // The maker's record of this may not have reached the relay.
+      if (!isIssued(ledger, view.id))
+        issuedKits.write({ ledger, time, device: sponsor.device }, {});
       recoverySet.copyAs({ ledger, time, device: sponsor.device });
       await this.#untilStored(ROUND_TRIP);
-      await this.#learn({ ...view, path: await view.extend(sponsor.endorse(attempt, base)) });
+      await this.#finishIfCommitted({
+        ...view,
+        path: await view.extend(sponsor.endorse(attempt, base)),
+      });
       return this.isOver() ? undefined : CHANGED;
     });
   }
 
   /** Gives the ledger what the kit has read. If that has this device's commit, it takes the keys and erases the seed. */
-  async #learn(view: KitView): Promise<void> {
+  async #finishIfCommitted(view: KitView): Promise<void> {
     const open = this.#open;
     const { ledger, device, relay } = open;
     const own = view.path.find(({ result }) =>

@@ -57,7 +57,7 @@ export class KitUpkeep {
   readonly #open: OpenDevice;
   readonly #lastSeen: PositionStore<LastSeen>;
   readonly #links = new WeakMap<Uint8Array, Link | undefined>();
-  /** The channel key as sealed to each kit, by `#digest` without the constitution. */
+  /** The channel key as sealed to each kit, by `channelDigest`. */
   readonly #sealedKeys = new Map<string, Uint8Array>();
   #logs: Logs | undefined;
   /** The channel key under which this device has last filled the recovery set. */
@@ -83,6 +83,17 @@ export class KitUpkeep {
     });
   }
 
+  /** Returns true if the succession at the relay shows the kit's removal, or can never lead to it. */
+  hasRevoked(id: string): boolean {
+    const { ledger } = this.#open;
+    const anchor = lineageOf(ledger).findLast(({ members }) => idsOf(members).includes(id));
+    if (anchor === undefined) return true;
+    if (this.#logs === undefined) return false;
+    const tip = follow(anchor, this.#linksIn(this.#logs)).at(-1)?.result ?? anchor;
+    const isRemoved = ({ former }: Constitution): boolean => idsOf(former).includes(id);
+    return isRemoved(tip) || !linksFrom(ledger, tip.hash).some(({ result }) => isRemoved(result));
+  }
+
   #stateOf(kit: Kit): KitAtRelay {
     const { relay, ledger } = this.#open;
     if (relay === undefined) return "unsent";
@@ -101,7 +112,7 @@ export class KitUpkeep {
     const { ledger } = this.#open;
     const logs = this.#logs?.client === relay.client.logs?.() ? this.#logs : undefined;
     const cardLog = logs?.cards.get(kit.id);
-    const sealedKeys = this.#sealedKeys.get(this.#digest(kit, relay, ""));
+    const sealedKeys = this.#sealedKeys.get(channelDigest(kit, relay));
     if (logs?.succession.isCurrent !== true || cardLog?.isCurrent !== true || !sealedKeys)
       return undefined;
     const links = this.#linksIn(logs);
@@ -123,13 +134,9 @@ export class KitUpkeep {
   }
 
   /** Identifies a kit together with all that its logs depend on. */
-  #digest(
-    { id }: Kit,
-    relay: RelayConnection,
-    constitution: string = this.#open.ledger.state.constitution.hash,
-  ): string {
-    const { url, roomKey } = relay.place();
-    return toHex(labelled("aura/kit/seen/v1", id, url, roomKey, constitution));
+  #digest(kit: Kit, relay: RelayConnection): string {
+    const { hash } = this.#open.ledger.state.constitution;
+    return toHex(labelled("aura/kit/seen/v1", channelDigest(kit, relay), hash));
   }
 
   /** Returns `undefined` while the logs are being read. */
@@ -140,7 +147,7 @@ export class KitUpkeep {
     if (allKits(ledger.state.constitution).length === 0) return [];
     const kits = kitsOf(ledger);
     const logs = this.#logsOn(client, relay, kits);
-    const unsealed = kits.find((kit) => !this.#sealedKeys.has(this.#digest(kit, relay, "")));
+    const unsealed = kits.find((kit) => !this.#sealedKeys.has(channelDigest(kit, relay)));
     const work = (subject: string, run: () => Promise<unknown>): DueWork => ({
       subject,
       waitingFor: [],
@@ -234,7 +241,7 @@ export class KitUpkeep {
       ...unvoted.map((link) => ({ log: succession, message: encodeLink(link) })),
       ...kits.flatMap((kit) => {
         const log = cards.get(kit.id);
-        const keys = this.#sealedKeys.get(this.#digest(kit, relay, ""));
+        const keys = this.#sealedKeys.get(channelDigest(kit, relay));
         return log && keys ? [kit.card.bytes, keys].map((message) => ({ log, message })) : [];
       }),
     ];
@@ -256,7 +263,7 @@ export class KitUpkeep {
   }
 
   async #sealKeys(kit: Kit, relay: RelayConnection): Promise<void> {
-    const name = this.#digest(kit, relay, "");
+    const name = channelDigest(kit, relay);
     const keys = { roomKey: relay.place().roomKey, boardKey: relay.accountChannel.board.key };
     this.#sealedKeys.set(name, await sealChannelKeys(this.#open.ledger, kit, keys));
     this.#open.notify();
@@ -286,4 +293,9 @@ export class KitUpkeep {
     const { succession, cards } = this.#logs ?? {};
     for (const log of [succession, ...(cards?.values() ?? [])]) log?.close();
   }
+}
+
+function channelDigest({ id }: Kit, relay: RelayConnection): string {
+  const { url, roomKey } = relay.place();
+  return toHex(labelled("aura/kit/channel/v1", id, url, roomKey));
 }

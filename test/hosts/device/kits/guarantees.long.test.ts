@@ -170,7 +170,7 @@ it("does not let a stolen sole device undo the recovery", async () => {
   world.offline("phone");
   await recoverWith(world, "second", words);
   await check("second");
-  await world.run(world.home("phone").revokeKit(id));
+  await expect(world.run(world.home("phone").revokeKit(id))).rejects.toThrow(/words still work/);
   world.online("phone");
   await world.pass(HOUR);
   await lose(world, "second");
@@ -231,6 +231,17 @@ it("tells kits apart in checkKit and in the questions of other devices", async (
     { operation: "remove", remove: [id], kits: [id] },
     { sponsor: next.id, isByKit: true, cooldown: 0 },
   ]);
+}, 120_000);
+
+it("does not report a revocation that the relay lacks", async () => {
+  const { world, home, id, words } = await withKit(["phone"]);
+  world.offline("phone");
+  await world.pass(60);
+  await expect(world.run(home.revokeKit(id))).rejects.toMatchObject({ code: "Timeout" });
+  await world.close("phone");
+  world.online("phone");
+  await world.run((await world.open("phone")).revokeKit(id));
+  await expect(enter(world, "thief", words)).rejects.toMatchObject({ reason: "Revoked" });
 }, 120_000);
 
 it("notices within a day that the start of the recovery set was deleted", async () => {

@@ -45,7 +45,7 @@ function revoking(life: Life, on: string, id: string): Call<void> {
     ifRefused: ["Aborted"],
     needs: [votes(life)],
     run: async (home, options) => {
-      await home.revokeKit(id, options);
+      await home.revokeKit(id, { ...options, abandonKeys: true });
       assert(
         home.constitution.former.some((one) => one.id === id),
         `${id} is a member`,

@@ -1,0 +1,88 @@
+/** A kit's calls report what has gone wrong, instead of leaving words that do not work as the user believes. */
+import { expect, it } from "vitest";
+import { appOn, noise } from "../../automerge/documents/apps.ts";
+import { DAY, HOUR, World } from "../world/world.ts";
+import { enter, fill, lose, makeKit, recoverWith, statusOf, withKit } from "./scene.ts";
+
+it("refuses a cooldown that is no duration", async () => {
+  const world = new World();
+  const home = await world.account(["phone"]);
+  const wrong = ["2 days", "48", "", true, -1, null].map((cooldown) => ({ cooldown }));
+  for (const options of [...wrong, "2d"])
+    await expect(world.run(home.makeRecoveryKit(options as never))).rejects.toMatchObject({
+      code: "InvalidInput",
+    });
+  expect(await home.status()).toMatchObject({ kits: [] });
+}, 120_000);
+
+it("returns only words that the relay knows, whenever the connection drops", async () => {
+  const outcomes = new Set<string>();
+  for (let appends = -1; !outcomes.has("undisturbed"); appends += 1) {
+    const world = new World();
+    await world.account(["phone"]);
+    await world.settle();
+    let left = appends;
+    if (left < 0) world.offline("phone");
+    world.relay.onAppend = () => void (left-- === 0 && world.offline("phone"));
+    const kit = await makeKit(world, "phone").catch((error) => void outcomes.add(error.code));
+    world.relay.onAppend = () => undefined;
+    if (kit === undefined) continue;
+    outcomes.add(left >= 0 ? "undisturbed" : "returned");
+    world.crash("phone");
+    const home = await recoverWith(world, "new", kit.words);
+    expect(await home.status()).toMatchObject({ recoverable: true, pending: [] });
+  }
+  expect([...outcomes]).toEqual(["Timeout", "returned", "undisturbed"]);
+}, 120_000);
+
+it("names a full quota, and does not keep sending", async () => {
+  const world = new World();
+  await world.account(["phone"]);
+  await appOn(world, "phone").create({ text: noise(100_000) });
+  await world.settle();
+  world.relay.quota = world.relay.storedBytes() - 20_000;
+  const before = world.relay.traffic.up;
+  await expect(makeKit(world, "phone")).rejects.toMatchObject({ reason: "LimitExceeded" });
+  expect(world.relay.traffic.up - before).toBeLessThan(200_000);
+}, 120_000);
+
+it("keeps the kit that is the last way to a key", async () => {
+  const { world, home, id, words } = await withKit(["laptop", "phone", "tablet"], { threshold: 3 });
+  const check = await fill(world, "phone");
+  world.crash("tablet");
+  await world.run(home.lost("tablet", { abandonKeys: true }));
+  const later = await makeKit(world, "laptop");
+  await expect(world.run(home.revokeKit(id))).rejects.toThrow(/bring back dkd.*lost: \[\]/s);
+  await recoverWith(world, "new", words, { lost: [] });
+  await world.run(home.revokeKit(id));
+  await lose(world, "laptop", "phone", "new");
+  await recoverWith(world, "last", later.words);
+  await check("last");
+}, 120_000);
+
+it("warns if a lost device had left for another relay", async () => {
+  const { world, words } = await withKit(["laptop", "phone"]);
+  await world.settle();
+  await world.close("laptop", "phone");
+  await world.open("laptop", { relay: "ws://second.invalid" });
+  await world.pass(300);
+  world.crash("laptop");
+  await enter(world, "new", words);
+  await world.open("new");
+  await world.pass(300);
+  expect(world.device("new").errors.splice(0).join()).toMatch(/laptop had left for another relay/);
+}, 120_000);
+
+it("says that a recovery has expired while its device was closed", async () => {
+  const { world, words } = await withKit(["phone"], { cooldown: "2d" });
+  await lose(world, "phone");
+  await enter(world, "new", words);
+  await world.open("new");
+  await world.pass(HOUR);
+  await world.close("new");
+  await world.pass(60 * DAY);
+  await world.open("new");
+  await world.pass(HOUR);
+  expect(world.device("new").errors.splice(0)).toMatchObject([{ reason: "Expired" }]);
+  expect(await statusOf(world, "new")).toMatchObject({ recoveries: [{ state: "failed" }] });
+}, 120_000);
