@@ -134,6 +134,22 @@ export class DocumentCustody {
     await sync.whileProgressing(() => isSent() || cannotSend(), { signal });
   }
 
+  /** Asks the relay whether it still has the document logs. Syncing then posts the deleted changes again. */
+  recheck(): void {
+    for (const log of this.#sync?.logs.all ?? []) log.recheck();
+  }
+
+  /** Like `recheck`, but waits for the answer and the upload. Returns true if no acknowledged change is at risk. */
+  async verify(signal: AbortSignal | undefined): Promise<boolean> {
+    const sync = this.#sync;
+    if (sync === undefined) return !this.status().isAtRisk;
+    const hasAnswer = (): boolean => sync.logs.all.every(({ isCurrent }) => isCurrent);
+    this.recheck();
+    if (!(await sync.whileProgressing(hasAnswer, { signal }))) return false;
+    if (this.#syncStatus.isAtRisk) await this.send(signal);
+    return !this.status().isAtRisk;
+  }
+
   /**
    * Sends unsent changes before this device is removed, since later ones would be ignored. It waits
    * for an unreachable relay only if this device's own user requested the removal.

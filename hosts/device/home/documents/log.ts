@@ -112,7 +112,8 @@ export class DocumentLog {
   readonly #authors: LogAuthors;
   readonly #pages: LogPage[] = [];
   readonly #progress = new Notifier();
-  readonly #stop: readonly (() => void)[];
+  readonly #stopWatching: () => void;
+  #stopReading: () => void;
   /** Reassembles the uploads of valid authors from their pieces. */
   #assembly = new Assembly();
   #isAtEnd = false;
@@ -128,7 +129,7 @@ export class DocumentLog {
   #isClosed = false;
 
   constructor(options: DocumentLogOptions) {
-    const { open, key, logs, position, wake, onPage } = options;
+    const { open, key, logs, position } = options;
     this.#options = options;
     this.key = key;
     this.logs = logs;
@@ -137,15 +138,8 @@ export class DocumentLog {
     this.#isPastFirstRead = this.cursor !== "";
     this.#authors = new LogAuthors(options);
     this.#codec = new PieceCodec(key, open.device);
-    this.#stop = [
-      logs.onConnect(() => this.#onReconnect()),
-      logs.read(this.#codec.channel, this.cursor, (page) => {
-        this.#pages.push(page);
-        this.#isAtEnd = page.isCurrent;
-        onPage();
-        wake();
-      }),
-    ];
+    this.#stopWatching = logs.onConnect(() => this.#onReconnect());
+    this.#stopReading = this.#subscribe();
   }
 
   /** True if the log has been read to its end on the latest connection. */
@@ -308,10 +302,32 @@ export class DocumentLog {
     await this.#unlessClosed(pages.then(storeSegments));
   }
 
+  /**
+   * Resumes reading at the last page, as a restart does. The relay tells no reader of a deletion,
+   * but answers with a gap if the cursor's message is gone.
+   */
+  recheck(): void {
+    if (this.#isClosed) return;
+    this.#stopReading();
+    this.#isAtEnd = false;
+    this.#stopReading = this.#subscribe();
+  }
+
   close(): void {
     this.#isClosed = true;
-    for (const stop of this.#stop) stop();
+    this.#stopWatching();
+    this.#stopReading();
     this.#progress.notify();
+  }
+
+  #subscribe(): () => void {
+    const { cursor } = this.#pages.at(-1) ?? this;
+    return this.logs.read(this.#codec.channel, cursor, (page) => {
+      this.#pages.push(page);
+      this.#isAtEnd = page.isCurrent;
+      this.#options.onPage();
+      this.#options.wake();
+    });
   }
 
   /**

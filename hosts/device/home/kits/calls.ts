@@ -201,13 +201,18 @@ export async function checkKit(
   await untilUploaded(open, () => isUploadSettled(open, kit.id), signal);
   const stop = signal === undefined ? open.closing : anySignal([signal, open.closing]);
   const options = { connect: open.connectTo.bind(open), time, signal: stop };
-  return withKitView(relay.place().url, secrets, options, (view) => opensAll(open, view)).catch(
+  const opens = (view: KitView): Promise<boolean> => opensAll(open, view);
+  const hasKeys = await withKitView(relay.place().url, secrets, options, opens).catch(
     (error: unknown) => {
       open.requireOpen();
       if (error instanceof ProtocolError && error.code === "NotAdmitted") return false;
       throw error;
     },
   );
+  const hasDocuments = await documentCustody(open).verify(signal);
+  open.requireOpen();
+  throwIfCancelled(signal);
+  return hasKeys && hasDocuments;
 }
 
 /** Returns true if the kit finds this device's membership and channel, and opens every key. */
@@ -220,10 +225,7 @@ async function opensAll(open: OpenDevice, view: KitView): Promise<boolean> {
   for (const key of keys) if ((await openKey(view, key)) === undefined) return false;
   const opened = idsOf(await openDataKeys(view));
   const announced = readRecords(context, "NewDataKey").filter(({ isByVoter }) => isByVoter);
-  return (
-    [...announced, ...(await context.dataKeys.all())].every(({ id }) => opened.includes(id)) &&
-    !documentCustody(open).status().isAtRisk
-  );
+  return [...announced, ...(await context.dataKeys.all())].every(({ id }) => opened.includes(id));
 }
 
 /** Removes the kit, and waits until the relay shows that, and briefly for a new channel key. */

@@ -21,6 +21,7 @@ import { idsOf, lineageOf } from "../../account/sharing.ts";
 import type { PositionStore } from "../../disk/mailbox-position.ts";
 import { positionStore } from "../../disk/positions.ts";
 import type { RelayConnection } from "../../network/relay.ts";
+import { documentCustody } from "../documents/custody.ts";
 import type { OpenDevice } from "../lifecycle.ts";
 import { DAY } from "../options.ts";
 import { CARD_LOG, sealChannelKeys } from "./card-log.ts";
@@ -167,7 +168,7 @@ export class KitUpkeep {
     if (mustReread || complete.join() !== before.join())
       due.push(
         work(`record ${complete.join()} ${rereadAt}`, async () => {
-          if (mustReread) relay.accountChannel.storedSets.reread();
+          if (mustReread) this.#reread(relay);
           this.#lastSeen.save({ complete, rereadAt: mustReread ? time.epoch() : rereadAt });
         }),
       );
@@ -190,6 +191,11 @@ export class KitUpkeep {
     for (const { result, proof } of this.#uncopied(unvoted))
       due.push(work(`copy ${result.hash}`, async () => copyEvents(this.#open, proof)));
     return due;
+  }
+
+  #reread(relay: RelayConnection): void {
+    relay.accountChannel.storedSets.reread();
+    documentCustody(this.#open).recheck();
   }
 
   /** Skips the usual wait for other authors after a key rotation, since a kit reads the new set at once. */

@@ -5,6 +5,7 @@ import { changedByHand } from "../../../../runtime/index.ts";
 import { DAY } from "../world/world.ts";
 import { enter, fill, hasSeed, lose, makeKit, recoverWith, statusOf, withKit } from "./scene.ts";
 import { openDevices } from "../../../../hosts/device/home/lifecycle.ts";
+import { documentCustody } from "../../../../hosts/device/home/documents/custody.ts";
 import { found } from "../../../runtime/stage.ts";
 
 it("recovers an account without a key, a year later and then again", async () => {
@@ -311,3 +312,25 @@ it("recovers the account as it was before a manual override, if every device is 
   for (const check of [before, after]) await check("new");
   expect(await statusOf(world, "new")).toMatchObject({ recoverable: true });
 }, 120_000);
+
+it.each(["a day", "checkKit"])("posts deleted documents again after %s", async (trigger) => {
+  const { world, home, words } = await withKit(["phone"]);
+  const check = await fill(world, "phone");
+  const log = found(documentCustody(found(openDevices.get(home))).start().logs.current);
+  await world.run(log.truncate(log.cursor));
+  if (trigger === "a day") await world.pass(DAY + 60);
+  else expect(await world.run(home.checkKit(words))).toBe(true);
+  world.crash("phone");
+  await recoverWith(world, "new", words);
+  await check("new");
+});
+
+it("fails checkKit while the relay refuses documents that it has deleted", async () => {
+  const { world, home, words } = await withKit(["phone"]);
+  await fill(world, "phone");
+  const log = found(documentCustody(found(openDevices.get(home))).start().logs.current);
+  await world.run(log.truncate(log.cursor));
+  world.relay.quota = 1;
+  expect(await world.run(home.checkKit(words))).toBe(false);
+  expect(await statusOf(world, "phone")).toMatchObject({ recoverable: false });
+});
