@@ -12,7 +12,7 @@
  * without a vote, by giving the application a new *roster* (`onRoster`): the membership with which
  * the ledger is opened.
  */
-import { accepted, rejected } from "../../../../dsl/index.ts";
+import { ProtocolError, accepted, rejected } from "../../../../dsl/index.ts";
 import type { Verdict } from "../../../../dsl/index.ts";
 import { present } from "../../../../dsl/support/defined-fields.ts";
 import type { Protocol } from "../../../../dsl/application/protocol.ts";
@@ -32,7 +32,7 @@ import { quotedReason } from "../../../../runtime/membership/proposal-notes.ts";
 import { readAbort } from "../../../../runtime/session/role/abort-record.ts";
 import { cancelRun } from "../../../../runtime/session/run/cancel.ts";
 import { askWhileWanted } from "../asking.ts";
-import { CATCH_UP } from "../key-change/context.ts";
+import { CATCH_UP, ROUND_TRIP } from "../key-change/context.ts";
 import { respondTo } from "../context.ts";
 import type { KeyContext } from "../key-change/context.ts";
 import { PACKAGES_SESSION } from "../packages.ts";
@@ -277,7 +277,7 @@ export class Recoveries {
     attempt: Attempt,
     given: RecoveryDevice,
   ): Promise<void> {
-    const { agent, reconciler } = this.#context;
+    const { agent, reconciler, time, onError } = this.#context;
     const hasCooldown = cooldownOfKit(attempt.leader) > 0;
     const isOwner = invitation.roles.includes("owner");
     const run = agent.join(invitation, {
@@ -289,6 +289,16 @@ export class Recoveries {
     const wake = (): void => reconciler.wake();
     run.result.then(wake, wake);
     if (isOwner && hasCooldown) await this.#vetoUnlessWanted(run, invitation, attempt);
+    if (isOwner) return;
+    // Nobody else repeats this recovery, so the new device resumes its role after a full disk.
+    const error: unknown = await run.result.then(
+      () => undefined,
+      (cause: unknown) => cause,
+    );
+    if (!(error instanceof ProtocolError) || error.code !== "Storage") return;
+    onError(error);
+    await reconciler.until(() => false, { deadline: time.epoch() + ROUND_TRIP });
+    await this.#joinWithKit(invitation, attempt, given);
   }
 
   async #vetoUnlessWanted(

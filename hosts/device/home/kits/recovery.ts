@@ -38,6 +38,8 @@ const RETRY = { first: 4, max: 600 };
 const START_WAIT = 5;
 /** Epochs for the steps of the session that follow the commit. Nothing depends on them. */
 const WIND_DOWN = 5;
+/** Epochs after the longest cooldown until the kit's roles are resumed. If a full disk stops one, the other waits for it. */
+const STALL = 600;
 
 const CHANGED = {
   reason: "Conflict",
@@ -99,17 +101,18 @@ class KitRecovery {
     const stop = new AbortController();
     try {
       const failure = await this.#play(anySignal([stop.signal, this.#open.closing]));
-      if (!this.isOver()) this.#fail(failure ?? CHANGED);
+      if (failure !== "stalled" && !this.isOver()) this.#fail(failure ?? CHANGED);
     } catch (error) {
       if (!(error instanceof ProtocolError) || error.code !== "NotAdmitted") throw error;
       if (!this.isOver()) this.#fail(error, error.todo);
     } finally {
       stop.abort();
     }
+    if (!this.isOver()) return this.#run();
   }
 
   /** Runs the kit's roles, and returns the cause if they have failed. */
-  async #play(off: AbortSignal): Promise<Failure | undefined> {
+  async #play(off: AbortSignal): Promise<Failure | "stalled" | undefined> {
     const open = this.#open;
     const id = await this.#visit((view) => this.#finishIfCommitted(view).then(() => view.id));
     if (this.isOver()) return undefined;
@@ -136,8 +139,11 @@ class KitRecovery {
       .then(([settled]) => (outcome = settled))
       .finally(() => open.notify());
     open.notify();
-    await open.until(() => outcome !== undefined || this.isOver(), Infinity);
+    const hasEnded = (): boolean => outcome !== undefined || this.isOver();
+    await open.until(hasEnded, 3 * cooldownOfKit(id) + STALL);
     const refusal = await this.#committing?.catch(() => undefined);
+    open.requireOpen();
+    if (!hasEnded() && refusal === undefined) return "stalled";
     await open.until(() => outcome !== undefined, WIND_DOWN);
     open.requireOpen();
     if (!this.isOver()) await this.#visit((view) => this.#finishIfCommitted(view));

@@ -2,7 +2,7 @@
 import { expect, it } from "vitest";
 import { appOn, noise } from "../../automerge/documents/apps.ts";
 import { DAY, HOUR, World } from "../world/world.ts";
-import { enter, fill, lose, makeKit, recoverWith, statusOf, withKit } from "./scene.ts";
+import { enter, fill, hasSeed, lose, makeKit, recoverWith, statusOf, withKit } from "./scene.ts";
 
 it("refuses a cooldown that is no duration", async () => {
   const world = new World();
@@ -86,3 +86,24 @@ it("says that a recovery has expired while its device was closed", async () => {
   expect(world.device("new").errors.splice(0)).toMatchObject([{ reason: "Expired" }]);
   expect(await statusOf(world, "new")).toMatchObject({ recoveries: [{ state: "failed" }] });
 }, 120_000);
+
+it.each([72, 86, 128, 142])(
+  "completes a recovery whose disk was full for a while from write %i",
+  async (writes) => {
+    const { world, words } = await withKit(["phone"], { threshold: 1 });
+    const check = await fill(world, "phone");
+    await lose(world, "phone");
+    await enter(world, "new", words);
+    const device = world.device("new");
+    let left = writes;
+    device.failsWrite = () => left-- <= 0;
+    await world.open("new");
+    await world.pass(600);
+    device.failsWrite = () => false;
+    await world.pass(HOUR);
+    expect(device.errors.splice(0)).toContainEqual(expect.objectContaining({ code: "Storage" }));
+    await check("new");
+    expect(hasSeed(world, "new", words)).toBe(false);
+  },
+  120_000,
+);
