@@ -20,6 +20,7 @@ import type { NegotiatedClient } from "../../wire/log-client.ts";
 import { PEER_WAIT, otherVoters, voterIds } from "../account/calls.ts";
 import type { AccountContext } from "../account/context.ts";
 import { AccountDevice, partsOf } from "../account/device.ts";
+import { kitsOf } from "../account/kit-records/notes.ts";
 import { Reconciler } from "../account/reconcile.ts";
 import type { PendingWork } from "../account/reconcile.ts";
 import { requireStanding } from "../account/refusal.ts";
@@ -201,6 +202,7 @@ export class OpenDevice {
         },
         onPiece: () => backlog.relay?.notePiece(),
         onConnect: () => backlog.relay?.noteConnection(),
+        hasUnsentKit: () => open?.hasUnsentKit() === true,
       };
       if (storage.saved().place !== undefined) await downloadRelayClient(options, signal);
       open.relay = await openRelay(
@@ -407,6 +409,11 @@ export class OpenDevice {
       if (!isStorage || error.reason !== undefined || this.catchUp !== undefined) throw error;
       throw mayHaveStarted(error, "the operation may have started, and may still complete");
     }
+  }
+
+  /** Returns true while the relay lacks a record that a recovery kit needs. */
+  hasUnsentKit(): boolean {
+    return kitsOf(this.ledger).some((kit) => (this.kitAtRelay?.(kit) ?? "unsent") === "unsent");
   }
 
   requireOpen(todo: string = "Open it again with Home.open"): void {

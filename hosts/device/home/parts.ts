@@ -349,6 +349,7 @@ export async function openRelay(
   options: HomeOptions & {
     readonly network: DeviceNetwork;
     readonly isRestoring: () => boolean;
+    readonly hasUnsentKit: () => boolean;
     readonly onProgress: () => void;
     readonly onPiece: () => void;
     readonly onConnect: () => void;
@@ -374,6 +375,7 @@ export async function openRelay(
     positions: positionStore(store, "mailbox", mailboxPosition),
     lastNotice: positionStore(store, "channel-notice", record({ encoded: bytes() })),
     recoverySet: recoveryContents(storage),
+    hasUnsentKit: options.hasUnsentKit,
     keep: (next) => save({ place: next }),
   });
   closers.unshift(() => network.flush(), relay.leave);

@@ -37,16 +37,21 @@ export function announceUse(open: OpenDevice, { key, bytes }: DocumentLog): bool
       writeRecord(context, "UsedLog", { id: key.id });
       sets?.flush();
     } catch (error) {
+      if (!(error instanceof ProtocolError) || error.code !== "Storage") throw error;
       // With a full disk, the relay is the only place that can still take the changes.
-      if (error instanceof ProtocolError && error.code === "Storage") return true;
-      throw error;
+      if (kitsOf(open.ledger).length === 0) return true;
     }
   }
   if (bytes > 0) return true;
-  const wraps = readRecords(context, "WrappedDataKey").filter(
-    ({ id, isByVoter }) => id === key.id && isByVoter,
-  );
-  if (kitsOf(open.ledger).some((kit) => wraps.every(({ to }) => to !== kit.id))) return false;
+  if (!isWrappedForKits(open, key.id)) return false;
   // A relay that is too full for the record must still get the chance to refuse the post.
   return sets?.isComplete !== false || sets.isRefused;
+}
+
+/** Returns true if the ledger has the data key as wrapped for each recovery kit. */
+export function isWrappedForKits(open: OpenDevice, keyId: string): boolean {
+  const wraps = readRecords(partsOf(open.account), "WrappedDataKey").filter(
+    ({ id, isByVoter }) => id === keyId && isByVoter,
+  );
+  return kitsOf(open.ledger).every((kit) => wraps.some(({ to }) => to === kit.id));
 }

@@ -26,7 +26,7 @@ import type { OpenDevice } from "../lifecycle.ts";
 import { isRetired } from "./authors.ts";
 import { announcement } from "./batch.ts";
 import type { DocumentLibrary } from "./library.ts";
-import { announceUse } from "./log-use.ts";
+import { announceUse, isWrappedForKits } from "./log-use.ts";
 import type { DocumentLog } from "./log.ts";
 import type { DocumentLogs } from "./logs.ts";
 import { sizeOf } from "./part.ts";
@@ -411,11 +411,12 @@ export class Uploader {
 
   /**
    * Returns true if the relay or the guardians have the current data key's escrow, the copy that a
-   * recovery can decrypt.
+   * recovery can decrypt. Each recovery kit must also find the key at the relay.
    */
   #isKeyEscrowed(): boolean {
-    const { open } = this.#options;
+    const { open, logs } = this.#options;
     const { packages, recoverySet } = partsOf(open.account);
+    if (!isWrappedForKits(open, logs.current?.key.id ?? "") || open.hasUnsentKit()) return false;
     return (
       open.relay?.accountChannel.storedSets.isComplete === true ||
       open.ledger.state.constitution.keys

@@ -185,6 +185,7 @@ export class KitUpkeep {
       due.push(work(ledger.state.constitution.hash, async () => ledger.receive(commit, [])));
     if (standing !== "voter") return due;
     if (kits.length > 0) this.#fillRecoverySet(relay);
+    relay.accountChannel.storedSets.discardSuperseded();
     const tips = new Set(paths.map(({ anchor, path }) => (path.at(-1)?.result ?? anchor).hash));
     for (const { log, message, secret } of this.#missing(logs, relay, tips, unvoted))
       due.push(work(`${log.losses} ${sha256Hex(message)}`, () => log.append(message, secret)));

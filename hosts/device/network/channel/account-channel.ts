@@ -4,6 +4,7 @@
  * removed member knows the channel's key, so the others rotate it. The new key is announced on the
  * `Board`, a log whose own key never changes, where a device that was offline finds it.
  */
+import { ProtocolError } from "../../../../dsl/errors/errors.ts";
 import type { Device } from "../../../../runtime/event/device.ts";
 import { oneByOne } from "../../../../runtime/event/one-by-one.ts";
 import type { MemoryLedger } from "../../../../runtime/ledger/memory.ts";
@@ -35,6 +36,8 @@ export interface AccountChannelOptions {
   readonly lastNotice?: PositionStore<{ readonly encoded: Uint8Array }>;
   /** The events that the relay keeps without expiry, because a recovery needs them. */
   readonly recoverySet?: RecoveryContents;
+  /** See `StoredSets.discardSuperseded`. */
+  readonly hasUnsentKit?: () => boolean;
   /** Called when more has been read from the relay. */
   readonly onProgress?: () => void;
   /** Called for each page of the relay's stored messages that is not the last. */
@@ -93,6 +96,8 @@ const REPEATS_AFTER = 2;
  * joining during a rotation. It is shorter than `ROTATES_AFTER`.
  */
 const ANSWERS_AFTER = 1;
+/** Epochs between two attempts to store a new channel key on a full disk. */
+const STORES_AGAIN_AFTER = 5;
 
 /** The components that depend on the current channel key, and are recreated after a rotation. */
 interface Parts {
@@ -121,6 +126,7 @@ export class AccountChannel {
    */
   #readingAhead: { readonly stuckAt: string; commitment?: string; stop?: () => void } | undefined;
   #pendingRefreshes = 0;
+  #cancelRetry: (() => void) | undefined;
   #isClosed = false;
 
   constructor(options: AccountChannelOptions) {
@@ -228,6 +234,7 @@ export class AccountChannel {
     this.storedSets.close();
     this.#unsubscribe();
     this.#timer?.cancel();
+    this.#cancelRetry?.();
     this.board.close();
     this.#closeKeyedParts();
   }
@@ -269,13 +276,25 @@ export class AccountChannel {
    * Queues a check of the key announcements, which may switch to a new key or schedule a rotation.
    */
   refresh(): void {
+    this.#queueCheck(this.#options.onError);
+  }
+
+  /** Repeats the check after a disk error, since no event signals that the disk has space again. */
+  #queueCheck(onDiskError?: (error: unknown) => void): void {
+    const { time, onError } = this.#options;
     this.#pendingRefreshes += 1;
     this.#serially(() =>
       this.#followAnnouncements().finally(() => {
         this.#pendingRefreshes -= 1;
         if (!this.#isClosed && this.state === "locked-out") this.#options.onProgress?.();
       }),
-    ).catch(this.#options.onError);
+    ).catch((error: unknown) => {
+      if (!(error instanceof ProtocolError) || error.code !== "Storage") return onError(error);
+      this.#cancelRetry?.();
+      if (!this.#isClosed)
+        this.#cancelRetry = time.at(time.epoch() + STORES_AGAIN_AFTER, () => this.#queueCheck());
+      onDiskError?.(error);
+    });
   }
 
   /**

@@ -23,6 +23,8 @@ interface StoredSetsOptions extends Omit<StoredSetOptions, "relayChannel"> {
   readonly relay: NegotiatedClient;
   /** Selects the events to store. Without it, none are stored. */
   readonly recoverySet?: RecoveryContents;
+  /** Returns true while a recovery kit may be unable to read the records under the current channel key. */
+  readonly hasUnsentKit?: () => boolean;
 }
 
 /**
@@ -123,7 +125,7 @@ export class StoredSets {
     const logs = this.#options.relay.logs?.();
     const contents = this.#options.recoverySet?.[part];
     const onProgress = (): void => {
-      this.#discardSuperseded();
+      this.discardSuperseded();
       this.#options.onProgress();
     };
     return (
@@ -134,13 +136,14 @@ export class StoredSets {
   }
 
   /**
-   * Deletes the records under earlier channel keys once the current set is complete. A failure is
-   * ignored, since a leftover copy only takes space.
+   * Deletes the records under earlier channel keys once the current set is complete, and each kit can
+   * read it. A failure is ignored, since a leftover copy only takes space.
    */
-  #discardSuperseded(): void {
+  discardSuperseded(): void {
     const { ledger, device } = this.#options;
     const isVoter = ledger.state.constitution.voters.some(({ id }) => id === device);
     if (this.#superseded.length === 0 || !isVoter || !this.isComplete) return;
+    if (this.#options.hasUnsentKit?.() === true) return;
     for (const set of this.#superseded.splice(0)) set.discard().catch(() => undefined);
   }
 }

@@ -6,6 +6,7 @@ import { DAY } from "../world/world.ts";
 import { enter, fill, hasSeed, lose, makeKit, recoverWith, statusOf, withKit } from "./scene.ts";
 import { openDevices } from "../../../../hosts/device/home/lifecycle.ts";
 import { documentCustody } from "../../../../hosts/device/home/documents/custody.ts";
+import { secretNotes } from "../../../../hosts/device/account/secret-records.ts";
 import { found } from "../../../runtime/stage.ts";
 
 it("recovers an account without a key, a year later and then again", async () => {
@@ -334,3 +335,26 @@ it("fails checkKit while the relay refuses documents that it has deleted", async
   expect(await world.run(home.checkKit(words))).toBe(false);
   expect(await statusOf(world, "phone")).toMatchObject({ recoverable: false });
 });
+
+it.each(["is lost", "gets space"])(
+  "keeps the documents for the other kit if the disk fills up during revokeKit, and the device %s",
+  async (how) => {
+    const { world, home, words } = await withKit(["phone"]);
+    const { id } = await makeKit(world, "phone");
+    const check = await fill(world, "phone");
+    // The next data key is announced, and cannot be wrapped for the kit.
+    found(openDevices.get(home)).ledger.subscribe((event) => {
+      if (secretNotes.NewDataKey.matches(event)) world.device("phone").failsWrite = () => true;
+    });
+    await world.run(home.revokeKit(id));
+    await world.pass(60);
+    if (how === "is lost") world.crash("phone");
+    else {
+      world.device("phone").failsWrite = () => false;
+      await world.pass(60);
+      await lose(world, "phone");
+    }
+    await recoverWith(world, "new", words);
+    await check("new");
+  },
+);
