@@ -9,7 +9,8 @@ import type { TimeSource } from "../../runtime/index.ts";
 import type { Keyboard } from "../terminal/keyboard.ts";
 import type { CommandContext, Commands } from "./command.ts";
 import { parseDuration } from "./command.ts";
-import { AFTER_THEFT } from "./recovery.ts";
+import { AFTER_THEFT, durationInWords } from "./recovery.ts";
+import { cooldownOfKit } from "../../runtime/account/kit.ts";
 
 const WORDS = 24;
 const COLUMNS = 4;
@@ -21,14 +22,17 @@ export function kitCommands({ home, print }: CommandContext): Commands {
       usage: "[cooldown]",
       summary:
         "show 24 words that bring the account back; with a cooldown such as 2d, the devices can veto their use",
-      run: async ({ words: [cooldown], signal }) => {
-        const { id, words, relay } = await home.makeRecoveryKit({
-          cooldown: cooldown === undefined ? 0 : parseDuration("cooldown", cooldown),
-          signal,
-        });
+      run: async ({ text, signal }) => {
+        const cooldown = text.trim() === "" ? 0 : parseDuration("cooldown", text.trim());
+        const { id, words, relay } = await home.makeRecoveryKit({ cooldown, signal });
         print(`Write down the words of ${id} and the relay's URL. They are shown only once.`);
         for (const line of numberedRows(words)) print(line);
         print(`Relay URL: ${relay}`);
+        print(
+          cooldown === 0
+            ? "This kit has no cooldown, so no device can veto its use."
+            : `The devices can veto its use for ${durationInWords(cooldownOfKit(id))}.`,
+        );
         print(
           "Whoever has both can read every key and document. Type check-kit to test your copy.",
         );

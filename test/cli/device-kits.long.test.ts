@@ -50,6 +50,7 @@ it("makes a kit, checks it as pasted, and recovers the only device from it", asy
   const phone = await seatIn(world, "phone", false);
   await phone.answers("share 1", /can use/);
   const key = await phone.answers("derive mail ada", /^mail ada/);
+  await phone.answers("make-kit 2 days", /cooldown cannot be "2 days"/);
   phone.type("make-kit");
   const paper = await paperOf(phone);
   const { id, rows, words } = paper;
