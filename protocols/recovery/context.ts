@@ -69,7 +69,8 @@ export interface RecoveryRequest {
   /**
    * A short code for the account's membership after the recovery (see `codeOf`). A guardian
    * compares it by phone with the owner, who reads it from the new device, so that all approve the
-   * same devices and keys. Absent on the owner's existing devices, which do not know the new ones.
+   * same devices and keys. Absent on the owner's existing devices, which do not know the new ones,
+   * and for a recovery kit.
    */
   readonly code?: string;
   /** Id of the guardian or recovery kit that started the recovery. */

@@ -72,12 +72,13 @@ export interface Policy {
 export interface RecoveryPolicy {
   /**
    * How long the owner's devices can veto a recovery: a duration such as `"2d"`, or a number of epochs. A guardian
-   * refuses a recovery with a shorter cooldown than its own.
+   * refuses a recovery with a shorter cooldown than its own. It does not apply to a recovery kit, which has its own.
    */
   readonly cooldown: number | Duration;
   /**
    * Whether the recovery should go ahead. A guardian's user calls the owner and compares `request.code` with the code on
    * the new device. On a device that the owner still has, a refusal is a veto. Without this function, the device refuses.
+   * A request with `isByKit` has no code: ask whether the user has entered the kit's words.
    */
   readonly isWanted?: (request: RecoveryRequest, asking: Asking) => Awaitable<boolean | Verdict>;
 }
