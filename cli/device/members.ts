@@ -100,7 +100,8 @@ export function recoveryCommands({ home, print, cooldown }: CommandContext): Com
     "cancel-recovery": {
       methods: ["cancelRecovery"],
       usage: "",
-      summary: "on a guardian: withdraw from a recovery that is not committed",
+      summary:
+        "on a guardian, or a kit's new device: withdraw from a recovery that is not committed",
       run: async () => {
         await home.cancelRecovery();
         print("This device has withdrawn from any recovery that is not committed.");

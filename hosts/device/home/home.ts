@@ -345,10 +345,12 @@ export class Home {
 
   /**
    * On a guardian: withdraws from any recovery that is not committed. If this guardian started the
-   * recovery, that ends it for all.
+   * recovery, that ends it for all. On a kit's new device: ends its recovery, and erases the words.
    */
   async cancelRecovery(): Promise<void> {
-    return this.#callWhenReady((account) => account.cancelRecovery());
+    return this.#callWhenReady(
+      (account) => this.#open.cancelKitRecovery?.() ?? account.cancelRecovery(),
+    );
   }
 
   /**

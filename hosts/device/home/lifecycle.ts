@@ -100,6 +100,8 @@ export class OpenDevice {
   /** Finds a change of members that this device has missed. See `OwnRecords.missedChange`. */
   missedChange: AccountContext["hooks"]["missedChange"];
   kitAtRelay: AccountContext["hooks"]["kitAtRelay"];
+  /** Set on a device that was opened with a kit's seed. */
+  cancelKitRecovery: (() => Promise<void>) | undefined;
   /**
    * Runs the background work, and lists the waits, that must go on while a restored device catches
    * up. The account's own reconciler is stopped meanwhile.

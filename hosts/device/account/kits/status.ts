@@ -11,6 +11,7 @@ import type { DataKeys } from "../secrets/data-keys.ts";
 import { idsOf, isSameSharing } from "../sharing.ts";
 import { isIssued, kitMembers, kitsOf } from "../kit-records/notes.ts";
 import { completeKeysets, isKeptBy, neededShares } from "../kit-records/sealed-shares.ts";
+import { voterIds } from "../calls.ts";
 
 /** The state of one recovery kit. @tier advanced */
 export interface KitStatus {
@@ -49,6 +50,8 @@ export async function reportKits(context: KeyContext, dataKeys: DataKeys): Promi
     kits.push({ id, recoverable, ...present({ cooldown: cooldownOfKit(id) || undefined }) });
     if (state === "stored") keysets.push(...sealedKeysets(context, id));
     const errors = state === "stored" ? unsealable(context, id) : [OBSTACLES[state]];
+    // Only voters post to the relay.
+    if (state === "unsent" && !voterIds(context).includes(context.device.id)) continue;
     pending.push(...errors.map((error) => ({ kind: "kit", subject: id, waitingFor: [], error })));
   }
   return { kits, keysets, pending };

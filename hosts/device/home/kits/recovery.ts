@@ -7,7 +7,7 @@ import { ProtocolError, accepted, rejected } from "../../../../dsl/index.ts";
 import type { Verdict } from "../../../../dsl/index.ts";
 import { publicPackageOf } from "../../../../protocols/shared-key.ts";
 import { equalBytes } from "../../../../runtime/crypto/hash.ts";
-import type { SignedEvent } from "../../../../runtime/index.ts";
+import type { SessionRun, SignedEvent } from "../../../../runtime/index.ts";
 import { cooldownOfKit } from "../../../../runtime/account/kit.ts";
 import { anySignal } from "../../../../runtime/time/signals.ts";
 import { partsOf } from "../../account/device.ts";
@@ -46,6 +46,7 @@ const CHANGED = {
   what: "the account's members or keys have changed since the words were entered",
 } as const;
 const VETOED = { reason: "Vetoed", what: "one of the account's devices has vetoed it" } as const;
+const WITHDRAWN = { reason: "Cancelled", what: "the recovery was withdrawn" } as const;
 const EXPIRED = {
   reason: "Expired",
   what: "it has expired, since this device was not online in the two weeks after the cooldown",
@@ -57,6 +58,7 @@ export async function resumeKitRecovery(open: OpenDevice): Promise<void> {
   const { store } = open.storage;
   if (!hasSeed(store)) return;
   const recovery = new KitRecovery(open, loadSeed(store));
+  open.cancelKitRecovery = () => recovery.cancel();
   open.reconciler.add({
     kind: "recovery",
     on: "all",
@@ -69,7 +71,8 @@ class KitRecovery {
   readonly #open: OpenDevice;
   readonly #secrets: KitSecrets;
   #stored: StoredSeed;
-  #isOver = false;
+  #state: "running" | "withdrawing" | "over" = "running";
+  #session: SessionRun<unknown> | undefined;
   /** The commit in progress. It may succeed even if the session fails meanwhile. */
   #committing: Promise<Failure | undefined> | undefined;
 
@@ -81,7 +84,7 @@ class KitRecovery {
 
   /** Returns true once the recovery has committed or failed. */
   isOver(): boolean {
-    return this.#isOver;
+    return this.#state === "over";
   }
 
   get hasBegun(): boolean {
@@ -94,6 +97,16 @@ class KitRecovery {
     // A device that announces a channel key does not know this one, but seals the key to the kit.
     const run = (): Promise<void> => this.#visit((view) => this.#finishIfCommitted(view));
     return [...work, { subject: "channel key", waitingFor: [], run }];
+  }
+
+  /** Ends the attempt, unless the succession shows that it has committed. */
+  async cancel(): Promise<void> {
+    if (this.isOver()) return;
+    this.#state = "withdrawing";
+    this.#session?.cancel(WITHDRAWN.what);
+    if (await this.#open.untilRead(() => this.isOver())) return;
+    const todo = "Connect this device, and call cancelRecovery again";
+    throw this.#open.error("Timeout", "withdrawing the recovery needs the relay", todo);
   }
 
   /** Throws if it must be repeated, as on a full disk. */
@@ -134,6 +147,8 @@ class KitRecovery {
       sponsor.resume(this.#stored.session ?? "") ?? (await sponsor.start(this.#stored.lost));
     if (!this.isOver() && run.session.id !== this.#stored.session)
       saveSeed(open.storage.store, (this.#stored = { ...this.#stored, session: run.session.id }));
+    this.#session = run;
+    if (this.#state === "withdrawing") run.cancel(WITHDRAWN.what);
     let outcome: PromiseSettledResult<unknown> | undefined;
     void Promise.allSettled([run.result])
       .then(([settled]) => (outcome = settled))
@@ -171,6 +186,7 @@ class KitRecovery {
     return this.#visit(async (view) => {
       await this.#finishIfCommitted(view);
       if (this.isOver()) return undefined;
+      if (this.#state === "withdrawing") return WITHDRAWN;
       const base = beforeAdmission(ledger)?.constitution;
       if (attempt === undefined || base?.hash !== view.ledger.state.constitution.hash)
         return CHANGED;
@@ -238,7 +254,7 @@ class KitRecovery {
     const open = this.#open;
     open.requireOpen();
     eraseSeed(open.storage.store);
-    this.#isOver = true;
+    this.#state = "over";
     open.account.reconcile();
     open.notify();
   }
@@ -247,7 +263,9 @@ class KitRecovery {
     { reason = "Failed", what }: Failure,
     todo: string = "Close this device, and call recoverAccount again with the same folder and name",
   ): void {
+    const wasWithdrawn = this.#state === "withdrawing";
     this.#end();
+    if (wasWithdrawn) return;
     this.#open.options.onError(
       this.#open.aborted(reason, `the recovery has failed: ${what}`, todo),
     );

@@ -107,3 +107,19 @@ it.each([72, 86, 128, 142])(
   },
   120_000,
 );
+
+it("lets the new device withdraw during the cooldown", async () => {
+  const { world, words } = await withKit(["laptop", "phone"], { cooldown: "2d" });
+  await lose(world, "phone");
+  await enter(world, "new", words);
+  const home = await world.open("new");
+  await world.pass(HOUR);
+  expect((await home.status()).pending.filter(({ kind }) => kind === "kit")).toEqual([]);
+  await world.run(home.cancelRecovery());
+  expect(hasSeed(world, "new", words)).toBe(false);
+  await world.pass(3 * DAY);
+  for (const name of ["laptop", "new"])
+    expect(await statusOf(world, name)).toMatchObject({ recoveries: [{ state: "failed" }] });
+  expect(await statusOf(world, "laptop")).toMatchObject({ standing: "voter", recoverable: true });
+  expect(world.device("new").errors).toEqual([]);
+}, 120_000);
