@@ -3,7 +3,7 @@ import type { ReactNode } from "react";
 
 /** The page to print. It has everything that a recovery needs, for a reader years from now. */
 export function Sheet({
-  kit: { id, words },
+  kit: { id, words, relay },
   onNext,
 }: {
   kit: RecoveryKit;
@@ -23,7 +23,7 @@ export function Sheet({
       </ol>
       <dl>
         <dt>Relay address</dt>
-        <dd>{kit.relay}</dd>
+        <dd>{relay}</dd>
         <dt>Name of this kit</dt>
         <dd>{id}</dd>
       </dl>

@@ -73,13 +73,12 @@ function unsealable(context: KeyContext, kit: string): readonly string[] {
 /** Returns the names of the keys that the kit has, and that no device, guardian or other kit could bring back. */
 export function keysOnlyIn(context: KeyContext, kit: string): readonly string[] {
   const { ledger, packages } = context;
-  const elsewhere = idsOf(kitMembers(ledger))
-    .filter((id) => id !== kit && isIssued(ledger, id))
-    .flatMap((id) => sealedKeysets(context, id));
+  const others = idsOf(kitMembers(ledger)).filter((id) => id !== kit && isIssued(ledger, id));
+  const elsewhere = new Set(others.flatMap((id) => sealedKeysets(context, id)));
   const own = neededShares(ledger).filter(({ note }) => note.payload.to === kit);
   return (isIssued(ledger, kit) ? completeKeysets(own) : [])
     .filter((keyset) => isStranded(context, keyset) && dueSharing(context, keyset) === undefined)
-    .filter((keyset) => !elsewhere.includes(keyset) && packages.recoverable(keyset) === undefined);
+    .filter((keyset) => !elsewhere.has(keyset) && packages.recoverable(keyset) === undefined);
 }
 
 /** Returns true if the ledger has every key and data key sealed to the kit. */

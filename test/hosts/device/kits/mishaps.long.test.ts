@@ -24,7 +24,9 @@ it("returns only words that the relay knows, whenever the connection drops", asy
     let left = appends;
     if (left < 0) world.offline("phone");
     world.relay.onAppend = () => void (left-- === 0 && world.offline("phone"));
-    const kit = await makeKit(world, "phone").catch((error) => void outcomes.add(error.code));
+    const kit = await makeKit(world, "phone").catch(
+      (error: { code: string }) => void outcomes.add(error.code),
+    );
     world.relay.onAppend = () => undefined;
     if (kit === undefined) continue;
     outcomes.add(left >= 0 ? "undisturbed" : "returned");
