@@ -429,6 +429,11 @@ class FolderLedger {
     }
     this.#log.appendClosed(toRemove.flatMap(({ closed }) => closed));
     this.#log.append([...events.values()]);
+    const kept = contents.events
+      .filter((file) => !toRemove.includes(file))
+      .map(({ file, bytes }) => ({ file, bytes }));
+    // Stop listing the files first, or a crash would make them look lost. Their valid lengths still apply.
+    if (toRemove.length + leaves.size > 0) this.#writeState(kept, leaves, contents.state?.cut);
     for (const { file, fault } of faulty) {
       // A torn file's intact records were copied above. Any other faulty file is kept for
       // inspection.
@@ -442,9 +447,6 @@ class FolderLedger {
     for (const file of files.list(this.#folder)) {
       if (file.endsWith(TEMPORARY)) files.remove(at(file));
     }
-    const kept = contents.events
-      .filter((file) => !toRemove.includes(file))
-      .map(({ file, bytes }) => ({ file, bytes }));
     const copied = new Set(files.list(this.#folder).map(sessionOf));
     for (const id of this.ledger.sessionsInMemory()) if (!copied.has(id)) this.#staleCopies.add(id);
     this.#writeState(kept);
@@ -465,7 +467,11 @@ class FolderLedger {
    * Writes the state file: the folder's logs and copies, and the pending and quarantined events.
    * `kept` are the logs of earlier incarnations, and copies in `toRemove` are not listed.
    */
-  #writeState(kept: readonly FileLength[], toRemove: ReadonlySet<string> = new Set()): void {
+  #writeState(
+    kept: readonly FileLength[],
+    toRemove: ReadonlySet<string> = new Set(),
+    earlierCut: readonly FileLength[] = [],
+  ): void {
     const copies = this.#files
       .list(this.#folder)
       .filter((file) => kindOf(file) === "document" && !toRemove.has(file));
@@ -475,7 +481,7 @@ class FolderLedger {
       incarnation: this.report.incarnation,
       events: this.ledger.total,
       files: [...kept, ...this.#log.written(), ...copies.map((file) => ({ file, bytes: 0 }))],
-      cut: this.#log.cut(),
+      cut: [...earlierCut, ...this.#log.cut()],
       waiting: this.ledger.waiting().map(({ bytes }) => bytes),
       refusals: this.ledger.quarantined().filter(this.ledger.isStillRefused).map(storedRefusal),
     });

@@ -394,3 +394,27 @@ describe("a device that comes back", () => {
     }
   });
 });
+
+test("a power cut while a torn log is repaired makes no file look lost", () => {
+  const events = someEvents(3);
+  for (let at = 0, isCut = true; isCut; at += 1) {
+    const files = new SimulatedDisk(() => 0.9);
+    const open = openAlice(files);
+    for (const { bytes } of events) open.ledger.append(bytes);
+    open.close();
+    const log = [...files.snapshot().keys()].find((path) => path.includes("/events-")) ?? "";
+    files.append(log, Uint8Array.of(0));
+    files.sync(log);
+    files.plan = { at: files.calls + at, kind: "power" };
+    try {
+      openAlice(files);
+    } catch (error) {
+      if (files.hasPower) throw error;
+    }
+    isCut = !files.hasPower;
+    files.reboot();
+    const { ledger, report } = openAlice(files);
+    expect(heldBy(ledger)).toEqual(hashesOf(events));
+    expect(report.problems.filter(({ fault }) => fault === "Missing")).toEqual([]);
+  }
+});
