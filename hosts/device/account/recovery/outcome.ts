@@ -117,14 +117,14 @@ export class RecoveryOutcomes {
 
   /**
    * Returns true if there is a committed recovery that this device has not adopted, and that it can
-   * either adopt or report. It can do neither if it has missed an earlier change, such as a manual
+   * either adopt or report, at least after a kit's cooldown. It can do neither if it has missed an earlier change, such as a manual
    * override.
    */
   hasUnadopted(): boolean {
     const { recoveries, device } = this.#context;
     const canAdoptOrReport = (attempt: Attempt): boolean =>
       this.#baseIfJustAdmitted(attempt) !== undefined ||
-      (recoveries.isAuthentic(attempt) &&
+      ((recoveries.isAuthentic(attempt) || recoveries.awaitsVerdict(attempt)) &&
         (recoveries.request(attempt).remove.includes(device.id) ||
           this.#knownBase(attempt) !== undefined));
     return recoveries.sessions
