@@ -113,7 +113,10 @@ export class Life {
   get constitution(): Constitution {
     const adopted = this.open
       .map((id) => this.home(id))
-      .filter(({ id, constitution }) => constitution.voters.some((voter) => voter.id === id))
+      // A member that knows of its removal has seen the votes, perhaps before any voter that is still open.
+      .filter(({ id, constitution: { voters, former } }) =>
+        [...voters, ...former].some((one) => one.id === id),
+      )
       .map(({ constitution }) => constitution);
     const [latest] = [...adopted, this.#constitution ?? []]
       .flat()
