@@ -117,8 +117,8 @@ export class RecoveryOutcomes {
 
   /**
    * Returns true if there is a committed recovery that this device has not adopted, and that it can
-   * either adopt or report, at least after a kit's cooldown. It can do neither if it has missed an earlier change, such as a manual
-   * override.
+   * either adopt or report, at least after a kit's cooldown. It can do neither if it has missed an
+   * earlier change, such as a manual override.
    */
   hasUnadopted(): boolean {
     const { recoveries, device } = this.#context;

@@ -12,6 +12,11 @@ import { covers } from "../documents/model.ts";
 import type { Life } from "../life.ts";
 import { ADVICE, validKits } from "./calls.ts";
 import type { PaperKit } from "./model.ts";
+import type { KitView } from "../../../../../hosts/device/home/kits/look-up.ts";
+import { linksFrom } from "../../../../../hosts/device/account/kits/succession.ts";
+import { openDevices } from "../../../../../hosts/device/home/lifecycle.ts";
+import { ProtocolError } from "../../../../../dsl/index.ts";
+import { equalBytes } from "../../../../../runtime/crypto/hash.ts";
 
 /** @param online the devices that are online and have the latest constitution */
 export async function checkKits(
@@ -52,19 +57,28 @@ function isToReplace(advice = ""): boolean {
 }
 
 /** Reads the relay with the words alone. Unlike `checkKit`, that has no device upload anything. */
-async function checkOpens(life: Life, id: string, kit: PaperKit): Promise<void> {
-  const { world, model } = life;
-  const [home, host] = [life.home(id), hostOf(life, id)];
-  const { hash, keys } = home.constitution;
-  const dataKeys = await world.run(partsOf(home.account).dataKeys.all());
+function readWith<Result>(
+  { world }: Life,
+  host: string,
+  kit: PaperKit,
+  use: (view: KitView) => Promise<Result>,
+): Promise<Result> {
   const options: VisitOptions = {
     connect: async (url) => world.relay.connect(() => true, url),
     time: world.device("reader").options().time,
     signal: undefined,
   };
+  return withKitView(`ws://${host}`, kitSecrets(seedOf(kit.words)), options, use);
+}
+
+async function checkOpens(life: Life, id: string, kit: PaperKit): Promise<void> {
+  const { world, model } = life;
+  const [home, host] = [life.home(id), hostOf(life, id)];
+  const { hash, keys } = home.constitution;
+  const dataKeys = await world.run(partsOf(home.account).dataKeys.all());
   const claim = `${id} counts ${kit.id}, but its words`;
   await world.run(
-    withKitView(`ws://${host}`, kitSecrets(seedOf(kit.words)), options, async (view) => {
+    readWith(life, host, kit, async (view) => {
       assert(view.ledger.state.past(hash) !== undefined, `${claim} find other members`);
       if (view.ledger.state.constitution.hash !== hash) return;
       for (const key of keys)
@@ -83,7 +97,9 @@ async function checkRevoked(life: Life): Promise<void> {
   const valid = validKits(life);
   for (const kit of life.model.kits.papers.values()) {
     if (valid.includes(kit)) continue;
-    const relay = `ws://${hostOf(life, life.pick(life.callers))}`;
+    const on = life.pick(life.callers);
+    if (kit.isBehind && kit.host === undefined && (await findsOnlyBackup(life, on, kit))) continue;
+    const relay = `ws://${hostOf(life, on)}`;
     const options = life.world.device("thief").options();
     await assert.rejects(
       life.world.run(recoverAccount(options, "thief", { relay, words: kit.words }, options.time)),
@@ -91,6 +107,35 @@ async function checkRevoked(life: Life): Promise<void> {
       `the revoked ${kit.id} is not refused`,
     );
   }
+}
+
+/**
+ * A kit that has fallen behind cannot verify its revocation, so a restored relay gives it the state
+ * of the backup. Returns true in that case, after checking that it gets nothing current.
+ */
+async function findsOnlyBackup(life: Life, on: string, kit: PaperKit): Promise<boolean> {
+  const home = life.home(on);
+  const { ledger, dataKeys } = partsOf(home.account);
+  const check = async (view: KitView): Promise<boolean> => {
+    const provable = linksFrom(ledger, view.ledger.state.constitution.hash);
+    for (const { members } of [
+      view.ledger.state.constitution,
+      ...provable.map((one) => one.result),
+    ])
+      assert(
+        members.some(({ id }) => id === kit.id),
+        `the relay lacks the revocation of ${kit.id}`,
+      );
+    const { roomKey } = openDevices.get(home)?.relay?.place() ?? assert.fail("no relay");
+    assert(!view.roomKeys.some((key) => equalBytes(key, roomKey)), `${kit.id} has the channel key`);
+    for (const { id } of await openDataKeys(view))
+      assert(!dataKeys.currentIds().includes(id), `${kit.id} has a current data key`);
+    return true;
+  };
+  return life.world.run(readWith(life, hostOf(life, on), kit, check)).catch((error: unknown) => {
+    if (error instanceof ProtocolError && error.code === "NotAdmitted") return false;
+    throw error;
+  });
 }
 
 /** The key store encrypts its files, so the seed's own record shows by its name. */

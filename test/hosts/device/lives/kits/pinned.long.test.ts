@@ -6,6 +6,7 @@ it.each([
   ["finds a channel key whose announcement was repeated at a new relay", 201],
   ["proves a recovery in a receipt after the removal of one of its guardians", 238],
   ["leaves no member behind while it decides on a kit with a cooldown", 5004],
+  ["gives a revoked kit that had fallen behind only a restored backup", 6012],
 ])("%s", async (_, seed) => {
   expect(await randomLifeWithKits(seed, 12)).toContainEqual(
     expect.stringMatching(/everybody comes online/),
