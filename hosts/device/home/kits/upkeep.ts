@@ -218,13 +218,17 @@ export class KitUpkeep {
     );
   }
 
-  /** Returns the constitution that has added each kit. A revoked kit must be able to read its revocation. */
+  /**
+   * Returns the constitution that has added each kit, since a revoked one must be able to read its
+   * revocation. Also returns the first, since a new device's receipts need the proofs from there on.
+   */
   #anchors(): readonly Constitution[] {
     const { ledger } = this.#open;
     const lineage = lineageOf(ledger);
-    return allKits(ledger.state.constitution).flatMap(
+    const anchors = allKits(ledger.state.constitution).flatMap(
       ({ id }) => lineage.findLast(({ members }) => idsOf(members).includes(id)) ?? [],
     );
+    return [...anchors, ...lineage.filter(({ hash }) => hash === ledger.account)];
   }
 
   /** @param tips the hashes of the constitutions at which the succession ends */

@@ -7,6 +7,7 @@ it.each([
   ["proves a recovery in a receipt after the removal of one of its guardians", 238],
   ["leaves no member behind while it decides on a kit with a cooldown", 5004],
   ["gives a revoked kit that had fallen behind only a restored backup", 6012],
+  ["proves in a receipt the loss of a device before the kit was made", 7051],
 ])("%s", async (_, seed) => {
   expect(await randomLifeWithKits(seed, 12)).toContainEqual(
     expect.stringMatching(/everybody comes online/),
