@@ -150,7 +150,11 @@ class RelayMove {
     const { accountChannel } = relay;
     const { moves } = accountChannel;
     const { arrival, departure } = moves.announce(from, url, this.#open.time.epoch());
-    await this.#appendAndConfirm(url, moves.channel, arrival, "new");
+    const postAtNew = (message: Uint8Array): Promise<readonly Uint8Array[]> =>
+      this.#appendAndConfirm(url, moves.channel, message, "new");
+    // See `moves.ts` for the order of the announcements.
+    const isReturn = url !== from && moves.hasLeft(await postAtNew(moves.probe()));
+    if (!isReturn) await postAtNew(arrival);
     if (url !== from) {
       // Record the move even if the relay does not confirm the announcement, which may still take
       // effect.
@@ -173,6 +177,7 @@ class RelayMove {
       "the move was announced, but the new relay stopped answering or another change came first",
       "Call moveRelay again",
     );
+    if (isReturn) await postAtNew(arrival);
     let isOldMailboxRetired = false;
     relay.accountChannel.mailboxes.retireAutomerge().then(
       () => (isOldMailboxRetired = true),
@@ -201,14 +206,14 @@ class RelayMove {
 
   /**
    * Appends a message at a relay, and confirms it by reading it back on a second connection,
-   * because an Automerge sync server acknowledges nothing.
+   * because an Automerge sync server acknowledges nothing. Returns the log's messages.
    */
   async #appendAndConfirm(
     url: string,
     channel: string,
     message: Uint8Array,
     relayLabel: "current" | "new",
-  ): Promise<void> {
+  ): Promise<readonly Uint8Array[]> {
     this.awaited = () => relayAwaited(relayLabel);
     const seen: Uint8Array[] = [];
     const isStored = (): boolean => seen.some((each) => equalBytes(each, message));
@@ -222,6 +227,7 @@ class RelayMove {
       );
       if (!isStored()) throw errors[0];
     });
+    return seen;
   }
 
   /**

@@ -9,9 +9,12 @@ import { connectClient } from "./connect.ts";
 import type { AccountPlace, RelayAccess } from "../transport/place.ts";
 import { AccountChannel } from "./channel/account-channel.ts";
 import type { AccountChannelOptions, ChannelState } from "./channel/account-channel.ts";
+import type { Move } from "./channel/moves.ts";
 
 export interface RelayOptions
-  extends RelayAccess, Omit<AccountChannelOptions, "relay" | "kept" | "keep" | "onRefresh"> {
+  extends
+    RelayAccess,
+    Omit<AccountChannelOptions, "relay" | "kept" | "keep" | "onRefresh" | "followed"> {
   /** Saves a new relay URL or channel key. */
   readonly keep: (place: AccountPlace) => void;
 }
@@ -136,14 +139,24 @@ export class RelayConnection implements BacklogSource {
     await Promise.all([this.client.close(), this.#next?.client.close()]);
   };
 
-  #openChannel({ url, ...kept }: AccountPlace): AccountChannel {
+  #openChannel({ url, ...kept }: AccountPlace, followed?: Move): AccountChannel {
     return new AccountChannel({
       ...this.#options,
       relay: this.client,
       kept,
       keep: (next) => this.#options.keep({ url, ...next }),
       onRefresh: () => this.#scheduleMove(FOLLOW_AFTER),
+      followed,
+      onProgress: () => {
+        if (followed !== undefined) this.#completeReturn();
+        this.#options.onProgress?.();
+      },
     });
+  }
+
+  #completeReturn(): void {
+    const { moves, storedSets } = this.accountChannel;
+    if (!this.#isClosed && moves.isReturning && storedSets.isComplete) moves.completeReturn();
   }
 
   /**
@@ -186,12 +199,13 @@ export class RelayConnection implements BacklogSource {
     if (!next.client.isConnected() || this.accountChannel.state === "loading") return;
     const place = { ...this.place(), url };
     const old = this.client;
+    const followed = this.accountChannel.moves.departure(this.#url);
     this.#options.keep(place);
     this.accountChannel.close();
     this.#url = url;
     this.client = next.client;
     this.#next = undefined;
-    this.accountChannel = this.#openChannel(place);
+    this.accountChannel = this.#openChannel(place, followed);
     await this.#closeIfUnused(old);
   }
 

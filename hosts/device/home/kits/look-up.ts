@@ -18,6 +18,7 @@ import type { Link } from "../../account/kits/succession.ts";
 import { rosterAfter } from "../../account/recovery-log.ts";
 import { NOTICES_LOG } from "../../network/channel/board.ts";
 import { MOVES_LOG, MoveList } from "../../network/channel/moves.ts";
+import type { Move } from "../../network/channel/moves.ts";
 import { readNotice } from "../../network/channel/notice.ts";
 import { logIdOf } from "../../network/channel/relay-channel.ts";
 import { MEMBERSHIP_LOG, RECORDS_LOG } from "../../network/channel/stored-sets.ts";
@@ -44,6 +45,12 @@ export interface KitView extends KitFindings {
   readonly readMailbox: () => Promise<readonly SignedEvent[]>;
 }
 
+/** A relay that sends the kit on to another. */
+interface Stop {
+  readonly view: KitView;
+  readonly departure: Move;
+}
+
 const MAX_MOVES = 16;
 
 /**
@@ -58,13 +65,16 @@ export async function withKitView<Result>(
   use: (view: KitView) => Promise<Result>,
 ): Promise<Result> {
   const visits: RelayVisit[] = [];
-  const visit = async (at: string, moves: number): Promise<KitView> => {
+  const visit = async (at: string, moves: number, previous?: Stop): Promise<KitView> => {
     const opened = await RelayVisit.open(at, options);
     visits.push(opened);
     const view = await lookUp(opened, secrets);
-    const destination = moves < MAX_MOVES ? await destinationOf(view, opened) : undefined;
-    if (destination === undefined) return view;
-    return visit(destination, moves + 1).catch((error: unknown) => {
+    const departure = moves < MAX_MOVES ? await departureOf(view, opened) : undefined;
+    if (departure === undefined) return view;
+    const stop = { view, departure };
+    // No device has completed the return to this relay, so its records are out of date.
+    if (previous !== undefined && isEarlier(stop, previous)) return previous.view;
+    return visit(departure.to, moves + 1, stop).catch((error: unknown) => {
       // The device that announced the move may have been lost before it reached the new relay.
       if (error instanceof ProtocolError && error.reason === "UnknownKit") return view;
       throw error;
@@ -77,13 +87,19 @@ export async function withKitView<Result>(
   }
 }
 
-async function destinationOf(
+/** Serial numbers order only the moves under one channel key. */
+function isEarlier(one: Stop, other: Stop): boolean {
+  const byKey = one.view.place.left - other.view.place.left;
+  return (byKey || one.departure.serial - other.departure.serial) < 0;
+}
+
+async function departureOf(
   { ledger, place }: KitView,
   visit: RelayVisit,
-): Promise<string | undefined> {
+): Promise<Move | undefined> {
   const moves = new MoveList(ledger, logIdOf(place.roomKey, MOVES_LOG));
   moves.add(await visit.read(place.roomKey, MOVES_LOG));
-  return moves.destination(place.url);
+  return moves.departure(place.url);
 }
 
 async function lookUp(visit: RelayVisit, secrets: KitSecrets): Promise<KitView> {

@@ -97,7 +97,7 @@ export class KitUpkeep {
 
   #stateOf(kit: Kit): KitAtRelay {
     const { relay, ledger } = this.#open;
-    if (relay === undefined) return "unsent";
+    if (relay === undefined || relay.accountChannel.moves.isReturning) return "unsent";
     const wasComplete = this.#lastSeen.load()?.complete.includes(this.#digest(kit, relay)) === true;
     const state = this.#stateOfLogs(kit, relay) ?? (wasComplete ? "stored" : "unsent");
     // Votes on counters and locks are uploaded late, and a recovery skips past them anyway.

@@ -16,6 +16,7 @@ import type { PositionStore } from "../../disk/mailbox-position.ts";
 import { readMailbox } from "./log-mailbox.ts";
 import { Mailboxes } from "./mailboxes.ts";
 import { Moves } from "./moves.ts";
+import type { Move } from "./moves.ts";
 import { supportsFormat } from "../../../../runtime/ledger/format-support.ts";
 import { PeerDiscovery } from "./peer-discovery.ts";
 import type { ChannelSecret } from "../../transport/place.ts";
@@ -46,6 +47,8 @@ export interface AccountChannelOptions {
   readonly onConnect?: () => void;
   /** Called after the key announcements, the account or the announced relay moves have changed. */
   readonly onRefresh?: () => void;
+  /** The announcement that has led this device to this relay. */
+  readonly followed?: Move | undefined;
   readonly device: Device;
   readonly ledger: MemoryLedger;
   readonly time: TimeSource;

@@ -7,6 +7,10 @@
  * A move from URL A to URL B posts a `departure` at A and an `arrival` at B. A member that reads
  * only the departure goes to B. If A and B lead to the same relay, members read both announcements.
  * Those that use A then change to B, and those that reach the relay by a third URL stay.
+ *
+ * The arrival normally comes first. A *return*, to a relay that the account has left, is the
+ * exception: there it overrides the earlier departure, and so would hold readers at outdated
+ * records. It is posted only once a voter has followed the return, and has uploaded the records.
  */
 import { labelled, toHex } from "../../../../runtime/crypto/hash.ts";
 import { signatures } from "../../../../runtime/crypto/signature.ts";
@@ -18,7 +22,7 @@ import { bytes, fits, integer, oneOf, record, text } from "../../../../runtime/s
 import type { RelayClient } from "../../../wire/relay-client.ts";
 import type { RelayChannel } from "./relay-channel.ts";
 
-interface Move {
+export interface Move {
   readonly version: 2;
   readonly author: string;
   /**
@@ -50,6 +54,8 @@ interface MovesOptions {
   readonly relayChannel: RelayChannel;
   readonly device: Device;
   readonly ledger: Ledger;
+  /** The departure that has led this device here. It outranks this relay's earlier announcements. */
+  readonly followed?: Move | undefined;
 }
 
 export const MOVES_LOG = "moves";
@@ -59,11 +65,12 @@ export class MoveList {
   /** The id of that log. */
   readonly channel: string;
   readonly #ledger: Ledger;
-  readonly #moves: Move[] = [];
+  readonly #moves: Move[];
   readonly #isSigned = new Map<Move, boolean>();
 
-  constructor(ledger: Ledger, channel: string) {
+  constructor(ledger: Ledger, channel: string, followed?: Move) {
     this.#ledger = ledger;
+    this.#moves = followed === undefined ? [] : [followed];
     this.channel = channel;
   }
 
@@ -81,18 +88,32 @@ export class MoveList {
    * should stay.
    */
   destination(url: string): string | undefined {
+    return this.departure(url)?.to;
+  }
+
+  /** Returns the announcement that gives the `destination`. */
+  departure(url: string): Move | undefined {
     const moves = this.validMoves();
-    const [last] = moves;
-    if (last === undefined || last.to === url) return undefined;
-    const has = (wanted: Move["kind"]): boolean =>
-      moves.some(
-        ({ kind, serial, to }) => kind === wanted && serial === last.serial && to === last.to,
-      );
+    if (moves[0]?.to === url) return undefined;
     // A device normally follows an announced move away from this relay. If this relay has the
     // arrival announcement too, the old and new URLs lead to the same relay. Then only a device at
     // a URL that was moved away from switches.
-    const applies = !has("arrival") || moves.some(({ from }) => from === hashUrl(url));
-    return has("departure") && applies ? last.to : undefined;
+    const applies = !this.latest("arrival") || moves.some(({ from }) => from === hashUrl(url));
+    return applies ? this.latest("departure") : undefined;
+  }
+
+  /** Returns this kind of announcement of the latest move, if the list has it. */
+  protected latest(wanted: Move["kind"]): Move | undefined {
+    const moves = this.validMoves();
+    const [last] = moves;
+    return moves.find(
+      ({ kind, serial, to }) => kind === wanted && serial === last?.serial && to === last.to,
+    );
+  }
+
+  /** True if the latest move has only a departure here, so it leads away from this relay by any URL. */
+  get isLeft(): boolean {
+    return this.latest("departure") !== undefined && this.latest("arrival") === undefined;
   }
 
   /**
@@ -123,14 +144,43 @@ export class MoveList {
 export class Moves extends MoveList {
   readonly close: () => void;
   readonly #options: MovesOptions;
+  #hasPostedArrival = false;
 
   constructor(options: MovesOptions, onChange: () => void) {
-    const { relay, relayChannel, ledger } = options;
-    super(ledger, relayChannel.document(MOVES_LOG));
+    const { relay, relayChannel, ledger, followed } = options;
+    super(ledger, relayChannel.document(MOVES_LOG), followed);
     this.#options = options;
     this.close = relay.log(this.channel).read((messages) => {
       if (this.add(messages.flatMap((sealed) => relayChannel.open(sealed) ?? []))) onChange();
     });
+  }
+
+  /** True if this device has followed a return, and this relay still sends its readers away. */
+  get isReturning(): boolean {
+    const [last, ...earlier] = this.validMoves();
+    return last === this.#options.followed && earlier.length > 0 && this.isLeft;
+  }
+
+  /** Posts the arrival of a return, in case its author has stopped. Only a voter's counts. */
+  completeReturn(): void {
+    const { relay, ledger, device, followed } = this.#options;
+    const isVoter = ledger.state.constitution.voters.some(({ id }) => id === device.id);
+    if (followed === undefined || !isVoter || this.#hasPostedArrival) return;
+    this.#hasPostedArrival = true;
+    relay.log(this.channel).append(this.#seal("arrival", followed));
+  }
+
+  /** Returns a message that announces nothing, to test whether a relay stores this log. */
+  probe(): Uint8Array {
+    return this.#options.relayChannel.seal(encode(null));
+  }
+
+  /** Returns true if these encrypted messages, from another relay, show that the account has left that. */
+  hasLeft(messages: readonly Uint8Array[]): boolean {
+    const { ledger, relayChannel } = this.#options;
+    const there = new MoveList(ledger, this.channel);
+    there.add(messages.flatMap((sealed) => relayChannel.open(sealed) ?? []));
+    return there.isLeft;
   }
 
   /**
@@ -138,21 +188,19 @@ export class Moves extends MoveList {
    * one.
    */
   announce(from: string, to: string, epoch: number): Readonly<Record<Move["kind"], Uint8Array>> {
-    const { device, relayChannel } = this.#options;
     const serial = Math.max(epoch, (this.validMoves()[0]?.serial ?? 0) + 1);
-    const seal = (kind: Move["kind"]): Uint8Array => {
-      const move = {
-        version: 2,
-        author: device.id,
-        kind,
-        serial,
-        from: hashUrl(from),
-        to,
-      } as const;
-      const signature = signatures.sign(device.signing.secretKey, this.signedBytes(move));
-      return relayChannel.seal(encode({ ...move, signature }));
-    };
-    return { departure: seal("departure"), arrival: seal("arrival") };
+    const move = { serial, from: hashUrl(from), to };
+    return { departure: this.#seal("departure", move), arrival: this.#seal("arrival", move) };
+  }
+
+  #seal(
+    kind: Move["kind"],
+    { serial, from, to }: Pick<Move, "serial" | "from" | "to">,
+  ): Uint8Array {
+    const { device, relayChannel } = this.#options;
+    const move = { version: 2, author: device.id, kind, serial, from, to } as const;
+    const signature = signatures.sign(device.signing.secretKey, this.signedBytes(move));
+    return relayChannel.seal(encode({ ...move, signature }));
   }
 }
 

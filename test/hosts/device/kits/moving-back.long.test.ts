@@ -1,0 +1,55 @@
+/** A relay that the account has left still has an old copy of it, which a kit must not take for the current one. */
+import { expect, it } from "vitest";
+import { openDevices } from "../../../../hosts/device/home/lifecycle.ts";
+import { found } from "../../../runtime/stage.ts";
+import type { World } from "../world/world.ts";
+import { fill, lose, recoverWith, withKit } from "./scene.ts";
+
+const [FIRST, SECOND] = ["ws://relay.invalid", "ws://second.invalid"];
+
+/** Moves back until the relays have stored that many messages, and then crashes. Returns false if it ended earlier. */
+async function crashOnReturn(world: World, name: string, appends: number): Promise<boolean> {
+  let left = appends;
+  world.relay.onAppend = () => void ((left -= 1) === 0 && world.crash(name));
+  void Promise.allSettled([world.home(name).moveRelay(FIRST)]);
+  await world.pass(30);
+  world.relay.onAppend = () => undefined;
+  return left <= 0;
+}
+
+it.each([FIRST, SECOND])(
+  "recovers from %s, whenever the only device is lost as it moves back",
+  async (relay) => {
+    for (let appends = 1, hasCrashed = true; hasCrashed; appends += 1) {
+      const { world, home, words } = await withKit(["phone"], { threshold: 1 });
+      await world.run(home.moveRelay(SECOND));
+      await world.run(home.replaceKey("dkd"));
+      const check = await fill(world, "phone");
+      hasCrashed = await crashOnReturn(world, "phone", appends);
+      world.crash("phone");
+      await recoverWith(world, "new", words, { relay });
+      await check("new");
+    }
+  },
+  240_000,
+);
+
+it("keeps the other devices and the kit together, whenever a device crashes as it moves back", async () => {
+  for (let appends = 1, hasCrashed = true; hasCrashed; appends += 1) {
+    const { world, home, words } = await withKit(["phone", "laptop", "tablet"]);
+    await world.close("tablet");
+    await world.run(home.moveRelay(SECOND));
+    await world.settle();
+    hasCrashed = await crashOnReturn(world, "phone", appends);
+    await world.open("tablet");
+    await world.pass(30);
+    const [one, other] = ["laptop", "tablet"].map(
+      (name) => found(openDevices.get(world.home(name))).relay?.place().url,
+    );
+    expect(other).toBe(one);
+    const check = await fill(world, "laptop");
+    await lose(world, "laptop", "tablet", "phone");
+    await recoverWith(world, "new", words);
+    await check("new");
+  }
+}, 240_000);
