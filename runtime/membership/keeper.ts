@@ -63,6 +63,11 @@ export interface KeeperOptions {
    * write in the next epoch.
    */
   readonly onError: (error: unknown) => void;
+  /**
+   * Returns true if a recovery has removed this device, which its own constitution does not show.
+   * @internal
+   */
+  readonly isReplaced?: () => boolean;
 }
 
 export interface ChangeOptions {
@@ -370,9 +375,9 @@ export class AccountKeeper {
       ledger.append(factEvent(ledger, device, "SupportConstitution", move.support, now).bytes);
       return;
     }
-    // This device has signed a lost device's removal that may still be adopted. A vote now could
-    // elect a rival.
-    if (awaitsReporter(ledger, device.id)) return;
+    // A vote could elect a rival of a lost device's removal that this device has signed and that may
+    // still be adopted, or of the recovery that has removed this device.
+    if (awaitsReporter(ledger, device.id) || this.#options.isReplaced?.() === true) return;
     const voter = { id: device.id, voting: storedKey.secret };
     const payload = successorPayload(on, move.successor);
     requireSuccessorSupport(ledger, payload);

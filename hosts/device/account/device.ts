@@ -156,9 +156,10 @@ export class AccountDevice {
     const agent = new DeviceAgent({ ...options, off: signal, group, onOrphan, keyHolder });
     const approve = (proposal: Proposal, asking: Asking): Promise<boolean | Verdict> =>
       this.#keyChanges.consent.toVote(proposal, asking);
-    const keeper = new AccountKeeper({ device, ledger, time, approve, onError });
-    signal.addEventListener("abort", () => keeper.close(), { once: true });
     const own = this.#ownRecords(options, hooks);
+    const isReplaced = (): boolean => own.replacement() !== undefined;
+    const keeper = new AccountKeeper({ device, ledger, time, approve, onError, isReplaced });
+    signal.addEventListener("abort", () => keeper.close(), { once: true });
     const membership = (): Membership => membershipOf(own);
     const reconciler = new Reconciler({ ...own, time, membership, onError });
     const parts = { agent, keeper, shares, keys, reconciler, hooks };

@@ -6,8 +6,10 @@
  */
 import { isPayloadOf } from "../../../runtime/account/events.ts";
 import type { AccountRoster, Constitution, MemoryLedger } from "../../../runtime/index.ts";
+import { lossProof, lossReports } from "../../../runtime/membership/loss.ts";
+import { votedConstitutions } from "../../../runtime/membership/voted.ts";
 import { REJOIN } from "../account/refusal.ts";
-import { idsOf } from "../account/sharing.ts";
+import { idsOf, lineageOf } from "../account/sharing.ts";
 import type { OpenDevice } from "./lifecycle.ts";
 import { successorIn } from "../../../runtime/account/successor.ts";
 
@@ -26,19 +28,36 @@ export interface AccountFork {
 
 export function forksIn(ledger: MemoryLedger): readonly AccountFork[] {
   const type = "AdoptConstitution";
-  return ledger.rivals().map((rival) => {
+  return ledger.rivals().flatMap((rival) => {
     const votes = ledger.events({ session: ledger.account, type, iteration: rival.height });
     const forRival = votes.filter(
       ({ payload }) =>
         isPayloadOf(type, payload) &&
         successorIn(payload, (hash) => ledger.state.past(hash)).hash === rival.hash,
     );
-    return {
-      rival,
-      voters: [...new Set(forRival.map(({ author }) => author))],
-      evidence: votes.map(({ hash }) => hash),
-    };
+    const voters = [...new Set(forRival.map(({ author }) => author))];
+    if (isOverruled(ledger, rival, voters)) return [];
+    return { rival, voters, evidence: votes.map(({ hash }) => hash) };
   });
+}
+
+/**
+ * Returns true if a recovery or a manual override took the rival's place, and the rival has a quorum
+ * only with devices that are now removed. Nobody has equivocated then: a lost device can complete a
+ * vote that was open when it was removed.
+ */
+function isOverruled(
+  ledger: MemoryLedger,
+  rival: Constitution,
+  voters: readonly string[],
+): boolean {
+  const [adopted, base] = lineageOf(ledger).filter(({ height }) => height <= rival.height);
+  if (adopted === undefined || base === undefined) return false;
+  const isSignedByVoters =
+    votedConstitutions(ledger).has(adopted.hash) ||
+    lossProof(ledger.events({ session: lossReports.session }), base, adopted, []).length > 0;
+  const remaining = voters.filter((id) => ledger.state.member(id) !== undefined);
+  return !isSignedByVoters && remaining.length < base.quorum;
 }
 
 /** Reports each new fork to `onError` once, and saves this device's side of it. */

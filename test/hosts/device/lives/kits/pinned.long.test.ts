@@ -5,6 +5,7 @@ import { randomLifeWithKits } from "../run.ts";
 it.each([
   ["finds a channel key whose announcement was repeated at a new relay", 201],
   ["proves a recovery in a receipt after the removal of one of its guardians", 238],
+  ["reports no fork after a lost device's late vote", 247],
   ["leaves no member behind while it decides on a kit with a cooldown", 5004],
   ["gives a revoked kit that had fallen behind only a restored backup", 6012],
   ["proves in a receipt the loss of a device before the kit was made", 7051],

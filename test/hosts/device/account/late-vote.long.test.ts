@@ -1,0 +1,58 @@
+/** A change lacks only the vote of a lost device, which is removed and later switched on. */
+import { expect, it } from "vitest";
+import { changedByHand } from "../../../../runtime/index.ts";
+import { votedBy } from "../../../../runtime/membership/proceedings.ts";
+import { DAY } from "../world/world.ts";
+import { Scene, of } from "./scene.ts";
+
+const three = ["laptop", "phone", "tablet"];
+
+/** The tablet is lost just after it has said that it is ready to vote. */
+async function withoutLastVote() {
+  const w = await Scene.create(three, ["bob", "carol"]);
+  await w.run(w.home("laptop").makeKey("dkd", of(2, ...three)));
+  await w.run(w.home("laptop").entrust("dkd", of(1, "bob")));
+  const { agent, keeper } = w.on("laptop");
+  // The laptop stops in the middle of the round, and finishes it after a restart.
+  agent.ledger.subscribe(({ author, step }) => {
+    if (author === "laptop" && step.startsWith("SupportConstitution.approved")) keeper.close();
+  });
+  await expect(w.run(keeper.change({ remove: ["carol"] }))).rejects.toThrow("closed");
+  await w.pass(60);
+  for (const id of ["tablet", "laptop"]) w.crash(id);
+  const { ledger } = (await w.open("laptop")).account.agent;
+  await w.pass(120);
+  expect(three.map((id) => votedBy(ledger, id).length)).toEqual([1, 1, 0]);
+  return w;
+}
+
+it("reports no fork when a device votes after an override has removed it", async () => {
+  const w = await withoutLastVote();
+  const { ledger } = w.on("laptop").agent;
+  const roster = changedByHand(ledger, { remove: ["tablet"] });
+  const members = ["laptop", "phone", "bob"];
+  for (const id of members) await w.run(w.home(id).adopt(roster));
+  await w.pass(120);
+  await w.open("tablet");
+  await w.pass(120);
+  expect(w.home("tablet").constitution.former).toMatchObject([{ id: "carol" }]);
+  for (const id of members) {
+    expect(w.home(id).constitution.former).toMatchObject([{ id: "tablet" }]);
+    expect((await w.home(id).status()).forks).toHaveLength(0);
+  }
+});
+
+it("casts no vote after a recovery, so that a survivor that was closed can follow", async () => {
+  const w = await withoutLastVote();
+  await w.close("phone");
+  const { recovered } = await w.recover("bob", "new", ["tablet"]);
+  recovered.catch(() => undefined);
+  await w.pass(3 * DAY);
+  for (const id of ["tablet", "phone"]) {
+    await w.open(id);
+    await w.pass(120);
+  }
+  expect(w.device("tablet").errors.splice(0).join()).toContain("this device was removed");
+  expect(w.home("phone").constitution.hash).toBe(w.home("new").constitution.hash);
+  expect(await w.home("phone").status()).toMatchObject({ standing: "voter", forks: [] });
+});
