@@ -81,7 +81,7 @@ export function quorumWatch(wait: QuorumWait): Watch<QuorumEnd, QuorumEnd> {
     },
     atDeadline: () => (wait.isOptional ? collector.accepted() : timeoutError(wait)),
     kind: need === 1 ? "EventMatching" : "ThresholdEvents",
-    missing: () => (missing ??= missingFrom(wait)),
+    missing: () => (missing ??= withoutAborted(wait.scope, missingFrom(wait))),
     have: () => collector.count,
   };
 }
@@ -146,6 +146,17 @@ function missingFrom({ authors, collector }: QuorumWait): readonly string[] {
 }
 
 /**
+ * Drops the devices that have aborted, as after their user's refusal: they have answered, and
+ * reaching them would not help. If all have, they are kept, so that a timeout always names someone.
+ */
+export function withoutAborted(scope: SessionWait, devices: readonly string[]): readonly string[] {
+  const { left } = scope.aborts();
+  if (left.length === 0) return devices;
+  const staying = devices.filter((device) => !left.includes(device));
+  return staying.length > 0 ? staying : devices;
+}
+
+/**
  * Builds the error for a quorum that has become impossible, because too many events were rejected
  * or did not count. Its code is:
  * - `Rejected` if a device is blamed, since the session can be repeated without that device. A wait
@@ -180,7 +191,7 @@ function tooFewError(wait: QuorumWait, tally: Tally): ProtocolError {
 
 function timeoutError(wait: QuorumWait): ProtocolError {
   const end = endOf({ ...wait, backlog: wait.scope.backlog });
-  const missing = wait.silent(missingFrom(wait));
+  const missing = withoutAborted(wait.scope, wait.silent(missingFrom(wait)));
   return new ProtocolError({
     code: "Timeout",
     what: `${wait.collector.count} of ${wait.need} events arrived by epoch ${Math.floor(end)}; not heard from: ${missing.join(", ")}`,

@@ -16,7 +16,7 @@ import type { Task } from "../../task.ts";
 import { nowOf } from "../../time/time-source.ts";
 import { abortedError, checkBeforeRepeat } from "../../wait/aborts.ts";
 import { isDue, waitFor } from "../../wait/watch.ts";
-import { quorumWatch } from "../receive/quorum.ts";
+import { quorumWatch, withoutAborted } from "../receive/quorum.ts";
 import type { QuorumWait } from "../receive/quorum.ts";
 import { consensusState } from "../receive/votes.ts";
 import type { ConsensusState } from "../receive/votes.ts";
@@ -106,6 +106,7 @@ class Ballot {
    */
   #awaitNextMove(until: number): Task<NextMove> {
     const leader = quorumWatch(this.#leaderWait);
+    const { scope } = this.#leaderWait;
     // Observers see the wait for the leader, and then that for the votes.
     const isVoting = (): boolean => leader.check() !== undefined || isDue(leader);
     const majority = majorityOf(this.#family);
@@ -117,7 +118,7 @@ class Ballot {
       },
       deadline: until,
       atDeadline: () => this.#nextMove(),
-      missing: () => (isVoting() ? this.#missing() : leader.missing()),
+      missing: () => (isVoting() ? withoutAborted(scope, this.#missing()) : leader.missing()),
       have: () => (isVoting() ? this.#family.length - this.#missing().length : 0),
       get need() {
         return isVoting() ? majority : leader.need;
@@ -184,7 +185,7 @@ class Ballot {
     if (staying.length < majorityOf(this.#family))
       return abortedError(aborts, place, collector.blamed());
     if (!this.#isDue(this.#deadline)) return undefined;
-    const missing = this.#missing();
+    const missing = withoutAborted(scope, this.#missing());
     const { label, from } = this.#wait.wanted;
     return new ProtocolError({
       code: "Timeout",

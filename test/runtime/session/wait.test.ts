@@ -119,6 +119,14 @@ describe("the deadline", () => {
     );
   });
 
+  it("does not name a device that has aborted", async () => {
+    vote("bob");
+    giveUp("carol");
+    const ending = play();
+    await pass(stage, 11);
+    expect(errorOf(await ending)).toMatchObject({ code: "Timeout", missing: ["dave"] });
+  });
+
   it("counts from when the role comes to the step", async () => {
     await pass(stage, 7);
     const ending = play();

@@ -1,5 +1,6 @@
 /** What `status()` says of vetoes, of waiting calls, and of a device whose standing changes. */
 import { describe, expect, it } from "vitest";
+import { rejected } from "../../../../dsl/index.ts";
 import type { Home } from "../../../../hosts/device/index.ts";
 import { changedByHand } from "../../../../runtime/index.ts";
 import { pingPong } from "../../../fixtures/protocols/ping-pong/generated/ping-pong.protocol.ts";
@@ -173,6 +174,17 @@ describe("a waiting call names whom it waits for", () => {
     const moving = home.moveRelay("ws://second.invalid");
     expect(await awaitedBy(w, home, moving)).toEqual(expect.arrayContaining(awaited));
     await moving;
+  });
+
+  it("sign, but not a device that has refused", async () => {
+    const w = await Scene.create(["phone", "laptop", "tablet"]);
+    const phone = w.home("phone");
+    await w.run(phone.makeKey("sig", of(2, "phone", "laptop", "tablet")));
+    await w.close("tablet");
+    w.device("laptop").policy.sign = () => rejected("No", "the user refuses");
+    const signing = phone.sign(LOGIN);
+    expect(await awaitedBy(w, phone, signing)).toEqual(["tablet"]);
+    await expect(w.run(signing)).rejects.toMatchObject({ code: "Timeout", missing: ["tablet"] });
   });
 
   it("moveRelay without a network", async () => {

@@ -10,6 +10,7 @@ it.each([
   ["gives a revoked kit that had fallen behind only a restored backup", 6012],
   ["proves in a receipt the loss of a device before the kit was made", 7051],
   ["finds the current relay after an interrupted move back to an earlier one", 7073],
+  ["does not name a device that has refused to sign as missing", 7097],
 ])("%s", async (_, seed) => {
   expect(await randomLifeWithKits(seed, 12)).toContainEqual(
     expect.stringMatching(/everybody comes online/),
