@@ -1,11 +1,12 @@
 /** Opens the data keys and shares that devices have sealed to a recovery kit. */
 import { memberNumber } from "../../../../protocols/shared-key.ts";
 import { equalBytes, toHex } from "../../../../runtime/crypto/hash.ts";
+import type { Member } from "../../../../runtime/account/constitution.ts";
 import { isShareAt, sumOfShares, weightIn } from "../../../../runtime/crypto/secret-sharing.ts";
 import { isSignedBy } from "../../../../runtime/event/envelope.ts";
 import { getOrMake } from "../../../../runtime/get-or-make.ts";
 import type { GroupKey, Ledger, SignedEvent } from "../../../../runtime/index.ts";
-import { copies, currentAndFormerDevices } from "../../../../runtime/ledger/kept-notes.ts";
+import { copies } from "../../../../runtime/ledger/kept-notes.ts";
 import { secretNotes } from "../secret-records.ts";
 import { withKeyId } from "../secrets/data-keys.ts";
 import type { DataKey } from "../secrets/data-keys.ts";
@@ -22,13 +23,15 @@ export interface KitFindings {
   readonly ledger: Ledger;
   /** Includes the notes of removed devices, which the ledger may not admit. */
   readonly events: readonly SignedEvent[];
+  /** The devices whose data keys count. A removed device can still post under an earlier channel key. */
+  readonly devices: readonly Member[];
 }
 
 export async function openDataKeys(found: KitFindings): Promise<readonly DataKey[]> {
   const keys = new Map<string, DataKey>();
   for (const note of found.events.filter(secretNotes.WrappedDataKey.matches)) {
     const { id, to, sealed } = note.payload;
-    if (to !== found.id || keys.has(id) || !isByDevice(found.ledger, note)) continue;
+    if (to !== found.id || keys.has(id) || !isByDevice(found, note)) continue;
     const key = await unsealWith(found.sealing, found.ledger.account, id, sealed);
     if (key !== undefined && withKeyId(key).id === id) keys.set(id, { id, key });
   }
@@ -65,7 +68,7 @@ export async function openKey(
   return undefined;
 }
 
-function isByDevice(ledger: Ledger, event: SignedEvent): boolean {
-  const author = currentAndFormerDevices(ledger).find(({ id }) => id === event.author);
+function isByDevice({ devices }: KitFindings, event: SignedEvent): boolean {
+  const author = devices.find(({ id }) => id === event.author);
   return author !== undefined && isSignedBy(event, author.signingKey);
 }

@@ -1,5 +1,6 @@
 /** Chooses among the channel keys that are sealed to a recovery kit. Any present or former member can seal one. */
 import { equalBytes } from "../../../../runtime/crypto/hash.ts";
+import type { Member } from "../../../../runtime/account/constitution.ts";
 import type { Ledger } from "../../../../runtime/index.ts";
 import { voterIds } from "../../account/calls.ts";
 import { idsOf, lineageOf } from "../../account/sharing.ts";
@@ -11,8 +12,8 @@ import type { ChannelSecret } from "../../transport/place.ts";
 import type { ChannelKeys } from "./card-log.ts";
 
 interface Channels {
-  /** The latest key that a voter of its time has announced, or else the account's first. */
-  readonly current: ChannelSecret | undefined;
+  /** The keys that a voter of their time has announced, latest first, and then the account's first key. */
+  readonly valid: readonly ChannelSecret[];
   /** The keys under which the recovery set may be. A device deletes it under one key only once the next has all. */
   readonly readable: readonly Uint8Array[];
   /** The voters that have announced a key for a removal that the ledger does not show. */
@@ -27,16 +28,15 @@ export function channelsOf(
   keys: readonly ChannelKeys[],
   boardKey: Uint8Array,
 ): Channels {
-  const lineage = lineageOf(ledger);
   const reader = { ledger, logId: logIdOf(boardKey, NOTICES_LOG) };
-  const everVoters = lineage.flatMap(({ voters }) => voters);
+  const everVoters = votersSince(ledger, 0);
   const signed = notices.toSorted(byPrecedence).filter((notice) => {
     const author = everVoters.find(({ id }) => id === notice.from);
     const isCounted = author !== undefined && notice.serial < notices.length;
     return isCounted && isSignedWith(author.signingKey, notice, reader);
   });
   const isValid = ({ from, left }: ChannelNotice): boolean =>
-    lineage.some(({ former, voters }) => former.length >= left && idsOf(voters).includes(from));
+    idsOf(votersSince(ledger, left)).includes(from);
   const secretOf = ({ left, commitment }: ChannelNotice): readonly ChannelSecret[] =>
     keys
       .filter(({ roomKey }) => commitmentTo(roomKey) === commitment)
@@ -51,8 +51,13 @@ export function channelsOf(
   const distinct = (all: readonly ChannelSecret[]): readonly Uint8Array[] =>
     [...new Set(all.map(({ roomKey }) => roomKey))].slice(0, MAX_READ);
   return {
-    current: valid[0],
+    valid,
     readable: [...new Set([...distinct(valid), ...distinct(unverified.flatMap(secretOf))])],
     ahead: voterIds({ ledger }).filter((id) => unverified.some(({ from }) => from === id)),
   };
+}
+
+/** Returns the devices that have had a vote since `left` members had been removed. */
+export function votersSince(ledger: Ledger, left: number): readonly Member[] {
+  return lineageOf(ledger).flatMap(({ former, voters }) => (former.length >= left ? voters : []));
 }

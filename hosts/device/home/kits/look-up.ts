@@ -24,7 +24,7 @@ import { logIdOf } from "../../network/channel/relay-channel.ts";
 import { MEMBERSHIP_LOG, RECORDS_LOG } from "../../network/channel/stored-sets.ts";
 import type { AccountPlace } from "../../transport/place.ts";
 import { CARD_LOG, findCard, openChannelKeys } from "./card-log.ts";
-import { channelsOf } from "./channels.ts";
+import { channelsOf, votersSince } from "./channels.ts";
 import { RelayVisit } from "./relay-visit.ts";
 import type { VisitOptions } from "./relay-visit.ts";
 import type { RecoveryParams } from "../../../../protocols/recovery/context.ts";
@@ -134,24 +134,31 @@ async function lookUp(visit: RelayVisit, secrets: KitSecrets): Promise<KitView> 
   }
   receive(votes);
   const notices = announced.flatMap((message) => readNotice(message) ?? []);
-  const read = new Set<Uint8Array>();
+  const read = new Map<Uint8Array, readonly SignedEvent[]>();
   for (;;) {
     if (ledger.state.member(card.author) === undefined) throw revoked(card.author);
-    const { current: channel, readable, ahead } = channelsOf(ledger, notices, keys, boardKey);
+    const { valid, readable, ahead } = channelsOf(ledger, notices, keys, boardKey);
     const unread = readable.filter((roomKey) => !read.has(roomKey));
     for (const roomKey of unread) {
-      read.add(roomKey);
-      receive(await visit.readEvents(roomKey, RECORDS_LOG));
+      const records = await visit.readEvents(roomKey, RECORDS_LOG);
+      read.set(roomKey, records);
+      receive(records);
     }
     if (followRecovery(ledger) || unread.length > 0) continue;
+    const [channel] = valid;
     if (channel === undefined || !events.has(card.hash))
       throw unknownKit(visit, "has lost part of this kit's account");
+    // Until the set is under a later key, only the lost devices may have wrapped the data keys.
+    const filled = valid.find(({ roomKey }) =>
+      read.get(roomKey)?.some(({ hash }) => hash === card.hash),
+    );
     const tip = path.at(-1)?.result ?? start.constitution;
     return {
       id: card.author,
       sealing: secrets.sealing,
       ledger,
       events: [...events.values()],
+      devices: votersSince(ledger, (filled ?? channel).left),
       path,
       place: { url: visit.url, ...channel },
       roomKeys: keys.map(({ roomKey }) => roomKey),

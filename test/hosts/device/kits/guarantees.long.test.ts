@@ -121,7 +121,14 @@ it("gives a revoked kit nothing new, whatever it decrypts at the relay", async (
       [roomKey, boardKey].flatMap(opened),
     );
     const events = eventsIn(messages.flatMap((message) => readBatch(message) ?? [message]));
-    const loot = { id, sealing: secrets.sealing, ledger: home.account.agent.ledger, events };
+    const { ledger } = home.account.agent;
+    const loot = {
+      id,
+      sealing: secrets.sealing,
+      ledger,
+      events,
+      devices: home.constitution.voters,
+    };
     return {
       roomKeys: channels.map(({ roomKey }) => toHex(roomKey)),
       dataKeys: (await openDataKeys(loot)).map((key) => key.id),

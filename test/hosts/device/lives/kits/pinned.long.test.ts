@@ -8,6 +8,7 @@ it.each([
   ["reports no fork after a lost device's late vote", 247],
   ["leaves no member behind while it decides on a kit with a cooldown", 5004],
   ["gives a revoked kit that had fallen behind only a restored backup", 6012],
+  ["takes no data key that a removed device has wrapped for the kit", 7024],
   ["proves in a receipt the loss of a device before the kit was made", 7051],
   ["finds the current relay after an interrupted move back to an earlier one", 7073],
   ["does not name a device that has refused to sign as missing", 7097],
