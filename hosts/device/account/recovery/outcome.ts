@@ -52,7 +52,7 @@ export const NOT_ADOPTED = {
   ],
   diverged: [
     DIVERGED,
-    `export this device's documents, repeat that recovery with this device as lost, and ${REJOIN}`,
+    `export this device's documents, have one of those guardians call recover with it as lost (after a kit's recovery, call recoverAccount instead), and ${REJOIN}`,
   ],
   guardianDiverged: [DIVERGED, REJOIN],
 } as const;
