@@ -71,6 +71,7 @@ import { bytes, record } from "../../../runtime/schema.ts";
 import { decidesRecovery } from "../account/recovery-set/recovery-events.ts";
 import { moveNotes } from "../account/recovery-set/recovery-set.ts";
 import { switchNotes, switchesOf } from "../account/recovery-set/relay-switches.ts";
+import { supersededLogs } from "../network/channel/superseded-sets.ts";
 
 /**
  * Cleanup functions in the order in which they are called, so the component that was opened last
@@ -404,6 +405,7 @@ function recoveryContents({ ledger, store, isWhole }: Storage): RecoveryContents
       isUrgent: ({ session }) => decidesRecovery(ledger, session),
       position: positionStore(store, "recovery-set-position", setPosition, isWhole),
     },
+    superseded: positionStore(store, "superseded-sets", supersededLogs),
   };
 }
 

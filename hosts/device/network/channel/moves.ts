@@ -74,7 +74,7 @@ export class MoveList {
     this.channel = channel;
   }
 
-  /** Takes decrypted messages of the log. Returns true if it has any announcement. */
+  /** Adds the log's decrypted messages. Returns true if the list then has any announcement. */
   add(messages: readonly Uint8Array[]): boolean {
     for (const message of messages) {
       const reading = readCbor(message, { maxBytes: 4096, maxDepth: 1 });

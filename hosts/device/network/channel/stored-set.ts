@@ -23,11 +23,10 @@ import { MAX_BATCH_EVENTS, readBatch } from "./event-batch.ts";
 import type { PositionStore } from "../../disk/mailbox-position.ts";
 import { BATCH_BYTES, RETRY_AFTER } from "./mailbox-outbox.ts";
 import type { RelayChannel } from "./relay-channel.ts";
+import type { LogEnd } from "./superseded-sets.ts";
 
 /** The saved read position in a stored set's log, so that a restart downloads only new messages. */
-export interface SetPosition {
-  readonly channel: string;
-  readonly cursor: string;
+export interface SetPosition extends LogEnd {
   /** Abbreviated hashes of the events that the relay's log holds up to the cursor. */
   readonly held: readonly string[];
 }
@@ -80,6 +79,8 @@ export interface StoredSetOptions {
   readonly isSuperseded: () => boolean;
   /** Called when the set's log at the relay has been read to its end, and after each append. */
   readonly onProgress: () => void;
+  /** Called when the relay has lost or deleted messages of the log, as after a restore. */
+  readonly onGap: () => void;
   readonly onError: (error: unknown) => void;
 }
 
@@ -201,9 +202,9 @@ export class StoredSet {
     if (this.#mayPost()) await this.#append(lacking, "headroom").catch(() => undefined);
   }
 
-  /** Deletes the log. Call it once its successor under a new channel key is complete. */
-  async discard(): Promise<void> {
-    if (this.#cursor !== "") await this.#logs.truncate(this.#channel, this.#cursor);
+  /** The log, and how far it has been read. */
+  get end(): LogEnd {
+    return { channel: this.#channel, cursor: this.#cursor };
   }
 
   close(): void {
@@ -230,9 +231,12 @@ export class StoredSet {
   }
 
   #receive({ messages, cursor, isGap, isCurrent }: LogPage): void {
-    const { ledger, relayChannel, onProgress } = this.#options;
+    const { ledger, relayChannel, onProgress, onGap } = this.#options;
     const members = ledger.state.constitution.members.map(({ id }) => id);
-    if (isGap) this.#forgetLogContents();
+    if (isGap) {
+      this.#forgetLogContents();
+      onGap();
+    }
     this.#relayLostMessages ||= isGap;
     for (const opened of messages.map((message) => relayChannel.open(message))) {
       const events = readBatch(opened);

@@ -10,6 +10,9 @@ import type { RelayChannel } from "./relay-channel.ts";
 import { StoredSet } from "./stored-set.ts";
 import type { SetContents, StoredSetOptions } from "./stored-set.ts";
 import type { SignedEvent } from "../../../../runtime/event/envelope.ts";
+import type { PositionStore } from "../../disk/mailbox-position.ts";
+import { SupersededSets } from "./superseded-sets.ts";
+import type { SupersededLogs } from "./superseded-sets.ts";
 
 export const MEMBERSHIP_LOG = "membership";
 export const RECORDS_LOG = "recovery-set";
@@ -17,9 +20,10 @@ export const RECORDS_LOG = "recovery-set";
 export interface RecoveryContents {
   readonly membership: SetContents;
   readonly records: SetContents;
+  readonly superseded?: PositionStore<SupersededLogs>;
 }
 
-interface StoredSetsOptions extends Omit<StoredSetOptions, "relayChannel"> {
+interface StoredSetsOptions extends Omit<StoredSetOptions, "relayChannel" | "onGap"> {
   readonly relay: NegotiatedClient;
   /** Selects the events to store. Without it, none are stored. */
   readonly recoverySet?: RecoveryContents;
@@ -37,11 +41,11 @@ export class StoredSets {
   readonly #stopWatching: (() => void) | undefined;
   #membership: StoredSet | undefined;
   #records: StoredSet | undefined;
-  /** The sets of recovery records that the relay holds under earlier channel keys, until they are deleted. */
-  readonly #superseded: StoredSet[] = [];
+  readonly #superseded: SupersededSets;
 
   constructor(options: StoredSetsOptions, board: RelayChannel) {
     this.#options = options;
+    this.#superseded = new SupersededSets(options.ledger, options.recoverySet?.superseded);
     this.#membership = this.#open("membership", board);
     this.#stopWatching = options.relay.onFallback?.(() => this.close());
   }
@@ -69,6 +73,7 @@ export class StoredSets {
 
   /** See `StoredSet.reread`. Nobody can delete the membership votes. */
   reread(): void {
+    this.#superseded.recheck();
     this.#records?.reread();
   }
 
@@ -86,8 +91,10 @@ export class StoredSets {
    */
   enter(relayChannel: RelayChannel): void {
     this.#records?.close();
-    if (this.#records !== undefined) this.#superseded.push(this.#records);
+    // The saved position is in an earlier log if the device was closed during a rotation.
+    const former = this.#records?.end ?? this.#options.recoverySet?.records.position?.load();
     this.#records = this.#open("records", relayChannel);
+    if (this.#records !== undefined) this.#superseded.enter(this.#records.end.channel, former);
   }
 
   /**
@@ -112,6 +119,7 @@ export class StoredSets {
 
   close(): void {
     this.#stopWatching?.();
+    this.#superseded.close();
     for (const set of this.#all) set.close();
     this.#membership = undefined;
     this.#records = undefined;
@@ -121,29 +129,27 @@ export class StoredSets {
     return [this.#membership ?? [], this.#records ?? []].flat();
   }
 
-  #open(part: keyof RecoveryContents, relayChannel: RelayChannel): StoredSet | undefined {
+  #open(part: "membership" | "records", relayChannel: RelayChannel): StoredSet | undefined {
     const logs = this.#options.relay.logs?.();
     const contents = this.#options.recoverySet?.[part];
     const onProgress = (): void => {
       this.discardSuperseded();
       this.#options.onProgress();
     };
+    const onGap = (): void => this.#superseded.recheck();
     return (
       logs &&
       contents &&
-      new StoredSet(logs, contents, { ...this.#options, relayChannel, onProgress })
+      new StoredSet(logs, contents, { ...this.#options, relayChannel, onProgress, onGap })
     );
   }
 
-  /**
-   * Deletes the records under earlier channel keys once the current set is complete, and each kit can
-   * read it. A failure is ignored, since a leftover copy only takes space.
-   */
+  /** Deletes the records under earlier channel keys once the current set is complete, and each kit can read it. */
   discardSuperseded(): void {
-    const { ledger, device } = this.#options;
+    const { ledger, device, relay, isSuperseded, hasUnsentKit } = this.#options;
+    const logs = relay.logs?.();
     const isVoter = ledger.state.constitution.voters.some(({ id }) => id === device);
-    if (this.#superseded.length === 0 || !isVoter || !this.isComplete) return;
-    if (this.#options.hasUnsentKit?.() === true) return;
-    for (const set of this.#superseded.splice(0)) set.discard().catch(() => undefined);
+    if (logs === undefined || !this.#superseded.isDue || !isVoter || !this.isComplete) return;
+    if (!isSuperseded() && hasUnsentKit?.() !== true) this.#superseded.discard(logs);
   }
 }
