@@ -11,13 +11,15 @@ import { logIdOf } from "../../network/channel/relay-channel.ts";
 import type { ChannelSecret } from "../../transport/place.ts";
 import type { ChannelKeys } from "./card-log.ts";
 
-interface Channels {
+export interface Channels {
   /** The keys that a voter of their time has announced, latest first, and then the account's first key. */
   readonly valid: readonly ChannelSecret[];
   /** The keys under which the recovery set may be. A device deletes it under one key only once the next has all. */
   readonly readable: readonly Uint8Array[];
   /** The voters that have announced a key for a removal that the ledger does not show. */
   readonly ahead: readonly string[];
+  /** Those voters, if the latest key is not sealed to the kit. That is all it sees of a revocation that it cannot verify. */
+  readonly shutOutBy: readonly string[];
 }
 
 const MAX_READ = 4;
@@ -30,10 +32,10 @@ export function channelsOf(
 ): Channels {
   const reader = { ledger, logId: logIdOf(boardKey, NOTICES_LOG) };
   const everVoters = votersSince(ledger, 0);
-  const signed = notices.toSorted(byPrecedence).filter((notice) => {
+  const counted = notices.filter(({ serial }) => serial < notices.length).toSorted(byPrecedence);
+  const signed = counted.filter((notice) => {
     const author = everVoters.find(({ id }) => id === notice.from);
-    const isCounted = author !== undefined && notice.serial < notices.length;
-    return isCounted && isSignedWith(author.signingKey, notice, reader);
+    return author !== undefined && isSignedWith(author.signingKey, notice, reader);
   });
   const isValid = ({ from, left }: ChannelNotice): boolean =>
     idsOf(votersSince(ledger, left)).includes(from);
@@ -50,10 +52,12 @@ export function channelsOf(
   const unverified = signed.filter((notice) => !isValid(notice));
   const distinct = (all: readonly ChannelSecret[]): readonly Uint8Array[] =>
     [...new Set(all.map(({ roomKey }) => roomKey))].slice(0, MAX_READ);
+  const ahead = voterIds({ ledger }).filter((id) => unverified.some(({ from }) => from === id));
   return {
     valid,
     readable: [...new Set([...distinct(valid), ...distinct(unverified.flatMap(secretOf))])],
-    ahead: voterIds({ ledger }).filter((id) => unverified.some(({ from }) => from === id)),
+    ahead,
+    shutOutBy: counted.slice(0, 1).flatMap(secretOf).length === 0 ? ahead : [],
   };
 }
 

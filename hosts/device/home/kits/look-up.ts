@@ -25,20 +25,19 @@ import { MEMBERSHIP_LOG, RECORDS_LOG } from "../../network/channel/stored-sets.t
 import type { AccountPlace } from "../../transport/place.ts";
 import { CARD_LOG, findCard, openChannelKeys } from "./card-log.ts";
 import { channelsOf, votersSince } from "./channels.ts";
+import type { Channels } from "./channels.ts";
 import { RelayVisit } from "./relay-visit.ts";
 import type { VisitOptions } from "./relay-visit.ts";
 import type { RecoveryParams } from "../../../../protocols/recovery/context.ts";
 
 /** An account as a kit finds it. `ledger` is at the latest constitution that the kit can verify. */
-export interface KitView extends KitFindings {
+export interface KitView extends KitFindings, Pick<Channels, "ahead" | "shutOutBy"> {
   readonly ledger: MemoryLedger;
   readonly place: AccountPlace;
   /** The links that the succession at the relay has after the kit's anchor. */
   readonly path: readonly Link[];
   /** Every channel key that is sealed to the kit, whoever chose it. */
   readonly roomKeys: readonly Uint8Array[];
-  /** The voters that have announced a key for a removal that the kit cannot verify. */
-  readonly ahead: readonly string[];
   /** Appends the links that lead to the ledger's constitution, and then this one. Returns the new `path`. */
   readonly extend: (link: Link) => Promise<readonly Link[]>;
   /** Reads the events in the account's mailbox, without admitting them. */
@@ -137,7 +136,7 @@ async function lookUp(visit: RelayVisit, secrets: KitSecrets): Promise<KitView> 
   const read = new Map<Uint8Array, readonly SignedEvent[]>();
   for (;;) {
     if (ledger.state.member(card.author) === undefined) throw revoked(card.author);
-    const { valid, readable, ahead } = channelsOf(ledger, notices, keys, boardKey);
+    const { valid, readable, ...unverified } = channelsOf(ledger, notices, keys, boardKey);
     const unread = readable.filter((roomKey) => !read.has(roomKey));
     for (const roomKey of unread) {
       const records = await visit.readEvents(roomKey, RECORDS_LOG);
@@ -146,6 +145,8 @@ async function lookUp(visit: RelayVisit, secrets: KitSecrets): Promise<KitView> 
     }
     if (followRecovery(ledger) || unread.length > 0) continue;
     const [channel] = valid;
+    if (!events.has(card.hash) && unverified.shutOutBy.length > 0)
+      throw revoked(card.author, unverified.shutOutBy);
     if (channel === undefined || !events.has(card.hash))
       throw unknownKit(visit, "has lost part of this kit's account");
     // Until the set is under a later key, only the lost devices may have wrapped the data keys.
@@ -162,7 +163,7 @@ async function lookUp(visit: RelayVisit, secrets: KitSecrets): Promise<KitView> 
       path,
       place: { url: visit.url, ...channel },
       roomKeys: keys.map(({ roomKey }) => roomKey),
-      ahead,
+      ...unverified,
       extend: async (link) => {
         for (const one of [...linksFrom(ledger, tip.hash), link])
           await visit.append(boardKey, SUCCESSION_LOG, encodeLink(one));
@@ -224,11 +225,14 @@ function unknownKit({ url }: RelayVisit, problem: string): ProtocolError {
   });
 }
 
-function revoked(id: string): ProtocolError {
+/** @param by the devices on whose word alone the kit takes itself for revoked */
+export function revoked(id: string, by: readonly string[] = [], advice = ""): ProtocolError {
+  const source = by.length > 0 ? `, after a change by ${by.join(", ")} that it cannot verify` : "";
   return new ProtocolError({
     code: "NotAdmitted",
     reason: "Revoked",
-    what: `the recovery kit ${id} was revoked`,
-    todo: "Use the words of a later kit, or have a guardian call recover",
+    what: `the recovery kit ${id} was revoked${source}`,
+    todo: `Use the words of a later kit, or have a guardian call recover${advice}`,
+    missing: by,
   });
 }

@@ -16,7 +16,7 @@ import { joinWith } from "../create.ts";
 import type { Admission, JoiningFolder } from "../create.ts";
 import { defaultTime } from "../options.ts";
 import { platformOf } from "../platform.ts";
-import { withKitView } from "./look-up.ts";
+import { revoked, withKitView } from "./look-up.ts";
 import type { KitView } from "./look-up.ts";
 import { noLogsError } from "./relay-visit.ts";
 import type { VisitOptions } from "./relay-visit.ts";
@@ -64,6 +64,7 @@ export async function recoverAccount(
       // This folder's earlier attempt has committed, and only needs the seed to get the keys.
       if (unfinished !== undefined && equalBytes(own, device.signing.publicKey))
         return { ...unfinished, finish };
+      requireUnrevoked(view, lost);
       requireLatest(view, stored.lost);
       await requireCurrentRelay(view);
       return { roster: await admit(view, device), place: view.place, finish };
@@ -95,6 +96,13 @@ function lostMembers({ id: kit, ledger }: KitView, lost?: readonly string[]): re
     `entry ${at + 1} of lost is not a device of the account`,
     `Name the lost ones among ${voters.join(", ")}`,
   );
+}
+
+/** Throws if the kit seems revoked. One stolen device can feign that, so naming it in `lost` overrules it. */
+function requireUnrevoked({ id, shutOutBy }: KitView, lost: readonly string[] = []): void {
+  const by = shutOutBy.filter((device) => !lost.includes(device));
+  if (by.length > 0)
+    throw revoked(id, by, ". If a thief made that change, name that device in lost");
 }
 
 /** Throws if a device that stays has a membership that the kit cannot verify, and so could not follow. */

@@ -306,9 +306,10 @@ class KitRecovery {
         try {
           return await withKitView(url ?? this.#stored.url, this.#secrets, options, use);
         } catch (error) {
-          const reasons = ["Disconnected", ...(this.hasBegun ? ["UnknownKit"] : [])];
-          if (!(error instanceof ProtocolError) || !reasons.includes(error.reason ?? ""))
-            throw error;
+          if (!(error instanceof ProtocolError)) throw error;
+          // A revocation with `missing` devices is unproven, so a thief may have deleted the account.
+          const isLost = error.reason === "UnknownKit" || error.missing.length > 0;
+          if (error.reason !== "Disconnected" && !(isLost && this.hasBegun)) throw error;
           obstacle = error.message;
         }
         const wasConnected = open.relay?.isConnected();

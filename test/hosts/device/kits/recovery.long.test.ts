@@ -8,6 +8,7 @@ import { openDevices } from "../../../../hosts/device/home/lifecycle.ts";
 import { documentCustody } from "../../../../hosts/device/home/documents/custody.ts";
 import { secretNotes } from "../../../../hosts/device/account/secret-records.ts";
 import { found } from "../../../runtime/stage.ts";
+import { logIdOf } from "../../../../hosts/device/network/channel/relay-channel.ts";
 
 it("recovers an account without a key, a year later and then again", async () => {
   const { world, words, id } = await withKit(["phone"]);
@@ -257,6 +258,58 @@ it("stops counting a kit after a manual override, until there is a new one", asy
   await lose(world, "laptop");
   await recoverWith(world, "new", next.words);
   await check("new");
+}, 120_000);
+
+it.each(["deleted", "left"])(
+  "refuses a revoked kit that had fallen behind, if its recovery set is %s",
+  async (set) => {
+    const { world, home, words, id } = await withKit(["laptop", "phone"]);
+    const { storage } = found(openDevices.get(home));
+    world.crash("phone");
+    await world.run(home.adopt(changedByHand(home.account.agent.ledger, { remove: ["phone"] })));
+    await world.settle();
+    world.device("laptop").failsWrite = () => {
+      if (set === "left" && storage.saved().place?.left === 2) world.crash("laptop");
+      return false;
+    };
+    await world.run(Promise.allSettled([home.revokeKit(id)]));
+    const refusal = { code: "NotAdmitted", reason: "Revoked", missing: ["laptop"] };
+    await expect(enter(world, "new", words)).rejects.toMatchObject(refusal);
+    // A thief with the laptop could have done all this.
+    const overruled = enter(world, "new", words, { lost: ["laptop", "phone"] });
+    expect(await overruled.catch(() => "refused")).toBe(set === "left" ? undefined : "refused");
+  },
+  120_000,
+);
+
+it("deletes the former recovery set after a restart during the key rotation, and after a restore", async () => {
+  const { world, home, id } = await withKit(["phone"], { threshold: 1 });
+  await makeKit(world, "phone");
+  const { relay, storage } = found(openDevices.get(home));
+  const channel = logIdOf(found(relay).place().roomKey, "recovery-set");
+  const stored = () =>
+    world.run(
+      new Promise<number>((resolve) =>
+        found(world.relay.connect(() => true).logs?.()).read(channel, "", ({ messages }) =>
+          resolve(messages.length),
+        ),
+      ),
+    );
+  await world.settle();
+  const restore = world.relay.backup();
+  world.device("phone").failsWrite = () => {
+    if (storage.saved().place?.left === 1) world.crash("phone");
+    return false;
+  };
+  await world.run(home.revokeKit(id)).catch(() => undefined);
+  world.device("phone").failsWrite = () => false;
+  expect(await stored()).toBeGreaterThan(0);
+  await world.open("phone");
+  await world.settle();
+  expect(await stored()).toBe(0);
+  restore();
+  await world.pass(120);
+  expect(await stored()).toBe(0);
 }, 120_000);
 
 it("reaches a survivor that was closed between announcing a channel key and sealing it to the kit", async () => {

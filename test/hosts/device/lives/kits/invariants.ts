@@ -13,10 +13,6 @@ import type { Life } from "../life.ts";
 import { ADVICE, validKits } from "./calls.ts";
 import type { PaperKit } from "./model.ts";
 import type { KitView } from "../../../../../hosts/device/home/kits/look-up.ts";
-import { linksFrom } from "../../../../../hosts/device/account/kits/succession.ts";
-import { openDevices } from "../../../../../hosts/device/home/lifecycle.ts";
-import { ProtocolError } from "../../../../../dsl/index.ts";
-import { equalBytes } from "../../../../../runtime/crypto/hash.ts";
 
 /** @param online the devices that are online and have the latest constitution */
 export async function checkKits(
@@ -98,7 +94,6 @@ async function checkRevoked(life: Life): Promise<void> {
   for (const kit of life.model.kits.papers.values()) {
     if (valid.includes(kit)) continue;
     const on = life.pick(life.callers);
-    if (kit.isBehind && kit.host === undefined && (await findsOnlyBackup(life, on, kit))) continue;
     const relay = `ws://${hostOf(life, on)}`;
     const options = life.world.device("thief").options();
     await assert.rejects(
@@ -107,35 +102,6 @@ async function checkRevoked(life: Life): Promise<void> {
       `the revoked ${kit.id} is not refused`,
     );
   }
-}
-
-/**
- * A kit that has fallen behind cannot verify its revocation, so a restored relay gives it the state
- * of the backup. Returns true in that case, after checking that it gets nothing current.
- */
-async function findsOnlyBackup(life: Life, on: string, kit: PaperKit): Promise<boolean> {
-  const home = life.home(on);
-  const { ledger, dataKeys } = partsOf(home.account);
-  const check = async (view: KitView): Promise<boolean> => {
-    const provable = linksFrom(ledger, view.ledger.state.constitution.hash);
-    for (const { members } of [
-      view.ledger.state.constitution,
-      ...provable.map((one) => one.result),
-    ])
-      assert(
-        members.some(({ id }) => id === kit.id),
-        `the relay lacks the revocation of ${kit.id}`,
-      );
-    const { roomKey } = openDevices.get(home)?.relay?.place() ?? assert.fail("no relay");
-    assert(!view.roomKeys.some((key) => equalBytes(key, roomKey)), `${kit.id} has the channel key`);
-    for (const { id } of await openDataKeys(view))
-      assert(!dataKeys.currentIds().includes(id), `${kit.id} has a current data key`);
-    return true;
-  };
-  return life.world.run(readWith(life, hostOf(life, on), kit, check)).catch((error: unknown) => {
-    if (error instanceof ProtocolError && error.code === "NotAdmitted") return false;
-    throw error;
-  });
 }
 
 /** The key store encrypts its files, so the seed's own record shows by its name. */
