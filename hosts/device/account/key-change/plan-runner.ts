@@ -27,6 +27,7 @@ import type { KeyContext, Plan } from "./context.ts";
 import { answersTo, blockers, requiredQuorums, refusersOf, remainingKeys } from "./quorums.ts";
 import { describePlan, planBlockers, readinessTest } from "./progress.ts";
 import type { DutyTest } from "./quorums.ts";
+import type { KeepRunning } from "./resume.ts";
 import { ifDeviceIsLost, kitWithKeysOr } from "../advice.ts";
 
 /** The content of a key change, before the deadline and the devices to ask are added. */
@@ -68,14 +69,20 @@ const TRANSIENT_REASONS = new Set<ProtocolError["reason"]>(["Timeout", "Expired"
 export class PlanRunner {
   readonly #context: KeyContext;
   readonly #execute: (execution: Execution) => Promise<void>;
+  readonly #keepRunning: KeepRunning;
   /**
    * Ids of the plan sessions that were aborted because they need the consent of a device being
    * removed, which they had not asked.
    */
   readonly #needingLeaver = new Set<string>();
 
-  constructor(context: KeyContext, execute: (execution: Execution) => Promise<void>) {
+  constructor(
+    context: KeyContext,
+    execute: (execution: Execution) => Promise<void>,
+    keepRunning: KeepRunning,
+  ) {
     this.#context = context;
+    this.#keepRunning = keepRunning;
     this.#execute = execute;
   }
 
@@ -93,17 +100,19 @@ export class PlanRunner {
 
   async #run(params: KeyPlan, options: ProposalOptions): Promise<boolean> {
     const { agent, device } = this.#context;
-    const { session, result } = agent.start(keyChangeProtocol, {
+    const run = agent.start(keyChangeProtocol, {
       params,
       participants: { proposer: device.id },
       expires: params.deadline + 2 * WEEK,
       inputs: this.steps(options),
       ...present({ signal: options.signal }),
     });
+    // A `replaceKey` may have made its key already, and must not make a second one.
+    if (params.operation !== "replace") this.#keepRunning(run);
     try {
-      await result;
+      await run.result;
     } catch (error) {
-      if (this.#needingLeaver.delete(session.id)) return false;
+      if (this.#needingLeaver.delete(run.session.id)) return false;
       // A device that has removed itself cannot write the session's end record.
       if (!this.#hasLeft(params)) throw clockSkewCause(error) ?? error;
     }

@@ -3,7 +3,8 @@
  * published on the ledger as a *plan*, for the other devices' consent.
  */
 import { keyChangeProtocol } from "../../../../protocols/key-change/index.ts";
-import { declineIfImpersonated, onlineMembers, respondTo } from "../context.ts";
+import type { SessionRun } from "../../../../runtime/index.ts";
+import { declineIfImpersonated, onlineMembers } from "../context.ts";
 import type { DueWork } from "../reconcile.ts";
 import { idsOf } from "../sharing.ts";
 import { ROUND_TRIP, takesLock } from "./context.ts";
@@ -12,6 +13,8 @@ import { PlanRunner } from "./plan-runner.ts";
 import { hasConsented } from "./quorums.ts";
 import { describePlan, planBlockers, readinessTest } from "./progress.ts";
 import type { Draft, Execution, ProposalOptions } from "./plan-runner.ts";
+import { respondAndResume } from "./resume.ts";
+import type { KeepRunning } from "./resume.ts";
 import { keyLockSkew } from "../locks/refusal.ts";
 
 export class Proposer {
@@ -19,10 +22,11 @@ export class Proposer {
   readonly #runner: PlanRunner;
   /** One token for each key change that this device is proposing, oldest first. */
   readonly #queue = new Set<object>();
+  #keepRunning: KeepRunning | undefined;
 
   constructor(context: KeyContext, execute: (execution: Execution) => Promise<void>) {
     this.#context = context;
-    this.#runner = new PlanRunner(context, execute);
+    this.#runner = new PlanRunner(context, execute, (run) => this.#keepRunning?.(run));
   }
 
   /** Resumes the plans that a restart interrupted, and reports the open ones as pending work. */
@@ -38,14 +42,16 @@ export class Proposer {
           plan.params.operation === "replace" &&
           planBlockers(context, plan, hasConsented(context, plan)).length === 0,
       );
-    respondTo(context, keyChangeProtocol, async (invitation) => {
-      const { id, participants } = invitation.session;
-      if (declineIfImpersonated(context, invitation, participants.proposer)) return;
+    this.#keepRunning = respondAndResume(context, keyChangeProtocol, async (invitation) => {
+      const { id, params, participants } = invitation.session;
+      if (declineIfImpersonated(context, invitation, participants.proposer)) return undefined;
+      let run: SessionRun<unknown> | undefined;
       if (idsOf(unresumable).includes(id)) agent.decline(invitation, "a restart interrupted it");
-      else agent.join(invitation, { inputs: this.#runner.steps() });
+      else run = agent.join(invitation, { inputs: this.#runner.steps() });
       // Resuming a plan writes no event that would wake the reconciler, and a stalled plan may need
       // restarting.
       reconciler.wake();
+      return params.operation === "replace" ? undefined : run;
     });
     reconciler.add({ kind: "key-change", due: () => pendingPlans(context) });
   }

@@ -69,7 +69,7 @@ export class DeviceDealing {
     const { agent, ledger, device } = this.#context;
     const { isReady, remove = [], pace = 1, signal } = options;
     const share = await sourceShare(this.#context, keyset);
-    const { result } = agent.start(protectedResharingProtocol, {
+    const run = agent.start(protectedResharingProtocol, {
       participants: {
         proposer: device.id,
         member: members,
@@ -84,7 +84,8 @@ export class DeviceDealing {
       inputs: { ...this.#resharings.inputs(share), remove },
       ...present({ signal }),
     });
-    await result.catch((error: unknown) => {
+    this.#resharings.keepRunning(run);
+    await run.result.catch((error: unknown) => {
       // The abort step says only that the lock was not granted. If the cause was a difference
       // between the clocks, report that instead, because a retry fails until they are corrected.
       const isRefusal = error instanceof ProtocolError && error.reason === "AbortStep";

@@ -29,11 +29,15 @@ import { declineIfImpersonated, respondTo } from "../context.ts";
 import type { Consent } from "../key-change/consent.ts";
 import { ROUND_TRIP } from "../key-change/context.ts";
 import type { KeyContext } from "../key-change/context.ts";
+import { respondAndResume } from "../key-change/resume.ts";
+import type { KeepRunning } from "../key-change/resume.ts";
 import { askPolicy } from "../policy.ts";
 import { releasesShare } from "../recovery/release.ts";
 import { guardiansOf } from "../sharing.ts";
 
 export class Resharings {
+  /** Call it with each resharing among devices that this device starts. */
+  readonly keepRunning: KeepRunning;
   readonly #context: KeyContext;
   readonly #consent: Consent;
 
@@ -41,10 +45,11 @@ export class Resharings {
     this.#context = context;
     this.#consent = consent;
     const { agent, shares } = context;
-    respondTo(context, protectedResharingProtocol, async (invitation) => {
+    this.keepRunning = respondAndResume(context, protectedResharingProtocol, async (invitation) => {
       const { id, params, participants } = invitation.session;
-      if (declineIfImpersonated(context, invitation, participants.proposer)) return;
-      agent.join(invitation, { inputs: this.inputs(await shares.of(params.key.packageHash), id) });
+      if (declineIfImpersonated(context, invitation, participants.proposer)) return undefined;
+      const inputs = this.inputs(await shares.of(params.key.packageHash), id);
+      return agent.join(invitation, { inputs });
     });
     respondTo(context, resharingProtocol, async (invitation) => {
       const { id, params, participants } = invitation.session;

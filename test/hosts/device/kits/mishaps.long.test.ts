@@ -89,7 +89,7 @@ it("says that a recovery has expired while its device was closed", async () => {
   expect(await statusOf(world, "new")).toMatchObject({ recoveries: [{ state: "failed" }] });
 }, 120_000);
 
-it.each([72, 86, 128, 142])(
+it.each([72, 86, 128, 142, 270])(
   "completes a recovery whose disk was full for a while from write %i",
   async (writes) => {
     const { world, words } = await withKit(["phone"], { threshold: 1 });
@@ -104,6 +104,7 @@ it.each([72, 86, 128, 142])(
     device.failsWrite = () => false;
     await world.pass(HOUR);
     expect(device.errors.splice(0)).toContainEqual(expect.objectContaining({ code: "Storage" }));
+    expect(await statusOf(world, "new")).toMatchObject({ pending: [] });
     await check("new");
     expect(hasSeed(world, "new", words)).toBe(false);
   },
