@@ -117,20 +117,12 @@ async function lookUp(visit: RelayVisit, secrets: KitSecrets): Promise<KitView> 
   const start = startingRoster(card, links);
   if (start === undefined) throw unknownKit(visit, "has lost part of this kit's account");
   const path = follow(start.constitution, links);
-  const ledger = new MemoryLedger(start);
-  const events = new Map<string, SignedEvent>();
+  const ledger = ledgerAlong(start, path);
+  const events = new Map(path.flatMap(({ proof }) => proof).map((event) => [event.hash, event]));
   const receive = (more: readonly SignedEvent[]): void => {
     for (const event of more) events.set(event.hash, event);
-    ledger.receive(
-      more.map(({ bytes }) => bytes),
-      [],
-    );
+    ledger.receive(bytesOf(more), []);
   };
-  for (const link of path) {
-    receive(link.proof);
-    const unvoted = isVoted(link) ? [] : [link.admitted ?? [], link.result].flat();
-    if (unvoted.length > 0) ledger.adopt(unvoted.reduce(rosterWithOverride, ledger.state.roster));
-  }
   receive(votes);
   const notices = announced.flatMap((message) => readNotice(message) ?? []);
   const read = new Map<Uint8Array, readonly SignedEvent[]>();
@@ -172,6 +164,20 @@ async function lookUp(visit: RelayVisit, secrets: KitSecrets): Promise<KitView> 
       readMailbox: () => visit.readEvents(channel.roomKey, "events"),
     };
   }
+}
+
+function ledgerAlong(start: AccountRoster, path: readonly Link[]): MemoryLedger {
+  const ledger = new MemoryLedger(start);
+  for (const link of path) {
+    ledger.receive(bytesOf(link.proof), []);
+    const unvoted = isVoted(link) ? [] : [link.admitted ?? [], link.result].flat();
+    if (unvoted.length > 0) ledger.adopt(unvoted.reduce(rosterWithOverride, ledger.state.roster));
+  }
+  return ledger;
+}
+
+function bytesOf(events: readonly SignedEvent[]): readonly Uint8Array[] {
+  return events.map(({ bytes }) => bytes);
 }
 
 async function readLinks(visit: RelayVisit, boardKey: Uint8Array): Promise<readonly Link[]> {
