@@ -110,7 +110,8 @@ function recovering(life: Life, id: string, { prospect, gone, attendance }: Reco
 
 /** Waits while the member's status shows a recovery, and fetches the devices that it names. */
 export async function awaitRecovery(life: Life, id: string): Promise<void> {
-  for (let days = 0; days < 30; days += 1) {
+  // A fault can close a device whose vote is needed for 35 days.
+  for (let days = 0; days < 40; days += 1) {
     const { recoveries, pending } = await life.home(id).status();
     const work = pending.filter(({ kind }) => FOLLOW_UPS.includes(kind));
     if (work.length === 0 && recoveries.every(({ state }) => state !== "open")) return;

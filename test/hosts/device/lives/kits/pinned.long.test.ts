@@ -13,6 +13,7 @@ it.each([
   ["proves in a receipt the loss of a device before the kit was made", 7051],
   ["finds the current relay after an interrupted move back to an earlier one", 7073],
   ["does not name a device that has refused to sign as missing", 7097],
+  ["revokes the tickets once a survivor returns after 35 days", 8033],
 ])("%s", async (_, seed) => {
   expect(await randomLifeWithKits(seed, 12)).toContainEqual(
     expect.stringMatching(/everybody comes online/),
