@@ -29,6 +29,7 @@ import { UnreadableLogs } from "./unreadable.ts";
 import { UnverifiedChanges } from "./unverified.ts";
 import type { Ask } from "./unverified.ts";
 import { Uploader } from "./uploader.ts";
+import { epochsIn } from "../../../../runtime/time/durations.ts";
 
 /**
  * Epochs between two attempts to save on a full disk, and between two saves that would only move a
@@ -43,7 +44,7 @@ const CONNECT_WAIT_SECONDS = 3;
 /** Seconds without a page from the relay after which `whileProgressing` stops waiting. */
 const STALL_WAIT_SECONDS = 60;
 /** The longest time that closing waits for the last changes to upload. */
-const CLOSE_WAIT_MS = 3000;
+const CLOSE_WAIT_SECONDS = 3;
 
 /** The sync loop's interface to the application's `Repo`s. */
 export interface Editors {
@@ -335,7 +336,7 @@ export class DocumentSync {
         (library.unsent().length === 0 && !uploader.isBusy) ||
         (this.obstacles.error ?? refusal()) !== undefined ||
         this.#isOffline;
-      const deadline = { time: clock, epoch: clock.epoch() + CLOSE_WAIT_MS };
+      const deadline = { time: clock, epoch: clock.epoch() + epochsIn(CLOSE_WAIT_SECONDS, clock) };
       if (editors !== undefined)
         await waitUntil(mayStopWaiting, { watch: this.steps.watch, deadline });
       this.#nextSave = -Infinity;

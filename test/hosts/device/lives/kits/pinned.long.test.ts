@@ -14,6 +14,7 @@ it.each([
   ["finds the current relay after an interrupted move back to an earlier one", 7073],
   ["does not name a device that has refused to sign as missing", 7097],
   ["revokes the tickets once a survivor returns after 35 days", 8033],
+  ["ends a closing whose documents another device keeps moving to a rival key", 8039],
 ])("%s", async (_, seed) => {
   expect(await randomLifeWithKits(seed, 12)).toContainEqual(
     expect.stringMatching(/everybody comes online/),
