@@ -46,6 +46,9 @@ const schema = v.strictObject({
 /** Caches whether a link is proven. That depends only on its predecessor, which it names by hash. */
 const verdicts = new WeakMap<Link, boolean>();
 
+/** Caches `isVoteFor` by the two constitutions' hashes, since a device builds the missing links after every event. */
+const checkedVotes = new WeakMap<SignedEvent, Map<string, boolean>>();
+
 export function encodeLink({ admitted, result, proof }: Link): Uint8Array {
   return encode({
     version: 2,
@@ -151,7 +154,10 @@ function proofAmong(
   { admitted, result }: Omit<Link, "proof">,
 ): readonly SignedEvent[] {
   if (admitted !== undefined) return recoveryProof(eventsOf, before, result);
-  const all = eventsOf(account).filter((vote) => isVoteFor(vote, before, result));
+  const all = eventsOf(account).filter((vote) => {
+    const checked = getOrMake(checkedVotes, vote, () => new Map<string, boolean>());
+    return getOrMake(checked, before.hash + result.hash, () => isVoteFor(vote, before, result));
+  });
   const voters = idsOf(before.voters).filter((id) => all.some(({ author }) => author === id));
   const votes = voters.flatMap((id) => all.find(({ author }) => author === id) ?? []);
   if (votes.length >= Math.max(before.quorum, 1)) return votes.slice(0, before.quorum);

@@ -3,6 +3,7 @@ import { sha256Hex } from "../../../../runtime/crypto/hash.ts";
 import { hkdf } from "../../../../runtime/crypto/kdf.ts";
 import type { LogClient } from "../../../wire/log-client.ts";
 import { RelayChannel } from "../../network/channel/relay-channel.ts";
+import { getOrMake } from "../../../../runtime/get-or-make.ts";
 
 export class PermanentLog {
   /** The distinct messages, decrypted, in the relay's order. The list is replaced if the relay has lost some. */
@@ -19,6 +20,8 @@ export class PermanentLog {
   readonly #id: string;
   /** The hashes of the messages, both encrypted and decrypted. */
   readonly #hashes = new Set<string>();
+  /** Caches the hash of each copy, by its secret and its message's hash. */
+  readonly #copies = new WeakMap<Uint8Array, Map<string, string>>();
 
   constructor(logs: LogClient, key: Uint8Array, name: string, onPage: () => void) {
     this.#logs = logs;
@@ -53,7 +56,9 @@ export class PermanentLog {
    * a message's lifetime, so only a device's own copy is sure to be permanent.
    */
   hasCopy(message: Uint8Array, secret: Uint8Array): boolean {
-    return this.has(this.#seal(message, secret));
+    const sealedHash = (): string => sha256Hex(this.#seal(message, secret));
+    const copies = getOrMake(this.#copies, secret, () => new Map<string, string>());
+    return this.#hashes.has(getOrMake(copies, sha256Hex(message), sealedHash));
   }
 
   /** Equal messages with the same `secret` are stored once. By default, every member has that secret. */
