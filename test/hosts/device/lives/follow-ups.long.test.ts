@@ -32,6 +32,7 @@ const scripts: Readonly<Record<string, readonly OperationName[]>> = {
   removal: ["addDevice", "addDevice", "addGuardian", "lost"],
   relay: [...entrusted, "switchRelay", "recoverAll"],
   "high-marks": [...entrusted, "guardiansLeave", "countFar", ...withoutRelay],
+  kit: ["makeKey", "makeKit", "useKit"],
 };
 
 afterEach(() => void vi.restoreAllMocks());
