@@ -143,7 +143,7 @@ async function lookUp(visit: RelayVisit, secrets: KitSecrets): Promise<KitView> 
       throw unknownKit(visit, "has lost part of this kit's account");
     // Until the set is under a later key, only the lost devices may have wrapped the data keys.
     const filled = valid.find(({ roomKey }) =>
-      read.get(roomKey)?.some(({ hash }) => hash === card.hash),
+      (read.get(roomKey) ?? []).some(({ hash }) => hash === card.hash),
     );
     const tip = path.at(-1)?.result ?? start.constitution;
     return {
