@@ -28,6 +28,12 @@ import { idsOf } from "../sharing.ts";
  */
 const FOLLOW_UP_KINDS: ReadonlySet<string> = new Set(["restore", "reshare", "session-epoch"]);
 
+/**
+ * The session epochs that a kit's recovery skips for each constitution. The relay keeps no votes of
+ * removed devices, so the new device may not know the value that the account had reached.
+ */
+const KIT_SKIP = 2 ** 16;
+
 export class RecoveryCompletion {
   readonly #context: KeyContext;
   readonly #resharings: Resharings;
@@ -186,7 +192,11 @@ export class RecoveryCompletion {
     );
     // Raise `sessionEpoch` to one above the highest value that was reached by votes from before the
     // recovery.
-    const to = Math.max(0, ...votesBeforeRecovery.map((vote) => vote.to)) + 1;
+    const reached = Math.max(0, ...votesBeforeRecovery.map((vote) => vote.to));
+    const skipped = recoveries.isByKit(recovery.attempt)
+      ? recovery.constitution.height * KIT_SKIP
+      : 0;
+    const to = Math.max(reached, skipped) + 1;
     if (sessionEpoch >= to) return [];
     const waitingFor = idsOf(constitution.voters).filter(
       (id) =>
