@@ -30,6 +30,7 @@ import {
   reasonsFor,
   refusalReasons,
   refusals,
+  refusedBy,
   stillOpen,
   withdrawals,
 } from "./proposal-notes.ts";
@@ -156,9 +157,10 @@ export class AccountKeeper {
       this.#wanted.delete(next.hash);
       withdrawals.write(this.#options, { event });
       const refusers = blockedBy(ledger, event);
-      throw refusers.length > 0
-        ? refusedError(refusers, reasonsFor(ledger, event, refusers))
-        : withdrawnError(notAgreed(ledger, next.hash), options);
+      if (refusers.length > 0) throw refusedError(refusers, reasonsFor(ledger, event, refusers));
+      const answered = refusedBy(ledger, event);
+      const missing = notAgreed(ledger, next.hash).filter((id) => !answered.includes(id));
+      throw withdrawnError(missing, options);
     }
     throw new ProtocolError({
       code: "Aborted",

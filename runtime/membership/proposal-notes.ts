@@ -73,9 +73,16 @@ export function stillOpen(
  */
 export function blockedBy(ledger: Ledger, event: string): readonly string[] {
   const { voters, quorum } = ledger.state.constitution;
-  const notes = refusals.read(ledger).filter(({ payload }) => payload.event === event);
-  const ids = voters.map(({ id }) => id).filter((id) => notes.some(({ author }) => author === id));
+  const ids = refusedBy(ledger, event);
   return voters.length - ids.length < quorum ? ids : [];
+}
+
+/** Returns the voters that refused a proposal event. */
+export function refusedBy(ledger: Ledger, event: string): readonly string[] {
+  const notes = refusals.read(ledger).filter(({ payload }) => payload.event === event);
+  return ledger.state.constitution.voters
+    .map(({ id }) => id)
+    .filter((id) => notes.some(({ author }) => author === id));
 }
 
 /**

@@ -12,7 +12,7 @@ import {
 import { bytesSigning } from "../../../protocols/signing/bytes-signing.ts";
 import { openedStep } from "../../../runtime/event/record.ts";
 import { proposalEventsIn } from "../../../runtime/membership/proceedings.ts";
-import { notAgreed, stillOpen } from "../../../runtime/membership/proposal-notes.ts";
+import { notAgreed, refusedBy, stillOpen } from "../../../runtime/membership/proposal-notes.ts";
 import { onlineMembers } from "./context.ts";
 import type { AccountContext } from "./context.ts";
 import type { PendingWork } from "./reconcile.ts";
@@ -36,12 +36,15 @@ export function pendingProposals(context: AccountContext): readonly PendingWork[
   const { ledger, device, time } = context;
   const { voters, quorum } = ledger.state.constitution;
   const own = proposalEventsIn(ledger).filter(({ proposal }) => proposal.from === device.id);
-  return stillOpen(ledger, own, time.epoch()).flatMap(({ proposal: { added, removed, next } }) => {
-    const staying = idsOf(voters).filter((id) => !idsOf(removed).includes(id));
-    // Voters that are being removed are awaited only if the others cannot form a quorum.
-    const needed = staying.length >= quorum ? staying : idsOf(voters);
-    // A device that has agreed must still be online to vote.
+  return stillOpen(ledger, own, time.epoch()).flatMap(({ event, proposal }) => {
+    const { added, removed, next } = proposal;
     const silent = notAgreed(ledger, next.hash);
+    const refusers = refusedBy(ledger, event).filter((id) => silent.includes(id));
+    const willing = idsOf(voters).filter((id) => !refusers.includes(id));
+    const staying = willing.filter((id) => !idsOf(removed).includes(id));
+    // Voters that are being removed are awaited only if the others cannot form a quorum.
+    const needed = staying.length >= quorum ? staying : willing;
+    // A device that has agreed must still be online to vote.
     const online = onlineMembers(context);
     const waitingFor = needed.filter((id) => silent.includes(id) || !online.includes(id));
     return [
