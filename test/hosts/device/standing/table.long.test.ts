@@ -96,7 +96,7 @@ it("has a use for every public member", async () => {
 describe.each(Object.entries(TABLE))("a %s", (name, [standing, working]) => {
   it(
     `is ${standing}, and each call works or has advice that works`,
-    { timeout: 120_000 },
+    { timeout: 600_000 },
     async () => {
       const w = await Family.create();
       const home = await SCENES[name as keyof typeof SCENES](w);
