@@ -76,7 +76,17 @@ export function nextMove(deliberation: Deliberation): ConsensusMove | undefined 
   // Start no round while all proposals are withdrawn. Rounds are limited, and a proposal that is
   // made again will need them.
   if (wantedByQuorum.every(isWithdrawn) && !round.hasApprovalOf(self)) return undefined;
-  return round.next(isWanted ? candidate : undefined);
+  if (isWanted) return round.next(candidate);
+  // Approving none ends the round, which only serves to give another proposal its turn. If that one
+  // lacks a sleeping device too, all rounds would be used up before the device returns.
+  const hasSpoken = (device: string): boolean =>
+    before?.hasApprovalOf(device) === true || round.hasApprovalOf(device);
+  const deservesTurn = (choice: string): boolean =>
+    wantedTally.says(self, choice) &&
+    !isWithdrawn(choice) &&
+    // A device that has missed the last round must show that it is back.
+    (!hasSpoken(self) || wantedTally.sendersOf(choice).filter(hasSpoken).length >= quorum);
+  return round.hasQuorum || wantedByQuorum.some(deservesTurn) ? round.next(undefined) : undefined;
 }
 
 /**
@@ -117,6 +127,10 @@ class StageTally {
     return this.#by.get(choice)?.has(device) ?? false;
   }
 
+  sendersOf(choice: string): readonly string[] {
+    return [...(this.#by.get(choice) ?? [])];
+  }
+
   /**
    * Returns the hashes of the membership proposals that at least `quorum` devices named in this
    * stage of the consensus.
@@ -153,6 +167,11 @@ class Round {
     );
   }
 
+  /** Whether a quorum has sent `approved`, for any proposal or none. */
+  get hasQuorum(): boolean {
+    return this.#approved.speakers >= this.#deliberation.quorum;
+  }
+
   hasApprovalOf(device: string): boolean {
     return this.#approved.hasSent(device);
   }
@@ -167,7 +186,7 @@ class Round {
     if (!this.#approved.hasSent(self)) {
       return supportMove(this.#deliberation, this.number, "approved", choice);
     }
-    if (this.ready.hasSent(self) || this.#approved.speakers < quorum) return undefined;
+    if (this.ready.hasSent(self) || !this.hasQuorum) return undefined;
     const [agreed] = this.#approved.withQuorum(quorum);
     return supportMove(this.#deliberation, this.number, "ready", agreed);
   }

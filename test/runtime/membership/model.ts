@@ -161,7 +161,12 @@ class ModelReplica implements Replica {
       const turn = turns[round % turns.length]?.[0];
       if (turn === undefined) return undefined;
       // A device stands by what it has said.
-      return wishes.get(turn)?.has(self) === true ? say("approved", turn) : say("approved");
+      if (wishes.get(turn)?.has(self) === true) return say("approved", turn);
+      const awake = new Set([...speakers(said("approved", round - 1)), ...speakers(approved)]);
+      const canWin = (by: ReadonlySet<string>): boolean =>
+        !awake.has(self) || [...by].filter((id) => awake.has(id)).length >= quorum;
+      const hasRival = turns.some(([, by]) => by.has(self) && canWin(by));
+      return hasRival || speakers(approved).size >= quorum ? say("approved") : undefined;
     }
     if (speakers(ready(round)).has(self) || speakers(approved).size < quorum) return undefined;
     const agreed = named(approved).find(hasQuorum)?.[0];

@@ -16,6 +16,7 @@ it.each([
   ["revokes the tickets once a survivor returns after 35 days", 8033],
   ["ends a closing whose documents another device keeps moving to a rival key", 8039],
   ["raises a session epoch that only a removed device had voted for", 9076],
+  ["adds a kit that one of four devices refuses while another is closed", 11011],
 ])("%s", async (_, seed) => {
   expect(await randomLifeWithKits(seed, 12)).toContainEqual(
     expect.stringMatching(/everybody comes online/),
