@@ -204,6 +204,7 @@ export class OpenDevice {
         },
         onPiece: () => backlog.relay?.notePiece(),
         onConnect: () => backlog.relay?.noteConnection(),
+        isRemoved: () => open?.membership === "removed",
         hasUnsentKit: () => open?.hasUnsentKit() === true,
       };
       if (storage.saved().place !== undefined) await downloadRelayClient(options, signal);

@@ -350,6 +350,7 @@ export async function openRelay(
   options: HomeOptions & {
     readonly network: DeviceNetwork;
     readonly isRestoring: () => boolean;
+    readonly isRemoved: () => boolean;
     readonly hasUnsentKit: () => boolean;
     readonly onProgress: () => void;
     readonly onPiece: () => void;
@@ -376,6 +377,7 @@ export async function openRelay(
     positions: positionStore(store, "mailbox", mailboxPosition),
     lastNotice: positionStore(store, "channel-notice", record({ encoded: bytes() })),
     recoverySet: recoveryContents(storage),
+    isRemoved: options.isRemoved,
     hasUnsentKit: options.hasUnsentKit,
     keep: (next) => save({ place: next }),
   });

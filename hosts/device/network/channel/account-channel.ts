@@ -67,6 +67,8 @@ export interface AccountChannelOptions {
    * not rotate it.
    */
   readonly isRestoring?: () => boolean;
+  /** Returns true if this device has been removed, also by a recovery that its constitution does not show. */
+  readonly isRemoved?: () => boolean;
 }
 
 /**
@@ -166,9 +168,14 @@ export class AccountChannel {
     return this.mailboxes.state;
   }
 
-  /** True if a voter has announced a later channel key than this device's. */
+  /** True if a later channel key than this device's has been announced, and that may be genuine. */
   get isSuperseded(): boolean {
-    return this.board.hasMovedFrom(this.#secret) || this.board.aheadOfDevice().length > 0;
+    if (this.board.hasMovedFrom(this.#secret) || this.board.aheadOfDevice().length > 0) return true;
+    // A device that a recovery has replaced does not know the new voter. The mailbox tells it of its removal.
+    return (
+      this.board.laterNotice() !== undefined &&
+      (this.mailboxes.state === "loading" || this.#options.isRemoved?.() === true)
+    );
   }
 
   /** True while this device tries to decrypt a later channel key, under which it may read more. */
@@ -260,6 +267,8 @@ export class AccountChannel {
         random: device.random,
         onConnect,
       });
+      // `isSuperseded` may have held back the recovery set until now.
+      if (this.board.laterNotice() !== undefined) this.storedSets.refresh();
       this.#options.onProgress?.();
     };
     this.storedSets.enter(relayChannel);

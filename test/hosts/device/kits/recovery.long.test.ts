@@ -282,6 +282,34 @@ it.each(["deleted", "left"])(
   120_000,
 );
 
+it.each([0, 40])(
+  "refuses a revoked kit when a device that guardians have replaced returns after %i days",
+  async (days) => {
+    const { world, home, words, id } = await withKit(["phone"], {
+      threshold: 1,
+      guardians: ["bob"],
+    });
+    await world.run(home.entrust("dkd", { members: ["bob"], threshold: 1 }));
+    await world.close("bob");
+    // The kit cannot verify a recovery with the replaced key.
+    await world.run(home.replaceKey("dkd"));
+    await lose(world, "phone");
+    await world.open("bob");
+    await world.pass(60);
+    await world.run((await world.recover("bob", "new", ["phone"])).recovered);
+    await world.settle();
+    await world.run(world.home("new").replaceKey("dkd"));
+    await makeKit(world, "new");
+    await world.run(world.home("new").revokeKit(id));
+    await world.pass(60 + days * DAY);
+    await world.open("phone");
+    await world.pass(60);
+    expect(await statusOf(world, "phone")).toMatchObject({ standing: "removed" });
+    await expect(enter(world, "other", words)).rejects.toMatchObject({ code: "NotAdmitted" });
+  },
+  120_000,
+);
+
 it("deletes the former recovery set after a restart during the key rotation, and after a restore", async () => {
   const { world, home, id } = await withKit(["phone"], { threshold: 1 });
   await makeKit(world, "phone");
