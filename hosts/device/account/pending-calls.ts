@@ -39,11 +39,11 @@ export function pendingProposals(context: AccountContext): readonly PendingWork[
   return stillOpen(ledger, own, time.epoch()).flatMap(({ event, proposal }) => {
     const { added, removed, next } = proposal;
     const silent = notAgreed(ledger, next.hash);
-    const refusers = refusedBy(ledger, event).filter((id) => silent.includes(id));
-    const willing = idsOf(voters).filter((id) => !refusers.includes(id));
+    const refusers = new Set(refusedBy(ledger, event).filter((id) => silent.includes(id)));
+    const willing = idsOf(voters).filter((id) => !refusers.has(id));
     const staying = willing.filter((id) => !idsOf(removed).includes(id));
-    // Voters that are being removed are awaited only if the others cannot form a quorum.
-    const needed = staying.length >= quorum ? staying : willing;
+    // Voters that have refused or are being removed are awaited only if the others cannot form a quorum.
+    const needed = [staying, willing].find(({ length }) => length >= quorum) ?? idsOf(voters);
     // A device that has agreed must still be online to vote.
     const online = onlineMembers(context);
     const waitingFor = needed.filter((id) => silent.includes(id) || !online.includes(id));
