@@ -201,9 +201,9 @@ export class KitUpkeep {
 
   /** Skips the usual wait for other authors after a key rotation, since a kit reads the new set at once. */
   #fillRecoverySet(relay: RelayConnection): void {
-    const { storedSets } = relay.accountChannel;
+    const { storedSets, mayBeSuperseded } = relay.accountChannel;
     const key = toHex(relay.place().roomKey);
-    if (key === this.#filledUnder || !storedSets.isCurrent) return;
+    if (key === this.#filledUnder || !storedSets.isCurrent || mayBeSuperseded) return;
     this.#filledUnder = key;
     storedSets.flush();
   }

@@ -139,7 +139,7 @@ export class AccountChannel {
     this.#secret = options.kept;
     this.board = new Board(options, options.kept, () => this.refresh());
     const onProgress = (): void => options.onProgress?.();
-    const isSuperseded = (): boolean => this.isSuperseded;
+    const isSuperseded = (): boolean => this.mayBeSuperseded;
     const stored = { ...options, device: options.device.id, onProgress, isSuperseded };
     this.storedSets = new StoredSets(stored, this.board.relayChannel);
     this.#parts = this.#openKeyedParts();
@@ -168,14 +168,19 @@ export class AccountChannel {
     return this.mailboxes.state;
   }
 
-  /** True if a later channel key than this device's has been announced, and that may be genuine. */
+  /** True if a voter has announced a later channel key than this device's. */
   get isSuperseded(): boolean {
-    if (this.board.hasMovedFrom(this.#secret) || this.board.aheadOfDevice().length > 0) return true;
-    // A device that a recovery has replaced does not know the new voter. The mailbox tells it of its removal.
-    return (
-      this.board.laterNotice() !== undefined &&
-      (this.mailboxes.state === "loading" || this.#options.isRemoved?.() === true)
-    );
+    return this.board.hasMovedFrom(this.#secret) || this.board.aheadOfDevice().length > 0;
+  }
+
+  /**
+   * Like `isSuperseded`, for a device that a recovery may have replaced. It cannot verify the new
+   * voter's announcement, and learns of its removal from the mailbox.
+   */
+  get mayBeSuperseded(): boolean {
+    if (this.isSuperseded) return true;
+    if (this.board.laterNotice() === undefined) return false;
+    return this.mailboxes.state === "loading" || this.#options.isRemoved?.() === true;
   }
 
   /** True while this device tries to decrypt a later channel key, under which it may read more. */
@@ -267,7 +272,7 @@ export class AccountChannel {
         random: device.random,
         onConnect,
       });
-      // `isSuperseded` may have held back the recovery set until now.
+      // `mayBeSuperseded` may have held back the recovery set until now.
       if (this.board.laterNotice() !== undefined) this.storedSets.refresh();
       this.#options.onProgress?.();
     };

@@ -75,7 +75,7 @@ export interface StoredSetOptions {
   readonly time: TimeSource;
   /** Returns true while a restored device is catching up, during which it posts nothing. */
   readonly isRestoring?: () => boolean;
-  /** Returns true if the channel key has been rotated. A log under the old key is not refilled. */
+  /** Returns true if the channel key may have been rotated. A log under the old key is not refilled. */
   readonly isSuperseded: () => boolean;
   /** Called when the set's log at the relay has been read to its end, and after each append. */
   readonly onProgress: () => void;

@@ -10,6 +10,7 @@ import { openDevices } from "../../../../hosts/device/home/lifecycle.ts";
 import { findCard, openChannelKeys } from "../../../../hosts/device/home/kits/card-log.ts";
 import { isRecoveryKit } from "../../../../index.ts";
 import { readBatch } from "../../../../hosts/device/network/channel/event-batch.ts";
+import { sealNotice } from "../../../../hosts/device/network/channel/notice.ts";
 import { RelayChannel, logIdOf } from "../../../../hosts/device/network/channel/relay-channel.ts";
 import { systemEntropy } from "../../../../runtime/crypto/system-entropy.ts";
 import { toHex } from "../../../../runtime/crypto/hash.ts";
@@ -270,6 +271,33 @@ it("notices within a day that the start of the recovery set was deleted", async 
   expect(await world.run(home.checkKit(words))).toBe(false);
   await world.pass(DAY + HOUR);
   expect(await world.run(home.checkKit(words))).toBe(true);
+}, 120_000);
+
+it("refills a deleted recovery set although a stranger has announced a later channel key", async () => {
+  const { world, home, words } = await withKit(["phone"], { threshold: 1 });
+  const check = await fill(world, "phone");
+  const { relay, device, ledger } = found(openDevices.get(home));
+  const board = found(relay).accountChannel.board.relayChannel;
+  const channel = logIdOf(found(relay).place().roomKey, "recovery-set");
+  await world.close("phone");
+  const forger = {
+    device: { ...device, id: "stranger" },
+    ledger,
+    logId: board.document("notices"),
+  };
+  const notice = await sealNotice(forger, { left: 9, serial: 0 }, new Uint8Array(32), []);
+  const logs = found(world.relay.connect(() => true).logs?.());
+  await world.run(logs.append(forger.logId, board.seal(notice), "permanent"));
+  let cursor = "";
+  const stop = logs.read(channel, "", (page) => (cursor = page.cursor));
+  await world.until(() => cursor !== "");
+  stop();
+  await world.run(logs.truncate(channel, cursor));
+  await world.pass(DAY);
+  await world.open("phone");
+  await lose(world, "phone");
+  await recoverWith(world, "new", words);
+  await check("new");
 }, 120_000);
 
 it("never counts a kit whose words were not returned", async () => {
