@@ -1,4 +1,5 @@
 /** Devices of people, each with its keys, its ledger, and what its holder says to the others' wishes. */
+import { onTestFinished } from "vitest";
 import { accountRoster } from "../../../runtime/account/authority.ts";
 import type { AccountRoster } from "../../../runtime/account/authority.ts";
 import { encodeRoster, readRoster } from "../../../runtime/account/roster-encoding.ts";
@@ -86,7 +87,10 @@ export class Phone {
   meet(other: Phone): void {
     const [near, far] = inProcessChannel();
     const ends = [replicate(this.ledger, near, other.id), replicate(other.ledger, far, this.id)];
-    this.#connected.set(other, () => ends.forEach((end) => end.close()));
+    const close = (): void => ends.forEach((end) => end.close());
+    this.#connected.set(other, close);
+    // Late events would wake this account's keepers during another test.
+    onTestFinished(close);
   }
 
   part(other: Phone): void {
