@@ -27,7 +27,7 @@ export function requireResultType(option: Expression): void {
   const isCall = ts.isCallExpression(value) && value.typeArguments === undefined;
   if (isTypeMarker(value) || !(isCall || isLiteral(value))) return;
   const what = "the option 'result' takes a type, not a schema or a value";
-  const todo = 'Write it as in result: type<number>(), with type from "aura-choreography"';
+  const todo = 'Write it as in result: type<number>(), with type from "aura-choreography/dsl"';
   throw refuse(option, what, todo, "AURA1020");
 }
 

@@ -288,7 +288,7 @@ export interface CallVerb<
    * @param options the callee, its role mapping and its parameters
    * @example
    * ```ts
-   * import { choreography, one } from "aura-choreography";
+   * import { choreography, one } from "aura-choreography/dsl";
    * import * as z from "zod";
    *
    * export const payment = choreography("payment", { roles: { payer: one, payee: one }, session: "Pay" })
@@ -390,7 +390,7 @@ export interface AcquireVerb<
    * @param options the lock, and the choreography that grants it
    * @example
    * ```ts
-   * import { choreography, many, one, type } from "aura-choreography";
+   * import { choreography, many, one, type } from "aura-choreography/dsl";
    * import { giveLock, lockParams, takeLock, type VotingDevice } from "aura-choreography/protocols";
    *
    * export const transfer = choreography("transfer", {
@@ -463,7 +463,7 @@ export interface ReleaseVerb<
    * @param options the lock, and the choreography that releases it
    * @example
    * ```ts
-   * import { choreography, many, one, type } from "aura-choreography";
+   * import { choreography, many, one, type } from "aura-choreography/dsl";
    * import { giveLock, lockParams, takeLock, type VotingDevice } from "aura-choreography/protocols";
    *
    * export const withdrawal = choreography("withdrawal", {

@@ -147,7 +147,7 @@ export interface Chain<
    * @param options the sender, the event, its payload and the timeout
    * @example
    * ```ts
-   * import { choreography, many, one } from "aura-choreography";
+   * import { choreography, many, one } from "aura-choreography/dsl";
    * import * as z from "zod";
    *
    * export const news = choreography("news", {
@@ -212,7 +212,7 @@ export interface Chain<
    * @param options the sender, the receiver, the event, its payload and the timeout
    * @example
    * ```ts
-   * import { choreography, one } from "aura-choreography";
+   * import { choreography, one } from "aura-choreography/dsl";
    * import * as z from "zod";
    *
    * export const quote = choreography("quote", {
@@ -288,7 +288,7 @@ export interface Chain<
    * @param options the family, the event, its payload, the quorum and the timeout
    * @example
    * ```ts
-   * import { choreography, many } from "aura-choreography";
+   * import { choreography, many } from "aura-choreography/dsl";
    * import * as z from "zod";
    *
    * export const poll = choreography("poll", {
@@ -340,7 +340,7 @@ export interface Chain<
    * @param options the senders, the receivers, the event, its payload, the quorum and the timeout
    * @example
    * ```ts
-   * import { choreography, many, one } from "aura-choreography";
+   * import { choreography, many, one } from "aura-choreography/dsl";
    * import * as z from "zod";
    *
    * export const tender = choreography("tender", {
@@ -394,7 +394,7 @@ export interface Chain<
    * @param options the role, the action, and any `collect` that it combines
    * @example
    * ```ts
-   * import { choreography, everyone, one } from "aura-choreography";
+   * import { choreography, everyone, one } from "aura-choreography/dsl";
    * import * as z from "zod";
    *
    * export const invoice = choreography("invoice", {
@@ -452,7 +452,7 @@ export interface Chain<
    * @param options the role, the duration or the date, and the family that can veto
    * @example
    * ```ts
-   * import { choreography, one } from "aura-choreography";
+   * import { choreography, one } from "aura-choreography/dsl";
    *
    * export const reminder = choreography("reminder", {
    *   roles: { app: one, user: one },
@@ -499,7 +499,7 @@ export interface Chain<
    * @param options the role that looks, and the earlier step
    * @example
    * ```ts
-   * import { choreography, many, one } from "aura-choreography";
+   * import { choreography, many, one } from "aura-choreography/dsl";
    * import * as z from "zod";
    *
    * export const survey = choreography("survey", {
@@ -553,7 +553,7 @@ export interface Chain<
    * @param label the name of an enclosing `rec`
    * @example
    * ```ts
-   * import { choreography, one } from "aura-choreography";
+   * import { choreography, one } from "aura-choreography/dsl";
    * import * as z from "zod";
    *
    * export const upload = choreography("upload", {
@@ -598,7 +598,7 @@ export interface Chain<
    * @param options the role that aborts, the reason, and how long the others wait for it
    * @example
    * ```ts
-   * import { choreography, one } from "aura-choreography";
+   * import { choreography, one } from "aura-choreography/dsl";
    *
    * export const loan = choreography("loan", {
    *   roles: { bank: one, customer: one },
@@ -642,7 +642,7 @@ export interface Chain<
    *   private results, as in `{ guest: "Room" }`, which give each named role a value that it knows and the others `undefined`
    * @example
    * ```ts
-   * import { choreography, one } from "aura-choreography";
+   * import { choreography, one } from "aura-choreography/dsl";
    * import * as z from "zod";
    *
    * export const booking = choreography("booking", {

@@ -93,7 +93,7 @@ type KeyNames<Keys> = Keys extends readonly (infer Name)[]
  * @tier everyday
  * @example
  * ```ts
- * import { choreography, one } from "aura-choreography";
+ * import { choreography, one } from "aura-choreography/dsl";
  * import * as z from "zod";
  *
  * export const checkout = choreography("checkout", {

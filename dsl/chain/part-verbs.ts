@@ -252,7 +252,7 @@ export interface ChoiceVerb<
    * @param options the deciding role, its `decide` function, and the branches
    * @example
    * ```ts
-   * import { choreography, one } from "aura-choreography";
+   * import { choreography, one } from "aura-choreography/dsl";
    * import * as z from "zod";
    *
    * export const review = choreography("review", {
@@ -352,7 +352,7 @@ export interface RecVerb<
    * @param body adds the loop's steps to the chain
    * @example
    * ```ts
-   * import { choreography, one } from "aura-choreography";
+   * import { choreography, one } from "aura-choreography/dsl";
    * import * as z from "zod";
    *
    * export const haggle = choreography("haggle", {
@@ -433,7 +433,7 @@ export interface ParallelVerb<
    * @param options for a race, its arbiter
    * @example
    * ```ts
-   * import { choreography, one } from "aura-choreography";
+   * import { choreography, one } from "aura-choreography/dsl";
    *
    * export const trade = choreography("trade", {
    *   roles: { buyer: one, seller: one },

@@ -1,5 +1,5 @@
 /** A contract: who sends what, in which order. It holds no role's code, so both sides can import it. */
-import { choreography, one } from "aura-choreography";
+import { choreography, one } from "aura-choreography/dsl";
 import * as z from "zod";
 
 export const bookseller = choreography("bookseller", {

@@ -1,5 +1,5 @@
 /** A checkout between a customer's browser and a shop's server. */
-import { choreography, one, type } from "aura-choreography";
+import { choreography, one, type } from "aura-choreography/dsl";
 import * as z from "zod";
 
 export const checkout = choreography("checkout", {

@@ -1,5 +1,5 @@
 /** The shop's actions. Only the server imports this file, so no browser gets the prices or the till. */
-import type { RoleActions } from "aura-choreography";
+import type { RoleActions } from "aura-choreography/dsl";
 import type { checkout } from "./generated/checkout.protocol.ts";
 
 /** Your database or payment provider. */

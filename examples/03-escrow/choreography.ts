@@ -1,5 +1,5 @@
 /** A sale between strangers. If the buyer complains, an arbiter decides who gets the deposit. */
-import { choreography, everyone, one } from "aura-choreography";
+import { choreography, everyone, one } from "aura-choreography/dsl";
 import * as z from "zod";
 
 export const escrow = choreography("escrow", {

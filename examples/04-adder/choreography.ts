@@ -1,5 +1,5 @@
 /** A loop. Each iteration's values end with it, except those named in `last`, which the next one can read. */
-import { choreography, one, type } from "aura-choreography";
+import { choreography, one, type } from "aura-choreography/dsl";
 import * as z from "zod";
 
 export const adder = choreography("adder", {

@@ -1,5 +1,5 @@
 /** An auction with open bids. `many` makes a role a family, and `*` marks a step of all its members. */
-import { choreography, everyone, many, one } from "aura-choreography";
+import { choreography, everyone, many, one } from "aura-choreography/dsl";
 import * as z from "zod";
 
 export const auction = choreography("auction", {

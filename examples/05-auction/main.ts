@@ -1,6 +1,6 @@
 /** All bidders have a `Claim` action, and only the winner's runs. */
 import { localAgents } from "aura-choreography";
-import type { RoleActions } from "aura-choreography";
+import type { RoleActions } from "aura-choreography/dsl";
 import { auction } from "./generated/auction.protocol.ts";
 
 const bidder = (cents: number, address: string): RoleActions<typeof auction, "bidder"> => ({

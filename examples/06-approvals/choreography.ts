@@ -1,5 +1,5 @@
 /** A payment needs two approvals. A "no" is an honest answer: it does not count, and nobody is blamed for it. */
-import { accepted, choreography, many, one, uncounted } from "aura-choreography";
+import { accepted, choreography, many, one, uncounted } from "aura-choreography/dsl";
 import * as z from "zod";
 
 export const approvals = choreography("approvals", {

@@ -2,7 +2,7 @@
  * Two-phase commit (Gray: "Notes on Data Base Operating Systems", 1978). `?` marks a step that the session can
  * do without: a missing vote leads to a rollback instead of an error.
  */
-import { choreography, many, one } from "aura-choreography";
+import { choreography, many, one } from "aura-choreography/dsl";
 import * as z from "zod";
 
 export const twoPhaseCommit = choreography("two-phase-commit", {

@@ -1,5 +1,5 @@
 /** A launch needs money first. `call` runs another protocol as one step, with its roles mapped to these. */
-import { choreography, many, one } from "aura-choreography";
+import { choreography, many, one } from "aura-choreography/dsl";
 import * as z from "zod";
 import { release } from "./release/choreography.ts";
 

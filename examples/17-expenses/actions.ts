@@ -1,6 +1,6 @@
 /** Each role's actions. `ask` leaves a step to a person or a webhook. */
-import { ask } from "aura-choreography";
-import type { RoleActions } from "aura-choreography";
+import { ask } from "aura-choreography/server";
+import type { RoleActions } from "aura-choreography/dsl";
 import type { Bank } from "./bank.ts";
 import type { expense } from "./generated/expense.protocol.ts";
 

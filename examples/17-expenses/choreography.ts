@@ -1,5 +1,5 @@
 /** An expense claim. A manager decides, or after three days a director. Finance orders the payout, and the payment provider confirms it. */
-import { choreography, everyone, one, type } from "aura-choreography";
+import { choreography, everyone, one, type } from "aura-choreography/dsl";
 import * as z from "zod";
 
 export const refusal = z.object({

@@ -1,5 +1,5 @@
 /** The server plays every role. Its store is the application's only state. */
-import { type } from "aura-choreography";
+import { type } from "aura-choreography/dsl";
 import { serve } from "aura-choreography/server";
 import { director, finance, manager, provider } from "./actions.ts";
 import type { Bank } from "./bank.ts";

@@ -1,5 +1,5 @@
 /** A chat with a model that streams its answer. The user can interrupt it, and the conversation continues. */
-import { choreography, one } from "aura-choreography";
+import { choreography, one } from "aura-choreography/dsl";
 import * as z from "zod";
 
 export const agent = choreography("agent", {

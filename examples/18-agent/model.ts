@@ -1,5 +1,5 @@
 /** The model's side of one conversation. One streaming request serves all the actions of an answer. */
-import type { RoleActions } from "aura-choreography";
+import type { RoleActions } from "aura-choreography/dsl";
 import type { Notice } from "aura-choreography/runtime";
 import type { agent } from "./generated/agent.protocol.ts";
 

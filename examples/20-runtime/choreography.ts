@@ -1,5 +1,5 @@
 /** A poll whose chair needs each basic instruction that has a verb. */
-import { choreography, many, one } from "aura-choreography";
+import { choreography, many, one } from "aura-choreography/dsl";
 import * as z from "zod";
 import { countersign } from "./countersign/choreography.ts";
 

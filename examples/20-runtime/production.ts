@@ -2,7 +2,7 @@
  * The same scripts with the system's randomness, the wall clock and replicated ledgers, and one `ProtocolContext` for
  * each role. `home.derive(request)` does this for an application, with storage and a relay.
  */
-import { accepted } from "aura-choreography";
+import { accepted } from "aura-choreography/dsl";
 import { aboutKey, dkdScripts, genesisScripts } from "aura-choreography/protocols";
 import { ProtocolContext, localAgents, toHex } from "aura-choreography/runtime";
 import type { DeviceAgent } from "aura-choreography/runtime";

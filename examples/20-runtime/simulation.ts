@@ -1,5 +1,5 @@
 /** Three simulated devices generate a shared key, and derive a key from it. The seed decides everything. */
-import { accepted } from "aura-choreography";
+import { accepted } from "aura-choreography/dsl";
 import { aboutKey, dkdScripts, genesisScripts } from "aura-choreography/protocols";
 import { toHex } from "aura-choreography/runtime";
 import { bytes, fits, record } from "aura-choreography/runtime/schema";

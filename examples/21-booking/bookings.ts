@@ -1,5 +1,5 @@
 /** The server plays every role. Its store is the application's only state. */
-import { type } from "aura-choreography";
+import { type } from "aura-choreography/dsl";
 import type { TimeSource } from "aura-choreography/runtime";
 import { ask, serve } from "aura-choreography/server";
 import type { Bank } from "./bank.ts";

@@ -1,5 +1,5 @@
 /** A rental booking: offers, a payment, a right to cancel until check-in, a complaint and a payout. */
-import { choreography, everyone, one } from "aura-choreography";
+import { choreography, everyone, one } from "aura-choreography/dsl";
 import * as z from "zod";
 
 export const euros = z.int("Enter whole euros").min(0, "Enter 0 or more").max(9999, "Too much");

@@ -1,7 +1,7 @@
 /**
  * Exponential backoff. Both sides compute the pause, so neither has to announce it.
  */
-import { choreography, everyone, one } from "aura-choreography";
+import { choreography, everyone, one } from "aura-choreography/dsl";
 import * as z from "zod";
 
 export const retries = choreography("retries", {

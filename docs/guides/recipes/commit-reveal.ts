@@ -9,7 +9,7 @@
  */
 import { sha256 } from "@noble/hashes/sha2.js";
 import { bytesToHex, utf8ToBytes } from "@noble/hashes/utils.js";
-import { accepted, choreography, many, rejected, type } from "aura-choreography";
+import { accepted, choreography, many, rejected, type } from "aura-choreography/dsl";
 import * as z from "zod";
 
 /** The same text for equal data, whatever the order of its keys. */

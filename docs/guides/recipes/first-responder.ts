@@ -4,7 +4,7 @@
  * decides whether that is enough. `More` lists the keepers so far. A keeper that finds itself in `last.More` should
  * wait for its `signal` instead of answering again.
  */
-import { choreography, many, one, type } from "aura-choreography";
+import { choreography, many, one, type } from "aura-choreography/dsl";
 import * as z from "zod";
 
 export const entry = choreography("entry", {

@@ -2,7 +2,7 @@
  * A group-signed decision. A `"threshold"` event is signed with the account's `sig` key. A device helps only if its
  * `accept` check passes, so the treasurer alone cannot order another amount.
  */
-import { accepted, choreography, event, many, one, rejected } from "aura-choreography";
+import { accepted, choreography, event, many, one, rejected } from "aura-choreography/dsl";
 import * as z from "zod";
 
 export const Order = event("Order", z.object({ cents: z.int() }), "threshold");

@@ -1,7 +1,7 @@
 /**
  * The leader decides. One member chooses the branch and announces it. The other members follow.
  */
-import { choreography, many } from "aura-choreography";
+import { choreography, many } from "aura-choreography/dsl";
 
 export const first = ({ participants }: { participants: { node: readonly string[] } }) =>
   participants.node[0] ?? "";

@@ -2,7 +2,7 @@
  * Leader failover. The members lead in turn. A majority decides whether the leader was in time, so all take the same
  * branch.
  */
-import { choreography, everyone, many } from "aura-choreography";
+import { choreography, everyone, many } from "aura-choreography/dsl";
 import * as z from "zod";
 
 export const plan = choreography("plan", {

@@ -1,7 +1,7 @@
 /**
  * Map-reduce. Each worker has a session of its own with the master, which continues once two have answered.
  */
-import { choreography, many, one } from "aura-choreography";
+import { choreography, many, one } from "aura-choreography/dsl";
 import * as z from "zod";
 
 export const sample = choreography("sample", {

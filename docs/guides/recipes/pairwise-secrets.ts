@@ -2,7 +2,7 @@
  * Pairwise secrets. The `Share` action runs once for each receiver, which it gets as `to`. Only that receiver can
  * decrypt the message. Draw its randomness with `entropy("mask", to)`: without `to`, all receivers get the same bytes.
  */
-import { choreography, many } from "aura-choreography";
+import { choreography, many } from "aura-choreography/dsl";
 import * as z from "zod";
 
 export const shares = choreography("shares", {

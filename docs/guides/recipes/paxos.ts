@@ -3,7 +3,7 @@
  * returns the value of the highest ballot in `Promise`, or its own if all are -1. It does not tolerate Byzantine
  * devices.
  */
-import { accepted, choreography, everyone, many, type, uncounted } from "aura-choreography";
+import { accepted, choreography, everyone, many, type, uncounted } from "aura-choreography/dsl";
 import * as z from "zod";
 
 type Ballot = { participants: { node: readonly string[] }; turn: number };

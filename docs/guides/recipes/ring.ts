@@ -2,7 +2,7 @@
  * A ring. Each hop is sealed to the next member, whose `Pass` action reads it as `last.Pass`. The last hop returns to
  * the first member.
  */
-import { choreography, everyone, many, type } from "aura-choreography";
+import { choreography, everyone, many, type } from "aura-choreography/dsl";
 import * as z from "zod";
 
 export const ring = choreography("ring", {

@@ -2,7 +2,7 @@
  * Secret fields. `secret` keeps a key out of broadcasts and logs. Without `sealed: true` this does not compile. The
  * holder's action reads the key as `Key.key.reveal()`, and logging `Key` shows `[secret]`.
  */
-import { choreography, one, type } from "aura-choreography";
+import { choreography, one, type } from "aura-choreography/dsl";
 import { secret } from "aura-choreography/runtime/schema";
 import * as z from "zod";
 

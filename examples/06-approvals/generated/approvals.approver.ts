@@ -3,8 +3,7 @@
 
 import * as z from "zod";
 import { stepEvents } from "./approvals.events.ts";
-import { accepted, uncounted } from "aura-choreography";
-import { passedAction } from "aura-choreography/dsl";
+import { accepted, passedAction, uncounted } from "aura-choreography/dsl";
 import type { approvals } from "../choreography.ts";
 import type { ActionsOf, ChangeIn, ScriptOf, Unchanged } from "aura-choreography/dsl";
 

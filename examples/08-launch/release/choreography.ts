@@ -1,5 +1,5 @@
 /** Money is released if two keepers allow it within a day. Otherwise its owner decides. */
-import { accepted, choreography, everyone, many, one, uncounted } from "aura-choreography";
+import { accepted, choreography, everyone, many, one, uncounted } from "aura-choreography/dsl";
 import * as z from "zod";
 
 export const release = choreography("release", {

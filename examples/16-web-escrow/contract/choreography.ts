@@ -1,5 +1,5 @@
 /** A sale between two people. The agent holds the buyer's money until the parcel is accepted or returned. */
-import { choreography, one } from "aura-choreography";
+import { choreography, one } from "aura-choreography/dsl";
 import * as z from "zod";
 
 export const escrow = choreography("escrow", {

@@ -1,5 +1,5 @@
 /** The protocol that the poll calls. Every event is signed, so an empty message serves as a signature. */
-import { choreography, one } from "aura-choreography";
+import { choreography, one } from "aura-choreography/dsl";
 
 export const countersign = choreography("countersign", {
   roles: { author: one, witness: one },

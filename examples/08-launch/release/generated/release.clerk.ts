@@ -3,7 +3,7 @@
 
 import * as z from "zod";
 import { stepEvents } from "./release.events.ts";
-import { accepted, uncounted } from "aura-choreography";
+import { accepted, uncounted } from "aura-choreography/dsl";
 import type { release } from "../choreography.ts";
 import type { ActionsOf, ChangeIn, ScriptOf, Unchanged } from "aura-choreography/dsl";
 
