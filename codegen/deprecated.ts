@@ -1,6 +1,6 @@
 /**
  * Deprecated exports of the generator's entry point, kept for code that was written against its
- * first version. See `docs/operate/upgrading.md`.
+ * first version. See `docs/operate/upgrading-early.md`.
  */
 import { Command, CommanderError } from "commander";
 import { addCheck } from "../cli/commands/check.ts";

@@ -1,6 +1,6 @@
 /**
  * Deprecated exports, kept so that code written for the earliest releases ("format 0") still
- * compiles. `docs/operate/upgrading.md` describes the migration.
+ * compiles. `docs/operate/upgrading-early.md` describes the migration.
  */
 import type {
   LocalOptions as CurrentLocalOptions,

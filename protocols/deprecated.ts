@@ -1,4 +1,4 @@
-/** Names that this entry point exported in format 0. See `docs/operate/upgrading.md`. */
+/** Names that this entry point exported in format 0. See `docs/operate/upgrading-early.md`. */
 import { event } from "../dsl/model/event.ts";
 import type { Session } from "../runtime/event/session.ts";
 import { bytes, record } from "../runtime/schema.ts";

@@ -59,7 +59,7 @@ export function writeFact<Name extends AccountEventName>(
   throw new ProtocolError({
     code: "InvalidInput",
     what: `${name} is not an account event in this version`,
-    todo: "Change members and keys with AccountKeeper.change. See docs/operate/upgrading.md",
+    todo: "Change members and keys with AccountKeeper.change. See docs/operate/upgrading-early.md",
   });
 }
 

@@ -1,4 +1,4 @@
-/** Names that this entry point exported in format 0. See `docs/operate/upgrading.md`. */
+/** Names that this entry point exported in format 0. See `docs/operate/upgrading-early.md`. */
 export { sealEvent, signedMessage, writeFact } from "./events.ts";
 export { watch } from "./watch.ts";
 export type { Watcher } from "./watch.ts";

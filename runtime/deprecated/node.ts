@@ -1,4 +1,4 @@
-/** Names that this entry point exported in format 0. See `docs/operate/upgrading.md`. */
+/** Names that this entry point exported in format 0. See `docs/operate/upgrading-early.md`. */
 export {
   /** @deprecated Import it from `aura-choreography/agent`. */
   BurnFolder,

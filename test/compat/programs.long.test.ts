@@ -8,7 +8,7 @@ import { programProject } from "./tools/program-project.ts";
 import type { CompilerError } from "./tools/program-project.ts";
 
 interface KnownBreak {
-  /** A quotation from docs/operate/upgrading.md that tells users of the change. */
+  /** A quotation from docs/operate/upgrading*.md that tells users of the change. */
   readonly reason: string;
   readonly folder: string;
   /** The lines that no longer compile, by file. */
@@ -85,7 +85,9 @@ it("compiles every stored program and the usual names of types, except for the k
 
 it("lists only breaks that the compiler reports, and that the manual accounts for", () => {
   expect(errors.map(placeOf)).toEqual(expect.arrayContaining(known));
-  const manual = readFileSync(join(root, "docs/operate/upgrading.md"), "utf8");
+  const manual = ["upgrading.md", "upgrading-early.md"]
+    .map((page) => readFileSync(join(root, "docs/operate", page), "utf8"))
+    .join("\n");
   const text = manual.replaceAll(/\s+/g, " ");
   expect(knownBreaks.filter(({ reason }) => !text.includes(reason))).toEqual([]);
 });

@@ -90,9 +90,10 @@ it("finds an option in a type that a later release exports", () => {
   expect(membersGoneSince("0.4.0-be7c8907.txt", report)).toEqual([]);
 });
 
-it("lists exactly the missing format 0 names in docs/operate/upgrading.md, each with a replacement", () => {
+it("lists exactly the missing format 0 names in docs/operate/upgrading-early.md, each with a replacement", () => {
   const table =
-    read("../../docs/operate/upgrading.md").split("### Removed names")[1]?.split("\n#")[0] ?? "";
+    read("../../docs/operate/upgrading-early.md").split("### Removed names")[1]?.split("\n#")[0] ??
+    "";
   const rows = [
     ...table.matchAll(/^\| `(\w+)` +\| `(?:aura-choreography\/)?([\w/]+)` +\| .*`.+`/gm),
   ];

@@ -88,7 +88,7 @@ const pages = ["docs/learn", "docs/guides", "docs/operate"]
   .flatMap((folder) =>
     readdirSync(folder, { recursive: true, encoding: "utf8" }).map((name) => `${folder}/${name}`),
   )
-  .filter((page) => /\.(?:md|ts)$/.test(page) && page !== "docs/operate/upgrading.md");
+  .filter((page) => /\.(?:md|ts)$/.test(page) && !page.startsWith("docs/operate/upgrading"));
 
 it("a guide takes each name from an entry point that it is about", () => {
   const faults = ["README.md", ...pages].flatMap((page) =>

@@ -135,7 +135,7 @@ it("every page that an error, a doc comment or a lesson names exists, with its h
     )
     .filter((file) => /\.(?:tsx?|md)$/.test(file) && !file.includes("node_modules"))
     .flatMap((file) => captures(readFileSync(file, "utf8"), /\b(docs\/[\w/-]+\.md(?:#[\w-]+)?)/g));
-  expect(named).toContain("docs/operate/upgrading.md");
+  expect(named).toContain("docs/operate/upgrading-early.md");
   const broken = named.filter((link) => {
     const [page = "", anchor] = link.split("#");
     return !existsSync(page) || (anchor !== undefined && !anchors(page).includes(anchor));
