@@ -69,8 +69,8 @@ const ID_FIELDS = ["id", "sub", "_id", "userId", "user_id", "uid"];
 const NAME_FIELDS = ["name", "username", "email"];
 
 /**
- * Returns a session's state. It is `stalled` while it waits for a retry after a failure, even if it
- * has ended.
+ * Returns a session's state for `--state` and `--json`. Scripts read these, so `stalled` also
+ * covers a blocked session, even one that has ended.
  */
 export function stateOf(manifest: Manifest): State {
   if (storedStall(manifest) !== undefined) return "stalled";

@@ -7,23 +7,30 @@ import { ageText, abbreviatedList, shortened, statusOf, userText } from "./words
 const COLUMNS = ["STATE", "PROTOCOL", "ID", "AGE", "USERS", "STATUS"];
 const MAX_CELL = 64;
 const STALL_ADVICE =
-  "To continue a stalled session, correct the cause and call service.retry(id). To end and undo it, call service.cancel(id). --json shows each id in full.";
+  "To continue a stalled or blocked session, correct the cause and call service.retry(id). To end and undo it, call service.cancel(id). --json shows each id in full.";
 
 export function tableOf({ sessions, counts }: Listing, now: number): readonly string[] {
   if (sessions.length === 0) return ["No sessions found."];
   const rows = sessions.map((entry) => [
-    entry.state,
+    isBlocked(entry) ? "blocked" : entry.state,
     shortened(entry.protocol ?? "?", MAX_CELL),
     idText(entry),
     ageText(entry.since, now),
     abbreviatedList([...new Set(entry.users.flatMap((user) => userText(user) ?? []))]) || "-",
     statusOf(entry, now).join("; "),
   ]);
-  const totals = Object.entries(counts).map(([state, count]) => `${count} ${state}`);
+  const totals = Object.entries(counts).map(
+    ([state, count]) => `${count} ${state === "stalled" ? "stalled or blocked" : state}`,
+  );
   const hidden = Object.values(counts).reduce((sum, count) => sum + count, -sessions.length);
   const more = hidden > 0 ? ` ${hidden} not shown: raise --limit, or filter.` : "";
   const advice = sessions.some(({ state }) => state === "stalled") ? [STALL_ADVICE] : [];
   return [...aligned([COLUMNS, ...rows]), ...advice, `${totals.join(", ")}.${more}`];
+}
+
+/** Returns true if the server cannot run the session. A stalled one has a failed step instead. */
+function isBlocked({ stalled }: Entry): boolean {
+  return stalled !== undefined && stalled.step === undefined;
 }
 
 /**

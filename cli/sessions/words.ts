@@ -15,7 +15,7 @@ export function statusOf(entry: Entry, now: number): readonly string[] {
   const retry = (at: Date | undefined): string =>
     at === undefined ? "" : ` (next attempt ${dueText(at, now)})`;
   if (state === "ended") return [endText(entry, now)];
-  // A session that has ended can still be stalled. If an action has `retryAt`, its `attempt` is the
+  // A session that has ended can still be blocked. If an action has `retryAt`, its `attempt` is the
   // number of the attempt to come.
   const clauses = [
     ...(stalled === undefined ? [] : [stallText(stalled) + retry(stalled.retryAt)]),
@@ -50,7 +50,7 @@ export function abbreviatedList(names: readonly string[]): string {
   return names.slice(0, MAX_LISTED_NAMES).join(", ") + (more > 0 ? ` and ${more} more` : "");
 }
 
-/** Describes the failure after which a session is stalled, that is, waits for a retry. */
+/** Describes the failure after which a session is stalled or blocked. */
 function stallText({ step, attempts, cause }: NonNullable<Entry["stalled"]>): string {
   if (step === undefined) return `cannot run: ${cause}`;
   return `${step} failed after ${attempts} ${attempts === 1 ? "attempt" : "attempts"}: ${cause}`;

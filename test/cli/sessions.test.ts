@@ -83,7 +83,7 @@ it("lists and filters the sessions of all services while they run", async () => 
     "open expense taxi T Mia waits for Mia as manager to answer Approve (due in T)",
     "open expense hotel T Mia waits for provider to answer Settled (due in T)",
     "open review taxi T ann, ben, cy and 1 more waits for ann, ben, cy and 1 more as reviewer to answer Vote (due in T)",
-    "0 stalled, 3 open, 2 ended.",
+    "0 stalled or blocked, 3 open, 2 ended.",
     "ended expense lunch T max aborted T ago: Cancelled",
     "ended expense train T Mia completed T ago",
   ]);
@@ -93,9 +93,12 @@ it("lists and filters the sessions of all services while they run", async () => 
     lines[0],
     "3 open. 2 not shown: raise --limit, or filter.",
   ]);
-  expect(await filtered("--protocol review")).toEqual([lines[2], "0 stalled, 1 open, 0 ended."]);
+  expect(await filtered("--protocol review")).toEqual([
+    lines[2],
+    "0 stalled or blocked, 1 open, 0 ended.",
+  ]);
   for (const user of ["u7", "Mia"])
-    expect(await filtered(`--user ${user}`)).toContain("0 stalled, 2 open, 1 ended.");
+    expect(await filtered(`--user ${user}`)).toContain("0 stalled or blocked, 2 open, 1 ended.");
   expect(await sessions(store, "taxi")).toMatchObject({
     code: 2,
     text: expect.stringMatching(/^several sessions/),
@@ -114,7 +117,7 @@ it("lists and filters the sessions of all services while they run", async () => 
   });
 });
 
-it("shows why a session is stalled", async () => {
+it("shows why a session is blocked", async () => {
   const store = temporaryFolder();
   const first = await office(store);
   await first.claim("taxi");
@@ -125,8 +128,12 @@ it("shows why a session is stalled", async () => {
   await expect
     .poll(async () => (await sessions(store, "--state", "stalled")).lines[0], patiently)
     .toBe(
-      "stalled expense taxi T Mia cannot run: the actions function threw: no postgres://app:…@db/app?password=… (next attempt due in T)",
+      "blocked expense taxi T Mia cannot run: the actions function threw: no postgres://app:…@db/app?password=… (next attempt due in T)",
     );
+  expect(JSON.parse((await sessions(store, "--state", "stalled", "--json")).text)).toMatchObject({
+    sessions: [{ state: "stalled" }],
+    counts: { stalled: 1 },
+  });
 });
 
 it("shows a failed step, how to continue, and the cause after a cancellation", async () => {
@@ -191,7 +198,7 @@ it.each([
   cpSync(store, copy, { recursive: true, filter: (path) => !path.endsWith(".lock") });
   for (const end of absent) rmSync(join(copy, `sessions.db-${end}`), { force: true });
   const before = filesOf(copy);
-  expect((await sessions(copy)).lines).toContain("0 stalled, 1 open, 0 ended.");
+  expect((await sessions(copy)).lines).toContain("0 stalled or blocked, 1 open, 0 ended.");
   expect(filesOf(copy)).toEqual(before);
 });
 

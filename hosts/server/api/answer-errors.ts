@@ -50,7 +50,7 @@ const OBJECTIONS = {
   },
   unrouted: {
     what: "an earlier release stored the choice's prompt, and its role cannot run now",
-    todo: "Answer the choice itself, or answer again when the session is not stalled",
+    todo: "Answer the choice itself, or answer again when the session is no longer blocked",
   },
   keyed: {
     what: "an answer with a key decides a choice only with the choice's promptId, and this branch has no prompt of its own to wait for",

@@ -9,7 +9,7 @@ const REFUSALS: Readonly<
 > = {
   open: { state: "is still open", todo: "Let it end, or end it with service.cancel" },
   stalled: {
-    state: "is stalled",
+    state: "is stalled or blocked",
     todo: "Correct the cause that service.list shows and call service.retry, or end it with service.cancel",
   },
   client: {

@@ -2,8 +2,8 @@
  * The public types of `serve`: its options, the arguments of its callbacks, and the service that it
  * returns. Throughout, `Who` maps the protocol's roles to their players, `Inputs` is the type of
  * the server's private inputs, and `User` is the type that `authenticate` returns.
- * A *single role* has one player, and a *family* has several members. A *stalled* session is one
- * that the server cannot run for now.
+ * A *single role* has one player, and a *family* has several members. A *stalled* session has a
+ * failed step that waits for `retry`. A *blocked* one is one that the server cannot run for now.
  */
 import type { IncomingMessage } from "node:http";
 import type { Awaitable } from "../../../dsl/model/action.ts";
@@ -62,7 +62,7 @@ export interface ServedSession<Params, User> extends ServedClient<Params, User> 
   readonly users?: Readonly<Record<string, User>>;
 }
 
-/** A session that has not ended or is stalled, as `service.list()` shows it. @tier everyday */
+/** A session that is open, stalled or blocked, as `service.list()` shows it. @tier everyday */
 export interface OpenSession {
   /**
    * The id to pass to the service's other methods. It is the one given to `service.start`, or one
@@ -111,8 +111,9 @@ export interface OpenSession {
     readonly cause?: string;
   }[];
   /**
-   * Present if the server cannot run the session for now. The session may have ended, and still
-   * have steps to undo.
+   * Present if the session is stalled or blocked. With `step` it is stalled: that step has failed,
+   * and the session's time stands still. Without `step` it is blocked: the server cannot run it for
+   * now, and deadlines keep running. A blocked session may have ended, and have steps left to undo.
    */
   readonly stalled?: {
     /**
@@ -435,23 +436,24 @@ export interface SessionService extends Service {
    * keeps trying.
    */
   readonly ready: Promise<void>;
-  /** Lists the open and the stalled sessions of all processes on the store, oldest first. */
+  /** Lists the open, stalled and blocked sessions of all processes on the store, oldest first. */
   list(): Promise<readonly OpenSession[]>;
   /**
    * Aborts a session. Its clients can read the reason.
    *
-   * A session that cannot resume gets one last attempt to run its `undo` functions, after which its
-   * steps go to `onOrphan`. That attempt is skipped if an action is missing, a `save` was
-   * interrupted, or undoing keeps crashing the process.
+   * A blocked session gets one last attempt to run its `undo` functions, after which its steps go
+   * to `onOrphan`. That attempt is skipped if an action is missing, a `save` was interrupted, or
+   * undoing keeps crashing the process.
    * @param id the session's `id` or `session`, as in `list`
-   * @returns false if the session has ended or its `save` has begun, unless it is stalled
+   * @returns false if the session has ended or its `save` has begun, unless it is stalled or
+   * blocked
    */
   cancel(id: string, reason?: string): Promise<boolean>;
   /**
-   * Starts the next attempt at a stalled session now, without waiting for its outcome.
+   * Starts the next attempt at a stalled or blocked session now, without waiting for its outcome.
    * @param id the session's `id` or `session`, as in `list`
-   * @returns false if the session is not stalled, or is stalled only because the server lacks its
-   * version
+   * @returns false if the session is neither stalled nor blocked, or is blocked only because the
+   * server lacks its version
    */
   retry(id: string): Promise<boolean>;
   /** Returns the signed record of a session that is open, or that the store still keeps. */
@@ -460,8 +462,8 @@ export interface SessionService extends Service {
    * Deletes an ended session before its retention has passed. It waits a few seconds for the
    * session's last callbacks.
    * @param id the session's `id` or `session`, as in `list`
-   * @throws ProtocolError `InvalidState` if the session is open or stalled, or an action, `undo` or
-   * report is still due
+   * @throws ProtocolError `InvalidState` if the session is open, stalled or blocked, or an action,
+   * `undo` or report is still due
    * @returns false if there is no such session
    */
   forget(id: string): Promise<boolean>;
@@ -516,6 +518,6 @@ export interface WorkflowService<
    * session in either state.
    */
   list(filter: SessionFilter): Promise<readonly ListedSession<Params, Who, Result, User>[]>;
-  /** Lists the open and the stalled sessions of all processes on the store, oldest first. */
+  /** Lists the open, stalled and blocked sessions of all processes on the store, oldest first. */
   list(): Promise<readonly OpenSession[]>;
 }

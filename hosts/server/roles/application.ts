@@ -1,7 +1,7 @@
 /**
  * Calls the application's `inputs`, `actions` and `save` for one run of a session's roles, once for
  * all parties. If `inputs` or `actions` fails while a client waits for a new session, the session
- * ends. If a stored session is being woken, it *stalls* instead: it is kept, and tried again later.
+ * ends. If a stored session is being woken, it is *blocked* instead: kept, and tried again later.
  */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { SignedEvent } from "../../../runtime/event/envelope.ts";
@@ -51,7 +51,7 @@ export class ApplicationCalls {
   /**
    * True if the roles are resumed, or if a stored session began through `service.start` or has an
    * offline client in its room. No client is then waiting for the roles to begin, so a failure of
-   * `inputs` or `actions` can stall the session instead of ending it.
+   * `inputs` or `actions` can block the session instead of ending it.
    */
   readonly isWoken: boolean;
   /**

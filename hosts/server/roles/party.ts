@@ -4,7 +4,7 @@
  *
  * The *lead* party, `"server"`, calls `save` and decides the outcome. Any others are members of a
  * family (a role with many players). If a stored session's roles cannot be resumed, the session
- * *stalls*: it is kept, and tried again later.
+ * is *blocked*: it is kept, and tried again later.
  */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { present } from "../../../dsl/support/defined-fields.ts";
@@ -69,16 +69,16 @@ export interface PartyScope extends RunScope {
 
 /**
  * How a party stopped. An `Ending` is a reason for ending the session that the ledger may not show,
- * so clients must be sent it. A `ResumeFailure` stalls the session. `undefined` means that there is
+ * so clients must be sent it. A `ResumeFailure` blocks the session. `undefined` means that there is
  * nothing to add: the ledger records the end, or this process has stopped the roles.
  */
 export type PartyEnd = Ending | ResumeFailure | undefined;
 
 type AnyInvitation = Invitation<unknown, Participants, unknown, unknown>;
 
-const CANCELLED_WHILE_STALLED: Ending = {
+const CANCELLED_WHILE_BLOCKED: Ending = {
   reason: "Cancelled",
-  why: "it was stalled, and has been cancelled",
+  why: "it was blocked, and has been cancelled",
 };
 const NOT_STARTED: Ending = { reason: "ActionFailed", why: "it could not start its role" };
 const NOT_SAVED: Ending = { reason: "SaveFailed", why: "it could not save the result" };
@@ -239,11 +239,11 @@ export class ServerParty {
     if (!sameValue({ ...participants }, expected) || pace !== undefined || digest !== before.digest)
       return { reason: "Rejected", why: "it does not match the client's greeting" };
     replica.update(withJoined);
-    // The session was cancelled while stalled, and its side effects are only to be reported. So
+    // The session was cancelled while blocked, and its side effects are only to be reported. So
     // abort without calling the application's `inputs` or `actions`.
     if (before.lastTry === "report") {
       this.#reportUnresumed(invitation);
-      return this.#abort(invitation, CANCELLED_WHILE_STALLED);
+      return this.#abort(invitation, CANCELLED_WHILE_BLOCKED);
     }
     return this.#joinWithOptions(invitation, client).catch((error: unknown) =>
       this.#handleFailure(error, invitation),
@@ -264,7 +264,7 @@ export class ServerParty {
       // Ignore the session's own error, which was reported earlier. Steps that cannot be undone
       // here go to `onOrphan`.
       if (this.#stage !== "joining" || off.aborted) return;
-      if (this.#mayStall(invitation)) return resumeFailure(error);
+      if (this.#mayBlock(invitation)) return resumeFailure(error);
       this.reporter.error(thrownBy(error), client);
     }
     return undefined;
@@ -326,7 +326,7 @@ export class ServerParty {
   }
 
   /**
-   * Handles the roles' failure. Returns a `ResumeFailure` if the session should stall. Otherwise it
+   * Handles the roles' failure. Returns a `ResumeFailure` to block the session. Otherwise it
    * reports the error, and makes sure that a stored session has an abort record. It then returns an
    * ending for the clients, unless the ledger or a cancellation already tells them why the session
    * failed.
@@ -401,7 +401,7 @@ export class ServerParty {
   }
 
   /**
-   * Returns true if a failure should stall the session for another attempt. That requires that no
+   * Returns true if a failure should block the session for another attempt. That requires that no
    * client is waiting for the roles to begin (`isWoken`), and that they have no result yet. A
    * cancelled role needs another attempt only if it may have steps to undo.
    */
@@ -409,19 +409,19 @@ export class ServerParty {
     if (
       !this.#scope.application.isWoken ||
       this.#stage === "returned" ||
-      !this.#mayStall(invitation)
+      !this.#mayBlock(invitation)
     )
       return false;
     return !this.#cancelling.signal.aborted || this.host.settlement.mayUndo(invitation.session.id);
   }
 
   /**
-   * Returns true if the session may be stalled instead of ended. It must be stored, and must
-   * neither have been cancelled while stalled nor have failed before any side effect
+   * Returns true if the session may be blocked instead of ended. It must be stored, and must
+   * neither have been cancelled while blocked nor have failed before any side effect
    * (`isExpendable`). An optional role's abort does not count as a failure, since the server's
    * roles may still complete.
    */
-  #mayStall({ session }: AnyInvitation): boolean {
+  #mayBlock({ session }: AnyInvitation): boolean {
     const { context, replica, ledger } = this.#scope;
     const { draft } = replica;
     const { scripts } = context.protocol ?? context.served;

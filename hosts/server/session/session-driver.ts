@@ -31,7 +31,7 @@ import { ended } from "../state/refusals.ts";
 import type { Refusal } from "../state/refusals.ts";
 import type { Report } from "../state/report.ts";
 import { withSeatEnded } from "../state/requests.ts";
-import { isNewCrashLoop, isStalled, newFailures } from "../state/stall.ts";
+import { isNewCrashLoop, isBlocked, newFailures } from "../state/stall.ts";
 import { maySuspend, transition } from "../state/transition.ts";
 import type { Command } from "../state/transition.ts";
 import type { Revision } from "../store/session-row.ts";
@@ -347,7 +347,7 @@ export class SessionDriver implements SessionCopy {
     if (await replica.flushed()) this.clients.update();
     if (this.#suspendedRoles !== undefined) return this.#cache();
     this.drop();
-    const hasAnswer = !isStalled(replica.manifest) && pendingAnswers(replica.manifest).length > 0;
+    const hasAnswer = !isBlocked(replica.manifest) && pendingAnswers(replica.manifest).length > 0;
     // An answer is still pending although this process held the lease, so its writer may be
     // counting on this process to deliver it.
     if (hasAnswer && this.lease.claim === "stored") this.#options.onOvertaken();
@@ -438,8 +438,8 @@ export class SessionDriver implements SessionCopy {
   }
 
   /**
-   * Tells `onError` that the session is stalled: it cannot continue until a later attempt or
-   * `service.retry` succeeds.
+   * Tells `onError` that the session is stalled or blocked: it cannot continue until a later
+   * attempt or `service.retry` succeeds.
    */
   #reportStall(
     manifest: Manifest,

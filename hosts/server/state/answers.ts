@@ -109,7 +109,7 @@ function withoutCorrected(inbox: Inbox, { ticket, value, otherUses }: CheckedRep
 }
 
 /**
- * Brings a stalled session's next attempt forward, because it runs no callbacks between attempts,
+ * Brings a blocked session's next attempt forward, because it runs no callbacks between attempts,
  * which can be a day apart. After crashes the backoff stays, since an attempt may kill the process.
  */
 function withCallbacksDue(manifest: Manifest, now: number): Manifest {

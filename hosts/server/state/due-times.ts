@@ -31,7 +31,7 @@ const AFTER_CLIENTS_SECONDS = 3;
 
 /**
  * Returns the time from which the process that runs the session has work to do. A session that is
- * stalled after a failure needs nothing before its next attempt.
+ * blocked after a failure needs nothing before its next attempt.
  */
 export function nextWorkTime(manifest: Manifest, terms: Terms): number {
   return (
@@ -112,7 +112,7 @@ export function silenceTimeoutTime(manifest: Manifest, terms: Terms, heardAt: nu
 export function conclusionTime(manifest: Manifest, { store, seconds }: Terms): number {
   const { room, seats, activeAt, overAt } = manifest;
   const phase = phaseOf(manifest);
-  if (phase === "gathering" || phase === "stalled" || phase === "ended") return Infinity;
+  if (phase === "gathering" || phase === "blocked" || phase === "ended") return Infinity;
   if (manifest.ending !== undefined) return 0;
   // An in-memory session with clients has no conclusion time, because concluding it would also
   // close their connections.

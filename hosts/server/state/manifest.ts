@@ -168,7 +168,7 @@ export interface Manifest {
   /** The periods during which failed steps stalled the session. They extend its deadlines. */
   readonly stallPeriods?: readonly StallPeriod[] | undefined;
   /**
-   * Set when a stalled session is cancelled. With `undo`, one last attempt is made to undo its
+   * Set when a blocked session is cancelled. With `undo`, one last attempt is made to undo its
    * steps. With `report`, they are only reported as orphans.
    */
   readonly lastTry?: "undo" | "report" | undefined;
@@ -429,7 +429,7 @@ export interface Stall {
   readonly retryAt?: number | undefined;
   /**
    * The earliest time at which a reconnecting client may trigger another attempt to resume the
-   * stalled session. Absent after a crash.
+   * blocked session. Absent after a crash.
    */
   readonly earliest?: number | undefined;
 }

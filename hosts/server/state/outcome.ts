@@ -15,7 +15,7 @@ import type { AbortCause } from "../../../runtime/wait/aborts.ts";
 import { NEVER, isOpen, isWorkflow, ownParties } from "./manifest.ts";
 import type { Change, Ending, Manifest, StoredError } from "./manifest.ts";
 import { openPrompts } from "./inbox.ts";
-import { isStalled } from "./stall.ts";
+import { isBlocked } from "./stall.ts";
 
 /**
  * A session's result or error. Both are absent if the session completed without a result on the
@@ -158,7 +158,7 @@ export function isDecided(manifest: Manifest): boolean {
   // that.
   if (manifest.isCompleted === true && !manifest.isDone) return true;
   return (
-    !isOpen(manifest) && (manifest.isDone || manifest.isOpened !== true || isStalled(manifest))
+    !isOpen(manifest) && (manifest.isDone || manifest.isOpened !== true || isBlocked(manifest))
   );
 }
 

@@ -4,7 +4,7 @@
  */
 import { isGathering, isOpen } from "./manifest.ts";
 import type { Manifest } from "./manifest.ts";
-import { isStalled } from "./stall.ts";
+import { isBlocked } from "./stall.ts";
 
 /**
  * The phases of a session: what each waits for, and the change that ends it.
@@ -18,17 +18,17 @@ import { isStalled } from "./stall.ts";
  * - `ending` waits for its roles to stop, its clients' last events, and its callbacks.
  *   `withReported` leads to `ended`.
  * - `ended` waits for any `undo` or report that has failed, and for the end of its retention.
- * - `stalled` waits for the next attempt to resume its roles. `withAttemptBegun` leads to the phase
+ * - `blocked` waits for the next attempt to resume its roles. `withAttemptBegun` leads to the phase
  *   that its other fields give.
  *
  * `withEnding` leads from any of the first three to `ending`. `withStall` leads from `running` or a
- * later phase to `stalled`. A room stays `running` after `withRolesEnd` while its clients have
+ * later phase to `blocked`. A room stays `running` after `withRolesEnd` while its clients have
  * steps left. If they fall silent, `withReported` ends it.
  */
-export type Phase = "gathering" | "opening" | "running" | "saving" | "ending" | "ended" | "stalled";
+export type Phase = "gathering" | "opening" | "running" | "saving" | "ending" | "ended" | "blocked";
 
 export function phaseOf(manifest: Manifest): Phase {
-  if (isStalled(manifest)) return "stalled";
+  if (isBlocked(manifest)) return "blocked";
   if (manifest.reportedAt !== undefined) return "ended";
   if (isSaving(manifest)) return "saving";
   if (!isOpen(manifest)) return "ending";
@@ -37,7 +37,7 @@ export function phaseOf(manifest: Manifest): Phase {
 }
 
 /**
- * Returns true if `save` has begun and no role has completed since. That includes a stalled
+ * Returns true if `save` has begun and no role has completed since. That includes a blocked
  * session, unless `save` itself threw.
  */
 export function isSaving({ saved, isDone, failures }: Manifest): boolean {

@@ -10,7 +10,7 @@ import { EMPTY_INBOX, withUndoAbandoned, takesAnswers, withReportsDue } from "./
 import { withRolesWoken } from "./lease.ts";
 import { withCause } from "./outcome.ts";
 import { isSaving } from "./phase.ts";
-import { withLastTry, isOnlyStaggered, isStalled, needsVersion, withRetryBy } from "./stall.ts";
+import { withLastTry, isOnlyStaggered, isBlocked, needsVersion, withRetryBy } from "./stall.ts";
 import type { Terms } from "./terms.ts";
 
 /**
@@ -63,7 +63,7 @@ function withRolesCancelled(
 ): Manifest | "tooLate" {
   const lacksVersion = terms.protocol === undefined;
   const cannotResume = given.stall !== undefined || (lacksVersion && needsVersion(given));
-  const isSaveRunning = isSaving(given) && !(cannotResume && (isStalled(given) || lacksVersion));
+  const isSaveRunning = isSaving(given) && !(cannotResume && (isBlocked(given) || lacksVersion));
   if (isSaveRunning || !(cannotResume || isOpen(given))) return "tooLate";
   // A session that is only waiting out the jitter after a crash has no known fault, so its `undo`
   // functions keep all their attempts.

@@ -109,7 +109,7 @@ export function withBranchDatesSeen(manifest: Manifest, since: number, now: numb
       .map((route) => stepOfRoute(prompt, route)),
   );
   const next = { ...manifest, inbox: { ...inbox, prompts } };
-  // A stalled session is not woken for a date, even by a running process.
+  // A blocked session is not woken for a date, even by a running process.
   if (expired.length === 0 || stall !== undefined) return next;
   const report = { ...EMPTY_REPORT, expired: [...new Set(expired)] };
   return withReport(next, { ...report, reason: "Outage", at: now });

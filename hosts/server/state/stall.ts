@@ -1,12 +1,14 @@
 /**
- * The rules for stalled sessions. A stored session stalls, instead of failing, when the server
- * cannot run it: its roles cannot be resumed, an `undo` fails, or it keeps crashing its process. It
- * is then kept, and a process makes another *attempt* to resume its roles after a backoff. This is
- * recorded in `manifest.stall`, and is the only case that `isStalled` tests.
+ * The rules for blocked and stalled sessions. A stored session is *blocked*, instead of failing,
+ * when the server cannot run it: its roles cannot be resumed, an `undo` fails, or it keeps crashing
+ * its process. It is then kept, and a process makes another *attempt* to resume its roles after a
+ * backoff. This is recorded in `manifest.stall`, whose name is a stored format, and is the only
+ * case that `isBlocked` tests.
  *
  * The operator sees more cases as a `Stall`, since they too need attention:
  * - A hang: a running attempt is stuck (`withHang`).
  * - A failed step: under `onFailure: "stall"`, it waits in `manifest.failures` for `service.retry`.
+ *   This is the only case that the manual calls *stalled*. It calls all others blocked.
  * - A failing `undo` or `onOrphan` for an answer that no prompt took (`failedReport`).
  * - A protocol version that this process does not serve. This is never stored (`stallOf`).
  *
@@ -49,10 +51,10 @@ const RECONNECT_RETRY_SECONDS = 5;
 const UNDO_RETRY_SECONDS = { min: 60, max: 24 * 60 * 60 };
 
 /**
- * Returns true if the session is stalled and waiting for its next attempt. It is false during an
+ * Returns true if the session is blocked and waiting for its next attempt. It is false during an
  * attempt, and for a failed step that waits for `service.retry`.
  */
-export function isStalled({ stall }: Manifest): boolean {
+export function isBlocked({ stall }: Manifest): boolean {
   return stall?.retryAt !== undefined;
 }
 
@@ -146,10 +148,10 @@ export function newFailures(
 }
 
 /**
- * Stalls a session whose roles could not be resumed. Its waits stay as they were before the
+ * Blocks a session whose roles could not be resumed. Its waits stay as they were before the
  * attempt.
  */
-export function stalledByFailure(
+export function blockedByFailure(
   manifest: Manifest,
   { before, cause }: FailedRoles,
   now: number,
@@ -161,12 +163,12 @@ export function stalledByFailure(
 }
 
 /**
- * Stalls a session whose `undo` or `onOrphan` has failed. Normally the next attempt follows at
+ * Blocks a session whose `undo` or `onOrphan` has failed. Normally the next attempt follows at
  * `undoRetryTime`. If this was the last attempt after `service.cancel` (`lastTry` is `"undo"`), the
  * next one is due at once, and only passes the remaining side effects to `onOrphan` (`"report"`).
  * @param before the stored manifest, without this attempt's unwritten changes
  */
-export function stalledByFailedUndo(
+export function blockedByFailedUndo(
   manifest: Manifest,
   before: Manifest,
   cause: string,
@@ -203,7 +205,7 @@ export function undoRetryTime({ overAt = Infinity }: Manifest, attemptedAt: numb
 }
 
 /**
- * Stalls the session. Its roles stay due, so that the next attempt resumes them. They are marked as
+ * Blocks the session. Its roles stay due, so that the next attempt resumes them. They are marked as
  * not working, so that the next lease holder does not take this stop for a crash.
  */
 function withStall(manifest: Manifest, stall: Stall, now: number): Manifest {
@@ -242,7 +244,7 @@ export function withAttemptBegun(manifest: Manifest): Manifest {
 
 /**
  * Updates the manifest for a process that has just taken the lease. If the previous holder stopped
- * while working, it counts a crash, and stalls the session after repeated ones.
+ * while working, it counts a crash, and blocks the session after repeated ones.
  */
 export function withTakeover(manifest: Manifest, now: number): Manifest {
   if (manifest.isWorking !== true || manifest.isOpened !== true) return withAttemptBegun(manifest);
@@ -280,18 +282,18 @@ export function isOnlyStaggered({ stall, crashes, isDone }: Manifest): boolean {
 }
 
 /**
- * Returns true if this write has stalled a session that appears to crash every process that runs
+ * Returns true if this write has blocked a session that appears to crash every process that runs
  * it. Comparing with the manifest `before` it makes `onError` hear of each such crash only once.
  */
 export function isNewCrashLoop(manifest: Manifest, before: Manifest | undefined): boolean {
   return (
-    isStalled(manifest) &&
+    isBlocked(manifest) &&
     (manifest.crashes ?? 0) >= CRASH_LOOP_THRESHOLD &&
     manifest.crashes !== before?.crashes
   );
 }
 
-/** Brings a stalled session's next attempt forward to `time`. */
+/** Brings a blocked session's next attempt forward to `time`. */
 export function withRetryBy(time: number): Change {
   return (manifest) => {
     const { stall } = manifest;
@@ -302,7 +304,7 @@ export function withRetryBy(time: number): Change {
 }
 
 /**
- * Schedules the last attempt for a stalled session that is cancelled. Normally it resumes the roles
+ * Schedules the last attempt for a blocked session that is cancelled. Normally it resumes the roles
  * to undo their steps (`"undo"`). It only passes the side effects to `onOrphan` (`"report"`) if
  * resuming is unsafe: an interrupted `save` could complete the session, or an `undo` could crash
  * the process again.
@@ -319,7 +321,7 @@ export function withLastTry(manifest: Manifest, now: number): Manifest {
 
 /**
  * Returns true if the session may be ended even without its protocol version or its actions. That
- * holds once it was cancelled while stalled, or if it has failed before any side effect can have
+ * holds once it was cancelled while blocked, or if it has failed before any side effect can have
  * begun.
  */
 export function isExpendable(manifest: Manifest): boolean {

@@ -5,7 +5,7 @@
  *
  * Only the process that holds the session's lease runs the server's roles. A session's *phase*
  * (`phase.ts`) follows from the manifest, whereas the roles' *stage* describes their run in this
- * process. A *stalled* session cannot run its roles, and waits for its next *attempt* to resume
+ * process. A *blocked* session cannot run its roles, and waits for its next *attempt* to resume
  * them. To *conclude* a session is to deliver its receipt and run its last callbacks. A *notice* is
  * a pending callback for a prompt, or for an answer that no role will take.
  */
@@ -30,9 +30,9 @@ import type { FinishedRoles, Report } from "./report.ts";
 import { withBranchDatesSeen } from "./session-reports.ts";
 import {
   withAttemptBegun,
-  isStalled,
-  stalledByFailedUndo,
-  stalledByFailure,
+  isBlocked,
+  blockedByFailedUndo,
+  blockedByFailure,
   withFailures,
   withHang,
   withoutCrashes,
@@ -114,7 +114,7 @@ export function transition(given: Manifest, report: Report, terms: Terms, now: n
   if (commands.length > 0) return { manifest, commands, wakeAt: now };
   const replica = report.replica === "clean" && manifest !== given ? "dirty" : report.replica;
   const persisted = persist(manifest, { ...report, replica }, terms, now);
-  const isNoticeDue = mayRun(report, now) && !isStalled(manifest) && noticeTime(manifest) <= now;
+  const isNoticeDue = mayRun(report, now) && !isBlocked(manifest) && noticeTime(manifest) <= now;
   return {
     manifest: persisted.manifest,
     commands: isNoticeDue ? ["notify", ...persisted.commands] : persisted.commands,
@@ -124,11 +124,11 @@ export function transition(given: Manifest, report: Report, terms: Terms, now: n
 
 /**
  * Returns true if the roles have reached their next prompts, waits or actions, here or in another
- * process, and that state is stored. It is also true for a session that is stalled or accepts no
+ * process, and that state is stored. It is also true for a session that is blocked or accepts no
  * answers. A service call waits for this, so that its caller then finds the next prompts.
  */
 export function isAtRest({ stored: manifest, roles, replica }: Report, now: number): boolean {
-  if (!takesAnswers(manifest) || isStalled(manifest)) return true;
+  if (!takesAnswers(manifest) || isBlocked(manifest)) return true;
   if (replica !== "clean" || pendingAnswers(manifest).length > 0) return false;
   const runsHere = roles !== undefined && "activity" in roles;
   const { running = [] } = runsHere ? roles : manifest;
@@ -202,7 +202,7 @@ function applyTimeouts(
 
 /**
  * Records in the manifest what the roles report: their completion, failures or end. If they could
- * not be resumed, it stalls the session and stops them.
+ * not be resumed, it blocks the session and stops them.
  */
 function recordRolesStage(manifest: Manifest, { roles, stored }: Report, now: number): Decision {
   switch (roles?.stage) {
@@ -220,7 +220,7 @@ function recordRolesStage(manifest: Manifest, { roles, stored }: Report, now: nu
       );
     }
     case "failed":
-      return decision(stalledByFailure(manifest, roles, now), "reportStall", "stopRoles");
+      return decision(blockedByFailure(manifest, roles, now), "reportStall", "stopRoles");
     case "finished":
     case "concluding":
     case "concluded": {
@@ -236,7 +236,7 @@ function recordRolesStage(manifest: Manifest, { roles, stored }: Report, now: nu
 }
 
 /**
- * Stalls an ended session, for a later attempt, while its `undo` or `onOrphan` keeps failing. Its
+ * Blocks an ended session, for a later attempt, while its `undo` or `onOrphan` keeps failing. Its
  * receipt is delivered regardless.
  */
 function recordFailedUndo(
@@ -248,7 +248,7 @@ function recordFailedUndo(
   const cause = roles.unsettledEffects?.cause;
   if (cause === undefined) return decision(roles.isActing ? manifest : withoutStall(manifest));
   if (!roles.isActing && phaseOf(manifest) === "ended")
-    return decision(stalledByFailedUndo(manifest, stored, cause, now), "stopRoles");
+    return decision(blockedByFailedUndo(manifest, stored, cause, now), "stopRoles");
   // Show the cause while the attempts are still running, since slow ones can take half an hour.
   return decision(withHang(manifest, cause));
 }
@@ -273,7 +273,7 @@ function directRoles(manifest: Manifest, report: Report, terms: Terms, now: numb
     case "gathering":
     case "opening":
       return decision(manifest);
-    case "stalled":
+    case "blocked":
       return decision(isDue ? withAttemptBegun(manifest) : manifest);
     case "running":
     case "saving":
@@ -285,7 +285,7 @@ function directRoles(manifest: Manifest, report: Report, terms: Terms, now: numb
         return decision(isConclusionDue ? withReported(manifest, Math.floor(now)) : manifest);
       // Wait until the start of the attempt is stored, so that a crash in the application's code is
       // counted.
-      if (isStalled(stored)) return decision(manifest);
+      if (isBlocked(stored)) return decision(manifest);
       return decision(
         manifest,
         ...commandsToRoles(manifest, roles, { isDue, isReportDue: isConclusionDue }),
@@ -369,7 +369,7 @@ function prepareWrite(given: Manifest, { roles }: Report, terms: Terms, now: num
   if (!isHolder(manifest, terms)) return manifest;
   if (roles !== undefined) return withLease(withActivity(manifest, roles, now), terms, now);
   // Nothing is left to run, so the work that was interrupted by any earlier crashes is over.
-  const hasNoWorkDue = !isStalled(manifest) && nextWorkTime(manifest, terms) > now;
+  const hasNoWorkDue = !isBlocked(manifest) && nextWorkTime(manifest, terms) > now;
   return withLease(hasNoWorkDue ? withoutCrashes(manifest) : manifest, terms, now);
 }
 
@@ -424,7 +424,7 @@ function workTimes(
   now: number,
 ): number[] {
   const wake = wakeOf(manifest, roles, now) ?? Infinity;
-  return isStalled(manifest)
+  return isBlocked(manifest)
     ? [wake]
     : [wake, conclusionTime(manifest, terms), noticeTime(manifest)];
 }

@@ -247,7 +247,7 @@ export class DatabaseStore implements SessionStore {
    * version this process does not serve. Those sessions stay unchanged, so that a corrected
    * deployment can finish them.
    * @param dueBy omitted on opening, when every stranded kind is reported, including ended sessions
-   * that are stalled. The periodic check passes it, and reports a kind only once, and only if one
+   * that are blocked. The periodic check passes it, and reports a kind only once, and only if one
    * of its sessions was due by this time
    */
   async #reportStranded(tables: SessionTables, dueBy = Infinity): Promise<void> {
@@ -267,7 +267,7 @@ export class DatabaseStore implements SessionStore {
       const ids =
         first.length === 0
           ? ""
-          : `; stalled: ${first.map(({ id }) => id).join(", ")}${count > first.length ? " and others" : ""}`;
+          : `; blocked: ${first.map(({ id }) => id).join(", ")}${count > first.length ? " and others" : ""}`;
       const all = `${what} (${count} open, of version ${kind.split(" ")[0]}${ids})`;
       this.#listener.onError(new ProtocolError({ code, reason, what: all, todo }));
     }

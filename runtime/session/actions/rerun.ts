@@ -161,7 +161,7 @@ function handleOverrun({ env, replay, label, use }: Rerun, attempt: number, hold
   const error = new ProtocolError({
     code: "InvalidState",
     reason: "Stalled",
-    what: `session ${env.session.id} is stalled after attempt ${attempt}: ${cause}`,
+    what: `session ${env.session.id} is blocked after attempt ${attempt}: ${cause}`,
     todo: "Correct the function, which is called again. If later steps need no state on device, write rerun: false in the choreography's header",
     where: placeOf(env, label),
   });

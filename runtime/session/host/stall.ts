@@ -1,6 +1,7 @@
 /**
- * Backoff and errors for stalled sessions. A role that its host cannot resume is not aborted: its
- * journal stays, and it is retried.
+ * Backoff and errors for blocked and stalled sessions. A session is *blocked* if its host cannot
+ * resume a role. That role is not aborted: its journal stays, and it is retried. A session is
+ * *stalled* if a failed step waits for an operator's retry.
  */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { present } from "../../../dsl/support/defined-fields.ts";
@@ -22,6 +23,7 @@ export const EFFECT_OF_CANCEL =
 interface StallReport {
   readonly protocol: string;
   readonly session: string;
+  /** The failed step of a stalled session. Absent if the session is blocked. */
   readonly step?: string | undefined;
   readonly attempts: number;
   readonly why: string;
@@ -78,7 +80,7 @@ export function stalledError({
   return new ProtocolError({
     code: "InvalidState",
     reason: "Stalled",
-    what: `session ${session} is stalled after attempt ${attempts}: ${why}`,
+    what: `session ${session} is ${step === undefined ? "blocked" : "stalled"} after attempt ${attempts}: ${why}`,
     todo,
     where: { protocol, ...present({ step }) },
     cause,

@@ -114,7 +114,7 @@ describe("the phases", () => {
     const stalled = next(held, {
       roles: { ...idle, stage: "failed", cause: "down", before: held },
     });
-    expect(stalled).toMatchObject({ phase: "stalled", commands: ["reportStall", "stopRoles"] });
+    expect(stalled).toMatchObject({ phase: "blocked", commands: ["reportStall", "stopRoles"] });
     const { wakeAt } = next(stalled.manifest);
     const attempt = next(withLease(stalled.manifest, TERMS, wakeAt), {}, wakeAt);
     expect(attempt).toMatchObject({ phase: "running", commands: ["commit"] });
@@ -130,7 +130,7 @@ describe("the phases", () => {
       unsettledEffects: { since: NOW, cause: "503" },
     } as const;
     expect(next(held, { roles })).toMatchObject({
-      phase: "stalled",
+      phase: "blocked",
       manifest: { reportedAt: NOW, stall: { cause: "503", retryAt: NOW + 60 } },
     });
   });

@@ -60,7 +60,7 @@ describe.each(["an account", "contacts"] as const)("a device of %s that crashes"
     async (place) => {
       const { session, done, resumed } = await crashingIn(place);
       expect(resumed).toHaveBeenCalledTimes(3);
-      expect(session.errors()).toContainEqual(expect.stringContaining("stalled after attempt 3"));
+      expect(session.errors()).toContainEqual(expect.stringContaining("blocked after attempt 3"));
       done[place].mockReset().mockReturnValue({ text: "done" });
       await session.pass(130);
       expect([done[place].mock.calls.length, session.orphans]).toEqual([1, []]);
