@@ -1,6 +1,7 @@
 /** The devices of Ada and her friends, each a `Home` with its own folder. */
-import { Home, accepted, createAccount, joinAccount, recoverAccount } from "aura-choreography";
+import { Home, createAccount, joinAccount, recoverAccount } from "aura-choreography";
 import type { HomeStatus, OpenHomeOptions, Policy } from "aura-choreography";
+import { accepted } from "aura-choreography/dsl";
 import type { Member } from "aura-choreography/runtime";
 
 export type DeviceOptions = (id: string) => Omit<OpenHomeOptions, "policy">;
