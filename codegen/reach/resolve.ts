@@ -5,20 +5,13 @@
 import { realpathSync } from "node:fs";
 import { isBuiltin } from "node:module";
 import { posix } from "node:path";
-import { fileURLToPath } from "node:url";
 import { ts } from "ts-morph";
 import { present } from "../../dsl/support/defined-fields.ts";
 import { compilerHost } from "../files/compiler-host.ts";
+import { packageRoot } from "../files/own-package.ts";
 import { Configs } from "./tsconfig.ts";
 
 const packageName = "aura-choreography";
-/**
- * This package's root folder. The compiled module is one level deeper than its source, inside
- * `dist/`.
- */
-const packageRoot = fileURLToPath(
-  new URL(import.meta.url.endsWith(".ts") ? "../../" : "../../../", import.meta.url),
-).replaceAll("\\", "/");
 
 /** The published folder of this package that holds `path`, if any. */
 function packageFolderOf(path: string): string | undefined {

@@ -3,9 +3,9 @@
  * names into other modules.
  */
 import { posix } from "node:path";
-import { fileURLToPath } from "node:url";
 import { Node, SyntaxKind } from "ts-morph";
 import type { ExportDeclaration, Expression, ImportDeclaration, SourceFile } from "ts-morph";
+import { ownModule } from "../files/own-package.ts";
 import { exportNameOf } from "./source.ts";
 
 /** A file's imports of the choreography language, under whichever local names it uses. */
@@ -97,9 +97,7 @@ export const protocolsModule = "aura-choreography/protocols";
  * which the generator reads in the same way.
  */
 export function protocolsFile(from: SourceFile): SourceFile | undefined {
-  const name = `../../protocols/index${posix.extname(import.meta.url)}`;
-  const path = fileURLToPath(new URL(name, import.meta.url));
-  return from.getProject().addSourceFileAtPathIfExists(path);
+  return from.getProject().addSourceFileAtPathIfExists(ownModule("protocols/index"));
 }
 
 /** Returns the variable, function or class that `file` exports as `name`, following re-exports. */
