@@ -154,9 +154,13 @@ async function runDevice(
   }
 }
 
+/** Logs JSON lines with Pino's fields and levels, so that its tools can read them. */
 async function jsonLog(host: CommandHost): Promise<Observer> {
   const { loggingTo } = await import("../../runtime/index.ts");
-  const { pino } = await import("pino");
-  const lines = { write: (line: string) => host.error(line.trimEnd()) };
-  return loggingTo(pino({ base: null, level: "debug" }, lines));
+  const clock = wallClock({ epochMs: 1 });
+  const at =
+    (level: number) =>
+    (fields: object, msg: string): void =>
+      host.error(JSON.stringify({ level, time: clock.epoch(), ...fields, msg }));
+  return loggingTo({ debug: at(20), info: at(30), warn: at(40) });
 }

@@ -32,7 +32,15 @@ it("aura device --log says what the device does, and the process ends when it is
     logged.push(said);
     if (line.includes('"kind":"returned"')) break;
   }
-  expect(logged).toContainEqual(expect.objectContaining({ protocol: "genesis", kind: "wrote" }));
+  expect(logged).toContainEqual(
+    expect.objectContaining({
+      level: 30,
+      time: expect.closeTo(Date.now(), -6) as unknown,
+      protocol: "genesis",
+      kind: "wrote",
+      msg: expect.stringMatching(/ wrote$/) as unknown,
+    }),
+  );
   const ended = once(device, "exit");
   device.kill("SIGTERM");
   expect(await ended).toEqual([0, null]);
