@@ -2,7 +2,7 @@
  * Calls a function again during a replay, although the role already has its answer, because the
  * function may keep state on `device` (the private inputs) that later steps need. Errors are
  * ignored. The role waits only briefly, unless the function reads `device`. If such a call hangs,
- * the session is reported as stalled, and the call is repeated.
+ * the session is reported as blocked, and the call is repeated.
  */
 import type { Awaitable } from "../../../dsl/model/action.ts";
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
