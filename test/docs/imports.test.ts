@@ -2,9 +2,10 @@
 import { readFileSync, readdirSync } from "node:fs";
 import { expect, it } from "vitest";
 import { reportedExports } from "../compat/tools/read-report.ts";
+import { sourceFolders } from "../tidy/source.ts";
 
 const ROOT = ".";
-/** A contract is shared by all hosts, so any page can import the language from the root or from `dsl`. */
+/** A contract is shared by all hosts, so any page can import the language from `dsl`. */
 const LANGUAGE =
   /^(?:choreography|event|everyone|many|one|type|accepted|rejected|uncounted|RoleActions|Agreed|View|Collected|RandomBytes|SharedKey|HeldKey)$/;
 const HOSTS = ["./server", "./client", "./testing"];
@@ -54,7 +55,7 @@ function importFaults(text: string, entries: readonly string[]): readonly string
       const entry = ROOT + path;
       if (entries.includes(entry)) return [];
       return captures(clause.replaceAll(/\btype (?=\w)/g, ""), /(\w+)/g)
-        .filter((name) => !([ROOT, "./dsl"].includes(entry) && LANGUAGE.test(name)))
+        .filter((name) => !(entry === "./dsl" && LANGUAGE.test(name)))
         .map((name) => `imports ${name} from ${entry}`);
     },
   );
@@ -100,7 +101,8 @@ it("a guide takes each name from an entry point that it is about", () => {
 it("notices another entry point in a guide's code and in its prose", () => {
   const text = [
     "```ts",
-    'import { one, type, type Orphan } from "aura-choreography";',
+    'import { one, type } from "aura-choreography/dsl";',
+    'import { type Orphan } from "aura-choreography";',
     'import { withVersions } from "aura-choreography/runtime";',
     "```",
     "Call `makeReceipt(ledger)` from `aura-choreography/runtime`, or `virtualClock()`.",
@@ -129,4 +131,34 @@ it("the guides import only everyday names, outside the sections about a lower la
     expect.objectContaining({ entry: "./server", name: "serve", tier: "everyday" }),
   );
   expect(imported.filter(({ tier }) => tier !== "everyday")).toEqual([]);
+});
+
+function languageFromRoot(text: string): readonly string[] {
+  return captures(text, /import (?:type )?\{([^}]*)\} from "aura-choreography"/g)
+    .flatMap((names) => captures(names.replaceAll(/\btype (?=\w)/g, ""), /(\w+)/g))
+    .filter((name) => LANGUAGE.test(name));
+}
+
+// The root also loads accounts and their storage, which every host of a contract would then load.
+it("the manual, doc comments, starters and lessons do not import the language from the root", () => {
+  const files = ["docs", ...sourceFolders]
+    .flatMap((folder) =>
+      readdirSync(folder, { recursive: true, encoding: "utf8" }).map((name) => `${folder}/${name}`),
+    )
+    .filter((file) => /\.(?:md|tsx?)$/.test(file) && !file.includes("node_modules"));
+  expect(files).toEqual(
+    expect.arrayContaining(["cli/starters/contract.ts", "examples/01-bookseller/choreography.ts"]),
+  );
+  const faults = ["README.md", ...files].flatMap((file) =>
+    languageFromRoot(readFileSync(file, "utf8")).map((name) => `${file} imports ${name}`),
+  );
+  expect(faults).toEqual([]);
+});
+
+it("notices the language among other imports from the root", () => {
+  const text = [
+    'import { Home, one, type, type Orphan, type View } from "aura-choreography";',
+    'import { many } from "aura-choreography/dsl";',
+  ].join("\n");
+  expect(languageFromRoot(text)).toEqual(["one", "type", "View"]);
 });
