@@ -21,7 +21,8 @@ export async function compareCpu(
   return sorted[ROUNDS >> 1] ?? { ours: Number.NaN, baseline: Number.NaN };
 }
 
-async function cpuMs(work: () => unknown, calls: number): Promise<number> {
+/** Milliseconds per call, with the work that follows the last one. */
+export async function cpuMs(work: () => unknown, calls: number): Promise<number> {
   const start = process.cpuUsage();
   for (let call = 0; call < calls; call += 1) await work();
   await sleep(SETTLE_MS);

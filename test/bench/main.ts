@@ -9,11 +9,13 @@ import { benchDkd } from "./dkd.ts";
 import { benchDocuments } from "./documents/index.ts";
 import { benchDurable } from "./durable/index.ts";
 import { benchEditor } from "./editor.ts";
+import { benchImport } from "./import.ts";
 import { benchLedger } from "./ledger.ts";
 import { benchMessage } from "./message.ts";
 import { benchMonitor } from "./monitor.ts";
 import { benchNetwork } from "./network.ts";
 import { benchPage } from "./page.ts";
+import { benchRecovery } from "./recovery.ts";
 import { benchRelay } from "./relay.ts";
 import { benchReplicateWith } from "./replicate-with.ts";
 import { benchSign } from "./sign.ts";
@@ -35,11 +37,13 @@ const benches: Readonly<Record<string, (print: (line: string) => void) => void |
   documents: benchDocuments,
   durable: benchDurable,
   editor: benchEditor,
+  import: benchImport,
   ledger: benchLedger,
   message: benchMessage,
   monitor: benchMonitor,
   network: benchNetwork,
   page: benchPage,
+  recovery: benchRecovery,
   relay: benchRelay,
   "replicate-with": benchReplicateWith,
   serve: benchServe,
