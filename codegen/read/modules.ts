@@ -22,6 +22,9 @@ export interface Language {
 /** The name of the function that starts a chain. */
 export const opener = "choreography";
 
+/** Both export the language, and a file may take some names from each. */
+const ENTRY_POINTS: readonly string[] = ["aura-choreography", "aura-choreography/dsl"];
+
 /**
  * Returns the file's imports of the language, whether named, aliased or as a namespace, or
  * `undefined` if it does not import `choreography`.
@@ -30,25 +33,35 @@ export function languageOf(file: SourceFile): Language | undefined {
   const statements = file.getImportDeclarations();
   const module = statements.find(importsOpener)?.getModuleSpecifierValue();
   if (module === undefined) return undefined;
-  const own = statements.filter((statement) => statement.getModuleSpecifierValue() === module);
-  const namespaces = new Set(
-    own.flatMap((statement) => statement.getNamespaceImport()?.getText() ?? []),
-  );
-  const names = new Map(
-    own
-      .flatMap((statement) => statement.getNamedImports())
-      .map((name) => [name.getAliasNode()?.getText() ?? name.getName(), name.getName()]),
-  );
+  const own = namesFrom(statements, [module]);
+  const either = namesFrom(statements, ENTRY_POINTS);
   return {
     // The root export lacks the types that generated files need.
     module: module === "aura-choreography" ? "aura-choreography/dsl" : module,
-    nameOf: (expression) => {
-      if (Node.isIdentifier(expression)) return names.get(expression.getText());
-      if (!Node.isPropertyAccessExpression(expression)) return undefined;
-      return namespaces.has(expression.getExpression().getText())
-        ? expression.getName()
-        : undefined;
-    },
+    // An `event` from the other entry point is not recognised, because that would change generated scripts that work.
+    nameOf: (expression) =>
+      own(expression) ?? (either(expression) === "event" ? undefined : either(expression)),
+  };
+}
+
+/** Recognises the names that `statements` import from any of `modules`. */
+function namesFrom(
+  statements: readonly ImportDeclaration[],
+  modules: readonly string[],
+): Language["nameOf"] {
+  const imports = statements.filter((each) => modules.includes(each.getModuleSpecifierValue()));
+  const namespaces = new Set(
+    imports.flatMap((statement) => statement.getNamespaceImport()?.getText() ?? []),
+  );
+  const names = new Map(
+    imports
+      .flatMap((statement) => statement.getNamedImports())
+      .map((name) => [name.getAliasNode()?.getText() ?? name.getName(), name.getName()]),
+  );
+  return (expression) => {
+    if (Node.isIdentifier(expression)) return names.get(expression.getText());
+    if (!Node.isPropertyAccessExpression(expression)) return undefined;
+    return namespaces.has(expression.getExpression().getText()) ? expression.getName() : undefined;
   };
 }
 
