@@ -366,7 +366,7 @@ export class Home {
   }
 
   /**
-   * Whether these words would recover everything now. It opens what the relay holds for them, and changes nothing.
+   * Whether these words would recover everything now. It opens what the relay holds for them, and posts deleted documents again.
    *
    * @throws ProtocolError `InvalidInput` for a wrong word or checksum, or the words of another account; `InvalidState`
    *   if the relay is unreachable
