@@ -8,6 +8,7 @@ import type { Authored } from "../../dsl/model/action.ts";
 import { accepted, rejected, uncounted } from "../../dsl/index.ts";
 import type { Verdict } from "../../dsl/index.ts";
 import { equalBytes } from "../../runtime/crypto/hash.ts";
+import { pureChecks } from "../../runtime/session/journal/verdicts.ts";
 import { verifyEvaluation } from "../evaluation.ts";
 import { heldKey, verifyingShareOf } from "../shared-key.ts";
 import { isSessionInput, ownName } from "./blinded-input.ts";
@@ -15,6 +16,10 @@ import type { Committed, DerivedKey, Initiated } from "./context.ts";
 import type { DescribeDkdSession, FinalizeDkdSession, RevealDkdPoint } from "./events.ts";
 import { memoOf, revealKey } from "./memo.ts";
 import { checkValueOf } from "./prf.ts";
+
+// A replay gives these checks the same verdicts. They read only the key that the params fix, the
+// role's stored entropy, the coordinator's messages and the journalled set of commitments.
+for (const check of [describesInput, usesShare, agreesOnKey]) pureChecks.add(check);
 
 /**
  * Checks the request against the coordinator's public blinded input, which ensures that all

@@ -4,11 +4,16 @@ import type { Authored, Awaitable } from "../../dsl/model/action.ts";
 import type { Verdict } from "../../dsl/index.ts";
 import { provesFactor } from "../../runtime/crypto/factor-proof.ts";
 import { equalBytes } from "../../runtime/crypto/hash.ts";
+import { pureChecks } from "../../runtime/session/journal/verdicts.ts";
 import { dealsTo, verifyComplaints, makesKeysFor } from "../dealing.ts";
 import { packageHash } from "../shared-key.ts";
 import type { Committed, GenesisContext, Shared } from "./context.ts";
 import type { CommitGenesis, ConfirmGenesis, DealGenesis } from "./events.ts";
 import { commitmentTo, secretStatement } from "./polynomial.ts";
+
+// A replay gives these checks the same verdicts. They read only the params, steps that need every
+// member's message, and the public package that follows from those.
+for (const check of [makesKeys, provesSecret, agreesOrComplains]) pureChecks.add(check);
 
 /** Checks that the author published one encryption key for each member. */
 export function makesKeys(

@@ -13,11 +13,23 @@ import type { FactorStatement } from "../../runtime/crypto/factor-proof.ts";
 import { equalBytes, labelled } from "../../runtime/crypto/hash.ts";
 import { baseElement, isElement } from "../../runtime/crypto/ristretto.ts";
 import { verifyingShareAt } from "../../runtime/crypto/secret-sharing.ts";
+import { pureChecks } from "../../runtime/session/journal/verdicts.ts";
 import { dealsTo, verifyComplaints, makesKeysFor } from "../dealing.ts";
 import { memberNumber, packageHash, publicPackageOf, verifyingShareOf } from "../shared-key.ts";
 import type { PublicPackage } from "../shared-key.ts";
 import type { Packaged, Proposed, ResharingContext } from "./context.ts";
 import type * as events from "./events.ts";
+
+// A replay gives these checks the same verdicts. They read only the params, the proposal, every
+// member's keys, the dealings that the proposer pinned, and the package that follows from those.
+for (const check of [
+  describesKey,
+  makesKeys,
+  continuesShare,
+  hasShareOrProvesWhyNot,
+  agreesOnPackage,
+])
+  pureChecks.add(check);
 
 /**
  * Checks that the proposal describes the package that the session names, and that the dealers and

@@ -3,7 +3,7 @@ import { expect, it } from "vitest";
 import { HOUR } from "../world/world.ts";
 import { Scene, of } from "./scene.ts";
 
-it.each([20, 60, 120, 180])(
+it.each([20, 60, 120, 160])(
   "finishes a resharing whose disk was full for a while from write %i",
   async (writes) => {
     const w = await Scene.create(["phone"]);
