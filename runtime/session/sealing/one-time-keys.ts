@@ -41,10 +41,15 @@ export function* offerKey(owner: KeyOwner): Task<void> {
 
 /**
  * Creates a one-time encryption key, stores its secret, and publishes it on the account's ledger.
+ * @param isDue asked once the key is computed, since another role may have published one meanwhile
  */
-export function* offerNext({ device, ledger, time }: KeyOwner): Task<void> {
+export function* offerNext(
+  { device, ledger, time }: KeyOwner,
+  isDue: () => boolean = () => true,
+): Task<void> {
   const secret = device.random(32);
   const key = yield* settled(sealingKeyOf(secret));
+  if (!isDue()) return;
   yield* settled(unguarded(device.erasable).save(secretOfKey(nameOfKey(key)), secret));
   const serial = (offeredBy(ledger, device.id)[0]?.serial ?? -1) + 1;
   const epoch = Math.max(time.epoch(), lastEpoch(ledger, device.id, ledger.account));
@@ -84,9 +89,11 @@ export function* missingSealingKey(
  */
 export function* renewKey(owner: KeyOwner, { sealingKeys }: Session): Task<void> {
   const { device, ledger } = owner;
-  const [latest] = offeredBy(ledger, device.id);
-  if (fixedKeys.has(ledger)) return;
-  if (latest !== undefined && sealingKeys?.[device.id] === latest.name) yield* offerNext(owner);
+  const usesLatest = (): boolean => {
+    const [latest] = offeredBy(ledger, device.id);
+    return latest !== undefined && sealingKeys?.[device.id] === latest.name;
+  };
+  if (!fixedKeys.has(ledger) && usesLatest()) yield* offerNext(owner, usesLatest);
 }
 
 /** At most this many earlier keys are kept for open sessions, so that a peer cannot delay an erasure for ever. */
