@@ -2,6 +2,7 @@
  * The interface that a device needs from any kind of relay. Callers encrypt every message before
  * passing it in.
  */
+import type { MessageContent } from "../../runtime/platform/files.ts";
 
 export interface RelayClient {
   readonly isConnected: () => boolean;
@@ -66,7 +67,7 @@ export interface RelayTopic {
    * Sends a message to all listeners, or to the one with the address `to`. An Automerge sync server
    * ignores `to` and delivers to all.
    */
-  readonly publish: (message: Uint8Array, to?: string) => void;
+  readonly publish: (message: Uint8Array, to?: string, content?: MessageContent) => void;
   /**
    * Returns true if the client is connected to a relay that publishes presence messages (`Notices`)
    * on its listeners' behalf.

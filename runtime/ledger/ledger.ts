@@ -45,6 +45,12 @@ export interface Ledger {
   hasExpired?(id: string): boolean;
   /** @internal Whether the event has never arrived. One that was compacted or has expired is not lacking. */
   lacks?(hash: string): boolean;
+  /**
+   * @internal Present on a ledger that defers the sync of its peers' events. Makes them durable, as
+   * is due before the application acts on them.
+   * @throws ProtocolError `Storage` if it cannot
+   */
+  syncDeferred?: (() => void) | undefined;
   /** Sorts events of one session in causal order, and then by hash. */
   ordered(session: string, events: readonly SignedEvent[]): readonly SignedEvent[];
   /**

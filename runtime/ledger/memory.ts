@@ -49,6 +49,8 @@ export interface WriteGuard {
 export class MemoryLedger implements Ledger {
   /** @internal */
   guard: WriteGuard | undefined;
+  /** @internal */
+  syncDeferred: (() => void) | undefined;
   protected readonly index: EventIndex;
   readonly #store: WriteEvents | undefined;
   readonly #topics = new EventTopics();

@@ -75,12 +75,45 @@ export interface Disk {
  * Calls `send` once all earlier writes are durable, and never if one fails. Every outgoing message
  * must pass through it, because it may depend on data that the device has just written.
  */
-export type AfterWriting = (send: () => void) => void;
+export type AfterWriting = (send: () => void, content?: MessageContent) => void;
+
+/**
+ * A message is `data` by default. `presence` only says that the device is online, so it depends on
+ * no event, and is no reason to sync the ledger.
+ */
+export type MessageContent = "data" | "presence";
 
 /**
  * An `AfterWriting` that sends at once, for file systems whose writes are synchronous, like Node's.
  */
 export const atOnce: AfterWriting = (send) => send();
+
+/** Returns the same file system, which calls `prepare` before each change to a file or its name. */
+export function beforeEachChange(files: Files, prepare: () => void): Files {
+  const prepared =
+    <Given extends readonly unknown[], Result>(change: (...given: Given) => Result) =>
+    (...given: Given): Result => {
+      prepare();
+      return change(...given);
+    };
+  return {
+    ...(files.has && { has: files.has.bind(files) }),
+    ...(files.readRange && { readRange: files.readRange.bind(files) }),
+    ...(files.written && { written: files.written }),
+    fence: files.fence,
+    makeFolder: (path) => files.makeFolder(path),
+    list: (folder) => files.list(folder),
+    read: (path) => files.read(path),
+    sync: (path) => files.sync(path),
+    syncFolder: (folder) => files.syncFolder(folder),
+    lock: (folder) => files.lock(folder),
+    create: prepared((path, bytes) => files.create(path, bytes)),
+    append: prepared((path, bytes) => files.append(path, bytes)),
+    rename: prepared((from, to) => files.rename(from, to)),
+    link: prepared((from, to) => files.link(from, to)),
+    remove: prepared((path) => files.remove(path)),
+  };
+}
 
 /**
  * Writes a file atomically: to a temporary name, then synced and renamed.

@@ -21,6 +21,7 @@ import { openedBy, treeOf } from "./sessions.ts";
  */
 export function makeReceipt(ledger: Ledger, session: string): Receipt {
   const { participants, events } = readSessionEvents(ledger, session);
+  ledger.syncDeferred?.();
   return receiptOf({ ...historyOf(ledger, devicesIn(participants, events)), events });
 }
 

@@ -404,7 +404,9 @@ export class OpenDevice {
    */
   async mayComplete<T>(operation: Promise<T>): Promise<T> {
     try {
-      return await whenWritten(this.storage.disk.files, operation);
+      return await whenWritten(this.storage.disk.files, operation).finally(
+        this.ledger.syncDeferred,
+      );
     } catch (error) {
       const isStorage = error instanceof ProtocolError && error.code === "Storage";
       // A restored device's `Storage` error is rethrown unchanged, since it refuses before writing

@@ -20,6 +20,7 @@ import { keptDevice } from "../disk/kept-device.ts";
 import { requireNewPassphrase } from "../disk/key-store.ts";
 import type { KeyStore } from "../disk/key-store.ts";
 import { LastRestore } from "../disk/last-restore.ts";
+import { LedgerFirstDisk } from "../disk/ledger-first-disk.ts";
 import { refusingOwnNames } from "../disk/own-names.ts";
 import { SecretFiles } from "../disk/secret-files.ts";
 import { positionStore } from "../disk/positions.ts";
@@ -188,11 +189,13 @@ interface Opening {
 
 function loadStorage(
   options: HomeOptions,
-  { disk, stretched, url }: Opening,
+  { stretched, url, ...opening }: Opening,
   closers: Closers,
 ): Storage {
   const { folder, onError } = options;
-  const { random } = platformOf(options);
+  const { random, clock } = platformOf(options);
+  const disk = new LedgerFirstDisk(opening.disk, clock, onError);
+  closers.unshift(() => disk.stopRetrying());
   const { files } = disk;
   const store = openKeyStore(options, files, stretched);
   let account = readAccount(store, folder);
@@ -201,7 +204,7 @@ function loadStorage(
   const device = Object.freeze({ ...keptDevice(store, id, random), erasable });
   const marks = new BurnFolder(`${folder}/burnt`, files);
   const { ledger, report, close, rekey } = openFolder(
-    files,
+    opening.disk.files,
     `${folder}/ledger`,
     { roster, device: id },
     {
@@ -211,8 +214,11 @@ function loadStorage(
       policy: (replica) =>
         keptByDevice(replica, options.time.epoch(), id, (name) => store.has(name)),
       onError,
+      // A browser's writes are batched already, and its `sync` does nothing.
+      defersSync: files.written === undefined,
     },
   );
+  disk.ledger = ledger;
   // Reserve the key store, since the ledger's lock keeps other processes out of the whole folder.
   closers.unshift(store.reserve(), close);
   reportDamage(`${folder}/ledger`, report, onError);

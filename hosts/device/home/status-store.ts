@@ -162,6 +162,7 @@ export class StatusStore {
       this.#isStale &&= !this.#isUpToDate();
       if (text === this.#publishedJson && isUnmodified(this.#current.value, text))
         return this.#current.value;
+      open.ledger.syncDeferred?.();
       if (!open.isClosed) this.#publish(status, text);
       return status;
     } finally {

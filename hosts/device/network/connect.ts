@@ -29,7 +29,7 @@ export async function connectClient(
 ): Promise<NegotiatedClient> {
   const { connect, relayAdapter, afterWriting, onError } = options;
   requireAddress(url, options);
-  if (connect !== undefined) return connect(url);
+  if (connect !== undefined) return connect(url, afterWriting);
   if (relayAdapter !== undefined) return automergeClient(url, options);
   const clock = wallClock({ epochMs: 1 });
   const listeners = new Set<() => void>();

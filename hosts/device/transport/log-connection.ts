@@ -130,10 +130,10 @@ export class WebSocketLogClient implements LogClient {
     this.#start(id, requireValidFrame({ type: "listen", id, channel, address, notices }));
     this.#topics.set(id, listener);
     return {
-      publish: (message, to) => {
+      publish: (message, to, content) => {
         const frame = requireValidFrame({ type: "publish", id, message, to });
         if (this.#socket.bufferedBytes < MAX_BUFFERED_BYTES)
-          this.#afterWriting(() => this.#socket.send(frame));
+          this.#afterWriting(() => this.#socket.send(frame), content);
       },
       isWatched: () => notices !== undefined && this.#socket.isWatched,
       isCongested: () => this.isCongested(),

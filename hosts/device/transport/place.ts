@@ -15,7 +15,7 @@ export interface RelayAccess {
   /** Holds outgoing messages back until earlier writes are durable. By default, they are sent at once. */
   readonly afterWriting?: AfterWriting;
   /** Replaces the WebSocket client. */
-  readonly connect?: ((url: string) => NegotiatedClient) | undefined;
+  readonly connect?: ((url: string, afterWriting?: AfterWriting) => NegotiatedClient) | undefined;
 }
 
 /** The address of a relay channel: the relay's URL and the channel's key. */

@@ -39,7 +39,7 @@ export class SwitchingClient implements RelayClient {
     };
     this.#reopenTopics.add(reopen);
     return {
-      publish: (message, to) => topic.publish(message, to),
+      publish: (message, to, content) => topic.publish(message, to, content),
       isWatched: () => topic.isWatched?.() === true,
       isCongested: () => topic.isCongested?.() === true,
       close: () => {

@@ -1,6 +1,6 @@
 /**
- * The append-only log files of a ledger folder. Each event is synced to disk before anyone is
- * notified of it.
+ * The append-only log files of a ledger folder. Each event is written before anyone is notified of
+ * it, so a full disk refuses it. Only the sync of that write can be deferred.
  */
 
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
@@ -27,6 +27,7 @@ export class EventLog {
   readonly #folder: string;
   readonly #codec: RecordCodec;
   #origin: Omit<Origin, "part" | "cut">;
+  /** The length of each file at its last sync. */
   readonly #lengthsByFile = new Map<string, number>();
   /** The number of files begun, which is the next file's part number. */
   #parts = 0;
@@ -38,6 +39,11 @@ export class EventLog {
   #current: RecordFile | undefined;
   /** The names of the files whose last write failed. */
   readonly #failed = new Set<string>();
+  /**
+   * The records whose sync is deferred. They are kept to be written to the next file if the sync
+   * fails, because the operating system may then drop them and let a second sync succeed.
+   */
+  #unsynced: Uint8Array[] = [];
   #closed = false;
 
   /**
@@ -65,7 +71,24 @@ export class EventLog {
 
   /** Appends events durably, so that they survive a power cut. Throws if it cannot. */
   append(events: readonly Uint8Array[]): void {
-    this.#append(joinBytes(events.map((event) => this.#codec.encode("event", event))));
+    this.#append(this.#encode(events));
+  }
+
+  /**
+   * Appends events that survive the end of the process, but a power cut only after `sync` or the
+   * next durable append. Throws if it cannot.
+   */
+  appendUnsynced(events: readonly Uint8Array[]): void {
+    const records = this.#encode(events);
+    if (this.#current === undefined || this.#currentBytes >= FULL_BYTES)
+      return this.#append(records);
+    this.#use((file) => this.#write(file, records));
+    this.#unsynced.push(records);
+  }
+
+  /** Makes all appended events durable. Throws if it cannot, and may then be called again. */
+  sync(): void {
+    if (this.#unsynced.length > 0) this.#use((file) => this.#sync(file));
   }
 
   /**
@@ -100,11 +123,23 @@ export class EventLog {
     this.#closed = true;
   }
 
+  #encode(events: readonly Uint8Array[]): Uint8Array {
+    return joinBytes(events.map((event) => this.#codec.encode("event", event)));
+  }
+
+  #append(records: Uint8Array): void {
+    if (this.#currentBytes >= FULL_BYTES) this.rotate();
+    this.#use((file) => {
+      this.#write(file, records);
+      this.#sync(file);
+    });
+  }
+
   /**
-   * Appends to the current file. The file is marked as failed until the write returns, so a write
-   * that throws leaves it abandoned.
+   * Runs `work` on the current file, or on a new one that repeats the unsynced records. The file is
+   * marked as failed until `work` returns, so a write that throws leaves it abandoned.
    */
-  #append(bytes: Uint8Array): void {
+  #use(work: (file: RecordFile) => void): void {
     if (this.#closed) {
       throw new ProtocolError({
         code: "InvalidState",
@@ -112,14 +147,34 @@ export class EventLog {
         todo: "open it again",
       });
     }
-    if (this.#currentBytes >= FULL_BYTES) this.rotate();
+    const isNew = this.#current === undefined;
     const file = this.#current ?? this.#begin();
     this.#current = undefined;
     this.#failed.add(file.name);
-    file.append(bytes);
+    if (isNew && this.#unsynced.length > 0) {
+      const records = joinBytes(this.#unsynced);
+      file.appendUnsynced(records);
+      this.#currentBytes += records.length;
+    }
+    work(file);
     this.#failed.delete(file.name);
     this.#current = file;
-    this.#currentBytes += bytes.length;
+  }
+
+  #write(file: RecordFile, records: Uint8Array): void {
+    try {
+      file.appendUnsynced(records);
+    } catch (error) {
+      // A full disk has no room to repeat the unsynced records, but can still sync them here.
+      if (this.#unsynced.length > 0) this.#sync(file);
+      throw error;
+    }
+    this.#currentBytes += records.length;
+  }
+
+  #sync(file: RecordFile): void {
+    file.sync();
+    this.#unsynced = [];
     this.#lengthsByFile.set(file.name, this.#currentBytes);
   }
 

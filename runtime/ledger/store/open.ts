@@ -9,6 +9,7 @@ import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { fileError } from "../../../dsl/errors/file-error.ts";
 import { DEVICE_ID, eventHash } from "../../event/envelope.ts";
 import type { SignedEvent } from "../../event/envelope.ts";
+import { openedStep } from "../../event/record.ts";
 import type { AccountRoster } from "../../account/authority.ts";
 import { nodeFiles } from "../../platform/node-files.ts";
 import type { KeepPolicy } from "../archive/finished.ts";
@@ -17,7 +18,7 @@ import { eventOfLeaf } from "../snapshot.ts";
 import { documentOf } from "../sync/document.ts";
 import { type FileProblem, type FolderContents, readFolder } from "./contents.ts";
 import { EventLog } from "./event-log.ts";
-import { type Files, TEMPORARY, writeWhole } from "../../platform/files.ts";
+import { type Files, TEMPORARY, beforeEachChange, writeWhole } from "../../platform/files.ts";
 import { STATE_FILE, asideName, documentFile, kindOf, sessionOf } from "./names.ts";
 import { ArchiveFiles } from "./archive-files.ts";
 import { CheckpointSchedule } from "./checkpoint-schedule.ts";
@@ -97,6 +98,11 @@ interface MaintenanceOptions {
    * Receives the error of a failed checkpoint, which loses no data, and of damage in the archive.
    */
   readonly onError: (error: unknown) => void;
+  /**
+   * If true, peers' session events are synced only with the next change to the folder, or by
+   * `ledger.syncDeferred`, which is due before anything outside the folder depends on them.
+   */
+  readonly defersSync?: boolean;
 }
 
 export interface OpenFolder extends OpenLedger {
@@ -175,6 +181,7 @@ class FolderLedger {
   readonly ledger: StoredLedger;
   readonly report: OpenReport;
   readonly #folder: string;
+  /** Syncs the log before each change, so that no other file refers to an unsynced event. */
   readonly #files: Files;
   readonly #unlock: () => void;
   readonly #log: EventLog;
@@ -208,7 +215,7 @@ class FolderLedger {
   ) {
     const { roster, device } = options;
     this.#folder = folder;
-    this.#files = files;
+    this.#files = beforeEachChange(files, () => this.#log.sync());
     this.#unlock = unlock;
     this.#device = device;
     this.#maintenance = maintenance;
@@ -216,7 +223,7 @@ class FolderLedger {
     const contents = checkOwnership(folder, options, readFolder(files, folder, codec));
     const incarnation = contents.incarnation + 1;
     this.#log = new EventLog(files, folder, { ...roster, incarnation, device }, codec);
-    const archive = (this.#archive = new ArchiveFiles(files, folder, codec));
+    const archive = (this.#archive = new ArchiveFiles(this.#files, folder, codec));
     const { ledger, found, resumed } = loadLedger({
       folder,
       contents,
@@ -226,6 +233,8 @@ class FolderLedger {
       store: (events) => this.#store(events),
     });
     this.ledger = ledger;
+    if (maintenance?.defersSync === true)
+      ledger.syncDeferred = () => this.#storing(() => this.#log.sync());
     this.#unadmitted = found.unadmitted ?? [];
     this.#schedule = new CheckpointSchedule(ledger, resumed);
     ledger.onRetract(({ session }) => void this.#staleCopies.add(session));
@@ -253,20 +262,28 @@ class FolderLedger {
         maintenance?.onError(error);
         archive.discardCheckpoint();
       });
-    // Rewrite the folder if some data is not under the current key, the archive has problems, a log
-    // still holds expired events, or the segment files and their index disagree.
-    const needsRewrite =
-      codec.hasReadStale ||
+    const needsRewrite = this.#needsRewrite(contents);
+    this.#runMaintenance(() => (needsRewrite ? this.#rewrite() : this.#checkpointIfDue(false)));
+  }
+
+  /**
+   * Whether some data is not under the current key, the archive has problems, a log still holds
+   * expired events, or the segment files and their index disagree.
+   */
+  #needsRewrite(contents: FolderContents): boolean {
+    const { ledger } = this;
+    return (
+      this.#codec.hasReadStale ||
       this.#staleSegments().length > 0 ||
-      archive.problems.length > 0 ||
+      this.#archive.problems.length > 0 ||
       (ledger.history.expired.size > 0 &&
         contents.events.some(({ events }) =>
           events.some(
             (bytes) => ledger.hasExpired(eventHash(bytes)) && !ledger.find(eventHash(bytes)),
           ),
         )) ||
-      archive.ids().length !== ledger.history.archive.segments.size;
-    this.#runMaintenance(() => (needsRewrite ? this.#rewrite() : this.#checkpointIfDue(false)));
+      this.#archive.ids().length !== ledger.history.archive.segments.size
+    );
   }
 
   rekey(keys: LedgerKeys): void {
@@ -290,13 +307,31 @@ class FolderLedger {
   }
 
   #store(events: readonly SignedEvent[]): void {
+    const all = events.map(({ bytes }) => bytes);
+    const isDeferred = events.every((event) => this.#mayDeferSync(event));
+    this.#storing(() => (isDeferred ? this.#log.appendUnsynced(all) : this.#log.append(all)));
+    for (const { session } of events) this.#staleCopies.add(session);
+    if (this.#maintenance !== undefined) this.#later(() => this.#checkpointIfDue(false));
+  }
+
+  /**
+   * Whether this is a peer's event in a protocol session. Account events and notes, whose sessions
+   * nobody opens, take effect on arrival and so must be durable at once.
+   */
+  #mayDeferSync({ author, session }: SignedEvent): boolean {
+    return (
+      this.#maintenance?.defersSync === true &&
+      author !== this.#device &&
+      this.ledger.recentEvents({ session, step: openedStep }).length > 0
+    );
+  }
+
+  #storing(write: () => void): void {
     try {
-      this.#log.append(events.map(({ bytes }) => bytes));
+      write();
     } catch (error) {
       throw fileError("Storage", `the event could not be stored in ${this.#folder}`, error);
     }
-    for (const { session } of events) this.#staleCopies.add(session);
-    if (this.#maintenance !== undefined) this.#later(() => this.#checkpointIfDue(false));
   }
 
   #onCompacted(ids: readonly string[]): void {
@@ -432,6 +467,10 @@ class FolderLedger {
     const kept = contents.events
       .filter((file) => !toRemove.includes(file))
       .map(({ file, bytes }) => ({ file, bytes }));
+    // A killed process may have left events that it had not synced, beyond the listed length.
+    for (const { file, bytes } of kept)
+      if (bytes !== contents.state?.files.find((listed) => listed.file === file)?.bytes)
+        files.sync(at(file));
     // Stop listing the files first, or a crash would make them look lost. Their valid lengths still apply.
     if (toRemove.length + leaves.size > 0) this.#writeState(kept, leaves, contents.state?.cut);
     for (const { file, fault } of faulty) {

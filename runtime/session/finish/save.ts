@@ -29,6 +29,7 @@ export function* save(abort: RoleAbort, label: string, run: () => Awaitable<void
     if (stall.isWaiting) yield* awaitRetry(abort, label, stall);
     const since = env.time.epoch();
     try {
+      env.ledger.syncDeferred?.();
       return yield* settled(env.effects.saving(run()));
     } catch (error) {
       const isPaused = error instanceof ProtocolError && error.reason === "Paused";

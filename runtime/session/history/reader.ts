@@ -103,6 +103,7 @@ export class HistoryReader {
 
   statusOf(message: Message): MessageStatus {
     this.#read();
+    this.source.ledger.syncDeferred?.();
     return statusOf(message, this.source.host);
   }
 

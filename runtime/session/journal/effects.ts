@@ -10,6 +10,7 @@ import type { Session } from "../../event/session.ts";
 import { Notifier } from "../../time/notifier.ts";
 import { Callbacks } from "../../wait/callbacks.ts";
 import type { Hosting } from "./hosting.ts";
+import type { Ledger } from "../../ledger/ledger.ts";
 import { deviceHosting } from "./hosting.ts";
 import type { OrphanHandlers } from "./orphan.ts";
 
@@ -70,6 +71,7 @@ export type EndedSession = TrackedRole["options"]["session"];
 export interface EffectsOptions extends OrphanHandlers {
   /** Fires when the host is shut down. Its roles then stop without ending their sessions. */
   readonly off?: AbortSignal | undefined;
+  readonly ledger?: Pick<Ledger, "syncDeferred">;
 }
 
 /**
@@ -197,6 +199,19 @@ export class Effects {
    */
   flushStorage(): Promise<void> | undefined {
     this.hasNewAnswer = false;
+    return this.whenDurable();
+  }
+
+  /**
+   * Makes the host's events and journals durable. Returns `undefined` if they are so at once, and a
+   * promise that rejects if they cannot be stored.
+   */
+  whenDurable(): Promise<void> | undefined {
+    try {
+      this.options.ledger?.syncDeferred?.();
+    } catch (error) {
+      return Promise.reject(error);
+    }
     return this.hosting.flush?.();
   }
 }

@@ -104,7 +104,7 @@ export class EffectReporter {
     const table = this.#table;
     // Flush first. Otherwise a crash could lose the record of the role's end, and the role would
     // resume with an effect that was already reported.
-    const stored = table.host.hosting.flush?.() ?? table.options.journal.checkFence();
+    const stored = table.host.whenDurable() ?? table.options.journal.checkFence();
     this.unhandled.add(key);
     table.track(() =>
       andThen(stored?.then(report, () => false) ?? report(), (isHandled) => {

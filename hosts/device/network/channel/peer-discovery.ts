@@ -222,7 +222,8 @@ export class PeerDiscovery {
 
   #publish(fields: Omit<TopicMessage, "from">): void {
     const sealed = this.#seal(this.#isWatched() ? { isOver: false, ...fields } : fields);
-    this.#topic.publish(sealed, fields.to && toHex(fields.to));
+    const isGreeting = fields.message === undefined && fields.isOver !== true;
+    this.#topic.publish(sealed, fields.to && toHex(fields.to), isGreeting ? "presence" : "data");
   }
 
   /**

@@ -17,6 +17,7 @@ import { seededEntropy } from "../../../../runtime/crypto/entropy.ts";
 import type { TimeSource } from "../../../../runtime/index.ts";
 import { Chance } from "../../../../runtime/simulator/world/chance.ts";
 import { atOnce } from "../../../../runtime/platform/files.ts";
+import type { MessageContent } from "../../../../runtime/platform/files.ts";
 import type { WorldClock } from "./clock.ts";
 import { DeviceDisk } from "./disk.ts";
 import type { MemoryRelay } from "./relay.ts";
@@ -48,7 +49,11 @@ export class SimulatedHome {
   /** The device crashes instead of making the next disk write after this many. */
   writesUntilCrash = Infinity;
   /** Asked before each disk write. True fails it, as a full disk does. */
-  failsWrite: (operation: string) => boolean = () => false;
+  failsWrite: (operation: string, path: string) => boolean = () => false;
+  /** Called before each disk write that succeeds. */
+  onWrite: (operation: string, path: string) => void = () => undefined;
+  /** Called as each message leaves for the relay or, through it, for a peer. */
+  onSend: (content: MessageContent) => void = () => undefined;
   readonly #environment: Environment;
   readonly #random: RandomBytes;
 
@@ -65,11 +70,12 @@ export class SimulatedHome {
     const crashes = this.crashes;
     const isAlive = (): boolean => this.crashes === crashes;
     const isSuspended = (): boolean => this.isSuspended;
-    const files = this.disk.mount(isAlive, (operation) => {
+    const files = this.disk.mount(isAlive, (operation, path) => {
       clock.markBusy();
       this.writesUntilCrash -= 1;
       if (this.writesUntilCrash < 0) this.crash();
-      else if (this.failsWrite(operation)) throw new Error("ENOSPC: no space left on device");
+      else if (this.failsWrite(operation, path)) throw new Error("ENOSPC: no space left on device");
+      else this.onWrite(operation, path);
     });
     const settle = async (): Promise<void> => undefined;
     const time = clock.source({ skew: () => this.skew, isAlive, isSuspended });
@@ -79,8 +85,17 @@ export class SimulatedHome {
       random: this.#random,
       changeTime: () => String(this.disk.generation),
       openDisk: async () => ({ files, afterWriting: atOnce, settle, close: settle }),
-      connect: (url) =>
-        relay.connect(() => isAlive() && this.isOnline && !isSuspended(), url, this),
+      connect: (url, afterWriting = atOnce) =>
+        relay.connect(
+          () => isAlive() && this.isOnline && !isSuspended(),
+          url,
+          this,
+          (send, content = "data") =>
+            afterWriting(() => {
+              if (isAlive()) this.onSend(content);
+              send();
+            }, content),
+        ),
     };
     return {
       [PLATFORM]: platform,

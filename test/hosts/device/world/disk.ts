@@ -21,13 +21,16 @@ export class DeviceDisk {
   }
 
   /** The disk as one process sees it. `beforeWrite` may kill the process, or throw. */
-  mount(isAlive: () => boolean, beforeWrite: (operation: keyof Files) => void): Files {
+  mount(
+    isAlive: () => boolean,
+    beforeWrite: (operation: keyof Files, path: string) => void,
+  ): Files {
     const folder = (path: string): SimulatedDisk => {
       if (!isAlive()) throw new PowerLoss("the process has crashed");
       return this.#folder(posix.normalize(path));
     };
     const writable = (path: string, operation: keyof Files): SimulatedDisk => {
-      if (isAlive()) beforeWrite(operation);
+      if (isAlive()) beforeWrite(operation, path);
       return folder(posix.dirname(path));
     };
     return {

@@ -13,6 +13,8 @@ import { relayCannotStore } from "../../../../hosts/device/transport/relay-error
 import { SwitchingClient } from "../../../../hosts/device/transport/switching-client.ts";
 import { getOrMake } from "../../../../runtime/get-or-make.ts";
 import { virtualClock } from "../../../../runtime/index.ts";
+import { atOnce } from "../../../../runtime/platform/files.ts";
+import type { AfterWriting } from "../../../../runtime/platform/files.ts";
 import { Notifier } from "../../../../runtime/time/notifier.ts";
 
 /** The default of `hosts/relay/server.ts`, in epochs. */
@@ -97,8 +99,9 @@ export class MemoryRelay {
     hasNetwork: () => boolean,
     url = `ws://${DEFAULT_HOST}`,
     owner?: object,
+    afterWriting: AfterWriting = atOnce,
   ): NegotiatedClient {
-    const logs = this.#client(hasNetwork, new URL(url).hostname, owner);
+    const logs = this.#client(hasNetwork, new URL(url).hostname, owner, afterWriting);
     const client = new SwitchingClient(permanentLogs(logs, virtualClock(), console.error));
     return Object.assign(client, { logs: () => logs });
   }
@@ -204,7 +207,12 @@ export class MemoryRelay {
     return deliveries.length > 0;
   }
 
-  #client(hasNetwork: () => boolean, host: string, owner: object | undefined): LogClient {
+  #client(
+    hasNetwork: () => boolean,
+    host: string,
+    owner: object | undefined,
+    afterWriting: AfterWriting,
+  ): LogClient {
     const isDead = (): boolean => connection.deadUntil > this.#now();
     const isBarred = (): boolean => owner !== undefined && this.barred.get(host) === owner;
     const isConnected = (): boolean =>
@@ -224,7 +232,9 @@ export class MemoryRelay {
     };
     const request = (work: () => void | Promise<never>): Promise<void> =>
       new Promise((resolve) =>
-        (isOnline() ? this.#inFlight : connection.requests).push(() => resolve(work())),
+        afterWriting(() =>
+          (isOnline() ? this.#inFlight : connection.requests).push(() => resolve(work())),
+        ),
       );
     this.#connections.add(connection);
     return {
@@ -252,8 +262,11 @@ export class MemoryRelay {
       topic: (id, listener) => {
         connection.topics.set(listener, `${host} ${id}`);
         return {
-          publish: (message, to) =>
-            isOnline() && this.#publish(listener, `${host} ${id}`, message, to),
+          publish: (message, to, content) =>
+            afterWriting(
+              () => isOnline() && this.#publish(listener, `${host} ${id}`, message, to),
+              content,
+            ),
           close: () => void connection.topics.delete(listener),
         };
       },
