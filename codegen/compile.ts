@@ -8,6 +8,7 @@ import type { SourceFile } from "ts-morph";
 import type { DiagnosticCode } from "../dsl/check/diagnostics.ts";
 import { ProtocolError } from "../dsl/index.ts";
 import { checkActions } from "./check/actions.ts";
+import { checkDeviceState } from "./check/checkpoints.ts";
 import { checkFormat0Loops } from "./check/format0.ts";
 import { checkBranchValues } from "./check/branch-values.ts";
 import { checkKeyReads } from "./check/keys.ts";
@@ -82,6 +83,7 @@ export function compile(file: SourceFile, taken: Set<string> = new Set()): Compi
       ...locals.flatMap(checkIterationReads),
       ...checkBranchValues(each, locals),
       ...checkUndeclaredLast(each),
+      ...checkDeviceState(each),
       ...checkFormat0Loops(each),
       ...checkOperations(each),
       ...checkSecrets(each),

@@ -37,6 +37,7 @@ export type { LocalScript, Project } from "./types.ts";
 // Used by generated files.
 export { passedAction } from "./model/contract.ts";
 export { Pinned } from "./model/pinned.ts";
+export { boundedLoop } from "./model/stream.ts";
 export type { AmountsOf, Outlines, RoleProtocolOf } from "./application/protocol.ts";
 export type { ActionsOf, ChangeIn, ProtocolOf, ScriptOf, Unchanged } from "./types.ts";
 

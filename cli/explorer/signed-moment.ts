@@ -5,7 +5,12 @@
  */
 import { addresseeOf } from "../../runtime/event/addressed.ts";
 import { clockedStep, isClockStep } from "../../runtime/event/commit.ts";
-import { callsStep, computedStep, isComputedStep } from "../../runtime/event/computed.ts";
+import {
+  callsStep,
+  progressStep,
+  computedStep,
+  isComputedStep,
+} from "../../runtime/event/computed.ts";
 import { isRulingOf, wonStep } from "../../runtime/event/race.ts";
 import { openedStep, recordStep } from "../../runtime/event/record.ts";
 import type { SessionRecord } from "../../runtime/event/record.ts";
@@ -202,8 +207,10 @@ function describeRuntimeRecord(
     return { kind: "did", text: "begins", more: "the server has opened the session" };
   if (step === openedStep) return { kind: "did", text: "opens the session" };
   if (isClockStep(step)) return { kind: "did", text: "keeps track of commit points" };
-  if (roleOfCallCount(step) !== undefined)
+  const summed = roleOfSummary(step);
+  if (summed !== undefined && step === callsStep(summed))
     return { kind: "did", text: "counts its completed calls" };
+  if (summed !== undefined) return { kind: "did", text: "states its progress in the loop" };
   if (isComputedStep(step)) return { kind: "did", text: "commits to its computed values" };
   if (continuingRole(step) !== undefined) return { kind: "did", text: "continues the stream" };
   if (kind === "confirmed") return { kind: "returned", text: "confirms the end" };
@@ -228,7 +235,7 @@ function possibleAuthorRoles(
   // A vector clock record has the same author as the message that it precedes.
   const message = clockedStep("past", step) ?? clockedStep("commit", step);
   if (message !== undefined) return possibleAuthorRoles(message, eventSession);
-  const role = recordStep(step)?.role ?? continuingRole(step) ?? roleOfCallCount(step);
+  const role = recordStep(step)?.role ?? continuingRole(step) ?? roleOfSummary(step);
   if (role === undefined && isComputedStep(step))
     return possibleAuthorRoles(step.slice(computedStep("").length), eventSession);
   return role === undefined
@@ -237,12 +244,14 @@ function possibleAuthorRoles(
 }
 
 /**
- * Returns the role named in a record that counts its completed calls, or `undefined` for another
- * step.
+ * Returns the role named in a record that counts its completed calls or states its progress in a
+ * loop, or `undefined` for another step.
  */
-function roleOfCallCount(step: string): string | undefined {
+function roleOfSummary(step: string): string | undefined {
   const role = step.split(".")[1] ?? "";
-  return /^[a-z]/.test(role) && step === callsStep(role) ? role : undefined;
+  return /^[a-z]/.test(role) && [callsStep(role), progressStep(role)].includes(step)
+    ? role
+    : undefined;
 }
 
 /**

@@ -1,7 +1,7 @@
 /** Describes a choreography's steps in plain English, for readers who do not know the notation. */
 import { amountText } from "../../dsl/model/code.ts";
 import { isEventStep } from "../../dsl/model/global.ts";
-import type { GlobalStep, GlobalType, Send } from "../../dsl/model/global.ts";
+import type { GlobalStep, GlobalType, Rec, Send } from "../../dsl/model/global.ts";
 import { everyone } from "../../dsl/index.ts";
 import { secondsOf } from "../../dsl/model/duration.ts";
 import { UNTIL_CANCELLED } from "../../dsl/model/stream.ts";
@@ -40,8 +40,7 @@ function verbText(step: GlobalStep<unknown>, kinds: RoleKinds): string {
     case "choice":
       return `${senderText(step, kinds)} chooses ${step.by === everyone ? "the same" : "a"} branch`;
     case "rec":
-      if (step.atMost === UNTIL_CANCELLED) return "repeats until cancelled";
-      return `repeats up to ${amountText(step.atMost)} times`;
+      return loopText(step);
     case "again":
       return `back to the start of ${step.label}`;
     case "parallel":
@@ -119,4 +118,10 @@ function roleMappingText(roles: Readonly<Record<string, string>>): string {
   return Object.entries(roles)
     .map(([theirs, ours]) => (theirs === ours ? `with ${ours}` : `${ours} as ${theirs}`))
     .join(", ");
+}
+
+function loopText({ atMost, checkpointEvery }: Rec<unknown>): string {
+  const bound =
+    atMost === UNTIL_CANCELLED ? "until cancelled" : `up to ${amountText(atMost)} times`;
+  return `repeats ${bound}${checkpointEvery === undefined ? "" : `, with a checkpoint every ${checkpointEvery}`}`;
 }

@@ -2,6 +2,7 @@
 import { ProtocolError } from "../../dsl/errors/errors.ts";
 import { planStreams } from "../../dsl/projection/streams.ts";
 import { deadlineRisks } from "./deadlines.ts";
+import { replayRisks } from "./checkpoints.ts";
 import { commitRisks } from "./commits.ts";
 import { durationWarnings } from "./durations.ts";
 import { emptyMessageRisks } from "./empty-messages.ts";
@@ -63,7 +64,7 @@ export function requireReadableImports(
 
 /**
  * Returns the warnings of all checks that inspect the steps: locks, vetoes, deadlines, races,
- * streams and commit points.
+ * streams, checkpoints and commit points.
  */
 function stepWarnings(
   choreography: SourceChoreography,
@@ -86,6 +87,7 @@ function stepWarnings(
       ...raceRisks(global),
       ...lateInterruptRisks(global),
       ...streamRisks,
+      ...replayRisks(choreography),
       ...commitRisks(
         global,
         project.map((each) => each.global),

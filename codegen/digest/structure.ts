@@ -96,6 +96,7 @@ function structureOfStep(step: GlobalStep<SourceCode>, code: CodeForms): Tree {
         code.option(step.atMost),
         ...(step.last ?? []),
         step.steps.map((each) => structureOfStep(each, code)),
+        ...(step.checkpointEvery === undefined ? [] : ["checkpointEvery", step.checkpointEvery]),
       ];
     case "again":
       return [step.verb, step.label];

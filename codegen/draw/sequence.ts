@@ -1,6 +1,14 @@
 /** Renders a global type as a Mermaid sequence diagram. */
 import { amountText } from "../../dsl/model/code.ts";
-import type { Branch, Call, GlobalStep, GlobalType, Send, Wait } from "../../dsl/model/global.ts";
+import type {
+  Branch,
+  Call,
+  GlobalStep,
+  GlobalType,
+  Send,
+  Wait,
+  Rec,
+} from "../../dsl/model/global.ts";
 import { everyone } from "../../dsl/index.ts";
 import { unlessVetoed } from "../write/describe.ts";
 import { UNTIL_CANCELLED } from "../../dsl/model/stream.ts";
@@ -70,13 +78,8 @@ function drawStep<Code>(step: GlobalStep<Code>, kinds: RoleKinds): readonly stri
           : `${step.only === undefined ? "" : "one "}${step.by} decides`;
       return drawParts("alt", "else", step.branches, `(${who})`, kinds);
     }
-    case "rec": {
-      const title =
-        step.atMost === UNTIL_CANCELLED
-          ? `${step.label}, until cancelled`
-          : `${step.label}, up to ${amountText(step.atMost)} iterations`;
-      return [`loop ${escaped(title)}`, ...nested(drawSteps(step.steps, kinds)), "end"];
-    }
+    case "rec":
+      return [`loop ${escaped(loopTitle(step))}`, ...nested(drawSteps(step.steps, kinds)), "end"];
     case "again":
       return [noteOver(roles, `repeat ${step.label}`)];
     case "parallel":
@@ -247,4 +250,10 @@ function participant(role: string): string {
 /** Indents `lines` by one level. */
 export function nested(lines: readonly string[]): readonly string[] {
   return lines.map((line) => `  ${line}`);
+}
+
+function loopTitle({ label, atMost, checkpointEvery }: Rec<unknown>): string {
+  const bound =
+    atMost === UNTIL_CANCELLED ? "until cancelled" : `up to ${amountText(atMost)} iterations`;
+  return `${label}, ${bound}${checkpointEvery === undefined ? "" : `, checkpoint every ${checkpointEvery}`}`;
 }

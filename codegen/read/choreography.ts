@@ -35,6 +35,8 @@ export interface SourceChoreography extends PlacedChoreography {
    * completed actions again.
    */
   readonly rerun?: false;
+  /** True if the header declares private inputs, as `device`. */
+  readonly hasDevice?: boolean;
   /** Set if the choreography is the result of calling a fragment. */
   readonly instance?: Instance;
 }
@@ -103,6 +105,7 @@ function readChoreography(
     sessionPlace: header.sessionPlace,
     ...(header.params === undefined ? {} : { params: header.params }),
     ...(header.rerun === undefined ? {} : { rerun: header.rerun }),
+    hasDevice: header.hasDevice,
     endPlace: end.endPlace,
   };
 }

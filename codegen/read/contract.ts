@@ -119,7 +119,7 @@ function builtInSchema(imported: string, local: string, { language: { module } }
   return { text: local, names: [namedImport(imported, from, local)] };
 }
 
-function namedImport(imported: string, module: string, local = imported): ImportedName {
+export function namedImport(imported: string, module: string, local = imported): ImportedName {
   return { local, imported, module, attributes: "", typeOnly: false };
 }
 

@@ -22,6 +22,8 @@ export interface SourceHeader {
   /** The schema of the choreography's params, if it has one. */
   readonly params?: SourceCode;
   readonly rerun?: false;
+  /** True if the header declares private inputs, as `device`. */
+  readonly hasDevice: boolean;
 }
 
 export function readHeader(opening: CallExpression, language: Language): SourceHeader {
@@ -38,6 +40,7 @@ export function readHeader(opening: CallExpression, language: Language): SourceH
     sessionPlace: placeOfNode(options.value("session")),
     ...readParams(options, language),
     ...readRerun(options),
+    hasDevice: options.has("device"),
   };
 }
 

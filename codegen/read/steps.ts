@@ -10,6 +10,7 @@ import { ProtocolError, everyone } from "../../dsl/index.ts";
 import { sharedUndo, sharedWithout } from "../../dsl/check/required-options.ts";
 import { nonVerbAdvice } from "../../dsl/check/non-verbs.ts";
 import { present } from "../../dsl/support/defined-fields.ts";
+import { invalidLength } from "../../dsl/check/checkpoints.ts";
 import { UNTIL_CANCELLED } from "../../dsl/model/stream.ts";
 import { readCallee } from "./callee.ts";
 import {
@@ -132,7 +133,7 @@ function readStep(call: CallExpression, context: ReadContext): GlobalStep<Source
       const atMost = readBound(options);
       const last = readLast(options);
       const steps = readSteps(callsOfBody(argument(call, 2)), context);
-      return { verb, label: labelOf(call), atMost, ...last, steps };
+      return { verb, label: labelOf(call), atMost, ...readCheckpoints(options), ...last, steps };
     }
     case "again":
       return { verb, label: labelOf(call) };
@@ -350,6 +351,14 @@ function readUntil(options: Options): SourceCode {
     return options.code("until");
   const todo = "Write a function, such as ({ params }) => params.checkIn";
   throw refuse(value, "the option 'until' is not a function", todo, "AURA1020");
+}
+
+/** Reads a loop's `checkpointEvery`. `checkGlobal` checks the number's range. */
+function readCheckpoints(options: Options): { readonly checkpointEvery?: number } {
+  if (!options.has("checkpointEvery")) return {};
+  const value = options.value("checkpointEvery");
+  if (Node.isNumericLiteral(value)) return { checkpointEvery: value.getLiteralValue() };
+  throw refuse(value, invalidLength.what, invalidLength.todo, invalidLength.code);
 }
 
 /** Reads a loop's bound: `atMost`, or `until: "cancelled"`. */

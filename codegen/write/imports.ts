@@ -5,6 +5,7 @@
 import { posix } from "node:path";
 import { ProtocolError } from "../../dsl/index.ts";
 import { recursionsOf } from "../../dsl/projection/iterations.ts";
+import { streamsOf } from "../../dsl/projection/streams.ts";
 import { isBuiltIn } from "../reach/resolve.ts";
 import type { SourceChoreography } from "../read/choreography.ts";
 import { moduleExtension } from "../read/extension.ts";
@@ -16,6 +17,7 @@ import { namesInDates } from "./dates.ts";
 import { namesOf } from "./instructions.ts";
 import type { NameOfScript } from "./instructions.ts";
 import { fitsLine } from "./layout.ts";
+import { namesInStreams } from "./recursions.ts";
 import { commonJsNames, scriptFile, valuesFile } from "../files/script-names.ts";
 
 /** The names that every generated script imports from the language. */
@@ -174,10 +176,10 @@ export function printImport(names: readonly string[], from: string, typeOnly: bo
 
 /**
  * Returns the names that the user code in a role's script needs to import: for its abort event,
- * steps, loop bounds, dates and params schema.
+ * steps, loops, dates and params schema.
  */
 export function importsOfUserCode(
-  { choreography, body }: ProjectedRole<SourceChoreography>,
+  { choreography, role, body }: ProjectedRole<SourceChoreography>,
   params: SourceChoreography["params"],
 ): readonly ImportedName[] {
   const { global } = choreography;
@@ -188,6 +190,7 @@ export function importsOfUserCode(
     ...global.abort.names,
     ...namesOf(body),
     ...bounds,
+    ...namesInStreams(streamsOf(global, role), choreography.languageModule),
     ...namesInDates(global),
     ...(params?.names ?? []),
   ];

@@ -299,7 +299,7 @@ const optionNames: Readonly<Record<Verb, readonly string[]>> = Object.freeze({
   wait: ["at", "epochs", "until", "vetoedBy", "atLeast"],
   check: ["at", "of"],
   choice: ["by", "only", "decide", "branches", "retry"],
-  rec: ["atMost", "until", "last"],
+  rec: ["atMost", "until", "last", "checkpointEvery"],
   again: [],
   parallel: ["first"],
   call: [...calleeOptions, "inputs", "each", "atLeast", "within", "onTimeout", "onAbort"],

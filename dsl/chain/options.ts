@@ -422,7 +422,7 @@ export interface OptionNames {
   readonly wait: "at" | "epochs" | "until" | "vetoedBy" | "atLeast";
   readonly check: "at" | "of";
   readonly choice: "by" | "only" | "decide" | "branches" | "retry";
-  readonly rec: "atMost" | "until" | "last";
+  readonly rec: "atMost" | "until" | "last" | "checkpointEvery";
   readonly abort: "by" | "reason" | "within";
 }
 
@@ -594,7 +594,7 @@ type RefusedBranches<By, Labels extends string> = Everyone extends By
     : Partial<Record<Labels, (chain: Halted) => unknown>>
   : unknown;
 
-export interface RecOptions<Most, Last> {
+export interface RecOptions<Most, Last, Every = number> {
   /** The maximum number of iterations. Exceeding it aborts the session. */
   readonly atMost?: Most;
   /** In place of `atMost`: the loop has no bound and needs no exit. It ends when a device cancels the session. */
@@ -604,6 +604,12 @@ export interface RecOptions<Most, Last> {
    * `undefined` in the first iteration. Without this option, no value carries over.
    */
   readonly last?: WrittenAs<"type<T>()", Last>;
+  /**
+   * Stores a checkpoint after this many iterations, a literal from 1 to 1,000, so that a session that resumes replays only
+   * the iterations since then. Older iterations leave the history and the receipt, and no longer rebuild state on `device`.
+   * A stream's default is 64. The number is part of the digest.
+   */
+  readonly checkpointEvery?: Every;
 }
 
 /**

@@ -32,6 +32,7 @@ import type { Everyone } from "../model/role.ts";
 import type { SessionRest } from "../session/expect-type.ts";
 import type { PartStart } from "./part-start.ts";
 import type { Chain } from "./chain.ts";
+import type { CheckpointedLabel } from "./checkpoints.ts";
 import type { AgreedContext } from "./facts.ts";
 import type { HasExit } from "../session/exits-type.ts";
 import type { ItemsPart } from "../session/tree-type.ts";
@@ -201,6 +202,15 @@ type BoundedLabel<Rest extends SessionRest, Label> =
       : `the session never leaves the recursion '${Rest["rec"]}': write until: 'cancelled' in place of atMost, or add a branch that does not repeat`
     : Label;
 
+/** The label argument of `rec`, or an error message if the loop's bound or body is invalid. */
+type LoopLabel<Rest extends SessionRest, Given, B, L extends string, Last> = "until" extends Given
+  ? "atMost" extends Given
+    ? Lacking<"rec">
+    : RecLabel<Rest, B, L, Last>
+  : "atMost" extends Given
+    ? BoundedLabel<Rest, RecLabel<Rest, B, L, Last>>
+    : LabelIfLacking<"rec", Given, Rest["label"]>;
+
 /**
  * The extra context of actions in a loop: `turn`, and `last` if the loop declares it (`Last` is
  * `unknown` otherwise).
@@ -348,7 +358,7 @@ export interface RecVerb<
    * previous iteration's values as `last`. The final iteration's values are available afterwards.
    *
    * @param label the loop's name, as in `"rec Loop { … }"`
-   * @param options the maximum number of iterations, and the values to carry forward
+   * @param options the maximum number of iterations, the values to carry forward, and the distance between checkpoints
    * @param body adds the loop's steps to the chain
    * @example
    * ```ts
@@ -378,15 +388,12 @@ export interface RecVerb<
     const B,
     const L extends string = Rest["label"],
     Last = unknown,
+    const Every extends number = never,
   >(
-    label: "until" extends Given
-      ? "atMost" extends Given
-        ? Lacking<"rec">
-        : RecLabel<Rest, B, L, Last>
-      : "atMost" extends Given
-        ? BoundedLabel<Rest, RecLabel<Rest, B, L, Last>>
-        : LabelIfLacking<"rec", Given, Rest["label"]>,
-    options: OptionsOf<"rec", OptionNames["rec"], Given> & RecOptions<Most, Last>,
+    label: "checkpointEvery" extends Given
+      ? CheckpointedLabel<H, Open, Every, LoopLabel<Rest, Given, B, L, Last>>
+      : LoopLabel<Rest, Given, B, L, Last>,
+    options: OptionsOf<"rec", OptionNames["rec"], Given> & RecOptions<Most, Last, Every>,
     body: (
       chain: PartChain<
         HeadInTurn<H, unknown extends Last ? TurnWithoutLast : LastTurnContext<Last>>,

@@ -8,6 +8,7 @@ import type { GlobalType } from "../model/global.ts";
 import { projection } from "../projection/project.ts";
 import { checkBranches, checkMerges } from "./branches.ts";
 import type { ProjectRole } from "./branches.ts";
+import { checkCheckpointLengths, checkSegments } from "./checkpoints.ts";
 import { commitFaults } from "./commits.ts";
 import { checkDelays } from "./delays.ts";
 import { checkKnowledge } from "./knowledge.ts";
@@ -71,13 +72,19 @@ function checkWhole<Code>(
 ): readonly Problem<Code>[] {
   const { steps } = global;
   const branches = [...checkBranches(steps), ...checkRaces(global)];
-  const whole = [...branches, ...checkRecursion(steps), ...checkLocks(steps)];
+  const whole = [
+    ...branches,
+    ...checkRecursion(steps),
+    ...checkCheckpointLengths(steps),
+    ...checkLocks(steps),
+  ];
   const isProjectable = [...found, ...branches].every(({ code }) => !unprojectable.test(code));
   if (!isProjectable) return whole;
   const outsiders = whole.length === 0 ? checkLockOutsiders(global) : [];
   const delays = delaysIn(global);
   const timingProblems = [...checkLateness(global, delays), ...checkDelays(steps, delays)];
-  return [...whole, ...outsiders, ...timingProblems, ...checkMerges(global, projectRole)];
+  const all = [...whole, ...outsiders, ...timingProblems, ...checkMerges(global, projectRole)];
+  return found.length + all.length === 0 ? checkSegments(global) : all;
 }
 
 /**

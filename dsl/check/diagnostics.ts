@@ -4,6 +4,7 @@
  */
 import { branchRules } from "./branches.ts";
 import { callRules } from "./calls.ts";
+import { checkpointRules } from "./checkpoints.ts";
 import { commitRules } from "./commits.ts";
 import { keyRules } from "./keys.ts";
 import { knowledgeRules } from "./knowledge.ts";
@@ -122,6 +123,7 @@ export const diagnostics = Object.freeze({
   ...raceRules,
   ...recursionRules,
   ...commitRules,
+  ...checkpointRules,
   ...callRules,
   ...lockRules,
   ...timeRules,

@@ -9,7 +9,7 @@ export const riskRules = /* @__PURE__ */ Object.freeze({
     rule: "warning",
     title: "A stream can run in segments.",
     explanation:
-      "A stream continues in a new session after every 64 iterations, so that devices can forget " +
+      "A stream continues in a new session after every 64 iterations by default, so that devices can forget " +
       "the old ones. Every role must know where a segment ends, and no step may need " +
       "the events of an earlier one. Otherwise all events stay in memory, and the stream fails " +
       "when a device has written 65,536.",
@@ -34,6 +34,15 @@ export const riskRules = /* @__PURE__ */ Object.freeze({
       "another role's step optional, or race it with a wait, and let the side effect check whether " +
       "that step's value is missing. Give the paying role's own steps no until. If nothing is owed after such a timeout, write // @allow AURA1432 in the " +
       "step's options.",
+  },
+  AURA1433: {
+    rule: "warning",
+    title: "A long loop that can rest has checkpoints.",
+    explanation:
+      "A stored session that waits for a person or a timer leaves memory, and replays every " +
+      "iteration when it wakes. With checkpointEvery it replays only those since the last " +
+      "checkpoint, but its history and receipt omit old iterations. The option changes the " +
+      "digest. To do without it, write // @allow AURA1433 in the loop's options.",
   },
   AURA1530: {
     rule: "warning",

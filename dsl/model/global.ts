@@ -160,6 +160,8 @@ export interface Rec<Code> {
   readonly label: string;
   /** The maximum number of iterations. */
   readonly atMost: AmountCode<Code>;
+  /** The number of iterations in a segment, after which each role stores a checkpoint. */
+  readonly checkpointEvery?: number;
   /** The labels whose values the next iteration reads as `last`. */
   readonly last?: readonly string[];
   readonly steps: readonly GlobalStep<Code>[];

@@ -2,3 +2,14 @@
 
 /** A stream's `atMost`. No ledger can number that many iterations, and deadlines that are computed from it stay finite. */
 export const UNTIL_CANCELLED = 2 ** 32;
+
+/**
+ * Used by generated scripts: marks the segments of a bounded loop. It is a function so that version
+ * 0.4, which would run the loop by the rules of a stream, fails to load the script.
+ * @tier internal
+ */
+export function boundedLoop<const Segments extends object>(
+  segments: Segments,
+): Segments & { readonly isBounded: true } {
+  return { ...segments, isBounded: true };
+}

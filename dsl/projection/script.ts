@@ -538,15 +538,16 @@ export interface Script {
   readonly outline?: true;
   /** The choreography's loops in which the role has a step, outermost first. */
   readonly recursions?: readonly Recursion[];
-  /** The streams that the role runs in segments. */
+  /** The loops that the role runs in segments. */
   readonly streams?: readonly Stream[];
   /** The dates of all steps that have `until`, also of other roles' steps. */
   readonly dates?: Readonly<Record<string, StepDate>>;
 }
 
 /**
- * A role's part in a stream: an unbounded loop that runs in segments, each a session of its own, so
- * that old events can be forgotten. The steps after the loop count as part of it.
+ * A role's part in a loop that runs in segments, each a session of its own, so that old events can
+ * be forgotten: a stream, or a bounded loop with `checkpointEvery`. The steps after the loop count
+ * as part of it.
  * @tier internal
  */
 export interface Stream {
@@ -569,6 +570,11 @@ export interface Stream {
    * segment when the role whose message it awaits has done so.
    */
   readonly follows?: boolean;
+  /**
+   * Set if the loop has an `atMost`. Its segments only shorten a replay: no role waits for a peer to
+   * catch up, none is left behind, and no side effect becomes final with age.
+   */
+  readonly isBounded?: true;
 }
 
 /** The script of one role in one protocol. @tier internal */

@@ -3,7 +3,8 @@
  * segment's end. A segment is a fixed number of iterations that run as a session of their own,
  * whose id every device derives from the parent session. Devices forget old segments, which keeps
  * their memory bounded. A stream that cannot be segmented still runs, but keeps all its events, and
- * the generator warns of that (AURA1430).
+ * the generator warns of that (AURA1430). A bounded loop with `checkpointEvery` is planned like a
+ * stream, but an obstacle is then an error (AURA1414).
  */
 import { allSteps, canBeMissing, goesOn, ownerOf, partsOf } from "../model/global.ts";
 import type { GlobalStep, GlobalType, Rec, Steps } from "../model/global.ts";
@@ -17,7 +18,7 @@ import { allNodes } from "./script.ts";
 import type { Stream } from "./script.ts";
 import { isStep, recursionsOf } from "./iterations.ts";
 
-/** The number of iterations in a segment. All devices of a session must use the same value. */
+/** The default number of iterations in a segment. All devices of a session must use the same value. */
 const SEGMENT_LENGTH = 64;
 
 /** The reason why a stream cannot run in segments, with advice. */
@@ -49,11 +50,19 @@ interface LoopSite<Code> {
   readonly outer: string | undefined;
   /** True if the loop is in a parallel block and further steps follow that parallel. */
   readonly isJoined: boolean;
-  /** True if the loop is inside a race. */
-  readonly isRaced?: boolean;
+  /** The kind of the parallel step around the loop, if there is one. A race takes precedence. */
+  readonly within?: "race" | "parallel";
 }
 
-const CALL_ADVICE = "Put the stream into a choreography of its own, and call that";
+/** Returns the word by which messages refer to a loop. */
+function nounOf({ atMost }: Rec<unknown>): string {
+  return atMost === UNTIL_CANCELLED ? "stream" : "loop";
+}
+
+/** Whether a loop is meant to run in segments. */
+export function isSegmented({ atMost, checkpointEvery }: Rec<unknown>): boolean {
+  return atMost === UNTIL_CANCELLED || checkpointEvery !== undefined;
+}
 
 /**
  * The plans by choreography. Obstacles are dropped, so that one cache serves every type of `Code`.
@@ -70,11 +79,11 @@ export function streamsOf<Code>(global: GlobalType<Code>, role: string): readonl
 /**
  * Returns each role's plan for the streams that can run in segments, and the obstacle for each of
  * the others.
- * @param isStream selects the loops to segment. Tests pass it to segment bounded loops too.
+ * @param isStream selects the loops to segment. The generator passes it to try out a checkpoint.
  */
 export function planStreams<Code>(
   global: GlobalType<Code>,
-  isStream = (rec: Rec<Code>): boolean => rec.atMost === UNTIL_CANCELLED,
+  isStream: (rec: Rec<Code>) => boolean = isSegmented,
 ): Plans<Code> {
   const all = sitesIn(global.steps, { before: [], after: [], outer: undefined, isJoined: false });
   const sites = all.filter(({ rec }) => isStream(rec));
@@ -100,15 +109,14 @@ function sitesIn<Code>(
     const before = [...around.before, ...steps.slice(0, at)];
     const after = goesOn(step) ? [...steps.slice(at + 1), ...around.after] : [];
     const here = { ...around, before, after };
-    const inside =
-      step.verb === "parallel"
-        ? {
-            ...here,
-            after: [],
-            isJoined: around.isJoined || after.length > 0,
-            ...(isRace(step) && { isRaced: true }),
-          }
-        : { ...here, outer: step.verb === "rec" ? step.label : around.outer };
+    const inside: Omit<LoopSite<Code>, "rec"> = step.verb === "parallel"
+      ? {
+          ...here,
+          after: [],
+          isJoined: around.isJoined || after.length > 0,
+          within: isRace(step) ? "race" : (around.within ?? "parallel"),
+        }
+      : { ...here, outer: step.verb === "rec" ? step.label : around.outer };
     const inner = partsOf(step).flatMap((part) => sitesIn(part.steps, inside));
     return step.verb === "rec" ? [{ ...here, rec: step }, ...inner] : inner;
   });
@@ -137,21 +145,27 @@ function obstacleAt<Code>(
   );
   // A callee in a race could not commit either, so a stream with side effects must leave the race.
   const hasEffects = stepsWithin([rec]).some((step) => "once" in step || "undo" in step);
-  if (site.isRaced === true)
-    return { what: "it is inside a race", todo: hasEffects ? raceInsideAdvice(rec) : CALL_ADVICE };
+  const isStream = rec.atMost === UNTIL_CANCELLED;
+  const callAdvice = `Put the ${nounOf(rec)} into a choreography of its own, and call that`;
+  if (site.within === "race") {
+    const todo = isStream && hasEffects ? raceInsideAdvice(rec) : callAdvice;
+    return { what: "it is inside a race", todo };
+  }
   const what = [
     outer !== undefined && `it is inside 'rec ${outer}'`,
+    // A role's progress through a bounded loop is read from one segment at a time.
+    !isStream && site.within === "parallel" && "it is inside a parallel block",
     isJoined && "steps follow its parallel block",
-    later && `the stream '${later.rec.label}' follows it`,
+    later && `the ${nounOf(later.rec)} '${later.rec.label}' follows it`,
     others.some((other) => other.rec.label === rec.label) && "several branches have it",
     reusedLabelStep && `'${reusedLabelStep.label}' is also a step before it`,
     heldLock !== undefined && `it runs under the lock '${heldLock}'`,
   ].find((reason) => typeof reason === "string");
-  if (what !== undefined) return { what, todo: CALL_ADVICE };
+  if (what !== undefined) return { what, todo: callAdvice };
   if (reader !== undefined)
     return {
       what: `'${reader.label}' reads the events of '${referencedLabel(reader)}', a step before it`,
-      todo: `Move '${referencedLabel(reader)}' into the stream, or '${reader.label}' before it`,
+      todo: `Move '${referencedLabel(reader)}' into the ${nounOf(rec)}, or '${reader.label}' before it`,
     };
   const todo = "Put that wait into a choreography of its own, and call that";
   return vetoableWait && { what: `'${vetoableWait.label}' waits for vetoes`, todo };
@@ -219,6 +233,7 @@ function planSegments<Code>(
     length: segmentLength(rec),
     roles,
     ...(hasOptional && { optional }),
+    ...(rec.atMost !== UNTIL_CANCELLED && { isBounded: true as const }),
   };
   return new Map(
     parts.map(({ role, steps, firsts, counts }) => [
@@ -233,9 +248,9 @@ function planSegments<Code>(
  * race with a long loop, such as a streamed answer, shortens the segment to keep within half of a
  * session's event limit.
  */
-function segmentLength<Code>({ steps }: Rec<Code>): number {
+function segmentLength<Code>({ steps, checkpointEvery = SEGMENT_LENGTH }: Rec<Code>): number {
   const stride = Math.max(1, ...allSteps(steps).filter(isRace).map(strideOf));
-  return Math.max(2, Math.min(SEGMENT_LENGTH, Math.floor(MAX_EVENTS / 2 / stride)));
+  return Math.min(checkpointEvery, Math.max(2, Math.floor(MAX_EVENTS / 2 / stride)));
 }
 
 /**

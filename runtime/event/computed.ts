@@ -55,6 +55,14 @@ export function callsStep(role: string): string {
 }
 
 /**
+ * Returns the step name of the `SessionComputed` record in which a role that ends states how far
+ * it has come in the segments of a bounded loop.
+ */
+export function progressStep(role: string): string {
+  return computedStep(`${role}.progress`);
+}
+
+/**
  * Returns the step name of the `SessionComputed` record in which a device commits to the epoch that
  * the date `name` has for these inputs. A device that later computes another epoch, as after a move
  * to another time zone, writes a second record in iteration 1.

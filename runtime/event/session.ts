@@ -65,8 +65,8 @@ export interface Session extends PinnedKeys {
 }
 
 /**
- * Marks a session as a segment: a nested session that runs 64 iterations of a stream, an unbounded
- * loop. `loop` is the loop's label, and `index` the segment's position in the series. @internal
+ * Marks a session as a segment: a nested session that runs a fixed number of a loop's
+ * iterations. `loop` is the loop's label, and `index` the segment's position in the series. @internal
  */
 interface Segment {
   /** The id of the session in which the stream begins. */
@@ -75,9 +75,18 @@ interface Segment {
   readonly index: number;
   /**
    * Two lists of roles. The first has the roles whose completion or abort records decide the
-   * outcome of this segment of a stream, and the second all roles that take part in it.
+   * outcome of this segment of a stream, and the second all roles that take part in it. A bounded
+   * loop adds a third, of the roles for which the segment is kept however far they fall behind.
    */
   readonly roles: readonly (readonly string[])[];
+}
+
+/**
+ * Returns a session's `segment` if it belongs to a bounded loop with checkpoints.
+ * @internal
+ */
+export function boundedSegment({ segment }: Pick<Session, "segment">): Segment | undefined {
+  return segment?.roles[2] === undefined ? undefined : segment;
 }
 
 /**

@@ -1,12 +1,12 @@
 /**
  * Finds the old events of unbounded loops, so that a ledger without an archive can forget them.
- * Such a loop, a stream, runs as a series of nested sessions called segments, of 64 iterations
- * each.
+ * Such a loop, a stream, runs as a series of nested sessions called segments. So does a bounded
+ * loop with checkpoints.
  */
 import { sessionOutcome } from "../account/outcome.ts";
 import type { SignedEvent } from "../event/envelope.ts";
 import { abortedStep, completedStep, readRecord } from "../event/record.ts";
-import { callerOf, castOf, membersOf } from "../event/session.ts";
+import { boundedSegment, callerOf, castOf, membersOf } from "../event/session.ts";
 import { groupEvents } from "./grouped.ts";
 
 /**
@@ -18,8 +18,8 @@ export const WINDOW = 16;
 /**
  * Returns the ids of the obsolete segments, and of the sessions that they called. A segment is
  * obsolete once every device has ended both it and a later one: until then, a restarted device
- * could resume in it. It is also obsolete once a segment at least `WINDOW` places later has
- * completed.
+ * could resume in it. In a stream, it is also obsolete once a segment at least `WINDOW` places
+ * later has completed.
  */
 export function obsoleteSessions(events: readonly SignedEvent[]): ReadonlySet<string> {
   const bySession = groupEvents(events, ({ session }) => session);
@@ -44,19 +44,22 @@ export function obsoleteSessions(events: readonly SignedEvent[]): ReadonlySet<st
     const { status } = sessionOutcome(bySession.get(id) ?? [], decidingParticipants, () => true);
     // Identify a stream by its participants too, because a device could open a segment with other
     // participants, which must not count for the real stream.
+    const window = boundedSegment(session) === undefined ? WINDOW : Infinity;
     const stream = JSON.stringify([
       segment.of,
       segment.loop,
       decidingParticipants,
       allParticipants,
+      window,
     ]);
-    return { id, stream, index: segment.index, isEnded, isCompleted: status === "completed" };
+    const isCompleted = status === "completed";
+    return { id, stream, index: segment.index, window, isEnded, isCompleted };
   });
   const obsolete = new Set<string>();
-  for (const { id, stream, index, isEnded } of segments) {
+  for (const { id, stream, index, window, isEnded } of segments) {
     const later = segments.filter((other) => other.stream === stream && other.index > index);
     const isOutsideWindow = later.some(
-      (other) => other.isCompleted && other.index >= index + WINDOW,
+      (other) => other.isCompleted && other.index >= index + window,
     );
     if (isOutsideWindow || (isEnded && later.some((other) => other.isEnded))) obsolete.add(id);
   }

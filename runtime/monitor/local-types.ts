@@ -105,12 +105,30 @@ export const hasCommitPoint: (script: Script) => boolean = cachedNodeTest(
  * cancelled.
  */
 export function hasStream(script: Script): boolean {
-  return script.streams !== undefined || hasInnerStream(script);
+  return isInStream(script) || hasInnerStream(script);
+}
+
+/**
+ * Whether the script, or one that it calls, takes part in a loop that is meant to run in segments:
+ * a stream, or a bounded loop with checkpoints.
+ */
+export function hasSegments(script: Script): boolean {
+  return script.streams !== undefined || hasInnerSegments(script);
+}
+
+function isInStream({ streams }: Pick<Script, "streams">): boolean {
+  return streams?.some(({ isBounded }) => isBounded === undefined) === true;
 }
 
 export const hasRace: (script: Script) => boolean = /* @__PURE__ */ cachedNodeTest(isRaceNode);
 
 const hasInnerStream = cachedNodeTest((node) =>
+  node.instruction === "Loop"
+    ? node.atMost === UNTIL_CANCELLED
+    : "script" in node && isInStream(node.script),
+);
+
+const hasInnerSegments = cachedNodeTest((node) =>
   node.instruction === "Loop"
     ? node.atMost === UNTIL_CANCELLED
     : "script" in node && "streams" in node.script,

@@ -84,6 +84,17 @@ const blurred = `${rightSource.slice(0, rightSource.indexOf("  .broadcast"))}
 
 export const fileCases: readonly FileCase[] = [
   {
+    code: "AURA1415",
+    name: "checkpoints in a choreography whose replay rebuilds state on device",
+    path: "poll.ts",
+    text: `import { choreography, one, type } from "aura-choreography/dsl";
+export const poll = choreography("poll", { roles: { chair: one, clerk: one }, session: "rec Loop { Ask }", device: type<object>(), within: 5 })
+  .rec("Loop", { atMost: 500, checkpointEvery: 8 }, (b) => b.broadcast("Ask", { by: "chair" }))
+  .returns("nothing");`,
+    exit: 1,
+    says: "poll.ts:3:8: step Loop: a role that resumes skips the iterations before its checkpoint, so their actions cannot rebuild state on device. Carry such state in last, and write rerun: false in the header. Or remove checkpointEvery. (AURA1415)",
+  },
+  {
     code: "AURA1801",
     name: "a syntax error",
     path: "poll.ts",

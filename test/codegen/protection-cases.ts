@@ -85,6 +85,13 @@ export const protectionCases = [
     says: "warning: poll.ts:7:6: step Next: the stream keeps all of its events in memory, because 'Rest' waits for vetoes. Put that wait into a choreography of its own, and call that. (AURA1430)",
   },
   {
+    code: "AURA1433",
+    text: polling("rec Next { Rest . { Tick . Next | Stop } }", [
+      `.rec("Next", { atMost: 500 }, (l) => l${rest('"1d"')}.choice("Tick | Stop", { by: "chair", branches: { Tick: (b) => b.broadcast("Tick", { by: "chair" }).again("Next"), Stop: (b) => b.broadcast("Stop", { by: "chair" }) } }))`,
+    ]),
+    says: "warning: poll.ts:7:6: step Next: a stored session that rests at 'Rest' replays up to 500 iterations each time it wakes. Add checkpointEvery: 8, which changes the digest and leaves old iterations out of the history and the receipt. To keep them, write // @allow AURA1433 in the loop's options. (AURA1433)",
+  },
+  {
     code: "AURA1431",
     text: polling("rec Next { Tick . Next }", [
       `.rec("Next", { until: "cancelled" }, (l) => l.broadcast("Tick", { by: "chair", once: true }).again("Next"))`,

@@ -239,6 +239,15 @@ export const advice: Readonly<Record<DiagnosticCode, Advice>> = {
   AURA1410: ["Move commits to a later message of a single role"],
   AURA1411: ["Move commits to a later message without '?'"],
   AURA1412: ["Move commits to a message after the call"],
+  AURA1413: ["Write one, such as 8"],
+  AURA1414: [
+    "Put that wait into a choreography of its own, and call that",
+    ["remove checkpointEvery", [", checkpointEvery: 8", ""]],
+  ],
+  AURA1415: [
+    "write rerun: false in the header",
+    ["remove checkpointEvery", [", checkpointEvery: 8", ""]],
+  ],
   AURA1430: ["Put that wait into a choreography of its own, and call that"],
   AURA1431: ["Give the message that completes an iteration commits: true"],
   AURA1432: [
@@ -251,6 +260,10 @@ export const advice: Readonly<Record<DiagnosticCode, Advice>> = {
         '.parallel("Report || Due", {\nReport: (b) => b.broadcast("Report", { by: "clerk", … }),\nDue: (b) => b.wait("Due", { at: "chair", epochs: 5 }) }, { first: "chair" })',
       ],
     ],
+  ],
+  AURA1433: [
+    "Add checkpointEvery: 8",
+    ["write // @allow AURA1433", ["{ atMost: 500 }", "{ // @allow AURA1433\natMost: 500 }"]],
   ],
   AURA1501: ['Add helper: "…" to roles'],
   AURA1502: [

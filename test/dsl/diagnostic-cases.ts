@@ -404,6 +404,20 @@ export const diagnosticCases: readonly DiagnosticCase[] = [
     says: "Ask: an optional message cannot commit. Move commits to a later message without '?'.",
   },
   {
+    code: "AURA1413",
+    name: "a checkpoint after half an iteration",
+    global: s.poll("rec Loop { Ask }", [{ ...s.rec("Loop", [ask]), checkpointEvery: 0.5 }]),
+    says: "Loop: checkpointEvery is not a number literal from 1 to 1000. Write one, such as 8.",
+  },
+  {
+    code: "AURA1414",
+    name: "checkpoints in an inner loop",
+    global: s.poll("rec Outer { rec Loop { Ask } }", [
+      s.rec("Outer", [{ ...s.rec("Loop", [ask]), checkpointEvery: 8 }]),
+    ]),
+    says: "Loop: the loop cannot have checkpoints, because it is inside 'rec Outer'. Put the loop into a choreography of its own, and call that. Or remove checkpointEvery.",
+  },
+  {
     code: "AURA1412",
     name: "a commit point in an optional call",
     global: s.poll("Pay?", [

@@ -64,8 +64,8 @@ export class LedgerFollower {
    */
   follow(gate?: EventGate): PartyLedger {
     const { party } = this;
-    const { events, hasStreams } = this.#replica;
-    if (hasStreams) party.dropPassed();
+    const { events, hasSegments } = this.#replica;
+    if (hasSegments) party.dropPassed();
     for (const event of events.slice(this.#followedCount)) {
       const isKnown = party.knows(event);
       if (!isKnown && gate?.mustWait(event) === true) break;

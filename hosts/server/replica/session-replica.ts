@@ -7,7 +7,7 @@
 import { CONTINUED } from "../../../runtime/event/continued.ts";
 import type { SignedEvent } from "../../../runtime/event/envelope.ts";
 import { obsoleteSessions } from "../../../runtime/ledger/obsolete-segments.ts";
-import { hasStream } from "../../../runtime/monitor/local-types.ts";
+import { hasSegments, hasStream } from "../../../runtime/monitor/local-types.ts";
 import { Notifier } from "../../../runtime/time/notifier.ts";
 import { waitUntil } from "../../../runtime/time/wait-until.ts";
 import { countsOf } from "../../wire/ledger.ts";
@@ -62,6 +62,8 @@ export class SessionReplica {
    * from the log. In any other protocol a client could fake segments to evade its byte limit.
    */
   readonly hasStreams: boolean;
+  /** True if a loop runs in segments, of which the old ones are dropped. */
+  readonly hasSegments: boolean;
   /** The manifest as last stored, or the initial one until the first write. */
   manifest: Manifest;
   /** The session's manifest (its stored state) with the unwritten changes applied. */
@@ -90,7 +92,9 @@ export class SessionReplica {
 
   constructor(first: Manifest | Revision, options: ReplicaOptions) {
     this.#options = options;
-    this.hasStreams = Object.values(options.context.protocol?.scripts ?? {}).some(hasStream);
+    const scripts = Object.values(options.context.protocol?.scripts ?? {});
+    this.hasStreams = scripts.some(hasStream);
+    this.hasSegments = scripts.some(hasSegments);
     this.manifest = this.draft = "manifest" in first ? first.manifest : first;
     // `first` is the stored revision of an existing session, or only the manifest of a new one.
     if ("manifest" in first) this.#adoptRevision(first);
@@ -344,7 +348,7 @@ export class SessionReplica {
    * after a role has left a segment, and never during `save`.
    */
   #obsoleteSegments(): ReadonlySet<string> {
-    const shouldCheck = this.#mayCompact && this.hasStreams && this.draft.saved === undefined;
+    const shouldCheck = this.#mayCompact && this.hasSegments && this.draft.saved === undefined;
     this.#mayCompact = false;
     return shouldCheck ? obsoleteSessions(this.events) : new Set();
   }

@@ -7,6 +7,7 @@ import { labelled, toHex } from "../../crypto/hash.ts";
 import { addresseeOf, labelOf } from "../../event/addressed.ts";
 import type { SignedEvent } from "../../event/envelope.ts";
 import { detached } from "../../event/detached.ts";
+import { boundedSegment } from "../../event/session.ts";
 import type { Session } from "../../event/session.ts";
 import { getOrMake } from "../../get-or-make.ts";
 import type { Facts, Knowledge } from "../../interpreter/instruction.ts";
@@ -126,7 +127,8 @@ function addSharedFields(
   );
   for (const label of Object.keys(facts)) context[label] = detached(facts[label]);
   context["params"] = detached(params);
-  context["session"] = session.id;
+  // Checkpoints do not change the id that the functions of a bounded loop see.
+  context["session"] = boundedSegment(session)?.of ?? session.id;
   context["participants"] = participants;
   // `cast` is the deprecated name of `participants`.
   context["cast"] = participants;

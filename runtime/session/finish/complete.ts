@@ -39,6 +39,7 @@ import type { EndRecords } from "./end-records.ts";
 import { COMPARE_WITHIN } from "./result-check.ts";
 import type { ResultCheck } from "./result-check.ts";
 import { save } from "./save.ts";
+import { recordProgress } from "./sent.ts";
 import { awaitsCommitment, endsWithSteps, isServer, memberResultOf } from "./server-rule.ts";
 import type { Siblings } from "./siblings.ts";
 import { awaitSiblings, hostResult } from "./siblings.ts";
@@ -137,6 +138,7 @@ export function* complete(
   // A peer has asked which messages this role counted (its tallies). Record that no more follow.
   if (areTalliesRequested(env)) writeNote(role, tallyStep(name));
   recordCalls(role);
+  recordProgress(env, writer);
   // Skip encoding, because plain text within the schema's limits is its own wire form.
   const completion = new EncodedPayload({ role: name, blamed: notices.blamed() });
   writer.writeRecord(completedStep(name), SessionCompleted, completion);

@@ -7,9 +7,10 @@
  * In a *choice by everyone*, each role computes the branch for itself, so no message announces it.
  */
 import type { Script, ScriptBody } from "../../../dsl/projection/script.ts";
+import { isRaceNode } from "../../../dsl/projection/race-node.ts";
 import { allNodes } from "../../../dsl/projection/script.ts";
 import type { SignedEvent } from "../../event/envelope.ts";
-import { messageLabel } from "../../event/race.ts";
+import { messageLabel, wonStep } from "../../event/race.ts";
 import { membersOf } from "../../event/session.ts";
 import { getOrMake } from "../../get-or-make.ts";
 import { scriptFacts } from "../../interpreter/script-facts.ts";
@@ -19,6 +20,7 @@ import { calledScripts } from "../../monitor/local-types.ts";
 import { calleesOf } from "../role/callees.ts";
 import type { SharedChoices } from "../role/choices.ts";
 import type { RoleEnv } from "../role/role-env.ts";
+import type { LaterSegment } from "../role/segment.ts";
 import { isAction } from "./remaining.ts";
 import type { LocalStep } from "./remaining.ts";
 
@@ -44,6 +46,17 @@ export function ledgerViewOf(env: ProgressReader, returned?: string): LedgerView
   return new LedgerView(env, choices, returned);
 }
 
+/** Returns the labels of the steps in and after a loop, and of the records that decide their races. */
+function labelsInSegments({ scripts }: ProgressReader, loop: string): readonly string[] {
+  return Object.values(scripts).flatMap((script) => {
+    const { steps = [] } = script.streams?.find((stream) => stream.loop === loop) ?? {};
+    const races = scriptFacts(script).nodes.flatMap((node) =>
+      isRaceNode(node) && steps.includes(node.label) ? wonStep(node.label) : [],
+    );
+    return [...steps, ...races];
+  });
+}
+
 /** A snapshot of one session's events, indexed by step and iteration. */
 export class LedgerView {
   readonly env: ProgressReader;
@@ -54,6 +67,8 @@ export class LedgerView {
    * single-device role that waits for them has returned from its script.
    */
   readonly over: ReadonlySet<string>;
+  /** Set if the view has this segment of a bounded loop in place of the first. */
+  readonly segment: LaterSegment | undefined;
   /** The number of the session's events. */
   readonly size: number;
   /**
@@ -65,12 +80,31 @@ export class LedgerView {
   readonly #events = new Map<string, Map<number, SignedEvent[]>>();
   readonly #callees = new Map<string, ReadonlyMap<number, readonly LedgerView[]>>();
 
-  constructor(env: ProgressReader, choices: SharedChoices | undefined, returned?: string) {
+  readonly #returned: string | undefined;
+  /** The labels whose events are read from `segment`. */
+  readonly #inSegment: ReadonlySet<string>;
+
+  constructor(
+    env: ProgressReader,
+    choices: SharedChoices | undefined,
+    returned?: string,
+    segment?: LaterSegment,
+  ) {
     const { ledger, session, scripts, past } = env;
     this.env = env;
+    this.segment = segment;
+    this.#returned = returned;
+    this.#inSegment = new Set(segment && labelsInSegments(env, segment.loop));
     this.records = causalRecords(env);
     this.#choices = choices;
-    const events = ledger.events({ session: session.id });
+    const own = ledger.events({ session: session.id });
+    const events =
+      segment === undefined
+        ? own
+        : [
+            ...own.filter(({ step }) => !this.#inSegment.has(messageLabel(step))),
+            ...ledger.events({ session: segment.session.id }),
+          ];
     this.size = events.length;
     for (const event of events) {
       if (!past.isComplete(event)) continue;
@@ -94,6 +128,14 @@ export class LedgerView {
     this.over = new Set(
       nodes.flatMap((node) => ("from" in node || "script" in node ? node.label : [])),
     );
+  }
+
+  /**
+   * Returns a view in which `segment` directly follows the steps before its loop. Each segment
+   * numbers its events from 0, so that looks like a run with fewer iterations.
+   */
+  withSegment(segment: LaterSegment): LedgerView {
+    return new LedgerView(this.env, this.#choices, this.#returned, segment);
   }
 
   /** Returns a predicate for the device's local steps that count as actions. */
@@ -123,7 +165,7 @@ export class LedgerView {
    * messages sent.
    */
   branches(choice: string): readonly string[] {
-    const taken = this.#choices?.at(this.env.session.id, choice) ?? [];
+    const taken = this.#choices?.at(this.#sessionOf(choice), choice) ?? [];
     if (taken.length > 0) return taken;
     return Object.values(this.env.scripts)
       .flatMap((script) => this.#inferBranch(script, choice))
@@ -135,12 +177,8 @@ export class LedgerView {
    * that lists its sessions.
    */
   callees(label: string): ReadonlyMap<number, readonly LedgerView[]> | undefined {
-    const {
-      ledger,
-      past,
-      isIdle,
-      session: { id },
-    } = this.env;
+    const { ledger, past, isIdle } = this.env;
+    const id = this.#sessionOf(label);
     if (!("state" in ledger)) return undefined;
     return getOrMake(this.#callees, label, () => {
       const scripts = calledScripts(this.env.scripts, label);
@@ -151,6 +189,11 @@ export class LedgerView {
         );
       return found;
     });
+  }
+
+  /** Returns the id of the session from which a step is read. */
+  #sessionOf(label: string): string {
+    return ((this.#inSegment.has(label) ? this.segment : undefined) ?? this.env).session.id;
   }
 
   /**

@@ -13,9 +13,7 @@
 import type { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { Script, ScriptNode } from "../../../dsl/projection/script.ts";
 import { isEventWait, isEventWrite } from "../../../dsl/projection/script.ts";
-import { labelOf } from "../../event/addressed.ts";
 import type { SignedEvent } from "../../event/envelope.ts";
-import { messageLabel } from "../../event/race.ts";
 import { membersOf } from "../../event/session.ts";
 import { scriptFacts } from "../../interpreter/script-facts.ts";
 import { causalRecords } from "../../ledger/role-records.ts";
@@ -27,7 +25,8 @@ import { placeOf } from "../role/role-env.ts";
 import { abortCauseOf } from "../role/abort-record.ts";
 import { ledgerViewOf } from "./ledger-view.ts";
 import type { LedgerView, ProgressReader } from "./ledger-view.ts";
-import { messagesIn, progressMarks, remainingAfter } from "./remaining.ts";
+import { remainingAfter } from "./remaining.ts";
+import { sentBy } from "./sent.ts";
 import { trace } from "./trace.ts";
 import type { WorkFilter } from "./trace.ts";
 
@@ -61,7 +60,10 @@ export interface RoleProgress {
    * After a timeout, only a message that it had to send counts as such work.
    */
   readonly hasFailed: boolean;
-  readonly lastMessage: SignedEvent | undefined;
+  /** The hash of the role's last message. */
+  readonly lastMessage: string | undefined;
+  /** The hashes of messages in a loop's segments that precede the role's end record. */
+  readonly seen: readonly string[];
   /** True if the role has calls, and so may have sent messages in nested sessions too. */
   readonly hasCalls: boolean;
 }
@@ -86,8 +88,6 @@ export function progressOf(
   view?: LedgerView,
   workFilter: WorkFilter = "needed",
 ): RoleProgress {
-  const { ledger, session, past } = env;
-  const own = { session: session.id, authors: [device] };
   const end = causalRecords(env).endOf(role, device);
   const { abort, unopposedCompletion: completion, hasEnded } = end;
   const hasFinished = (completion ?? end.confirmation) !== undefined;
@@ -100,36 +100,14 @@ export function progressOf(
       mustSend: false,
       hasFailed: false,
       lastMessage: undefined,
+      seen: [],
       hasCalls: false,
     };
-  const { writes, calls } = scriptFacts(script);
-  const labels = new Set(messagesIn(script.steps, role));
-  const marks = new Set(progressMarks(script.steps, role));
-  const progress = ledger
-    .events(own)
-    .filter((event) => marks.has(messageLabel(event.step)) && past.isComplete(event));
-  const sent = progress.filter(({ step }) => labels.has(messageLabel(step)));
+  const sent = sentBy(env, script, device);
   const traced = view && trace(view, script, device, workFilter);
   const { mayAct, maySend, mustAct, mustSend } =
-    traced?.left ??
-    remainingAfter(
-      script,
-      progress.map(({ step }) => messageLabel(step)),
-      view?.over,
-      view?.actionsOf(device),
-    );
-  // A `send` to a family has an event for each member, so it can be partly done.
-  const isPartlySent =
-    traced === undefined &&
-    writes.some(({ label, toEach, toOnly }) => {
-      const events = sent.filter(({ step }) => labelOf(step) === label);
-      const latest = events.filter(({ iteration }) => iteration === events.at(-1)?.iteration);
-      const needed =
-        toEach !== undefined && toOnly === undefined
-          ? membersOf(session.participants, toEach).length
-          : 1;
-      return latest.length > 0 && latest.length < needed;
-    });
+    traced?.left ?? remainingAfter(script, sent.labels, view?.over, view?.actionsOf(device));
+  const isPartlySent = traced === undefined && sent.isPartlySent;
   const hasNoWorkLeft = hasFinished || !(mayAct || isPartlySent);
   // A timeout alone proves no failure: the awaited message may be the session's last, and its
   // author may have completed.
@@ -144,8 +122,9 @@ export function progressOf(
     maySend: !hasFinished && (maySend || isPartlySent),
     mustSend: !hasFinished && mustSend,
     hasFailed,
-    lastMessage: sent.at(-1),
-    hasCalls: calls.length > 0,
+    lastMessage: sent.last,
+    seen: sent.seen,
+    hasCalls: scriptFacts(script).calls.length > 0,
   };
 }
 

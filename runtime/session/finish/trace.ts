@@ -50,6 +50,7 @@ import {
   SENDING,
 } from "./remaining.ts";
 import type { LocalStep, Remaining } from "./remaining.ts";
+import { segmentsFrom } from "./sent.ts";
 
 /**
  * Selects the steps that count as remaining work: only the `needed` ones, or `all`, including
@@ -106,6 +107,23 @@ export function trace(
 ): TraceResult | undefined {
   if (view.records.endOf(script.role, device).hasReturned)
     return { left: NOTHING, hasWritten: true };
+  const { current, ahead } = segmentsFrom(view.env, script, device);
+  let result = traceIn(current ? view.withSegment(current) : view, script, device, workFilter);
+  // A role that is behind may owe nothing in its segment. Only the later ones then show which
+  // branches the loop has taken.
+  for (const segment of ahead) {
+    if (result?.left.mustAct !== false) break;
+    result = traceIn(view.withSegment(segment), script, device, workFilter);
+  }
+  return result;
+}
+
+function traceIn(
+  view: LedgerView,
+  script: Script,
+  device: string,
+  workFilter: WorkFilter,
+): TraceResult | undefined {
   const tracer = new Tracer(view, script, device, workFilter);
   const facts = scriptFacts(script);
   const writes = facts.writes.filter((node) => !facts.raced.includes(node));
@@ -277,7 +295,10 @@ class Tracer {
    * which is at least 1.
    */
   #quorumAt(node: ScriptNode, path: Path): number {
-    const amounts = amountsOf(node, this.#view.env.session, turnIn(path));
+    const { env, segment } = this.#view;
+    const { loop, atMost } = path.turns.at(-1) ?? {};
+    const skipped = atMost !== undefined && loop === segment?.loop ? segment?.firstTurn : 0;
+    const amounts = amountsOf(node, env.session, turnIn(path) + (skipped ?? 0));
     return Math.max("atLeast" in amounts ? amounts.atLeast : 0, 1);
   }
 
@@ -329,7 +350,9 @@ class Tracer {
   #loop({ label, steps, atMost }: NodeOf<"Loop">, first: Path): readonly Path[] {
     const seen = new Set<string>();
     const ends: Path[] = [];
-    for (let stillOpen = [first]; stillOpen.length > 0 && !this.isCut;) {
+    // A role in a later segment has finished the steps before the loop.
+    const start = followedBy(first, NOTHING, label === this.#view.segment?.loop);
+    for (let stillOpen = [start]; stillOpen.length > 0 && !this.isCut;) {
       const paths = this.body(steps, stillOpen);
       stillOpen = [];
       for (const path of paths) {

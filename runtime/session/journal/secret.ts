@@ -22,7 +22,7 @@ import { FORMAT, refuseNewer } from "../../format.ts";
 import { scriptFacts } from "../../interpreter/script-facts.ts";
 import type { Ledger } from "../../ledger/ledger.ts";
 import { ownEnd, recordsIn } from "../../ledger/role-records.ts";
-import { hasStream } from "../../monitor/local-types.ts";
+import { hasSegments } from "../../monitor/local-types.ts";
 import {
   anything,
   boolean,
@@ -118,7 +118,7 @@ export function* beginSecret(
     isLost || (isNew && identity.isDeclined === true)
       ? memorySecrets()
       : unguarded(device.erasable);
-  const journal = new Journal(store, name, hasStream(script));
+  const journal = new Journal(store, name, hasSegments(script));
   if (!isNew) yield* journal.recover();
   // Once an event or an action may depend on the inputs, a replay needs the same ones.
   const areInputsFixed = hasWritten || journal.keys.some((key) => key.startsWith("action "));

@@ -90,6 +90,7 @@ export class Notices {
   readonly #reported = new Set<string>();
   /** The value of the counter `collectors.changes` when blame was last reported. */
   #reportedAt = -1;
+  #inherited: readonly Blame[] = [];
 
   constructor(env: RoleEnv, hooks: NoticesHooks) {
     this.#env = env;
@@ -143,6 +144,17 @@ export class Notices {
   blamed(): readonly Blame[] {
     const blamed = this.#hooks.collectors.blamed();
     return blamed.length === 0 ? [] : plainBlames(blamed);
+  }
+
+  /** Adds the blame of a bounded loop's segments to that of the session in which the loop begins. */
+  inherit(blamed: readonly Blame[]): void {
+    this.#inherited = plainBlames([...this.#inherited, ...blamed]);
+  }
+
+  /** Returns `blamed` together with the inherited blame, whose evidence is in other sessions. */
+  allBlamed(): readonly Blame[] {
+    const own = this.blamed();
+    return this.#inherited.length === 0 ? own : plainBlames([...own, ...this.#inherited]);
   }
 }
 

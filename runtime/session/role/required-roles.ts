@@ -76,7 +76,7 @@ export function rolesRequiredByStreams(cast: Cast): readonly string[] {
 
 function awaitedByStreams(script: Script): readonly string[] {
   const own = (script.streams ?? []).flatMap((stream) =>
-    stream.roles.filter((role) => isAwaitedIn(stream, role)),
+    stream.isBounded ? [] : stream.roles.filter((role) => isAwaitedIn(stream, role)),
   );
   const called = scriptFacts(script)
     .calls.filter(({ onAbort, each }) => (onAbort ?? each) === undefined)

@@ -4,6 +4,7 @@
  * fixed number of iterations each.
  */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
+import type { Blame } from "../../../dsl/errors/errors.ts";
 import type { Stream } from "../../../dsl/projection/script.ts";
 import type { DatesByName, Facts } from "../../interpreter/instruction.ts";
 import { stored } from "../../task.ts";
@@ -14,7 +15,7 @@ import { actionOf } from "../journal/effect.ts";
 import { placeOf } from "../role/role-env.ts";
 import type { RoleEnv } from "../role/role-env.ts";
 import type { ThreadPast } from "../undo/commit-thread.ts";
-import { segmentAround, segmentOf } from "./segment.ts";
+import { segmentAround, segmentOf } from "../role/segment.ts";
 import type { Stages } from "./stages.ts";
 
 export interface Checkpoint {
@@ -52,6 +53,8 @@ export interface Checkpoint {
    * after which earlier side effects are never undone.
    */
   readonly past?: ThreadPast | undefined;
+  /** In a bounded loop, the blame of the earlier segments, which is part of the role's outcome. */
+  readonly blamed?: readonly Blame[] | undefined;
 }
 
 /**
@@ -107,7 +110,8 @@ export function* writeCheckpoint(env: RoleEnv, stream: Stream, checkpoint: Check
  * Compacts the journal and the table of side effects on entering segment `index`. By then the peers
  * have left all segments before the previous one, so the entries of those segments are dropped. A
  * step with an `undo` keeps its entries until a commit point makes it final, and a side effect
- * keeps them until it no longer has to be reported.
+ * keeps them until it no longer has to be reported. In a bounded loop, that is not before a commit
+ * point or the session's end.
  */
 export function* forgetBefore(
   { env, abort, settlement }: Stages,
@@ -143,7 +147,7 @@ export function* forgetBefore(
     // Mark the answer as used by its step here, because a restart does not replay that segment and
     // would leave it pending.
     if (effect.use === "pending") effects.used(key, abort.sessions);
-    if (at < index - 1 && undo === undefined) effects.drop(key);
+    if (at < index - 1 && undo === undefined && !stream.isBounded) effects.drop(key);
   }
   // An entry is old if its segment precedes the previous one. An entry outside the stream's
   // segments never is.
@@ -151,8 +155,10 @@ export function* forgetBefore(
   // With commit points, `prune` says which entries an `undo` still needs. Without them, keep all
   // entries of steps that have an `undo`.
   const isNeeded = settlement.prune(isOld) ?? isForUndo;
+  const isUnsettled = (action: string): boolean =>
+    settlement.isUnreported(action) || (stream.isBounded === true && effects.all.has(action));
   yield* secret.journal.compact(
-    (key, has) => isNeeded(key, has) || settlement.isUnreported(actionOf(key)) || !isOld(key),
+    (key, has) => isNeeded(key, has) || isUnsettled(actionOf(key)) || !isOld(key),
   );
 }
 

@@ -19,7 +19,7 @@ import { nodeOf } from "../../interpreter/frames.ts";
 import { isEnding, learnt, proceed, start } from "../../interpreter/interpreter.ts";
 import { Position } from "../../interpreter/position.ts";
 import { ownEnd } from "../../ledger/role-records.ts";
-import { calledScripts, hasStream, hasUndoSteps } from "../../monitor/local-types.ts";
+import { calledScripts, hasSegments, hasUndoSteps } from "../../monitor/local-types.ts";
 import { withParsedParams } from "../../origin/params.ts";
 import { flushMicrotasks, settled, sideBySide } from "../../task.ts";
 import type { Task } from "../../task.ts";
@@ -280,7 +280,7 @@ function* runToEnd(stages: Stages, { breakpoint, ...track }: Playing): Task<Outc
   if (instruction.kind === "Abort") throw stages.abort.abort(instruction.error);
   if (instruction.kind === "EndOfBlock") throw new TypeError("a script ended with EndOfBlock");
   yield* performReturn(stages, instruction.result, instruction.label);
-  return { result: instruction.result, facts: state.facts, blamed: stages.notices.blamed() };
+  return { result: instruction.result, facts: state.facts, blamed: stages.notices.allBlamed() };
 }
 
 /**
@@ -294,7 +294,7 @@ function* runSteps(
   breakpoint?: Breakpoint,
 ): Task<Step & { readonly instruction: Ending }> {
   const { thread, block } = track;
-  const stream = hasStream(base.env.script) ? new StreamRun(base, thread) : undefined;
+  const stream = hasSegments(base.env.script) ? new StreamRun(base, thread) : undefined;
   // Only the outermost session's values are shown in the run's progress. A segment of its stream
   // counts as part of it.
   const isOutermost = (base.env.session.segment ? base.caller : base)?.caller === undefined;

@@ -17,6 +17,7 @@ import type { Finishing } from "../finish/complete.ts";
 import { Confirmation } from "../finish/confirmation.ts";
 import { EndRecords } from "../finish/end-records.ts";
 import { ResultCheck } from "../finish/result-check.ts";
+import { recordProgress } from "../finish/sent.ts";
 import { vetoesAgainst } from "../finish/veto.ts";
 import { journalledDeadlines } from "../journal/deadlines.ts";
 import type { Effect } from "../journal/effect.ts";
@@ -105,7 +106,7 @@ export function openStages(
     counted: () => collectors.counted(),
     onWritten: () => confirmation.noteConfirmed(),
   });
-  const beforeRecord = (): void => settlement.commits && recordFinal(stages, settlement.commits);
+  const beforeRecord = (): void => recordBeforeAbort(stages);
   const abort = new RoleAbort(
     env,
     { records, writer, notices, stopped, beforeRecord },
@@ -147,6 +148,13 @@ export function openStages(
   settlement.start();
   stages.stops.push(obeySignals(options, abort, () => stages.step));
   return stages;
+}
+
+/** Writes the records that peers must have read before they act on the role's abort record. */
+function recordBeforeAbort(stages: Stages): void {
+  const { env, writer, settlement } = stages;
+  recordProgress(env, writer);
+  if (settlement.commits) recordFinal(stages, settlement.commits);
 }
 
 /**

@@ -1,17 +1,19 @@
 /**
- * Moves a role through a stream: a loop without a bound, which runs in segments with a fixed number
- * of iterations. Each segment is a nested session with its own runtime state (`Stages`), which is
+ * Moves a role through a stream, or a bounded loop with checkpoints. Either runs in segments with a
+ * fixed number of iterations. Each segment is a nested session with its own runtime state (`Stages`), which is
  * freed with it, so memory stays bounded. The rest of the script, or of its parallel block, runs in
  * the last segment.
  */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { Stream } from "../../../dsl/projection/script.ts";
 import { StreamContinued, continuedStep } from "../../event/continued.ts";
+import { boundedSegment } from "../../event/session.ts";
 import { rememberEndedDates } from "../../interpreter/dates.ts";
 import type { InterpreterState, Step, Turn } from "../../interpreter/instruction.ts";
 import { isEnding } from "../../interpreter/interpreter.ts";
 import { enterSegment, segmentEntries, isEntry } from "../../interpreter/segment.ts";
 import type { Place } from "../../interpreter/segment.ts";
+import { hasStream } from "../../monitor/local-types.ts";
 import type { Task } from "../../task.ts";
 import { checkBeforeRepeat } from "../../wait/aborts.ts";
 import { complete, withCallees } from "../finish/complete.ts";
@@ -27,7 +29,7 @@ import { closeStages, openStages } from "./stages.ts";
 import type { Stages } from "./stages.ts";
 import { forgetBefore, hasCheckpoint, readCheckpoint, writeCheckpoint } from "./checkpoint.ts";
 import type { Checkpoint } from "./checkpoint.ts";
-import { segmentOf } from "./segment.ts";
+import { segmentOf } from "../role/segment.ts";
 import { awaitLeader, awaitPeers, hasArrived, pause, wantedBy } from "./stream-waits.ts";
 
 /** A stream yields to the event loop after this many instructions. */
@@ -74,7 +76,8 @@ export class StreamRun {
    * to perform. Call it before each instruction.
    */
   *prepare(step: Step): Task<Step> {
-    if ((this.#instructionCount += 1) % INSTRUCTIONS_PER_YIELD === 0) yield* pause(this.stages);
+    const isPauseDue = (this.#instructionCount += 1) % INSTRUCTIONS_PER_YIELD === 0;
+    if (isPauseDue && hasStream(this.#base.env.script)) yield* pause(this.stages);
     const { state, instruction } = step;
     try {
       if (!isEnding(instruction)) return this.#noteCurrentStep(yield* this.#advance(step));
@@ -105,6 +108,7 @@ export class StreamRun {
     if (stages === base) return;
     base.step = stages.step;
     yield* complete(stages, { result: undefined, lastStep: stages.step }, {});
+    if (boundedSegment(stages.env.session)) base.notices.inherit(stages.notices.blamed());
     stages.options.drafts?.retain(stages.env);
   }
 
@@ -193,10 +197,14 @@ export class StreamRun {
       // Compare the previous segment's values before waiting too, because for the slowest role the
       // ledger may drop that segment at any moment.
       yield* this.#comparePreviousSegment(stream);
-      yield* awaitPeers(base, stream, stages.env, this.#previous?.env, () =>
-        sessionEnd(base, stream.loop),
-      );
-      yield* this.#comparePreviousSegment(stream);
+      // A bounded loop cannot exhaust memory, so it needs no back-pressure. Whichever of two roles
+      // is behind compares their values.
+      if (!stream.isBounded) {
+        yield* awaitPeers(base, stream, stages.env, this.#previous?.env, () =>
+          sessionEnd(base, stream.loop),
+        );
+        yield* this.#comparePreviousSegment(stream);
+      }
       this.#closePrevious();
       this.#previous = stages;
     }
@@ -212,6 +220,7 @@ export class StreamRun {
       agreed: stages === base ? base.results.take(stream.steps).toSorted() : [],
       labels: [stages.views.labels, computed.labels, computed.derived].map((set) => [...set]),
       past: this.#thread?.past,
+      blamed: stream.isBounded && [...base.notices.allBlamed(), ...stages.notices.blamed()],
     };
     yield* writeCheckpoint(base.env, stream, checkpoint);
     return yield* this.#enter(state, stream, checkpoint);
@@ -270,6 +279,7 @@ export class StreamRun {
     const { computed } = stages.env;
     for (const [at, set] of [stages.views.labels, computed.labels, computed.derived].entries())
       for (const label of labels[at] ?? []) set.add(label);
+    base.notices.inherit(checkpoint.blamed ?? []);
     if (checkpoint.past !== undefined) this.#thread?.join(checkpoint.past);
     yield* forgetBefore(base, stream, index);
     const withoutStreamSteps = <Value>(

@@ -26,7 +26,7 @@ import { isRequiredInStream } from "../role/required-roles.ts";
 import type { RoleEnv } from "../role/role-env.ts";
 import { isScheduled } from "../role/scheduled.ts";
 import type { Stages } from "./stages.ts";
-import { segmentOf } from "./segment.ts";
+import { segmentOf } from "../role/segment.ts";
 
 export type Wait = Extract<Instruction, { readonly kind: "AwaitEvent" | "AwaitBranch" }>;
 

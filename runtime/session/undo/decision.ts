@@ -137,17 +137,20 @@ function decisionOf(
 ): Decision | undefined {
   if (deciders.some(({ hasFailed }) => hasFailed)) return "undo";
   if (!deciders.every((each) => each.hasNoWorkLeft || each.hasEnded)) return undefined;
+  const hadSeen = ({ seen }: RoleProgress, end: SignedEvent, event: string): boolean =>
+    seen.includes(event) || past.isBefore(event, end.hash);
   // A role's completion decides the outcome only if it follows every decider's last message,
   // because an early one says nothing about later steps.
-  const isDecisiveCompletion = (completer: RoleProgress, { hash }: SignedEvent): boolean =>
-    deciders.every(({ lastMessage, abort, hasNoWorkLeft }) => {
-      if (lastMessage !== undefined && !past.isBefore(lastMessage.hash, hash)) return false;
+  const isDecisiveCompletion = (completer: RoleProgress, completion: SignedEvent): boolean =>
+    deciders.every((decider) => {
+      const { lastMessage, abort, hasNoWorkLeft } = decider;
+      if (lastMessage !== undefined && !hadSeen(completer, completion, lastMessage)) return false;
       if (abort === undefined || hasNoWorkLeft) return true;
       // This decider timed out with a step left. A completion overrules that only if its role sent
       // a message that the decider had not seen when it aborted. A role with calls may have sent
       // that message in a nested session, so its completion stands in for it.
-      const missed = completer.hasCalls ? completer.completion : completer.lastMessage;
-      return missed !== undefined && !past.isBefore(missed.hash, abort.hash);
+      const missed = completer.hasCalls ? completion.hash : completer.lastMessage;
+      return missed !== undefined && !hadSeen(decider, abort, missed);
     });
   if (
     deciders.some(

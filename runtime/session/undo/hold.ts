@@ -217,12 +217,14 @@ function* awaitMessages(
 }
 
 /**
- * Returns a subscription to the whole ledger if the protocol has calls, because the remaining steps
- * may be in their sessions.
+ * Returns a subscription to the whole ledger if the protocol has calls or segments, because the
+ * remaining steps may be in their sessions.
  */
 function watchCalls({ ledger, scripts }: RoleEnv): (wake: () => void) => () => void {
-  const hasCalls = protocolFacts(scripts).callees.size > 0;
-  return (wake) => (hasCalls ? ledger.subscribe(wake) : () => undefined);
+  const isNested =
+    protocolFacts(scripts).callees.size > 0 ||
+    Object.values(scripts).some(({ streams = [] }) => streams.some(({ isBounded }) => isBounded));
+  return (wake) => (isNested ? ledger.subscribe(wake) : () => undefined);
 }
 
 /** Returns the epoch at which a simulated role stops waiting, or `Infinity` for a real one. */

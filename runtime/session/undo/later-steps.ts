@@ -14,6 +14,7 @@ import { ledgerViewOf } from "../finish/ledger-view.ts";
 import { messagesIn, remainingAfter } from "../finish/remaining.ts";
 import type { Role } from "../finish/role-progress.ts";
 import { receivingFamilies, pendingSenders } from "../finish/role-progress.ts";
+import { calleesOf } from "../role/callees.ts";
 import { decisiveRoles, requiredRoles } from "../role/required-roles.ts";
 import type { Author } from "./message-counts.ts";
 import type { Decision } from "./decision.ts";
@@ -31,6 +32,8 @@ export interface LaterSteps {
   }[];
   /** The roles whose abort ends the session. For a family, all members must abort. */
   readonly decisive: readonly string[];
+  /** The labels of the bounded loops with checkpoints, whose segments may have the last messages. */
+  readonly loops?: readonly string[];
 }
 
 /**
@@ -69,7 +72,9 @@ export function laterStepsOf(role: Role): LaterSteps | undefined {
     return { device, role: name, last: labels.filter(isFinalMessage) };
   });
   const decisive = [...decisiveRoles(role.env), ...receivingFamilies(env, awaited)];
-  return awaited.length === 0 ? undefined : { awaited, decisive };
+  if (awaited.length === 0) return undefined;
+  const loops = new Set(scripts.flatMap(({ streams = [] }) => streams.map(({ loop }) => loop)));
+  return { awaited, decisive, ...(loops.size > 0 && { loops: [...loops] }) };
 }
 
 /**
@@ -78,13 +83,16 @@ export function laterStepsOf(role: Role): LaterSteps | undefined {
  */
 export function laterDecision(
   { ledger, session, past }: Author,
-  { awaited, decisive }: LaterSteps,
+  { awaited, decisive, loops = [] }: LaterSteps,
 ): Decision | undefined {
   const records = causalRecords({ ledger, session, past });
+  const segments = loops.flatMap((loop) => calleesOf(ledger, session.id, loop));
   const hasSent = (device: string, step: string): boolean =>
-    ledger
-      .events({ session: session.id, step, authors: [device] })
-      .some((event) => past.isComplete(event));
+    [session, ...segments.map((each) => each.session)].some(({ id }) =>
+      ledger
+        .events({ session: id, step, authors: [device] })
+        .some((event) => past.isComplete(event)),
+    );
   const areStepsOver = awaited.every(
     ({ device, role, last }) =>
       records.endOf(role, device).hasReturned || last.some((step) => hasSent(device, step)),

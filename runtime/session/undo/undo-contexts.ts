@@ -4,6 +4,8 @@
  * replayed, so after a restart this is the only source of an `undo`'s context.
  */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
+import { boundedSegment } from "../../event/session.ts";
+import type { Session } from "../../event/session.ts";
 import { present } from "../../../dsl/support/defined-fields.ts";
 import type { Facts, Turn } from "../../interpreter/instruction.ts";
 import { restore, snapshotOf } from "../../value/snapshot.ts";
@@ -36,6 +38,8 @@ interface StoredSite extends Pick<KnownSite, "role" | "call" | "to" | "nonce"> {
    * are known after a restart.
    */
   readonly session: References;
+  /** Set if the session is a segment of a bounded loop, whose functions see another session's id. */
+  readonly segment?: Session["segment"];
   /** The values of the earlier steps, by label. */
   readonly facts: References;
   /**
@@ -123,6 +127,7 @@ export class Sites {
       to,
       nonce,
       session: id === outermost.id ? {} : journalAll({ params, participants }, "session"),
+      segment: boundedSegment(session),
       facts: journalAll(facts, "facts"),
       turns: turns.map(({ loop, turn, atMost, isOnce, last }) => ({
         loop,
@@ -227,13 +232,13 @@ export class Sites {
           return [name, snapshot === undefined ? undefined : restore(snapshot)];
         }),
       );
-    const { id, role, call, to, nonce } = stored;
+    const { id, role, call, to, nonce, segment } = stored;
     const turns = stored.turns.map(({ loop, turn, atMost, isOnce, last }): Turn => ({
       loop,
       turn,
       ...present({ atMost, isOnce, last: last && read(last, "last") }),
     }));
-    const session = { ...this.#env.session, ...read(stored.session), id };
+    const session = { ...this.#env.session, ...read(stored.session), id, ...present({ segment }) };
     return { session, role, call, to, nonce, turns, facts: read(stored.facts), lost };
   }
 }

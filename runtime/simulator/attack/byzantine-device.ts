@@ -2,12 +2,15 @@
  * The powers of a Byzantine device in an attack: it signs arbitrary events with its own keys, and
  * chooses which devices receive them.
  */
+import type { Script } from "../../../dsl/projection/script.ts";
 import type { Device } from "../../event/device.ts";
 import { signEvent } from "../../event/envelope.ts";
 import type { EventBody, SignedEvent } from "../../event/envelope.ts";
 import type { Session } from "../../event/session.ts";
 import type { MemoryLedger } from "../../ledger/memory.ts";
+import { segmentsFrom } from "../../session/finish/sent.ts";
 import { sessionOn } from "../../session/journal/opened-session.ts";
+import { CausalPast } from "../../session/role/causal-past.ts";
 import type { SimulatedDevice } from "../world/device.ts";
 import type { Simulation } from "../world/simulation.ts";
 
@@ -36,9 +39,15 @@ export class ByzantineDevice {
     return this.others.filter((id) => players.has(id));
   }
 
-  /** Makes a nested session the one under attack. */
-  enter(session: string): void {
-    this.#session = sessionOn(this.ledger, session) ?? this.#session;
+  /**
+   * Makes a nested session the one under attack. The functions of a bounded loop do not see the id
+   * of their segment, so it is looked up on the ledger.
+   */
+  enter(id: string, script: Script): void {
+    const { ledger, device } = this;
+    const session = sessionOn(ledger, id) ?? this.#session;
+    const reader = { ledger, session, scripts: { script }, past: new CausalPast(ledger) };
+    this.#session = segmentsFrom(reader, script, device.id).current?.session ?? session;
   }
 
   get ledger(): MemoryLedger {

@@ -1,4 +1,4 @@
-/** Applies the mutations to steps that run in sessions of their own: those of a call, or of a stream's segment. */
+/** Applies the mutations to steps that run in sessions of their own: those of a call, or of a loop's segment. */
 import { allNodes, changedBody, isEventWrite } from "../../../dsl/projection/script.ts";
 import type { CallingNode, Script, ScriptNode } from "../../../dsl/projection/script.ts";
 import { calledScripts } from "../../monitor/local-types.ts";
@@ -59,7 +59,7 @@ function followedBy(attacker: ByzantineDevice, script: Script): Script {
     (code: (context: never) => unknown) =>
     (context: never): unknown => {
       const { session }: { readonly session: string } = context;
-      attacker.enter(session);
+      attacker.enter(session, script);
       return code(context);
     };
   const change = (node: ScriptNode): ScriptNode => {

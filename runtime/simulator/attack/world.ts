@@ -10,6 +10,7 @@ import { protocolFacts } from "../../interpreter/protocol-facts.ts";
 import type { ScriptsByRole } from "../../monitor/local-types.ts";
 import { SessionMonitor } from "../../monitor/monitor.ts";
 import { calleesOf } from "../../session/role/callees.ts";
+import { laterSegments } from "../../session/role/segment.ts";
 import { deviceNames } from "../world/device.ts";
 import type { SimulatedDevice } from "../world/device.ts";
 import type { SimulatedRole } from "../world/role.ts";
@@ -113,7 +114,7 @@ export async function runSession(
   };
 }
 
-/** Lists the equivocations and protocol violations that the events of a session and its calls prove. */
+/** Lists the equivocations and protocol violations that the events of a session and its nested sessions prove. */
 function proofsOn(
   ledger: Ledger,
   session: Session | undefined,
@@ -132,5 +133,8 @@ function proofsOn(
       proofsOn(ledger, callee.session, called),
     ),
   );
-  return [...own, ...inCalls];
+  const inSegments = laterSegments({ ledger, session, scripts }).flatMap((segment) =>
+    proofsOn(ledger, segment.session, scripts),
+  );
+  return [...own, ...inCalls, ...inSegments];
 }

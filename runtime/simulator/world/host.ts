@@ -8,7 +8,7 @@ import { present } from "../../../dsl/support/defined-fields.ts";
 import type { Script } from "../../../dsl/projection/script.ts";
 import { getOrMake } from "../../get-or-make.ts";
 import type { Ledger } from "../../ledger/ledger.ts";
-import { hasStream, hasUndoSteps } from "../../monitor/local-types.ts";
+import { hasSegments, hasStream, hasUndoSteps } from "../../monitor/local-types.ts";
 import type { HostOptions } from "../../session/host/session-host.ts";
 import { rolesPlayedBy } from "../../event/session.ts";
 import { passedUndosIn } from "../../session/finish/idle-steps.ts";
@@ -85,7 +85,7 @@ export class SimulatedHost {
    */
   play(script: Script, signal: AbortSignal): Task<Outcome> {
     const { disk } = this.#device;
-    const needsEndRecord = this.#hasUndo || Object.values(this.part.scripts).some(hasStream);
+    const needsEndRecord = this.#hasUndo || Object.values(this.part.scripts).some(hasSegments);
     if (disk === undefined || !needsEndRecord) return this.#attempt(script, { signal });
     const options = { ...this.#optionsOf(script, undefined), maxDoubt: MAX_DOUBT };
     return retryOnFullDisk(disk, options, (observe) => this.#attempt(script, { signal, observe }));

@@ -122,7 +122,7 @@ export const polling = choreography("polling", {
   session: "rec Next { Rest . { Pending . Next | Arrived } }",
   within: "1d",
 })
-  .rec("Next", { atMost: 1000 }, (loop) =>
+  .rec("Next", /* @allow AURA1433 */ { atMost: 1000 }, (loop) =>
     loop.wait("Rest", { at: "carrier", epochs: "1h" }).choice("Pending | Arrived", {
       by: "carrier",
       branches: {

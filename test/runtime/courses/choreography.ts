@@ -8,7 +8,7 @@ export const parcels = choreography("parcels", {
   within: "1d",
 })
   .broadcast("Fee", { by: "shop", schema: text(), once: true })
-  .rec("Next", { atMost: 200 }, (loop) =>
+  .rec("Next", /* @allow AURA1433 */ { atMost: 200 }, (loop) =>
     loop.choice("More | Stop", {
       by: "shop",
       branches: {

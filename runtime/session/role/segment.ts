@@ -1,7 +1,7 @@
 /**
- * Derives the session of a stream's segment. A stream is a loop without a bound, and runs in
+ * Derives the sessions of a loop's segments. A stream, or a bounded loop with checkpoints, runs in
  * segments with a fixed number of iterations, so that old ones can be dropped. Segment 0 runs in
- * the session where the stream begins, and each later one is nested in that session.
+ * the session where the loop begins, and each later one is nested in that session.
  */
 import { present } from "../../../dsl/support/defined-fields.ts";
 import type { Stream } from "../../../dsl/projection/script.ts";
@@ -9,7 +9,8 @@ import { idOf } from "../../event/session.ts";
 import type { Session } from "../../event/session.ts";
 import { decode, encode } from "../../value/cbor.ts";
 import { sessionOn } from "../journal/opened-session.ts";
-import type { RoleEnv } from "../role/role-env.ts";
+import { calleesOf } from "./callees.ts";
+import type { RoleEnv } from "./role-env.ts";
 
 /** The signed fields of a session's origin that a segment copies, or that link it to its caller. */
 interface OriginFields {
@@ -30,9 +31,10 @@ interface OriginFields {
  * @param base the session in which the stream begins
  */
 export function segmentOf(base: Session, stream: Stream, index: number): Session {
-  const { loop, roles: all, optional = [] } = stream;
-  // Two lists: the roles whose ends decide the segment's outcome, and all roles that take part.
-  const roles = [all.filter((role) => !optional.includes(role)), all];
+  const { loop, roles: all, optional = [], isBounded } = stream;
+  // The roles whose ends decide the segment's outcome, all roles that take part, and in a bounded
+  // loop those that are never left behind.
+  const roles = [all.filter((role) => !optional.includes(role)), all, ...(isBounded ? [all] : [])];
   const { expires: _, ...inherited } = base;
   const { id: parent, protocol, digest, groupKey } = base;
   const { params, cast } = decodeOrigin(base);
@@ -41,6 +43,43 @@ export function segmentOf(base: Session, stream: Stream, index: number): Session
   const origin = Object.freeze({ kind: "called", bytes } as const);
   const segment = { of: parent, loop, index, roles };
   return Object.freeze({ ...inherited, id: idOf(origin), origin, segment });
+}
+
+/** A segment of a bounded loop, other than the first. */
+export interface LaterSegment {
+  readonly session: Session;
+  readonly loop: string;
+  /** The loop's iteration at which the segment begins. */
+  readonly firstTurn: number;
+}
+
+/**
+ * Returns the later segments of a session's bounded loop that the ledger still has, oldest first. A
+ * session runs at most one such loop.
+ */
+export function laterSegments({
+  ledger,
+  session,
+  scripts,
+}: Pick<RoleEnv, "ledger" | "session" | "scripts">): readonly LaterSegment[] {
+  if (session.segment !== undefined) return [];
+  const streams = Object.values(scripts).flatMap((script) => script.streams ?? []);
+  const loops = new Map(streams.flatMap((each) => (each.isBounded ? [[each.loop, each]] : [])));
+  // The scope of an ended call has the call's id, but its caller's origin.
+  const base = loops.size > 0 && "state" in ledger ? sessionOn(ledger, session.id) : undefined;
+  if (base === undefined) return [];
+  return [...loops.values()]
+    .flatMap((stream) =>
+      calleesOf(ledger, base.id, stream.loop)
+        // Any participant can open a session that claims to be a segment.
+        .filter((each) => each.session.id === segmentOf(base, stream, each.iteration).id)
+        .map((each) => ({
+          session: each.session,
+          loop: stream.loop,
+          firstTurn: each.iteration * stream.length,
+        })),
+    )
+    .toSorted((a, b) => a.firstTurn - b.firstTurn);
 }
 
 /**
