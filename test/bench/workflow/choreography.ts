@@ -22,7 +22,34 @@ export const interview = choreography("interview", {
   params: z.object({ filled: z.int() }),
   within: "7d",
 })
-  .rec("Next", { atMost: 2000 }, (loop) =>
+  .rec("Next", /* @allow AURA1433 */ { atMost: 2000 }, (loop) =>
+    loop.choice("Fill | Ask | End", {
+      by: "clerk",
+      branches: {
+        Fill: (b) =>
+          b
+            .send("Fill", { by: "clerk", to: "person" })
+            .send("Got", { by: "person", to: "clerk", schema: z.int() })
+            .again("Next"),
+        Ask: (b) =>
+          b
+            .send("Ask", { by: "clerk", to: "person" })
+            .send("Say", { by: "person", to: "clerk", schema: z.int() })
+            .again("Next"),
+        End: (b) => b.send("End", { by: "clerk", to: "person" }),
+      },
+    }),
+  )
+  .returns("nothing");
+
+/** The same with checkpoints. */
+export const survey = choreography("survey", {
+  roles: { clerk: one, person: one },
+  session: "rec Next { { Fill . Got . Next | Ask . Say . Next | End } }",
+  params: z.object({ filled: z.int() }),
+  within: "7d",
+})
+  .rec("Next", { atMost: 2000, checkpointEvery: 8 }, (loop) =>
     loop.choice("Fill | Ask | End", {
       by: "clerk",
       branches: {

@@ -6,6 +6,7 @@ import type { ServeLimits, WorkflowService } from "../../../hosts/server/index.t
 import { median } from "../timing.ts";
 import { diary } from "./generated/diary.protocol.ts";
 import { interview } from "./generated/interview.protocol.ts";
+import { survey } from "./generated/survey.protocol.ts";
 import { vote } from "./generated/vote.protocol.ts";
 
 type Service = Pick<WorkflowService, "prompts" | "close"> & {
@@ -40,6 +41,16 @@ const SHAPES: readonly Shape[] = [
     sizes: [10, 1000],
     open: (settings) => {
       const service = serve(interview, { ...loop, ...settings });
+      return Object.assign(service, {
+        begin: (id: string, filled: number) => service.start({ id, params: { filled } }),
+      });
+    },
+  },
+  {
+    name: "a loop with checkpointEvery: 8, at iterations",
+    sizes: [10, 1000],
+    open: (settings) => {
+      const service = serve(survey, { ...loop, ...settings });
       return Object.assign(service, {
         begin: (id: string, filled: number) => service.start({ id, params: { filled } }),
       });
