@@ -10,6 +10,7 @@ import { project } from "../../dsl/projection/project.ts";
 import { changedBody } from "../../dsl/projection/script.ts";
 import { recursionsOf } from "../../dsl/projection/iterations.ts";
 import type { Recursion, Script, ScriptBody } from "../../dsl/projection/script.ts";
+import { present } from "../../dsl/support/defined-fields.ts";
 import { isComputedStep } from "../../runtime/event/computed.ts";
 import { CONTINUED } from "../../runtime/event/continued.ts";
 import { recordStep } from "../../runtime/event/record.ts";
@@ -19,6 +20,7 @@ import type { End } from "../../runtime/simulator/index.ts";
 import { Chance } from "../../runtime/simulator/world/chance.ts";
 import { strategies, strategyNames } from "../../runtime/simulator/world/strategies.ts";
 import { GaveUp } from "../runtime/scripts.ts";
+import { WITH_CHECKPOINTS, shortSegments } from "./checkpoints.ts";
 import { valueText } from "./steps.ts";
 import { Reference, pinning, wordsOf } from "./reference.ts";
 
@@ -27,14 +29,16 @@ type Scripts = Readonly<Record<string, Script>>;
 export const players = { p: "alice", q: "bob", r: "carol", f: ["dave", "erin"] } as const;
 
 /** The scripts of all roles, as the generator writes them. */
-export function scriptsOf(global: Global): Scripts {
+export function scriptsOf(global: Global, withCheckpoints = WITH_CHECKPOINTS): Scripts {
+  const segments = withCheckpoints ? shortSegments(global) : undefined;
   return Object.fromEntries(
     Object.keys(global.roles).map((role) => {
       // What is projected from live code is a script, but for its calls.
       const steps = changedBody(project(global, role) as ScriptBody, linked);
       const recursions = recursionsOf(global, steps) as readonly Recursion[];
       const digest = "00".repeat(32);
-      const script = { protocol: global.name, role, digest, abort: GaveUp, steps, recursions };
+      const plain = { protocol: global.name, role, digest, abort: GaveUp, steps, recursions };
+      const script = { ...plain, ...present({ streams: segments?.get(role) }) };
       const dates = datesOf(global) as Readonly<Record<string, StepDate>>;
       return [role, Object.keys(dates).length === 0 ? script : { ...script, dates }];
     }),

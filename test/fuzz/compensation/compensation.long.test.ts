@@ -13,6 +13,7 @@ import type { TimeSource } from "../../../runtime/time/time-source.ts";
 import { checkGlobal } from "../../../dsl/check/check.ts";
 import { seedOfRun, sized } from "../../seed.ts";
 import { isBlurred } from "../blurred.ts";
+import { lacksCheckpoints } from "../checkpoints.ts";
 import { randomCaller, randomChoreography } from "../choreography.ts";
 import { players, scriptsOf } from "../play.ts";
 
@@ -126,10 +127,11 @@ function withUndo(script: Script, bookings: Bookings, seed: number, place: Place
   return { ...script, format: FORMAT, steps: changedBody(script.steps, (b) => b.map(changed)) };
 }
 
-function programOf(seed: number) {
+function programOf(seed: number, withCheckpoints: boolean) {
   for (let attempt = 0; ; attempt += 1) {
     const global = (seed % 2 === 0 ? randomChoreography : randomCaller)(seed * 64 + attempt);
-    if (checkGlobal(global).length === 0 && !isBlurred(global)) return global;
+    const isValid = checkGlobal(global).length === 0 && !isBlurred(global);
+    if (isValid && !lacksCheckpoints(global, withCheckpoints)) return global;
   }
 }
 
@@ -155,51 +157,60 @@ function faultsIn(
   ];
 }
 
-it("keeps all side effects of a session or undoes all", async () => {
-  const first = seedOfRun();
-  const seen = new Set<string>();
-  for (
-    let seed = first;
-    seed < first + Number(process.env["PROGRAMS"] ?? sized(60, 3000));
-    seed++
-  ) {
-    const [global, bookings, chance] = [
-      programOf(seed),
-      new Bookings(seed),
-      new Chance(seed, "end"),
-    ];
-    const plain = scriptsOf(global);
-    const scripts = Object.fromEntries(
-      Object.entries(plain).map(([role, script]) => [
-        role,
-        withUndo(script, bookings, seed, { role, scripts: plain, isInOptionalCall: false }),
-      ]),
-    );
-    const participants = Object.fromEntries(Object.entries(players).filter(([r]) => r in scripts));
-    const trial: Trial = {
-      scripts,
-      begin: () => ({
-        participants,
-        inputs: ({ id }, time) => (bookings.clocks.set(id, time), {}),
-        cancels: () => (chance.happens(0.1) ? chance.below(8) : undefined),
-      }),
-    };
-    // A role that cannot record its abort resumes later, which takes a `Home`.
-    const faults = faultKinds.filter((kind) => kind !== "corrupt" && kind !== "full");
-    const scenario = swarm(seed, { devices: 5, threshold: 5, faults });
-    const { ends, broken, trace } = await runScenario(trial, scenario);
-    const required = Object.keys(scripts).filter((role) => isRequired(role, scripts, participants));
-    const story = trace.map(({ epoch, device, text }) => `${epoch} ${device} ${text}`).join("; ");
-    // A fault can outlast the 300 epochs for which a simulated role waits in doubt.
-    const isCutOff = trace.some(
-      ({ epoch, text }) => epoch >= 300 && /again$|^can receive|^resumes|^restarts/.test(text),
-    );
-    const others = broken.filter(({ property }) => property !== "reasons").map(({ what }) => what);
-    expect(
-      [...faultsIn(ends, required, bookings, isCutOff), ...others],
-      `${seed}: ${global.session}\n${story}`,
-    ).toEqual([]);
-    for (const { isUndone } of bookings.all.values()) seen.add(isUndone ? "undone" : "kept");
-  }
-  expect([...seen].toSorted()).toEqual(["kept", "undone"]);
-});
+it.for([false, true])(
+  "keeps all side effects or undoes all (checkpoints: %s)",
+  async (withCheckpoints) => {
+    const first = seedOfRun();
+    const seen = new Set<string>();
+    for (
+      let seed = first;
+      seed < first + Number(process.env["PROGRAMS"] ?? sized(60, 3000));
+      seed++
+    ) {
+      const [global, bookings, chance] = [
+        programOf(seed, withCheckpoints),
+        new Bookings(seed),
+        new Chance(seed, "end"),
+      ];
+      const plain = scriptsOf(global, withCheckpoints);
+      const scripts = Object.fromEntries(
+        Object.entries(plain).map(([role, script]) => [
+          role,
+          withUndo(script, bookings, seed, { role, scripts: plain, isInOptionalCall: false }),
+        ]),
+      );
+      const participants = Object.fromEntries(
+        Object.entries(players).filter(([r]) => r in scripts),
+      );
+      const trial: Trial = {
+        scripts,
+        begin: () => ({
+          participants,
+          inputs: ({ id }, time) => (bookings.clocks.set(id, time), {}),
+          cancels: () => (chance.happens(0.1) ? chance.below(8) : undefined),
+        }),
+      };
+      // A role that cannot record its abort resumes later, which takes a `Home`.
+      const faults = faultKinds.filter((kind) => kind !== "corrupt" && kind !== "full");
+      const scenario = swarm(seed, { devices: 5, threshold: 5, faults });
+      const { ends, broken, trace } = await runScenario(trial, scenario);
+      const required = Object.keys(scripts).filter((role) =>
+        isRequired(role, scripts, participants),
+      );
+      const story = trace.map(({ epoch, device, text }) => `${epoch} ${device} ${text}`).join("; ");
+      // A fault can outlast the 300 epochs for which a simulated role waits in doubt.
+      const isCutOff = trace.some(
+        ({ epoch, text }) => epoch >= 300 && /again$|^can receive|^resumes|^restarts/.test(text),
+      );
+      const others = broken
+        .filter(({ property }) => property !== "reasons")
+        .map(({ what }) => what);
+      expect(
+        [...faultsIn(ends, required, bookings, isCutOff), ...others],
+        `${seed}: ${global.session}\n${story}`,
+      ).toEqual([]);
+      for (const { isUndone } of bookings.all.values()) seen.add(isUndone ? "undone" : "kept");
+    }
+    expect([...seen].toSorted()).toEqual(["kept", "undone"]);
+  },
+);

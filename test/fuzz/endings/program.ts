@@ -8,6 +8,7 @@ import { sha256Hex } from "../../../runtime/crypto/hash.ts";
 import { FORMAT } from "../../../runtime/format.ts";
 import { Chance } from "../../../runtime/simulator/world/chance.ts";
 import { isBlurred } from "../blurred.ts";
+import { lacksCheckpoints } from "../checkpoints.ts";
 import { randomChoreography } from "../choreography.ts";
 import { scriptsOf } from "../play.ts";
 import type { Global } from "../steps.ts";
@@ -29,7 +30,7 @@ export const twoRoles = { p: "one", q: "one" } as const;
 export function randomProgram(seed: number, roles?: Global["roles"]): Program {
   for (let attempt = 0; ; attempt += 1) {
     const global = randomChoreography(seed * 64 + attempt, roles);
-    if (checkGlobal(global).length > 0 || isBlurred(global)) continue;
+    if (checkGlobal(global).length > 0 || isBlurred(global) || lacksCheckpoints(global)) continue;
     const name = `${seed} ${attempt}`;
     const digest = sha256Hex(new TextEncoder().encode(name));
     const plain = Object.entries(scriptsOf(global));

@@ -1,6 +1,7 @@
 /** Random programs end properly between `serve` and `connect`: 100 of them, and 10,000 with `npm run soak`. */
 import { expect, it } from "vitest";
 import { seedOfRun } from "../../seed.ts";
+import { WITH_CHECKPOINTS } from "../checkpoints.ts";
 import { ServedRun } from "./served.ts";
 
 it(
@@ -21,8 +22,8 @@ it(
     }
     console.info(`${count} programs: ${total.effects} effects, ${total.orphans} orphans`);
     expect(found).toEqual([]);
-    // A replay of a few seeds is too small a sample for these proportions.
-    if (count < 20) return;
+    // A replay of a few seeds is too small a sample for these proportions, and loops alone have others.
+    if (count < 20 || WITH_CHECKPOINTS) return;
     expect(total.orphans).toBeGreaterThan(count / 4);
     expect(total.effects).toBeGreaterThan(total.orphans);
   },

@@ -15,15 +15,25 @@ export const note = z.object({ from: z.string() });
 
 /**
  * @param sources each exports a choreography `deal`
+ * @param withCheckpoints adds `checkpointEvery: 1` to the bounded loops of each source that allows it
  * @returns the protocols by their sources
  */
-export async function compile(sources: readonly string[]): Promise<ReadonlyMap<string, Deal>> {
+export async function compile(
+  sources: readonly string[],
+  withCheckpoints = false,
+): Promise<ReadonlyMap<string, Deal>> {
   const cwd = mkdtempSync(join(root, ".fuzz-"));
   const distinct = [...new Set(sources)];
   try {
     const files = distinct.map((source, index) => {
       const file = join(cwd, `${index}/choreography.ts`);
       mkdirSync(join(cwd, `${index}`));
+      const changed = source.replaceAll("{ atMost:", "{ checkpointEvery: 1, atMost:");
+      if (withCheckpoints && changed !== source) {
+        writeFileSync(file, `${PREAMBLE}${changed}\n`);
+        const { refused } = generate({ files: [file], cwd });
+        if (!refused.some(({ message }) => /AURA141[45]/.test(message))) return file;
+      }
       writeFileSync(file, `${PREAMBLE}${source}\n`);
       return file;
     });

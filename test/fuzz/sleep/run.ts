@@ -1,5 +1,6 @@
 /** Plays each story resident and in every form, and compares the plays. */
 import { Chance } from "../../../runtime/simulator/world/chance.ts";
+import { WITH_CHECKPOINTS } from "../checkpoints.ts";
 import { compile } from "../hosts/compile.ts";
 import { Application } from "./application.ts";
 import { coverageOf, overdueCoverageOf } from "./coverage.ts";
@@ -40,21 +41,30 @@ export interface Verdict {
   readonly coverage: readonly string[];
 }
 
-export async function* verdicts(stories: readonly Story[], names = FORMS): AsyncIterable<Verdict> {
-  const protocols = await compile(stories.map(({ contract }) => contract.source));
-  for (const [source, protocol] of protocols)
+/** @param withCheckpoints gives the loops checkpoints in every form, but not in the resident play */
+export async function* verdicts(
+  stories: readonly Story[],
+  names = FORMS,
+  withCheckpoints = WITH_CHECKPOINTS,
+): AsyncIterable<Verdict> {
+  const sources = stories.map(({ contract }) => contract.source);
+  const protocols = await compile(sources);
+  const disturbed = withCheckpoints ? await compile(sources, true) : protocols;
+  for (const [source, plain] of protocols)
     for (const story of stories.filter(({ contract }) => contract.source === source)) {
+      const protocolIn = (form: string) =>
+        (form === "resident" ? undefined : disturbed.get(source)) ?? plain;
       yield* onHost(
         story,
         { forms: SERVED_FORMS, overdue: "overdue" },
         names,
-        (app, form) => new ServiceStage(protocol, app, DEPLOYMENTS[form] ?? "alone"),
+        (app, form) => new ServiceStage(protocolIn(form), app, DEPLOYMENTS[form] ?? "alone"),
       );
       yield* onHost(
         story,
         { forms: FLEET_FORMS, overdue: "fleet overdue" },
         names,
-        (app) => new SimulatedStage(protocol, app),
+        (app, form) => new SimulatedStage(protocolIn(form), app),
       );
     }
 }
@@ -135,11 +145,16 @@ async function repeat<On extends Stage>(
 export async function playAll(
   stories: readonly Story[],
   names = FORMS,
+  withCheckpoints = WITH_CHECKPOINTS,
 ): Promise<{ failed: readonly string[]; covered: ReadonlySet<string> }> {
   const failed: string[] = [];
   const covered = new Set<string>();
   let shown: Story | undefined;
-  for await (const { story, form, failure, coverage } of verdicts(stories, names)) {
+  for await (const { story, form, failure, coverage } of verdicts(
+    stories,
+    names,
+    withCheckpoints,
+  )) {
     for (const each of coverage) covered.add(each);
     if (failure === undefined) continue;
     console.error(

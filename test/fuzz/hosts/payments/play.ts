@@ -1,6 +1,7 @@
 /** Plays payment stories, and checks the books after every move. */
 import assert from "node:assert/strict";
 import { ProtocolError } from "../../../../dsl/errors/errors.ts";
+import { WITH_CHECKPOINTS } from "../../checkpoints.ts";
 import { compile } from "../compile.ts";
 import type { Deal } from "../compile.ts";
 import type { Verdict } from "../run.ts";
@@ -17,14 +18,20 @@ import type { Move, Payment, Story } from "./story.ts";
 /** Seconds that count as "at once". They cover a lease and the start of a process. */
 const AT_ONCE = 30;
 const MAX_ROUNDS = 60;
-const compiled = new Map<string, Deal>();
+const compiledPlain = new Map<string, Deal>();
+const compiledWithCheckpoints = new Map<string, Deal>();
 
-export async function* verdicts(seeds: readonly number[]): AsyncIterable<Verdict> {
+export async function* verdicts(
+  seeds: readonly number[],
+  withCheckpoints = WITH_CHECKPOINTS,
+): AsyncIterable<Verdict> {
+  const compiled = withCheckpoints ? compiledWithCheckpoints : compiledPlain;
   const stories = seeds.map(storyOf);
   const sources = stories
     .map(({ booking }) => sourceOf(booking))
     .filter((source) => !compiled.has(source));
-  if (sources.length > 0) for (const entry of await compile(sources)) compiled.set(...entry);
+  if (sources.length > 0)
+    for (const entry of await compile(sources, withCheckpoints)) compiled.set(...entry);
   for (const story of stories)
     yield await new Play(story, compiled.get(sourceOf(story.booking)) ?? assert.fail()).verdict();
 }
