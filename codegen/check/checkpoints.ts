@@ -39,14 +39,16 @@ export function checkDeviceState(choreography: SourceChoreography): readonly Sou
 export function replayRisks(choreography: SourceChoreography): readonly Risk[] {
   if (rebuildsDevice(choreography)) return [];
   const { global } = choreography;
-  const addsNoObstacle = (rec: Rec<SourceCode>): boolean =>
-    planStreams(global, (each) => each === rec || isSegmented(each)).obstacles.length ===
-    planStreams(global).obstacles.length;
+  const suggested: Rec<SourceCode>[] = [];
+  const obstaclesWith = (loops: readonly Rec<SourceCode>[]): number =>
+    planStreams(global, (each) => loops.includes(each) || isSegmented(each)).obstacles.length;
   return boundedLoopsIn(choreography).flatMap((rec): Risk | [] => {
     const { atMost } = rec;
     if (isSegmented(rec) || typeof atMost !== "number" || atMost <= SHORT_LOOP) return [];
     const rest = stepsWithin(rec.steps).find(canRest);
-    if (rest === undefined || !addsNoObstacle(rec)) return [];
+    // An author may follow all suggestions, and of two loops in a row only one can have checkpoints.
+    if (rest === undefined || obstaclesWith([...suggested, rec]) > obstaclesWith([])) return [];
+    suggested.push(rec);
     return {
       code: "AURA1433",
       step: rec,

@@ -124,6 +124,17 @@ it.each([
   expect([errors, warnings.some((text) => text.endsWith("(AURA1433)"))]).toEqual([[], isSuggested]);
 });
 
+it("suggests them for only one of two loops in a row", () => {
+  const last = loop("atMost: 500", '.wait("Nap", { at: everyone, epochs: "1d" })', [
+    "Last",
+    "Go",
+    "End",
+  ]);
+  const session = `${RESTING} . rec Last { Nap . { Go . Last | End } }`;
+  const { warnings } = generated(polling(session, [sleeping("atMost: 500"), last]));
+  expect(warnings).toEqual([expect.stringMatching(/step Next: .*AURA1433/)]);
+});
+
 it("suggests none if the loop may rebuild state on device", () => {
   const text = withHeader("device: type<object>()", polling(RESTING, [sleeping("atMost: 500")]));
   expect(generated(text)).toEqual({ warnings: [], errors: [] });
