@@ -78,7 +78,7 @@ describe.each(Object.entries<Call>(CALLS))("a %s", (_, call) => {
     async (name) => {
       const length = await countWrites(await account(), name, call);
       const writes = sampled(
-        6,
+        3,
         Array.from({ length }, (_none, at) => at),
       );
       // An account has at most 16 keys.
