@@ -1,5 +1,6 @@
 /** The model checker, the simulator and the attacks on a bounded loop with checkpoints. */
 import { expect, it } from "vitest";
+import { accepted, rejected } from "../../../dsl/index.ts";
 import {
   attack,
   runScenario,
@@ -40,3 +41,25 @@ it.each(VARIANTS)("attacks the steps of the last iteration and after it %s", asy
   const [repeated] = await attack(trial, { only: "bar:repeat:Close" });
   expect(repeated?.noticed.join()).toContain("WrongBranch");
 });
+
+it.each(VARIANTS)(
+  "keeps the blame of an earlier iteration in the outcome %s",
+  async (_, variant) => {
+    const trial = trialOf({
+      scripts: variant(poll).scripts,
+      actions: {
+        chair: {
+          "Ask | End": ({ turn }) => (turn < 6 ? "Ask" : "End"),
+          Vote: { accept: (vote) => (vote === 1 ? accepted : rejected("not a vote")) },
+        },
+        member: { Vote: ({ turn, self }) => (turn === 2 && self === "bob" ? 0 : 1) },
+      },
+      begin: () => ({ participants: { chair: "alice", member: ["bob", "carol", "dave"] } }),
+    });
+    const { ends } = await runScenario(trial, swarm(1, { devices: 4, faults: [] }));
+    expect(ends.find(({ role }) => role === "chair")).toMatchObject({
+      result: 6,
+      blamed: [{ device: "bob" }],
+    });
+  },
+);
