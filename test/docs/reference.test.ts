@@ -166,6 +166,7 @@ it("every source file that CONTRIBUTING.md names by a partial path exists", () =
   const files = [...sourceFolders, "test"].flatMap((folder) =>
     readdirSync(folder, { recursive: true, encoding: "utf8" }).map((name) => `/${folder}/${name}`),
   );
+  files.push(...readdirSync(".").map((name) => `/${name}`));
   const named = captures(prose("CONTRIBUTING.md"), /`(\w[\w/{},-]*\.ts)`/g).flatMap((path) => {
     const [before = "", choices = "", after = ""] = path.split(/[{}]/);
     return choices.split(",").map((choice) => before + choice + after);
