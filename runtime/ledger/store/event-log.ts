@@ -88,7 +88,15 @@ export class EventLog {
 
   /** Makes all appended events durable. Throws if it cannot, and may then be called again. */
   sync(): void {
-    if (this.#unsynced.length > 0) this.#use((file) => this.#sync(file));
+    if (this.#unsynced.length === 0) return;
+    const isFirstTry = this.#current !== undefined && !this.#closed;
+    try {
+      this.#use((file) => this.#sync(file));
+    } catch (error) {
+      // The events have taken effect, so an error would fail some unrelated write. Try a new file first.
+      if (!isFirstTry) throw error;
+      this.sync();
+    }
   }
 
   /**
@@ -184,10 +192,24 @@ export class EventLog {
     const origin = { ...this.#origin, part: this.#parts, cut: this.cut() };
     const bytes = this.#codec.encode("origin", encodeOrigin(origin));
     this.#parts += 1;
-    file.create(bytes);
+    try {
+      file.create(bytes);
+    } catch (error) {
+      this.#discard(file);
+      throw error;
+    }
     this.#currentBytes = bytes.length;
     this.#lengthsByFile.set(name, bytes.length);
     return file;
+  }
+
+  /** Removes a file that could not be begun, so that retries on a failing disk do not pile them up. */
+  #discard({ path }: RecordFile): void {
+    try {
+      this.#files.remove(path);
+    } catch {
+      // It has no event, and the next opening removes it if it is torn.
+    }
   }
 }
 

@@ -462,15 +462,11 @@ class FolderLedger {
       const hash = eventHash(bytes);
       if (this.ledger.lacks(hash)) events.set(hash, bytes);
     }
+    const keptFiles = contents.events.filter((file) => !toRemove.includes(file));
+    const unsynced = keptFiles.flatMap((file) => this.#syncTail(file, contents));
     this.#log.appendClosed(toRemove.flatMap(({ closed }) => closed));
-    this.#log.append([...events.values()]);
-    const kept = contents.events
-      .filter((file) => !toRemove.includes(file))
-      .map(({ file, bytes }) => ({ file, bytes }));
-    // A killed process may have left events that it had not synced, beyond the listed length.
-    for (const { file, bytes } of kept)
-      if (bytes !== contents.state?.files.find((listed) => listed.file === file)?.bytes)
-        files.sync(at(file));
+    this.#log.append([...events.values(), ...unsynced]);
+    const kept = keptFiles.map(({ file, bytes }) => ({ file, bytes }));
     // Stop listing the files first, or a crash would make them look lost. Their valid lengths still apply.
     if (toRemove.length + leaves.size > 0) this.#writeState(kept, leaves, contents.state?.cut);
     for (const { file, fault } of faulty) {
@@ -490,6 +486,24 @@ class FolderLedger {
     for (const id of this.ledger.sessionsInMemory()) if (!copied.has(id)) this.#staleCopies.add(id);
     this.#writeState(kept);
     return kept;
+  }
+
+  /**
+   * Syncs a log that is longer than listed, as a killed process leaves it. Returns the deferred
+   * events at its end, to be written again: if their sync has failed before, this one does nothing.
+   */
+  #syncTail(
+    { file, bytes, events }: FolderContents["events"][number],
+    { state }: FolderContents,
+  ): readonly Uint8Array[] {
+    let unlisted = bytes - (state?.files.find((listed) => listed.file === file)?.bytes ?? 0);
+    if (unlisted > 0) this.#files.sync(`${this.#folder}/${file}`);
+    const last = events.findLastIndex((each) => {
+      const event = unlisted > 0 ? this.ledger.find(eventHash(each)) : undefined;
+      unlisted -= each.length;
+      return event === undefined || !this.#mayDeferSync(event);
+    });
+    return events.slice(last + 1);
   }
 
   #has(file: string): boolean {

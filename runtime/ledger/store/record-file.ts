@@ -125,7 +125,7 @@ export class RecordFile {
     this.sync();
   }
 
-  /** Appends a record that is durable only after `sync`. Read such a file with `defersSync`. */
+  /** Appends a record that is durable only after `sync`. A power cut can tear all such records: see `readRecords`. */
   appendUnsynced(record: Uint8Array): void {
     this.#files.append(this.path, record);
   }

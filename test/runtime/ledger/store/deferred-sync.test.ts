@@ -50,6 +50,20 @@ function begin(disk = new SimulatedDisk(), defersSync = true, history = SHORT) {
   return { disk, source, store, receive, write, surviving };
 }
 
+/** Unlike a planned error, this one is followed by no other fault. */
+function failNextSync(disk: SimulatedDisk): void {
+  const sync = disk.sync.bind(disk);
+  disk.sync = (path) => {
+    disk.sync = sync;
+    disk.plan = { at: disk.calls, kind: "error" };
+    try {
+      sync(path);
+    } finally {
+      disk.plan = undefined;
+    }
+  };
+}
+
 type Begun = ReturnType<typeof begin>;
 
 test("a peer's session event is not synced on arrival", () => {
@@ -133,11 +147,36 @@ test("a full disk refuses a new event, and keeps the deferred ones", () => {
 test("a failed sync is not trusted again: the events are written to a new file", () => {
   const { disk, store, receive, surviving } = begin();
   const hash = receive();
-  disk.plan = { at: disk.calls, kind: "error" };
-  expect(store.ledger.syncDeferred).toThrow(expect.objectContaining({ code: "Storage" }));
-  disk.plan = undefined;
+  failNextSync(disk);
   store.ledger.syncDeferred?.();
   expect(surviving(hash)).toEqual([hash]);
+});
+
+/** A sync has failed, and the disk was too full for a new log. */
+function afterFailedSync() {
+  const begun = begin();
+  const { disk, store } = begun;
+  const hash = begun.receive();
+  failNextSync(disk);
+  disk.isFull = true;
+  expect(store.ledger.syncDeferred).toThrow(expect.objectContaining({ code: "Storage" }));
+  disk.isFull = false;
+  return { ...begun, hash };
+}
+
+test("a later sync writes the events of a failed one again", () => {
+  const { store, hash, surviving } = afterFailedSync();
+  store.ledger.syncDeferred?.();
+  expect(surviving(hash)).toEqual([hash]);
+});
+
+test("so does the next opening, although it can still read them from the old file", () => {
+  const { disk, hash } = afterFailedSync();
+  disk.lock = () => () => undefined;
+  open(disk);
+  disk.reboot();
+  const { ledger, report } = open(disk);
+  expect([ledger.get(hash)?.hash, report.lost]).toEqual([hash, 0]);
 });
 
 test.each(["power", "error"] as const)(
