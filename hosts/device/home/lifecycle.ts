@@ -34,6 +34,7 @@ import type { DeviceNetwork } from "../network/network.ts";
 import type { RelayConnection } from "../network/relay.ts";
 import type { ChannelState } from "../network/channel/account-channel.ts";
 import type { Backlog } from "../../../runtime/wait/backlog.ts";
+import { trySync } from "../../../runtime/ledger/try-sync.ts";
 import { AccountBacklog } from "./backlog.ts";
 import { CatchUp } from "./catch-up.ts";
 import { downloadRelayClient } from "./downloads.ts";
@@ -404,10 +405,11 @@ export class OpenDevice {
    */
   async mayComplete<T>(operation: Promise<T>): Promise<T> {
     try {
-      return await whenWritten(this.storage.disk.files, operation).finally(
-        this.ledger.syncDeferred,
-      );
+      const result = await whenWritten(this.storage.disk.files, operation);
+      this.ledger.syncDeferred?.();
+      return result;
     } catch (error) {
+      trySync(this.ledger);
       const isStorage = error instanceof ProtocolError && error.code === "Storage";
       // A restored device's `Storage` error is rethrown unchanged, since it refuses before writing
       // anything.

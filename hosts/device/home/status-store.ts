@@ -15,6 +15,7 @@
 import { present } from "../../../dsl/support/defined-fields.ts";
 import { equalBytes } from "../../../runtime/crypto/hash.ts";
 import { encode } from "../../../runtime/value/cbor.ts";
+import { trySync } from "../../../runtime/ledger/try-sync.ts";
 import type { OpenDevice } from "./lifecycle.ts";
 import type { Losses } from "./lost.ts";
 import { StatusPromise } from "./status-promise.ts";
@@ -162,7 +163,9 @@ export class StatusStore {
       this.#isStale &&= !this.#isUpToDate();
       if (text === this.#publishedJson && isUnmodified(this.#current.value, text))
         return this.#current.value;
-      open.ledger.syncDeferred?.();
+      // While the disk fails, the last status stands. The first has none to fall back on.
+      if (this.#publishedJson === "") open.ledger.syncDeferred?.();
+      else if (!trySync(open.ledger)) return this.#current.value;
       if (!open.isClosed) this.#publish(status, text);
       return status;
     } finally {

@@ -6,6 +6,7 @@
  */
 import type { HistoryEntry, MessageStatus } from "../../../dsl/application/history.ts";
 import { CONTINUED } from "../../event/continued.ts";
+import { trySync } from "../../ledger/try-sync.ts";
 import type { Message } from "./message.ts";
 import { HistoryReader } from "./reader.ts";
 import type { HistorySource } from "./reader.ts";
@@ -84,6 +85,7 @@ export class HistoryFeed {
 
 function refreshStatus(shown: YieldedMessage): MessageStatus {
   const { reader, message } = shown;
-  if (reader.isKept(message)) shown.status = reader.statusOf(message);
+  if (reader.isKept(message) && trySync(reader.source.ledger))
+    shown.status = reader.statusOf(message);
   return shown.status;
 }

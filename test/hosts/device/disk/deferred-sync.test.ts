@@ -1,6 +1,7 @@
 /** A device syncs its peers' session events late, but before anything depends on them. */
 import { expect, it, onTestFinished } from "vitest";
 import { openDevices } from "../../../../hosts/device/home/lifecycle.ts";
+import type { Home } from "../../../../hosts/device/index.ts";
 import { hear, protocolOf, say, scriptOf } from "../../../runtime/scripts.ts";
 import { LOGIN, MAIL, Scene, of } from "../account/scene.ts";
 import { Shop } from "../home/shop.ts";
@@ -42,11 +43,12 @@ it("publishes one new sealing key for a session in which it plays two roles", as
 });
 
 /** An order has just completed, and a third device has only watched it. */
-async function watched() {
+async function watched(prepare?: (home: Home) => Promise<unknown>) {
   const shop = await Shop.create("account");
   const { world } = shop;
   const home = await world.add("customer", "watcher");
   await world.settle();
+  if (prepare !== undefined) await world.run(prepare(home));
   const device = world.device("watcher");
   const watch = new LogWatch(device);
   onTestFinished(() => expect(watch.violations).toEqual([]));
@@ -108,6 +110,39 @@ it("holds its messages while the sync fails, says so once, and then sends them i
   await world.pass(2);
   expect(received).toEqual([1, 2, 3]);
   expect(await storedStatus()).toBe("Completed");
+});
+
+it("keeps its last status, and piles up no logs, while the sync fails", async () => {
+  const { world, home, device } = await watched((each) => each.status());
+  const logs = () =>
+    [...(device.disk.backup().folders.get("/aura/ledger")?.keys() ?? [])].filter(isLog);
+  const before = logs();
+  expect(before).toHaveLength(1);
+  device.failsWrite = (operation, path) => operation === "sync" && isLog(path);
+  home.network.connect("shop").send(Uint8Array.of(1));
+  await world.pass(30);
+  expect(logs()).toEqual(before);
+  await world.close("shop");
+  await world.pass(3);
+  expect(await world.run(home.status())).toMatchObject({ standing: "voter" });
+  await expect(world.run(home.derive(MAIL))).rejects.not.toMatchObject({ code: "Storage" });
+  device.failsWrite = () => false;
+});
+
+it.each([
+  ["shop", 0],
+  ["shop", 1],
+  ["customer", 2],
+])("completes a session although the sync of the %s's log fails once, at %i", async (name, at) => {
+  const shop = await Shop.create("account");
+  const { world } = shop;
+  let syncs = 0;
+  world.device(name).failsWrite = (operation, path) =>
+    operation === "sync" && isLog(path) && syncs++ === at;
+  shop.serve();
+  await world.run(shop.order().result);
+  expect(syncs).toBeGreaterThan(at);
+  expect(shop.charges).toHaveLength(1);
 });
 
 it("syncs before a side effect, a history entry and the result", async () => {
