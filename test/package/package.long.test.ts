@@ -105,7 +105,9 @@ describe("the built package", () => {
           "examples",
           "package.json",
         ],
-        ...[...publishedFolders, "cli", "node", "index.js", "index.d.ts"].map((folder) => `dist/${folder}`),
+        ...[...publishedFolders, "cli", "node", "index.js", "index.d.ts"].map(
+          (folder) => `dist/${folder}`,
+        ),
       ]),
     );
   });
