@@ -8,27 +8,31 @@ import { median, row } from "./timing.ts";
 
 const ROUNDS = 11;
 
+const MODULES: Readonly<Record<string, string>> = {
+  "aura-choreography": "./dist/index.js",
+  "aura-choreography/server": "./dist/hosts/server/index.js",
+  "aura-choreography/client": "./dist/hosts/client/index.js",
+  "aura-choreography/dsl": "./dist/dsl/index.js",
+};
+
 export function benchImport(print: (line: string) => void): void {
   const release = releaseFolder(print);
-  for (const name of ["", "/server", "/client", "/dsl"].map((path) => `aura-choreography${path}`)) {
+  for (const [name, module] of Object.entries(MODULES)) {
     const rounds = Array.from({ length: ROUNDS }, () => ({
       ours: importMs(name, ownFolder),
-      other:
-        release !== undefined
-          ? importMs(name, release)
-          : importMs(name, ownFolder, "--conditions=module"),
+      other: importMs(release === undefined ? module : name, release ?? ownFolder),
     }));
     const baseline = median(rounds.map(({ other }) => other));
-    print(row(release !== undefined ? "BENCH_RELEASE" : "separate modules", baseline, baseline));
+    print(row(release === undefined ? "separate modules" : "BENCH_RELEASE", baseline, baseline));
     print(row(name, median(rounds.map(({ ours }) => ours)), baseline));
   }
 }
 
-function importMs(name: string, cwd: string, ...flags: readonly string[]): number {
+function importMs(name: string, cwd: string): number {
   const program = `
     const start = performance.now();
     await import("${name}");
     console.log(performance.now() - start);`;
-  const words = [...flags, "--input-type=module", "--eval", program];
+  const words = ["--input-type=module", "--eval", program];
   return Number(execFileSync(process.execPath, words, { cwd, encoding: "utf8" }));
 }
