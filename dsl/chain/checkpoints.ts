@@ -4,6 +4,7 @@
  */
 import type { TurnContext } from "../model/action.ts";
 import type { HeadType } from "../model/global-type.ts";
+import type { Secret } from "../model/secret.ts";
 import type { HeldLock } from "./locks.ts";
 
 type Digit = 0 | 1 | 2 | 3 | 4 | 5 | 6 | 7 | 8 | 9;
@@ -17,12 +18,34 @@ type IsLength<Text extends string> = Text extends "1000"
       : false
     : false;
 
+/** `true` if `T` has a function or a method that a checkpoint cannot store. Otherwise `never`. */
+type HasMethod<T, Depth extends string = ""> = unknown extends T
+  ? never
+  : T extends string | number | bigint | boolean | null | undefined | void | Uint8Array | Date
+    ? never
+    : T extends (...given: never) => unknown
+      ? true
+      : Depth extends "........"
+        ? never
+        : HasMethod<PartOf<T>, `${Depth}.`>;
+
+type PartOf<T> =
+  T extends Secret<infer Value>
+    ? Value
+    : T extends ReadonlyMap<infer Key, infer Value>
+      ? Key | Value
+      : T extends ReadonlySet<infer Item> | readonly (infer Item)[]
+        ? Item
+        : T[keyof T];
+
 /** `Label`, or an error message if the loop cannot have a checkpoint after every `Every` iterations. */
-export type CheckpointedLabel<H extends HeadType, Open, Every extends number, Label> =
+export type CheckpointedLabel<H extends HeadType, Open, Every extends number, Last, Label> =
   false extends IsLength<`${Every}`>
     ? "checkpointEvery is not a number literal from 1 to 1000: write one, such as 8"
     : H["own"] extends TurnContext
       ? "a loop inside another loop cannot have checkpoints: put it into a choreography of its own and call that, or remove checkpointEvery"
       : [Extract<Open, HeldLock<string>>] extends [never]
-        ? Label
+        ? [HasMethod<Last>] extends [never]
+          ? Label
+          : "a checkpoint stores last as plain data, without functions or class instances: convert the value, or remove checkpointEvery"
         : "a loop under a lock cannot have checkpoints: put it into a choreography of its own and call that, or remove checkpointEvery";

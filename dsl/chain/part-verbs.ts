@@ -391,7 +391,7 @@ export interface RecVerb<
     const Every extends number = never,
   >(
     label: "checkpointEvery" extends Given
-      ? CheckpointedLabel<H, Open, Every, LoopLabel<Rest, Given, B, L, Last>>
+      ? CheckpointedLabel<H, Open, Every, Last, LoopLabel<Rest, Given, B, L, Last>>
       : LoopLabel<Rest, Given, B, L, Last>,
     options: OptionsOf<"rec", OptionNames["rec"], Given> & RecOptions<Most, Last, Every>,
     body: (

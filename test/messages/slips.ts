@@ -264,8 +264,12 @@ const samples: readonly Sample[] = [
     session: "rec Loop { Ask . { Yes . Loop | No } }",
     verb: "rec",
     label: "Loop",
-    options: { atMost: ["3", '"often"'], last: ["type<{ Ask: { text: string } }>()", "5"] },
-    optional: ["last"],
+    options: {
+      atMost: ["3", '"often"'],
+      checkpointEvery: ["8", "0"],
+      last: ["type<{ Ask: { text: string } }>()", "5"],
+    },
+    optional: ["checkpointEvery", "last"],
     after: `, (turn) => turn
     .broadcast("Ask", { by: "chair", event: Asked, payload: ask, within: 5 })
     .choice("Yes | No", { by: "chair", decide: () => "No", branches: {

@@ -23,6 +23,32 @@ expectError(once.rec("X", { atMost: 9, checkpointEvery: "8" }, (b) => b.send("A"
 expectError(once.rec("X", { atMost: 9, checkpointEvery: computed }, (b) => b.send("A", send)));
 expectError(once.rec("X", { checkpointEvery: 8 }, (b) => b.send("A", send)));
 
+declare class Money {
+  readonly cents: number;
+  plus(other: Money): Money;
+}
+const every = { atMost: 9, checkpointEvery: 8 } as const;
+type Plain = { at: Date; sums: Map<string, bigint[]>; tags: Set<string>; key?: Uint8Array };
+declare const plain: Plain;
+declare const money: Money;
+const local = choreography("local", { ...head, session: "rec X { A }" });
+local.rec("X", { ...every, last: type<{ A: Plain }>() }, (b) =>
+  b.local("A", { at: "a", action: () => plain }),
+);
+local.rec("X", { atMost: 9, last: type<{ A: Money }>() }, (b) =>
+  b.local("A", { at: "a", action: () => money }),
+);
+expectError(
+  local.rec("X", { ...every, last: type<{ A: Money }>() }, (b) =>
+    b.local("A", { at: "a", action: () => money }),
+  ),
+);
+expectError(
+  local.rec("X", { ...every, last: type<{ A: { all: Money[] } }>() }, (b) =>
+    b.local("A", { at: "a", action: () => ({ all: [money] }) }),
+  ),
+);
+
 const nested = choreography("nested", { ...head, session: "rec X { rec Y { A } }" });
 nested.rec("X", { atMost: 9, checkpointEvery: 2 }, (x) =>
   x.rec("Y", { atMost: 9 }, (y) => y.send("A", send)),

@@ -83,19 +83,33 @@ export function readCheckpoint(env: RoleEnv, stream: Stream): Checkpoint {
   const { last, ...rest } = parse(env.secret.journal.recovered(checkpointKey(env, stream)) ?? "");
   const values = Object.entries(last).map(([label, snapshot]) => {
     if (snapshot !== null) return [label, restore(snapshot)] as const;
-    throw new ProtocolError({
-      code: "InvalidState",
-      what: `the stream cannot resume, because last.${label} is not plain data`,
-      todo: "Let the steps that last names give plain data, without functions or class instances",
-      where: placeOf(env, stream.loop),
-    });
+    throw notPlain("the stream cannot resume", label, placeOf(env, stream.loop));
   });
   return { ...rest, last: Object.fromEntries(values) };
 }
 
+function notPlain(
+  problem: string,
+  label: string,
+  where: ReturnType<typeof placeOf>,
+): ProtocolError {
+  return new ProtocolError({
+    code: "InvalidState",
+    what: `${problem}, because last.${label} is not plain data`,
+    todo: "Let the steps that last names give plain data, without functions or class instances",
+    where,
+  });
+}
+
+/**
+ * @throws ProtocolError `InvalidState` if a bounded loop's value cannot be journalled, so that a
+ * test without a restart shows it. A stream with such a value runs until it has to resume
+ */
 export function* writeCheckpoint(env: RoleEnv, stream: Stream, checkpoint: Checkpoint): Task<void> {
   const last = Object.entries(checkpoint.last).map(([label, value]) => {
     const snapshot = snapshotOf(value);
+    if (typeof snapshot !== "string" && stream.isBounded)
+      throw notPlain("the loop cannot make a checkpoint", label, placeOf(env, stream.loop));
     return [label, typeof snapshot === "string" ? snapshot : null] as const;
   });
   const entry: Stored = { ...checkpoint, last: Object.fromEntries(last) };

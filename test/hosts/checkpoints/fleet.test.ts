@@ -1,5 +1,7 @@
 /** A bounded loop means the same with and without checkpoints, among peers and with a server. */
 import { describe, expect, it } from "vitest";
+import { changedBody } from "../../../dsl/projection/script.ts";
+import type { ScriptNode } from "../../../dsl/projection/script.ts";
 import { ask } from "../../../hosts/server/index.ts";
 import { fleet } from "../../../runtime/simulator/testing.ts";
 import { poll } from "../../contracts/checkpoints/generated/poll.protocol.ts";
@@ -127,4 +129,34 @@ describe.each(VARIANTS)("%s", (_, variant) => {
     await devices.online("c");
     expect(await runs.c.result).toBe(20);
   });
+});
+
+it("fails at the first checkpoint if last has a class instance, also without a restart", async () => {
+  const { bar } = tab.scripts;
+  const carrying = (each: object) => ({ ...each, last: ["Sum", "Charge"] });
+  // A `once` step could not return such a value.
+  const changed = (node: ScriptNode) =>
+    node.label === "Charge"
+      ? { ...node, once: false }
+      : node.instruction === "Loop"
+        ? carrying(node)
+        : node;
+  const steps = changedBody(bar.steps, (body) => body.map(changed) as ScriptNode[]);
+  const scripts = {
+    ...tab.scripts,
+    bar: { ...bar, steps, recursions: bar.recursions.map(carrying) },
+  };
+  const charges: number[] = [];
+  const Charge = ({ turn }: { turn: number }) => (charges.push(turn), new URL("a:"));
+  const actions = { bar: { ...new Bar(9).actions(), Charge }, guest };
+  const { runs } = await fleet("bar", "ann").start({ ...tab, scripts } as typeof tab, {
+    participants,
+    params: { limit: 20 },
+    actions: actions as never,
+  });
+  await expect(runs.bar.result).rejects.toThrow(
+    /cannot make a checkpoint, because last.Charge is not plain data/,
+  );
+  await expect(runs.ann.result).rejects.toMatchObject({ code: "Aborted" });
+  expect(charges).toEqual(upTo(4));
 });

@@ -1,5 +1,5 @@
 /** Mistakes with `checkpointEvery`. */
-import { choreography, many, one } from "../../../dsl/index.ts";
+import { choreography, many, one, type } from "../../../dsl/index.ts";
 
 const head = { roles: { a: one, b: many }, within: 9 };
 const send = { by: "a", to: "b" } as const;
@@ -23,3 +23,6 @@ const roles = { a: "a", b: "b" } as const;
 choreography("locked", { ...head, session: "Take . rec X { A } . Give" })
   .acquire("Take", { lock: "door", choreography: take, roles, params: () => ({}) })
   .rec("X", { atMost: 9, checkpointEvery: 2 }, (b) => b.send("A", send)); // mistake
+
+const carrying = { atMost: 9, checkpointEvery: 2, last: type<{ A: URL }>() } as const;
+once.rec("X", carrying, (b) => b.local("A", { at: "a", action: () => new URL("a:") })); // mistake
