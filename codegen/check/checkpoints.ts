@@ -1,6 +1,7 @@
 /**
  * The checks of `checkpointEvery` that need a choreography's source: the error for state on
- * `device` (AURA1415), and the warning that suggests the option (AURA1433).
+ * `device` (AURA1415), the warning that suggests the option (AURA1433), and that of other state
+ * which a replay rebuilds (AURA1434).
  */
 import { isPassed } from "../../dsl/model/contract.ts";
 import { secondsOf } from "../../dsl/model/duration.ts";
@@ -53,9 +54,22 @@ export function replayRisks(choreography: SourceChoreography): readonly Risk[] {
       code: "AURA1433",
       step: rec,
       what: `a stored session that rests at '${rest.label}' replays up to ${atMost} iterations each time it wakes`,
-      todo: `Add checkpointEvery: ${SUGGESTED_LENGTH}, which changes the digest and leaves old iterations out of the history and the receipt. To keep them, write // @allow AURA1433 in the loop's options`,
+      todo: `Add checkpointEvery: ${SUGGESTED_LENGTH}, which changes the digest. The history then skips to the latest iterations, and the receipt has no message after the first checkpoint. If you need them whole, write // @allow AURA1433 in the loop's options`,
     };
   });
+}
+
+/** Warns that a replay does not rebuild the state of earlier segments, unless the header says that there is none. */
+export function lostStateRisks(choreography: SourceChoreography): readonly Risk[] {
+  if (choreography.rerun === false || rebuildsDevice(choreography)) return [];
+  return boundedLoopsIn(choreography)
+    .filter(isSegmented)
+    .map((rec) => ({
+      code: "AURA1434",
+      step: rec,
+      what: "a role that resumes skips the iterations before its checkpoint, so a total that their actions keep in a closure or an object would be wrong",
+      todo: "Carry such state in last, and then write rerun: false in the header",
+    }));
 }
 
 /** Whether a replay is meant to restore state that actions have left on `device`. */

@@ -606,7 +606,8 @@ export interface RecOptions<Most, Last, Every = number> {
   readonly last?: WrittenAs<"type<T>()", Last>;
   /**
    * Stores a checkpoint after this many iterations, a literal from 1 to 1,000, so that a session that resumes replays only
-   * the iterations since then. Older iterations leave the history and the receipt, and no longer rebuild state on `device`.
+   * the iterations since then. Earlier actions are not called again, so keep state in `last`, as plain data.
+   * The history skips to the latest iterations, and the receipt has no message after the first checkpoint.
    * A stream's default is 64. The number is part of the digest.
    */
   readonly checkpointEvery?: Every;

@@ -26,7 +26,8 @@ function generated(text: string) {
 }
 
 function scriptWith(options: string): string {
-  expect(generated(polling(LOOP, [loop(options)]))).toEqual({ warnings: [], errors: [] });
+  const text = withHeader("rerun: false", polling(LOOP, [loop(options)]));
+  expect(generated(text)).toEqual({ warnings: [], errors: [] });
   return bench.read("generated/poll.clerk.ts");
 }
 
@@ -151,7 +152,7 @@ it("does not fail a command with its suggestion", async () => {
 it("keeps the checkpoints of a fragment", () => {
   const fragment = `import { choreography, one } from "aura-choreography/dsl";
 const fragment = () =>
-  choreography("poll", { roles: { chair: one, clerk: one }, session: "${LOOP}", within: 10 })${loop(EVERY_8)}.returns("nothing");
+  choreography("poll", { roles: { chair: one, clerk: one }, session: "${LOOP}", within: 10, rerun: false })${loop(EVERY_8)}.returns("nothing");
 export const poll = fragment();`;
   expect(generated(fragment)).toEqual({ warnings: [], errors: [] });
   expect(bench.read("generated/poll-poll.clerk.ts")).toContain("length: 8");
