@@ -8,7 +8,7 @@ import type { Authored } from "../../dsl/model/action.ts";
 import { accepted, rejected, uncounted } from "../../dsl/index.ts";
 import type { Verdict } from "../../dsl/index.ts";
 import { equalBytes } from "../../runtime/crypto/hash.ts";
-import { pureChecks } from "../../runtime/session/journal/verdicts.ts";
+import { pureCheck } from "../../runtime/session/journal/verdicts.ts";
 import { verifyEvaluation } from "../evaluation.ts";
 import { heldKey, verifyingShareOf } from "../shared-key.ts";
 import { isSessionInput, ownName } from "./blinded-input.ts";
@@ -17,27 +17,29 @@ import type { DescribeDkdSession, FinalizeDkdSession, RevealDkdPoint } from "./e
 import { memoOf, revealKey } from "./memo.ts";
 import { checkValueOf } from "./prf.ts";
 
-// A replay gives these checks the same verdicts. They read only the key that the params fix, the
+// A replay gives each `pureCheck` here the same verdict. They read only the key that the params fix, the
 // role's stored entropy, the coordinator's messages and the journalled set of commitments.
-for (const check of [describesInput, usesShare, agreesOnKey]) pureChecks.add(check);
 
 /**
  * Checks the request against the coordinator's public blinded input, which ensures that all
  * participants received the same request.
  */
-export function describesInput(about: DescribeDkdSession, context: Initiated): Verdict {
+export const describesInput = /* @__PURE__ */ pureCheck(function describesInput(
+  about: DescribeDkdSession,
+  context: Initiated,
+): Verdict {
   const { Initiate, participants } = context;
   const isSame = isSessionInput(context, about, participants.coordinator, Initiate);
   return isSame
     ? accepted
     : rejected("BadBlind", "the coordinator blinded a different input than the requested one");
-}
+});
 
 /**
  * Verifies that the author evaluated with its key share. The event counts towards this device's
  * quorum only if it covers this device's input.
  */
-export function usesShare(
+export const usesShare = /* @__PURE__ */ pureCheck(function usesShare(
   { evaluations, proof }: RevealDkdPoint,
   context: Committed & Authored,
 ): Verdict {
@@ -58,10 +60,10 @@ export function usesShare(
   const coversOwnInput =
     own !== undefined && evaluated !== undefined && equalBytes(own.element, evaluated.blinded);
   return coversOwnInput ? accepted : uncounted;
-}
+});
 
 /** Checks that the coordinator derived the same key as this device. */
-export function agreesOnKey(
+export const agreesOnKey = /* @__PURE__ */ pureCheck(function agreesOnKey(
   { checkValue }: FinalizeDkdSession,
   { session, Aggregate }: { readonly session: string; readonly Aggregate: DerivedKey },
 ): Verdict {
@@ -69,4 +71,4 @@ export function agreesOnKey(
   return isSame
     ? accepted
     : rejected("DkdDispute", "its check value does not match the key that this device derived");
-}
+});

@@ -4,30 +4,32 @@ import type { Authored, Awaitable } from "../../dsl/model/action.ts";
 import type { Verdict } from "../../dsl/index.ts";
 import { provesFactor } from "../../runtime/crypto/factor-proof.ts";
 import { equalBytes } from "../../runtime/crypto/hash.ts";
-import { pureChecks } from "../../runtime/session/journal/verdicts.ts";
+import { pureCheck } from "../../runtime/session/journal/verdicts.ts";
 import { dealsTo, verifyComplaints, makesKeysFor } from "../dealing.ts";
 import { packageHash } from "../shared-key.ts";
 import type { Committed, GenesisContext, Shared } from "./context.ts";
 import type { CommitGenesis, ConfirmGenesis, DealGenesis } from "./events.ts";
 import { commitmentTo, secretStatement } from "./polynomial.ts";
 
-// A replay gives these checks the same verdicts. They read only the params, steps that need every
+// A replay gives each `pureCheck` here the same verdict. They read only the params, steps that need every
 // member's message, and the public package that follows from those.
-for (const check of [makesKeys, provesSecret, agreesOrComplains]) pureChecks.add(check);
 
 /** Checks that the author published one encryption key for each member. */
-export function makesKeys(
+export const makesKeys = /* @__PURE__ */ pureCheck(function makesKeys(
   commit: CommitGenesis,
   { participants }: Pick<GenesisContext, "participants">,
 ): Verdict {
   return makesKeysFor(participants.member, commit);
-}
+});
 
 /**
  * Checks that a dealing matches its author's commitment, has the right degree, and proves knowledge
  * of its secret.
  */
-export function provesSecret(deal: DealGenesis, context: Committed & Authored): Verdict {
+export const provesSecret = /* @__PURE__ */ pureCheck(function provesSecret(
+  deal: DealGenesis,
+  context: Committed & Authored,
+): Verdict {
   const { coefficients, proof } = deal;
   const { session, author, params, participants, Commit } = context;
   const commit = Commit.find((each) => each.author === author);
@@ -40,13 +42,13 @@ export function provesSecret(deal: DealGenesis, context: Committed & Authored): 
   }
   const holds = provesFactor(secretStatement(session, author, coefficients), proof);
   return holds ? accepted : rejected("BadProof", "its proof of knowledge of the secret is invalid");
-}
+});
 
 /**
  * Checks that the author computed the same public package as this device, and that any complaints
  * are justified.
  */
-export function agreesOrComplains(
+export const agreesOrComplains = /* @__PURE__ */ pureCheck(function agreesOrComplains(
   { packageHash: hash, complaints }: ConfirmGenesis,
   context: Shared & Authored,
 ): Awaitable<Verdict> {
@@ -57,4 +59,4 @@ export function agreesOrComplains(
   const { member: members } = participants;
   const known = { session, dealers: members, members, made: Commit, dealt: Deal };
   return verifyComplaints(complaints, author, known);
-}
+});

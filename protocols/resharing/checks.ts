@@ -13,29 +13,21 @@ import type { FactorStatement } from "../../runtime/crypto/factor-proof.ts";
 import { equalBytes, labelled } from "../../runtime/crypto/hash.ts";
 import { baseElement, isElement } from "../../runtime/crypto/ristretto.ts";
 import { verifyingShareAt } from "../../runtime/crypto/secret-sharing.ts";
-import { pureChecks } from "../../runtime/session/journal/verdicts.ts";
+import { pureCheck } from "../../runtime/session/journal/verdicts.ts";
 import { dealsTo, verifyComplaints, makesKeysFor } from "../dealing.ts";
 import { memberNumber, packageHash, publicPackageOf, verifyingShareOf } from "../shared-key.ts";
 import type { PublicPackage } from "../shared-key.ts";
 import type { Packaged, Proposed, ResharingContext } from "./context.ts";
 import type * as events from "./events.ts";
 
-// A replay gives these checks the same verdicts. They read only the params, the proposal, every
+// A replay gives each `pureCheck` here the same verdict. They read only the params, the proposal, every
 // member's keys, the dealings that the proposer pinned, and the package that follows from those.
-for (const check of [
-  describesKey,
-  makesKeys,
-  continuesShare,
-  hasShareOrProvesWhyNot,
-  agreesOnPackage,
-])
-  pureChecks.add(check);
 
 /**
  * Checks that the proposal describes the package that the session names, and that the dealers and
  * new threshold are valid.
  */
-export function describesKey(
+export const describesKey = /* @__PURE__ */ pureCheck(function describesKey(
   key: events.ProposeResharing,
   { params, participants }: Pick<ResharingContext, "params" | "participants">,
 ): Verdict {
@@ -47,7 +39,7 @@ export function describesKey(
   return isSessionKey
     ? accepted
     : rejected("BadProposal", "it describes a different key than the session's");
-}
+});
 
 /**
  * Returns the reason why a resharing's dealers or new threshold are invalid, or `undefined` if they
@@ -69,18 +61,18 @@ export function proposalFault({
 }
 
 /** Checks that the author published one encryption key per dealer. */
-export function makesKeys(
+export const makesKeys = /* @__PURE__ */ pureCheck(function makesKeys(
   joining: events.JoinResharing,
   { participants }: Pick<ResharingContext, "participants">,
 ): Verdict {
   return makesKeysFor(participants.dealer, joining);
-}
+});
 
 /**
  * Checks that a dealing shares the author's current key share, with a polynomial for the new
  * threshold.
  */
-export function continuesShare(
+export const continuesShare = /* @__PURE__ */ pureCheck(function continuesShare(
   dealing: events.DistributeSubShare,
   context: Pick<Proposed, "params" | "participants" | "Propose"> & Authored,
 ): Verdict {
@@ -94,28 +86,32 @@ export function continuesShare(
   return isOwn
     ? accepted
     : rejected("WrongShare", "the dealt secret is not its author's share of the key");
-}
+});
 
 /** Verifies a member's proof of possession of its new share, or its complaints if it has any. */
-export async function hasShareOrProvesWhyNot(
-  { proof, complaints }: events.AcknowledgeSubShares,
-  context: Pick<Packaged, "session" | "participants" | "Join" | "PinDealers" | "Package"> &
-    Authored,
-): Promise<Verdict> {
-  const { session, author, participants, Join, PinDealers, Package } = context;
-  if (complaints.length > 0) {
-    const { dealer: dealers, member: members } = participants;
-    const known = { session, dealers, members, made: Join, dealt: PinDealers };
-    return verifyComplaints(complaints, author, known);
-  }
-  const holds = provesFactor(shareStatement(session, author, Package), proof);
-  return holds ? accepted : rejected("BadProof", "its proof of knowledge of the share is invalid");
-}
+export const hasShareOrProvesWhyNot = /* @__PURE__ */ pureCheck(
+  async function hasShareOrProvesWhyNot(
+    { proof, complaints }: events.AcknowledgeSubShares,
+    context: Pick<Packaged, "session" | "participants" | "Join" | "PinDealers" | "Package"> &
+      Authored,
+  ): Promise<Verdict> {
+    const { session, author, participants, Join, PinDealers, Package } = context;
+    if (complaints.length > 0) {
+      const { dealer: dealers, member: members } = participants;
+      const known = { session, dealers, members, made: Join, dealt: PinDealers };
+      return verifyComplaints(complaints, author, known);
+    }
+    const holds = provesFactor(shareStatement(session, author, Package), proof);
+    return holds
+      ? accepted
+      : rejected("BadProof", "its proof of knowledge of the share is invalid");
+  },
+);
 
 /**
  * Checks that the proposer computed the same public package for the reshared key as this device.
  */
-export function agreesOnPackage(
+export const agreesOnPackage = /* @__PURE__ */ pureCheck(function agreesOnPackage(
   { packageHash: hash }: events.FinalizeResharing,
   { Package }: Pick<Packaged, "Package">,
 ): Verdict {
@@ -123,7 +119,7 @@ export function agreesOnPackage(
   return isSame
     ? accepted
     : rejected("PackageMismatch", "its author computed a different public package");
-}
+});
 
 /**
  * Returns the statement that a member proves: it knows its share of the package, in this session.

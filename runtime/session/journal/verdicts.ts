@@ -14,6 +14,12 @@ import type { Journal } from "./journal.ts";
  */
 export const pureChecks: WeakSet<object> = new WeakSet();
 
+/** Adds a check to `pureChecks` and returns it, so that a bundler can still drop one that a role does not run. */
+export function pureCheck<Check extends object>(check: Check): Check {
+  pureChecks.add(check);
+  return check;
+}
+
 /** Checks whether an earlier run accepted the event with this hash. */
 export function wasAccepted(journal: Journal, hash: string): boolean {
   return journal.recovered(`accepted ${hash}`) !== undefined;
