@@ -4,7 +4,7 @@ import { accepted, rejected } from "../../dsl/index.ts";
 import type { Verdict } from "../../dsl/index.ts";
 import { isFrostCommitment, verifyFrostShare } from "../../runtime/crypto/frost.ts";
 import { signatures } from "../../runtime/crypto/signature.ts";
-import { pureChecks } from "../../runtime/session/journal/verdicts.ts";
+import { pureCheck } from "../../runtime/session/journal/verdicts.ts";
 import { commitmentsOf, excludedSigners, signingOf } from "./attempt.ts";
 import type { Attempting, SigningContext, Pinned } from "./context.ts";
 import type {
@@ -16,16 +16,17 @@ import type {
 } from "./events.ts";
 import { maskShare, maskSignature } from "./sealed-statement.ts";
 
-// A replay gives these checks the same verdicts, so the verdicts need not be journaled. They read
-// only the params, the key and statement that the params fix, and the coordinator's broadcasts.
-for (const check of [commitsWell, pinsCommitters, verifiesShare, holdsForKey, leavesOutSigners])
-  pureChecks.add(check);
+// A replay gives each `pureCheck` here the same verdict. They read only the params, the key and statement
+// that the params fix, and the coordinator's broadcasts.
 
 /**
  * Checks that the author holds a share, is not excluded, and committed to two points of prime
  * order.
  */
-export function commitsWell({ commitment }: CommitNonces, context: Attempting & Authored): Verdict {
+export const commitsWell = /* @__PURE__ */ pureCheck(function commitsWell(
+  { commitment }: CommitNonces,
+  context: Attempting & Authored,
+): Verdict {
   const { author } = context;
   const { numberOf, memo } = signingOf(context);
   if (numberOf(author) === 0) {
@@ -36,14 +37,17 @@ export function commitsWell({ commitment }: CommitNonces, context: Attempting & 
   }
   if (isFrostCommitment(commitment, memo)) return accepted;
   return rejected("BadCommitment", "it is not two points of prime order");
-}
+});
 
 /**
  * Checks that the coordinator selected exactly `threshold` distinct signers, in order and none
  * excluded. The commitments are not compared with the signers' events, because a signer could have
  * equivocated. Instead, each signer refuses to sign under a commitment that is not its own.
  */
-export function pinsCommitters({ signers }: PinSigners, context: Attempting): Verdict {
+export const pinsCommitters = /* @__PURE__ */ pureCheck(function pinsCommitters(
+  { signers }: PinSigners,
+  context: Attempting,
+): Verdict {
   const { numberOf, memo } = signingOf(context);
   const numbers = signers.map(({ device }) => numberOf(device));
   const isOrdered = numbers.every((n, i) => n > (numbers[i - 1] ?? 0));
@@ -60,14 +64,17 @@ export function pinsCommitters({ signers }: PinSigners, context: Attempting): Ve
     isFrostCommitment(commitment, memo),
   );
   return hasValidCommitments ? accepted : rejected("BadAttempt", "it pins an invalid commitment");
-}
+});
 
 /**
  * Verifies a signature share. A selected signer's empty share is accepted, and makes the attempt
  * fail without blame. No other device's share may count: the step ends at `threshold` shares, so it
  * would displace that of a slower selected signer, which the next attempt would then exclude.
  */
-export function verifiesShare({ share }: ShareSignature, context: Pinned & Authored): Verdict {
+export const verifiesShare = /* @__PURE__ */ pureCheck(function verifiesShare(
+  { share }: ShareSignature,
+  context: Pinned & Authored,
+): Verdict {
   const { author, Attempt } = context;
   if (!Attempt.signers.some(({ device }) => device === author)) {
     return rejected("NotPinned", "its author is not a signer in this attempt");
@@ -78,23 +85,29 @@ export function verifiesShare({ share }: ShareSignature, context: Pinned & Autho
   const own = { identifier: numberOf(author), share: maskShare(context, author, share) };
   const holds = verifyFrostShare(frostKey, commitmentsOf(context, signing), message, own, memo);
   return holds ? accepted : rejected("BadShare", "it is not a valid signature share of its author");
-}
+});
 
 /**
  * Verifies the final signature under the group key, with the same Ed25519 rules that the ledger
  * applies to events.
  */
-export function holdsForKey({ signature }: FinalizeSignature, context: SigningContext): Verdict {
+export const holdsForKey = /* @__PURE__ */ pureCheck(function holdsForKey(
+  { signature }: FinalizeSignature,
+  context: SigningContext,
+): Verdict {
   const { frostKey, message } = signingOf(context);
   const holds = signatures.verify(frostKey.groupKey, message, maskSignature(context, signature));
   return holds ? accepted : rejected("BadSignature", "it does not verify under the group's key");
-}
+});
 
 /**
  * Checks that a retry keeps all earlier exclusions and adds at least one, and that it adds only
  * signers of the failed attempt.
  */
-export function leavesOutSigners({ without }: RetrySigning, context: Pinned): Verdict {
+export const leavesOutSigners = /* @__PURE__ */ pureCheck(function leavesOutSigners(
+  { without }: RetrySigning,
+  context: Pinned,
+): Verdict {
   const before = excludedSigners(context);
   const pinned = new Set(context.Attempt.signers.map(({ device }) => device));
   const fits =
@@ -108,4 +121,4 @@ export function leavesOutSigners({ without }: RetrySigning, context: Pinned): Ve
         "BadRetry",
         "it must keep the earlier exclusions and add only signers of this attempt",
       );
-}
+});
