@@ -196,8 +196,9 @@ export function openedBy(origin: SessionOrigin): OpenedSession | undefined {
   const session = decoded.get(origin) ?? readOrigin(origin);
   if (session === undefined) return undefined;
   if (Object.isFrozen(origin)) decoded.set(origin, session);
-  const { params, groupKey, keys } = session;
-  return { ...session, ...detached({ params, ...present({ groupKey, keys }) }) };
+  // Detach each value by itself, which costs nothing for one that is frozen or absent.
+  const [groupKey, keys] = [detached(session.groupKey), detached(session.keys)];
+  return { ...session, params: detached(session.params), ...present({ groupKey, keys }) };
 }
 
 /** A session's params as its opener sent them, before any schema. */

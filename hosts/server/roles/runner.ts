@@ -200,10 +200,11 @@ export class RoleRunner {
     if (this.#state.stage === "playing" && !this.#parties.some((party) => party.isReplaying)) {
       this.#endLateness();
       if (this.#prompts.isInUse) {
-        const activity = this.#activity(this.#pauses());
+        const pauses = this.#pauses();
+        const activity = this.#activity(pauses);
         // Deliver only answers up to the first timer, so that a later answer waits for that timer
         // to fire.
-        this.#prompts.update(activity, this.#firstTimer());
+        this.#prompts.update(activity, this.#firstTimer(pauses));
         if (activity === "idle") this.#onIdle();
       }
     }
@@ -426,8 +427,8 @@ export class RoleRunner {
    * Returns the time of the roles' next timer, or `Infinity` while a failed step has paused the
    * timers.
    */
-  #firstTimer(): number {
-    return this.#shared.timeline.stalls.isStalled ? Infinity : firstTimer(this.#pauses());
+  #firstTimer(pauses: readonly Pause[] = this.#pauses()): number {
+    return this.#shared.timeline.stalls.isStalled ? Infinity : firstTimer(pauses);
   }
 
   /**

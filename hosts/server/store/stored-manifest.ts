@@ -254,8 +254,10 @@ const manifest = v.object({
 });
 
 export function encodeManifest(value: Manifest): Uint8Array {
-  const stored = { ...value, inbox: value.inbox && withMisdirectedApart(value.inbox) };
-  return utf8ToBytes(JSON.stringify({ version: lowestFormatVersion(value), ...stored }));
+  const stored = value.inbox && withMisdirectedApart(value.inbox);
+  return utf8ToBytes(
+    JSON.stringify({ version: lowestFormatVersion(value), ...value, inbox: stored }),
+  );
 }
 
 /** Stores misdirected answers in a field of their own, since version 0.4 would take them as early ones. */

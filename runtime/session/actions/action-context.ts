@@ -107,7 +107,7 @@ export function payloadCall(label: string, iteration: number, to = ""): string {
 
 function uuidOf(name: readonly string[]): string {
   const hex = toHex(labelled("aura/session/idempotency/v1", ...name));
-  return hex.replace(/^(.{8})(.{4})(.{3})(.{3})(.{12}).*/, "$1-$2-8$3-8$4-$5");
+  return `${hex.slice(0, 8)}-${hex.slice(8, 12)}-8${hex.slice(12, 15)}-8${hex.slice(15, 18)}-${hex.slice(18, 30)}`;
 }
 
 /**
@@ -122,9 +122,10 @@ function addSharedFields(
   session: Session,
   { facts, turns }: Knowledge,
 ): Facts {
-  const { params, participants } = getOrMake(copies, session, () =>
-    detached({ params: session.params, participants: session.participants }),
-  );
+  const { params, participants } = getOrMake(copies, session, () => ({
+    params: detached(session.params),
+    participants: detached(session.participants),
+  }));
   for (const label of Object.keys(facts)) context[label] = detached(facts[label]);
   context["params"] = detached(params);
   // Checkpoints do not change the id that the functions of a bounded loop see.
