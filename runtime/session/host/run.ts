@@ -100,8 +100,8 @@ export type Starting<Params, Who, Inputs, Result, Actions = unknown> = Joining<
 export interface SessionRun<Result> extends Pick<FollowedRun, "events"> {
   readonly session: Session;
   /**
-   * The session's result, the same on all devices. It rejects with a `ProtocolError` that gives the step, the cause and
-   * any blame.
+   * The session's result, the same on all devices unless it is private. It rejects with a `ProtocolError` that gives the
+   * step, the cause and any blame.
    */
   readonly result: Promise<Result>;
   /** Returns the most recent progress notice of this device's roles. */
