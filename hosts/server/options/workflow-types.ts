@@ -156,7 +156,7 @@ interface AnswerOptions {
   /** The user who answers. Leave the field out for a role that has no user. */
   readonly user?: unknown;
   /**
-   * An idempotency key for this answer, such as a webhook's event id. A repeat does nothing, and an
+   * An idempotency key for this answer, such as the provider's id for a payment. A repeat does nothing, and an
    * early answer is kept for the step's next prompt, without calling `onPrompt`.
    *
    * If no prompt can take the answer, it goes to the step's `undo` or to `onOrphan`, with this key
