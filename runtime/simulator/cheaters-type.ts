@@ -62,14 +62,19 @@ interface Untyped {
   cheat(honest: unknown, context: object & Facts): unknown;
 }
 
-type MessagesOf<S extends Script, Role extends string> = Extract<
+/**
+ * The `infer` hides the first type from `Extract`. Otherwise the compiler seeks the result's
+ * constraint by projecting an unknown choreography, which takes millions of instantiations.
+ */
+type MessagesOf<S extends Script, Role extends string> = (
   "~choreography" extends keyof S
     ? S extends OfChoreography<infer G>
       ? MessagesOfRole<Role, G>
       : never
-    : MessagesInScript<S, "">,
-  Message
->;
+    : MessagesInScript<S, "">
+) extends infer Messages
+  ? Extract<Messages, Message>
+  : never;
 
 type MessagesInScript<S extends Script, Path extends string> = ScriptBody extends S["steps"]
   ? Message<`${Path}${string}`>
