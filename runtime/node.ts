@@ -13,7 +13,7 @@ export { openLedger } from "./ledger/store/open.ts";
 export { socketChannel } from "./ledger/sync/socket.ts";
 export type { ByteSocket } from "./ledger/sync/socket.ts";
 export type { OpenLedger, OpenLedgerOptions, OpenReport } from "./ledger/store/open.ts";
-export { readFormat0Ledger } from "./compat/format0/ledger.ts";
-export type { Format0Event, Format0Ledger } from "./compat/format0/ledger.ts";
+export { readFormat0Ledger } from "./ledger/store/format0/ledger.ts";
+export type { Format0Event, Format0Ledger } from "./ledger/store/format0/ledger.ts";
 
 export * from "./deprecated/node.ts";

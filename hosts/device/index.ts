@@ -56,8 +56,8 @@ export {
   deriveFormat0Key,
   evaluateFormat0Share,
   format0Account,
-} from "./compat/format0-derivation.ts";
-export type { Format0Evaluation, Format0Request } from "./compat/format0-derivation.ts";
+} from "./disk/format0-derivation.ts";
+export type { Format0Evaluation, Format0Request } from "./disk/format0-derivation.ts";
 export { keptDevice } from "./disk/kept-device.ts";
 export { KeyStore } from "./disk/key-store.ts";
 export type { KeyStoreOptions } from "./disk/key-store.ts";

@@ -9,7 +9,7 @@
 import { present } from "../../dsl/support/defined-fields.ts";
 import type { Script, ScriptNode } from "../../dsl/projection/script.ts";
 import { isRaceNode } from "../../dsl/projection/race-node.ts";
-import { fromFormat0 } from "../compat/format0/script.ts";
+import { fromFormat0 } from "./format0-script.ts";
 import { detached } from "../event/detached.ts";
 import { counted, iterationOf } from "./counts.ts";
 import { rememberEndedDates } from "./dates.ts";

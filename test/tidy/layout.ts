@@ -29,7 +29,7 @@ const stages = [
 
 /** All that a session may know of earlier formats. */
 const compatEntries = new Set(
-  ["rules", "scripts", "abort-reasons"].map((name) => `runtime/compat/${name}.ts`),
+  ["rules", "abort-reasons"].map((name) => `runtime/compat/${name}.ts`),
 );
 
 const formatTests = new Set([

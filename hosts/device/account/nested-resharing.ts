@@ -8,7 +8,7 @@
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { Script } from "../../../dsl/projection/script.ts";
 import type { ResharingParams } from "../../../protocols/index.ts";
-import { scriptsUnder } from "../../../runtime/compat/scripts.ts";
+import { scriptsUnder } from "../../../runtime/interpreter/legacy-digest.ts";
 import type { Session } from "../../../runtime/event/session.ts";
 import { childSession } from "../../../runtime/origin/child-session.ts";
 import type { SessionLog } from "./session-log.ts";

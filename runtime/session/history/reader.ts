@@ -10,7 +10,7 @@
  */
 import type { HistoryEntry, MessageStatus } from "../../../dsl/application/history.ts";
 import { present } from "../../../dsl/support/defined-fields.ts";
-import { scriptsUnder } from "../../compat/scripts.ts";
+import { scriptsUnder } from "../../interpreter/legacy-digest.ts";
 import { addresseeOf } from "../../event/addressed.ts";
 import type { SignedEvent } from "../../event/envelope.ts";
 import { openedStep } from "../../event/record.ts";

@@ -8,7 +8,7 @@ import type { HistoryIn } from "../../../dsl/application/history.ts";
 import type { PromptsIn, ValuesIn } from "../../../dsl/application/prompt.ts";
 import type { GivenParams, Protocol } from "../../../dsl/application/protocol.ts";
 import type { Participants } from "../../../dsl/model/role.ts";
-import { scriptsUnder } from "../../compat/scripts.ts";
+import { scriptsUnder } from "../../interpreter/legacy-digest.ts";
 import type { Device } from "../../event/device.ts";
 import type { GroupEvent } from "../../event/group-signed.ts";
 import type { Session } from "../../event/session.ts";

@@ -9,7 +9,7 @@ import type {
   EarlierVersion,
   OfOwn,
 } from "../../../dsl/application/versions-type.ts";
-import { legacyVersionOf, versionWithLegacyDigest } from "../../compat/scripts.ts";
+import { legacyVersionOf, versionWithLegacyDigest } from "../../interpreter/legacy-digest.ts";
 import { requireProtocol } from "./arguments.ts";
 import { actionsOfVersion } from "./version-actions.ts";
 import { withCurrentDefaults } from "./version-params.ts";

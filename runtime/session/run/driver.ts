@@ -6,7 +6,7 @@
  */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { Script } from "../../../dsl/projection/script.ts";
-import { scriptUnder, scriptsUnder } from "../../compat/scripts.ts";
+import { scriptUnder, scriptsUnder } from "../../interpreter/legacy-digest.ts";
 import { openedStep } from "../../event/record.ts";
 import { isUncounted } from "../../interpreter/block-loss.ts";
 import type {

@@ -8,7 +8,7 @@ import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { DerivedKey } from "../../../protocols/dkd/context.ts";
 import { deriveKey } from "../../../protocols/dkd/prf.ts";
 import { combine } from "../../../protocols/evaluation.ts";
-import { format0AccountId } from "../../../runtime/compat/format0/schema.ts";
+import { format0AccountId } from "../../../runtime/ledger/store/format0/schema.ts";
 import {
   concatBytes,
   equalBytes,
@@ -21,7 +21,7 @@ import { hashToElement, scalars } from "../../../runtime/crypto/ristretto.ts";
 import { signatures } from "../../../runtime/crypto/signature.ts";
 import { systemEntropy } from "../../../runtime/crypto/system-entropy.ts";
 import { bytes, fits, integer, list, record, text } from "../../../runtime/schema.ts";
-import type { KeyStore } from "../disk/key-store.ts";
+import type { KeyStore } from "./key-store.ts";
 
 /** Identifies a key that was derived with format 0. @tier advanced */
 export interface Format0Request {

@@ -6,9 +6,9 @@
  * The table is rebuilt here by treating the loop's jump back (the `Again` instruction) as a step.
  * That step is the only end, and any step of the loop can be a beginning.
  */
-import { allNodes, changedBody } from "../../../dsl/projection/script.ts";
-import type { Recursion, Script, ScriptNode } from "../../../dsl/projection/script.ts";
-import { isStep } from "../../../dsl/projection/iterations.ts";
+import { allNodes, changedBody } from "../../dsl/projection/script.ts";
+import type { Recursion, Script, ScriptNode } from "../../dsl/projection/script.ts";
+import { isStep } from "../../dsl/projection/iterations.ts";
 
 /**
  * Converts a format 0 script to the current layout. A script of a later format is returned

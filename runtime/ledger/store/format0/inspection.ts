@@ -6,7 +6,7 @@
  * events into a current ledger, which quarantines (refuses) some that were valid when they were
  * written. Without this correction, the inspection would show those as refused.
  */
-import type { LedgerInspection, SessionInspection } from "../../ledger/store/inspection.ts";
+import type { LedgerInspection, SessionInspection } from "../inspection.ts";
 import type { Format0Ledger } from "./ledger.ts";
 
 export function withFormat0Events(

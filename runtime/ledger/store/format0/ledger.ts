@@ -1,17 +1,17 @@
 /** Reads a format 0 ledger folder. Its membership events are returned as data and never applied. */
-import { ProtocolError } from "../../../dsl/errors/errors.ts";
-import { fileError } from "../../../dsl/errors/file-error.ts";
-import { accountRoster } from "../../account/authority.ts";
-import { eventHash } from "../../event/envelope.ts";
-import { MemoryLedger } from "../../ledger/memory.ts";
-import type { FileProblem, FolderContents } from "../../ledger/store/contents.ts";
-import { damageOf } from "../../ledger/store/contents.ts";
-import type { Files } from "../../platform/files.ts";
-import { kindOf } from "../../ledger/store/names.ts";
-import { nodeFiles } from "../../platform/node-files.ts";
-import { readRecords } from "../../ledger/store/record-file.ts";
-import type { StoredRecord } from "../../ledger/store/record.ts";
-import type { Recovered } from "../../ledger/store/recover.ts";
+import { ProtocolError } from "../../../../dsl/errors/errors.ts";
+import { fileError } from "../../../../dsl/errors/file-error.ts";
+import { accountRoster } from "../../../account/authority.ts";
+import { eventHash } from "../../../event/envelope.ts";
+import { MemoryLedger } from "../../memory.ts";
+import type { FileProblem, FolderContents } from "../contents.ts";
+import { damageOf } from "../contents.ts";
+import type { Files } from "../../../platform/files.ts";
+import { kindOf } from "../names.ts";
+import { nodeFiles } from "../../../platform/node-files.ts";
+import { readRecords } from "../record-file.ts";
+import type { StoredRecord } from "../record.ts";
+import type { Recovered } from "../recover.ts";
 import {
   readFormat0Body,
   readFormat0Closed,

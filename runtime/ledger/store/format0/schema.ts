@@ -3,10 +3,10 @@
  * reader returns `undefined` for a malformed record.
  */
 import * as v from "valibot";
-import { isBytes } from "../../../dsl/support/built-ins.ts";
-import { labelled, toHex } from "../../crypto/hash.ts";
-import type { SignedEvent } from "../../event/envelope.ts";
-import { encode, readCbor } from "../../value/cbor.ts";
+import { isBytes } from "../../../../dsl/support/built-ins.ts";
+import { labelled, toHex } from "../../../crypto/hash.ts";
+import type { SignedEvent } from "../../../event/envelope.ts";
+import { encode, readCbor } from "../../../value/cbor.ts";
 
 export interface Format0Device {
   readonly id: string;

@@ -9,7 +9,7 @@
  */
 import { changedBody } from "../../dsl/projection/script.ts";
 import type { Script } from "../../dsl/projection/script.ts";
-import { fromFormat0 } from "./format0/script.ts";
+import { fromFormat0 } from "./format0-script.ts";
 
 type ScriptsByRole = Readonly<Record<string, Script>>;
 
