@@ -3,7 +3,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { Home } from "../../hosts/device/index.ts";
-import { RelaySocket } from "../../hosts/device/compat/relay-socket.ts";
+import { RelaySocket } from "../../hosts/device/transport/automerge/relay-socket.ts";
 import { startRelay } from "../../hosts/relay/server.ts";
 import { accessToLedger } from "../../cli/loading/ledger-keys.ts";
 import { accepted } from "../../dsl/index.ts";

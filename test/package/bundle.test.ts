@@ -81,7 +81,10 @@ describe("a browser's bundle", () => {
     expect(matching(device, OF_ACCOUNTS)).not.toEqual([]);
     expect(matching(device, OF_NODE)).toEqual([]);
     expect(matching(device, /@automerge/)).toEqual([]);
-    expect(device.onDemand).toEqual(["dist/hosts/device/compat/automerge-client.js", HPKE]);
+    expect(device.onDemand).toEqual([
+      "dist/hosts/device/transport/automerge/automerge-client.js",
+      HPKE,
+    ]);
   });
 
   // An alarm for an accidental import, not a budget. If the growth is intended, update the figure.

@@ -27,7 +27,7 @@ const notDownloaded = (purpose: string): unknown =>
   );
 // Each of these texts is in one chunk only.
 const HPKE = "// dist/runtime/crypto/hpke-suite.js";
-const AUTOMERGE_CLIENT = "// dist/hosts/device/compat/automerge-client.js";
+const AUTOMERGE_CLIENT = "// dist/hosts/device/transport/automerge/automerge-client.js";
 const AUTOMERGE_WASM = "var automergeWasmBase64";
 
 const EVERY_CHUNK = "";

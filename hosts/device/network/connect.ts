@@ -6,7 +6,7 @@ import { downloaded } from "../../../runtime/platform/download.ts";
 import type { TimeSource } from "../../../runtime/time/time-source.ts";
 import { waitUntil } from "../../../runtime/time/wait-until.ts";
 import { wallClock } from "../../../runtime/time/wall-clock.ts";
-import type { connectAutomerge } from "../compat/automerge-client.ts";
+import type { connectAutomerge } from "../transport/automerge/automerge-client.ts";
 import { WebSocketLogClient } from "../transport/log-connection.ts";
 import type { LogClient, NegotiatedClient } from "../../wire/log-client.ts";
 import { requireAddress } from "../transport/place.ts";
@@ -70,7 +70,7 @@ export async function connectClient(
 
 /** Loads the client for Automerge sync servers on demand, together with Automerge's WebAssembly. */
 export async function downloadAutomergeClient(): Promise<typeof connectAutomerge> {
-  const code = await downloaded("Automerge", import("../compat/automerge-client.ts"));
+  const code = await downloaded("Automerge", import("../transport/automerge/automerge-client.ts"));
   await code.loadRepoAutomerge();
   return code.connectAutomerge;
 }

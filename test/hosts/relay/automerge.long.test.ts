@@ -13,7 +13,7 @@ import { eventually, relayWith } from "./harness.ts";
 import { proxyTo } from "./proxy.ts";
 import { readRelayMessage } from "../../../hosts/wire/relay-messages.ts";
 import { startRelay } from "../../../hosts/relay/server.ts";
-import { RelaySocket } from "../../../hosts/device/compat/relay-socket.ts";
+import { RelaySocket } from "../../../hosts/device/transport/automerge/relay-socket.ts";
 import { virtualClock } from "../../../runtime/index.ts";
 import { found } from "../../runtime/stage.ts";
 import {

@@ -21,7 +21,7 @@ import {
 } from "../../../../runtime/index.ts";
 import type { Device } from "../../../../runtime/index.ts";
 import { deviceOf, drawDeviceSecrets, publicSide } from "../../../../runtime/index.ts";
-import { RelaySocket } from "../../../../hosts/device/compat/relay-socket.ts";
+import { RelaySocket } from "../../../../hosts/device/transport/automerge/relay-socket.ts";
 import { concatBytes } from "../../../../runtime/crypto/hash.ts";
 import { encodeFrame } from "../../../../runtime/ledger/sync/sync-frames.ts";
 import { secureChannel } from "../../../../runtime/ledger/sync/secure-channel.ts";

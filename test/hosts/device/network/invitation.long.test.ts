@@ -5,7 +5,7 @@ import { join as pathOf } from "node:path";
 import { Repo } from "@automerge/automerge-repo";
 import { WebSocketClientAdapter } from "@automerge/automerge-repo-network-websocket";
 import { afterAll, beforeAll, expect, it, onTestFinished, vi } from "vitest";
-import { documentId } from "../../../../hosts/device/compat/automerge-client.ts";
+import { documentId } from "../../../../hosts/device/transport/automerge/automerge-client.ts";
 import {
   Home,
   KeyStore,

@@ -4,8 +4,11 @@ import * as Automerge from "@automerge/automerge";
 import { Repo, cbor } from "@automerge/automerge-repo";
 import { expect, onTestFinished } from "vitest";
 import { WebSocket } from "ws";
-import { automergeClient, documentId } from "../../../../hosts/device/compat/automerge-client.ts";
-import { RelaySocket } from "../../../../hosts/device/compat/relay-socket.ts";
+import {
+  automergeClient,
+  documentId,
+} from "../../../../hosts/device/transport/automerge/automerge-client.ts";
+import { RelaySocket } from "../../../../hosts/device/transport/automerge/relay-socket.ts";
 import { RelayChannel } from "../../../../hosts/device/network/channel/relay-channel.ts";
 import { seededEntropy } from "../../../../runtime/crypto/entropy.ts";
 import { utf8ToBytes } from "../../../../runtime/crypto/hash.ts";

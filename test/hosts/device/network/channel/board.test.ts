@@ -2,7 +2,7 @@
 import { Repo } from "@automerge/automerge-repo";
 import { expect, it } from "vitest";
 import { Board } from "../../../../../hosts/device/network/channel/board.ts";
-import { automergeClient } from "../../../../../hosts/device/compat/automerge-client.ts";
+import { automergeClient } from "../../../../../hosts/device/transport/automerge/automerge-client.ts";
 import {
   makeNotice,
   openNotice,

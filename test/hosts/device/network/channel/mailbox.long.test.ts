@@ -2,7 +2,7 @@
 import * as Automerge from "@automerge/automerge";
 import { Repo } from "@automerge/automerge-repo";
 import { expect, it } from "vitest";
-import { automergeClient } from "../../../../../hosts/device/compat/automerge-client.ts";
+import { automergeClient } from "../../../../../hosts/device/transport/automerge/automerge-client.ts";
 import { Mailbox } from "../../../../../hosts/device/network/channel/mailbox.ts";
 import { RelayChannel } from "../../../../../hosts/device/network/channel/relay-channel.ts";
 import { seededEntropy } from "../../../../../runtime/crypto/entropy.ts";
@@ -15,7 +15,7 @@ import {
   publicSide,
   virtualClock,
 } from "../../../../../runtime/index.ts";
-import { RelaySocket } from "../../../../../hosts/device/compat/relay-socket.ts";
+import { RelaySocket } from "../../../../../hosts/device/transport/automerge/relay-socket.ts";
 import { found } from "../../../../runtime/stage.ts";
 
 const random = seededEntropy("mailbox");

@@ -4,7 +4,7 @@
  */
 import { Repo } from "@automerge/automerge-repo";
 import { afterEach, expect, it, vi } from "vitest";
-import { automergeClient } from "../../../../../hosts/device/compat/automerge-client.ts";
+import { automergeClient } from "../../../../../hosts/device/transport/automerge/automerge-client.ts";
 import { AccountChannel } from "../../../../../hosts/device/network/channel/account-channel.ts";
 import type { ChannelSecret } from "../../../../../hosts/device/transport/place.ts";
 import { Board } from "../../../../../hosts/device/network/channel/board.ts";

@@ -6,9 +6,9 @@
  */
 import type { Repo } from "@automerge/automerge-repo/slim";
 import bs58check from "bs58check";
-import type { TimeSource } from "../../../runtime/time/time-source.ts";
-import type { RelayClient } from "../../wire/relay-client.ts";
-import { SwitchingClient } from "../transport/switching-client.ts";
+import type { TimeSource } from "../../../../runtime/time/time-source.ts";
+import type { RelayClient } from "../../../wire/relay-client.ts";
+import { SwitchingClient } from "../switching-client.ts";
 
 const WAIT_MS = 2000;
 const NON_UUID_PROBE_ID = bs58check.encode(new Uint8Array(16).fill(1));

@@ -3,9 +3,9 @@
  * the package manager resolves it to the application's version instead of this package's.
  */
 import { Automerge } from "@automerge/automerge-repo/slim";
-import { ProtocolError } from "../../../dsl/errors/errors.ts";
-import { requireModule } from "../../../runtime/platform/node/index.ts";
-import { loadAutomerge } from "../../wire/automerge-wasm.ts";
+import { ProtocolError } from "../../../../dsl/errors/errors.ts";
+import { requireModule } from "../../../../runtime/platform/node/index.ts";
+import { loadAutomerge } from "../../../wire/automerge-wasm.ts";
 
 /**
  * Initialises both this package's Automerge and automerge-repo's.

@@ -6,16 +6,20 @@
  */
 import { Automerge, Repo, isValidDocumentId } from "@automerge/automerge-repo/slim";
 import type { DocumentId, NetworkAdapterInterface } from "@automerge/automerge-repo/slim";
-import { isBytes } from "../../../dsl/support/built-ins.ts";
-import { joinBytes, utf8ToBytes } from "../../../runtime/crypto/hash.ts";
-import { atOnce } from "../../../runtime/platform/files.ts";
-import { documentOf, readEventChanges } from "../../../runtime/ledger/sync/document.ts";
-import type { RelayAccess } from "../transport/place.ts";
-import type { RelayClient, RelayLog, RelayTopic, TopicListener } from "../../wire/relay-client.ts";
-import { wallClock } from "../../../runtime/time/wall-clock.ts";
+import { isBytes } from "../../../../dsl/support/built-ins.ts";
+import { joinBytes, utf8ToBytes } from "../../../../runtime/crypto/hash.ts";
+import { atOnce } from "../../../../runtime/platform/files.ts";
+import { documentOf, readEventChanges } from "../../../../runtime/ledger/sync/document.ts";
+import type { RelayAccess } from "../place.ts";
+import type {
+  RelayClient,
+  RelayLog,
+  RelayTopic,
+  TopicListener,
+} from "../../../wire/relay-client.ts";
+import { wallClock } from "../../../../runtime/time/wall-clock.ts";
 import { withUuidFallback } from "./uuid-fallback.ts";
 import { RelaySocket } from "./relay-socket.ts";
-import { dropThrottleWarning } from "./automerge-warning.ts";
 
 export { loadRepoAutomerge } from "./repo-wasm.ts";
 
@@ -44,7 +48,6 @@ export function connectAutomerge(
   const send = adapter.send.bind(adapter);
   adapter.send = (message) => afterWriting(() => send(message));
   // The Repo below picks a random peer id, so the relay cannot use the id to link connections.
-  dropThrottleWarning();
   const repo = new Repo({ network: [adapter] });
   return withUuidFallback(automergeClient(repo), repo, wallClock({ epochMs: 1 }));
 }
