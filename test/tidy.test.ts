@@ -101,7 +101,7 @@ describe("the session runtime", () => {
     expectNone(written.flatMap(wrongStages));
   });
 
-  it("leaves the rules of earlier formats to runtime/compat", () => {
+  it("leaves the tests of a script's format to its rules", () => {
     expectNone(written.flatMap(formatRulesInStages));
   });
 

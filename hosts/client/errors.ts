@@ -1,7 +1,7 @@
 /** The errors of `connect`. Control characters in text from the server are made printable. */
 import { ProtocolError } from "../../dsl/errors/errors.ts";
 import { reasonNamed } from "../../dsl/errors/reasons.ts";
-import { translateRefusal } from "../../runtime/compat/abort-reasons.ts";
+import { translateRefusal } from "../../runtime/session/role/abort-reasons.ts";
 import { printable } from "../../runtime/event/show.ts";
 import { CHECK_FIRST, CONNECT_AGAIN } from "../wire/advice.ts";
 import type { Frame } from "../wire/web-frames.ts";

@@ -22,7 +22,7 @@ import { GuardianApproval, approval } from "./events.ts";
 import { recentSessions } from "../../runtime/ledger/live.ts";
 import { supportsFormat } from "../../runtime/ledger/format-support.ts";
 import type { Session } from "../../runtime/event/session.ts";
-import { abortsShowNoVeto } from "../../runtime/compat/abort-reasons.ts";
+import { abortsShowNoVeto } from "../../runtime/session/role/abort-reasons.ts";
 
 /**
  * Returns the roster to use during a recovery: the current one, plus the new devices without a

@@ -41,7 +41,6 @@ import type { Motion } from "./cast-vote.ts";
 import { awaitsReporter, lossReports, lossesIn } from "./loss.ts";
 import { VotingMemory } from "./voting-memory.ts";
 import { successorPayload } from "../account/successor.ts";
-import { requireSuccessorSupport } from "../compat/format1/limits.ts";
 import { anySignal } from "../time/signals.ts";
 import { waitUntil } from "../time/wait-until.ts";
 
@@ -139,7 +138,6 @@ export class AccountKeeper {
     const next = amendConstitution(before, change, (id) => ledger.ends(id));
     if (options.signal?.aborted === true) throw withdrawnError([], options);
     const proposal = successorPayload(before, next);
-    requireSuccessorSupport(ledger, proposal);
     this.#wanted.add(next.hash);
     const event =
       (options.resumable === true ? this.#ownOpenProposal(next) : undefined) ??
@@ -382,7 +380,6 @@ export class AccountKeeper {
     if (awaitsReporter(ledger, device.id) || this.#options.isReplaced?.() === true) return;
     const voter = { id: device.id, voting: storedKey.secret };
     const payload = successorPayload(on, move.successor);
-    requireSuccessorSupport(ledger, payload);
     const vote = voteEvent(ledger, voter, "AdoptConstitution", payload, now);
     await this.#memory.keepVote(storedKey, on.height, vote.bytes);
     ledger.append(vote.bytes);

@@ -13,7 +13,6 @@ import { MAX_PARENTS, signEvent } from "../event/envelope.ts";
 import type { EventBody, SignedEvent } from "../event/envelope.ts";
 import type { Ledger } from "../ledger/ledger.ts";
 import { recentEvents } from "../ledger/live.ts";
-import { requireNonceSupport, requirePathSupport } from "../compat/format1/limits.ts";
 
 /**
  * Returns the author and payload of the account's events of one type, in causal order. Superseded
@@ -42,7 +41,7 @@ export function factEvent<Name extends AccountEventName>(
 ): SignedEvent {
   const body: EventBody = {
     ...validatedFields(ledger, "device", type, payload),
-    ...authorFields(ledger, device.id, type),
+    ...authorFields(ledger, device.id),
     parents: ledger.heads(ledger.account).slice(0, MAX_PARENTS),
     epoch,
     authorization: { kind: ledger.state.member(device.id)?.kind ?? "device" },
@@ -68,10 +67,9 @@ export function voteEvent<Name extends AccountEventName>(
 ): SignedEvent {
   const { hash, height } = ledger.state.constitution;
   const { key, path, secretKey } = heightKey(voter.voting, height);
-  requirePathSupport(ledger, path);
   const body: EventBody = {
     ...validatedFields(ledger, "vote", type, payload),
-    ...authorFields(ledger, voter.id, type),
+    ...authorFields(ledger, voter.id),
     parents: [],
     epoch,
     authorization: { kind: "vote", constitution: hash, key, path },
@@ -83,10 +81,9 @@ export function voteEvent<Name extends AccountEventName>(
  * Returns the fields that append an event to its author's chain: the next sequence number, and the
  * hash of the author's last event.
  */
-function authorFields(ledger: Ledger, author: string, type: AccountEventName) {
+function authorFields(ledger: Ledger, author: string) {
   const [previous] = ledger.ends(author);
   const nonce = ledger.nextNonce(author, ledger.account);
-  requireNonceSupport(ledger, nonce, type);
   return { author, nonce, ...(previous === undefined ? {} : { previous }) };
 }
 

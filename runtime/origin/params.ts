@@ -7,7 +7,7 @@
  */
 import { ProtocolError } from "../../dsl/errors/errors.ts";
 import type { Script } from "../../dsl/projection/script.ts";
-import { rulesFor } from "../compat/rules.ts";
+import { rulesFor } from "./script-rules.ts";
 import { detached } from "../event/detached.ts";
 import { EVENT_LIMITS } from "../event/envelope.ts";
 import { sentParams } from "../event/session.ts";

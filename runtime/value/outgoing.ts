@@ -36,11 +36,11 @@ import type { WireOptions } from "./wire.ts";
 export type Outgoing = { readonly wire: CborValue } | Unparsed;
 
 /** The schema, limits and options with which a value is sent. */
-export interface Sending extends CborLimits, Pick<WireOptions, "format1"> {
+export interface Sending extends CborLimits, Pick<WireOptions, "untagged"> {
   readonly schema: PayloadSchema<unknown> | undefined;
   /**
-   * Set if every device computes the value, and must produce the same bytes even if it runs an
-   * earlier release. `fixDefaults` is then skipped.
+   * Set if every device computes the value, and must produce the same bytes whichever release
+   * it runs. `fixDefaults` is then skipped.
    */
   readonly isShared?: boolean;
   /** Set if the value is encrypted to its receiver, and so may hold secrets. */
@@ -194,9 +194,8 @@ function* tryWireForm(value: unknown, output: unknown, sending: Sending): Task<O
     }
     refusal = UNSTABLE_SCHEMA;
     if (sameValue(read.value, output)) return result;
-    // Format 1, the wire format of version 0.1, turns small bigints into numbers, for all devices
-    // alike.
-    if (sending.format1 === true && value === output && sameValue(read.value, result.wire))
+    // The untagged encoding turns small bigints into numbers, for all devices alike.
+    if (sending.untagged === true && value === output && sameValue(read.value, result.wire))
       return result;
   }
   return refusal;

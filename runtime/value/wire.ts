@@ -3,7 +3,7 @@
  * `undefined`.
  *
  * A value outside that model, such as a Date, becomes a map with one reserved key. Real CBOR tags
- * are avoided because replicas that read only format 1, the first wire format, would quarantine the
+ * are avoided because replicas admit only that model, and would quarantine the
  * event, even on devices that take no part in its session.
  */
 import { isBytes, isDate } from "../../dsl/support/built-ins.ts";
@@ -24,10 +24,10 @@ export interface WireOptions {
   /** Encodes fields whose value is `undefined`, for schemas that require the key. */
   readonly keepUndefined?: boolean;
   /**
-   * Restricts the encoding to values that format 1 can read. A small bigint then arrives as a
+   * Restricts the encoding to the data model itself, as the built-in protocols do. A small bigint then arrives as a
    * number.
    */
-  readonly format1?: boolean;
+  readonly untagged?: boolean;
 }
 
 /**
@@ -52,7 +52,7 @@ export function toWire(value: unknown, options: WireOptions, path: Path = []): C
     }
     return wire;
   }
-  const wire = options.format1 === true ? undefined : tagged(value);
+  const wire = options.untagged === true ? undefined : tagged(value);
   if (wire === undefined) throw new Unencodable(path, kindOf(value));
   return wire;
 }
@@ -61,9 +61,9 @@ export function toWire(value: unknown, options: WireOptions, path: Path = []): C
  * Checks whether a bigint can be sent as a CBOR integer, which decodes as a bigint only outside the
  * safe range.
  */
-function fitsCborInteger(value: bigint, { format1 = false }: Partial<WireOptions>): boolean {
+function fitsCborInteger(value: bigint, { untagged = false }: Partial<WireOptions>): boolean {
   const isLarge = value > MAX_SAFE || value < -MAX_SAFE;
-  return (isLarge || format1) && value <= MAX_UINT64 && value >= -MAX_UINT64 - 1n;
+  return (isLarge || untagged) && value <= MAX_UINT64 && value >= -MAX_UINT64 - 1n;
 }
 
 function wellFormed(text: string, path: Path): string {

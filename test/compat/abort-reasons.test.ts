@@ -4,7 +4,7 @@ import { describe, expect, it } from "vitest";
 import { ProtocolError } from "../../dsl/errors/errors.ts";
 import type { ProtocolErrorCode, ProtocolErrorReason } from "../../dsl/errors/errors.ts";
 import { REASONS } from "../../dsl/errors/reasons.ts";
-import { abortsShowNoVeto, translateRefusal } from "../../runtime/compat/abort-reasons.ts";
+import { abortsShowNoVeto, translateRefusal } from "../../runtime/session/role/abort-reasons.ts";
 import { abortPayload, fits } from "../../runtime/schema.ts";
 import { abortRecord, readAbort } from "../../runtime/session/role/abort-record.ts";
 import { Cancellation, cancelled } from "../../runtime/session/run/cancel.ts";

@@ -52,12 +52,11 @@ it.each([
 });
 
 it.each([
-  ['import { x } from "../../compat/format1/rules.ts";', 1],
   ["if (isFormat1(script)) run();", 1],
   ["if (script.format === undefined) run();", 1],
   ["const { legacyDigest } = script;", 1],
   ["if (formatOf(ledger, id) < 2) run();", 1],
-  ['import { rulesFor } from "../../compat/rules.ts";', 0],
+  ['import { rulesFor } from "../../origin/script-rules.ts";', 0],
   ["const head = { format: 2 };", 0],
 ])("counts the format rules in %s", (text, count) => {
   const sources = parseSources(new Map([["runtime/session/send/a.ts", text]]));

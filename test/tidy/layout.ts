@@ -27,18 +27,7 @@ const stages = [
   "journal",
 ];
 
-/** All that a session may know of earlier formats. */
-const compatEntries = new Set(
-  ["rules", "abort-reasons"].map((name) => `runtime/compat/${name}.ts`),
-);
-
-const formatTests = new Set([
-  "format",
-  "legacyDigest",
-  "formatOf",
-  "supportsFormat",
-  "requireFormat",
-]);
+const formatTests = new Set(["format", "legacyDigest", "formatOf", "supportsFormat"]);
 
 function edgesOf(source: Source) {
   return importsOf(source)
@@ -141,19 +130,15 @@ export function wrongStages(source: Source): readonly Finding[] {
   });
 }
 
-/** Code in a session's stages that tests a format, or reaches past the entry points of `runtime/compat`. */
+/** Code in a session's stages that tests a format. */
 export function formatRulesInStages(source: Source): readonly Finding[] {
   if (!source.path.startsWith(SESSION)) return [];
-  const todo = "Add a rule to FormatRules";
-  const imports = edgesOf(source)
-    .filter(({ target }) => target.startsWith("runtime/compat/") && !compatEntries.has(target))
-    .map(({ node, target }) => findingAt(source, node, `it imports ${target}`, todo));
-  const tests = source.nodes
+  const todo = "Add a rule to ScriptRules";
+  return source.nodes
     .filter((node) => ts.isIdentifier(node))
     .filter(({ text }) => formatTests.has(text) || /format[01]/i.test(text))
     .filter((node) => !ts.isPropertyAssignment(node.parent) || node.parent.name !== node)
     .map((node) => findingAt(source, node, `it uses ${node.text}`, todo));
-  return [...imports, ...tests];
 }
 
 /** Classes whose name another class has too. */

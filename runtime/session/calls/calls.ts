@@ -5,14 +5,13 @@
  */
 import type { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { addressedStep } from "../../event/addressed.ts";
+import { openedStep } from "../../event/record.ts";
 import { WITHHELD_PARAMS } from "../../event/session.ts";
 import type { Session } from "../../event/session.ts";
 import type { Instruction, InstructionResult } from "../../interpreter/instruction.ts";
 import { childSession } from "../../origin/child-session.ts";
 import type { Calling } from "../../origin/child-session.ts";
 import type { Task } from "../../task.ts";
-import type { SessionWait } from "../../wait/aborts.ts";
-import { sessionDuration } from "../role/duration.ts";
 import type { CallSite, RoleEnv } from "../role/role-env.ts";
 import { lockGate } from "./lock-gate.ts";
 import type { LockGate } from "./lock-gate.ts";
@@ -56,14 +55,12 @@ export class Calls {
    */
   readonly gate: LockGate | undefined;
   readonly #env: RoleEnv;
-  readonly #waitAt: (label: string) => SessionWait;
 
-  constructor(env: RoleEnv, waitAt: (label: string) => SessionWait, caller: Calls | undefined) {
+  constructor(env: RoleEnv, caller: Calls | undefined) {
     this.locks = caller?.locks ?? new SessionLocks();
     this.sealedParams = new SealedParams(env.script, env.call?.hasSealedParams ?? false);
     this.gate = lockGate(env);
     this.#env = env;
-    this.#waitAt = waitAt;
   }
 
   /**
@@ -72,7 +69,7 @@ export class Calls {
    * @param published the session as it would be with its params on the ledger
    * @throws ProtocolError `InvalidInput` for a release that does not match its acquire
    */
-  *callee(calling: Calling, published: Session): Task<{ session: Session; call: CallSite }> {
+  callee(calling: Calling, published: Session): { session: Session; call: CallSite } {
     const env = this.#env;
     const { label, roles, member } = calling;
     this.locks.requireMatch(published, label, env);
@@ -88,17 +85,10 @@ export class Calls {
       params: WITHHELD_PARAMS,
     });
     const withheld = Object.freeze({ ...published, id, origin });
-    // In an older session format, the other participants may use the nested session's id with
-    // published or with withheld params, so `pickCallee` finds out which.
-    const { pickCallee } = env.rules;
-    if (pickCallee === undefined) return { session: withheld, call };
-    const wait = this.#waitAt(label);
-    const session = yield* pickCallee(
-      { published, withheld },
-      env.device.id,
-      wait,
-      sessionDuration(env),
-    );
-    return { session, call };
+    const authors = Object.values(published.participants).flat();
+    const isOpen = (session: Session): boolean =>
+      env.ledger.events({ session: session.id, step: openedStep, authors }).length > 0;
+    const isPublished = env.rules.resumesPublishedCalls && !isOpen(withheld) && isOpen(published);
+    return { session: isPublished ? published : withheld, call };
   }
 }

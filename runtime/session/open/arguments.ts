@@ -3,7 +3,7 @@ import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { PayloadSchema } from "../../../dsl/model/event.ts";
 import type { Script } from "../../../dsl/projection/script.ts";
 import type { Participants } from "../../../dsl/model/role.ts";
-import { rulesFor } from "../../compat/rules.ts";
+import { rulesFor } from "../../origin/script-rules.ts";
 import { MAX_PACE } from "../../event/session.ts";
 import { invalidParams, parseParams } from "../../origin/params.ts";
 

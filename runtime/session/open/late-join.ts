@@ -6,7 +6,7 @@
  */
 import { isEventWait, isEventWrite } from "../../../dsl/projection/script.ts";
 import type { ScriptNode } from "../../../dsl/projection/script.ts";
-import { rulesFor } from "../../compat/rules.ts";
+import { rulesFor } from "../../origin/script-rules.ts";
 import { membersOf, rolesPlayedBy } from "../../event/session.ts";
 import type { Session } from "../../event/session.ts";
 import type { Ledger } from "../../ledger/ledger.ts";

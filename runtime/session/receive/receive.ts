@@ -49,7 +49,7 @@ export class Receiver {
 
   /** Waits for the step's events. After a restart, returns the same ones. */
   *receive(wait: EventsWait): Task<Contributions> {
-    const { session, ledger, time, rules } = this.#env;
+    const { session, ledger, time } = this.#env;
     const { waits, collectors, notices } = this.#hooks;
     const { wanted } = wait;
     const key = this.#keyOf(wanted);
@@ -63,7 +63,6 @@ export class Receiver {
       return replayed;
     }
     const events = yield* waits.events(wait);
-    rules.checkReceived(events, wanted.event, this.#env);
     // A wait that needs every author always ends with the same events, and needs no journal entry.
     if (dependsOnTiming(quorumOf(wait, session.participants)))
       yield* this.#record(key, events, {

@@ -13,7 +13,7 @@
 import type { Blame, ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { AbortPayload } from "../../../dsl/model/event.ts";
 import { reasonNamed } from "../../../dsl/errors/reasons.ts";
-import { openingOf, quotedRecord, translateRecord } from "../../compat/abort-reasons.ts";
+import { openingOf, quotedRecord, translateRecord } from "./abort-reasons.ts";
 import type { SignedEvent } from "../../event/envelope.ts";
 import { peerText } from "../../event/peer-text.ts";
 import { plainBlames, readRecord, truncateReason } from "../../event/record.ts";

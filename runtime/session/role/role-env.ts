@@ -4,7 +4,7 @@
  */
 import type { ErrorPlace } from "../../../dsl/errors/errors.ts";
 import type { Script } from "../../../dsl/projection/script.ts";
-import type { FormatRules } from "../../compat/rules.ts";
+import type { ScriptRules } from "../../origin/script-rules.ts";
 import type { Device } from "../../event/device.ts";
 import type { Session } from "../../event/session.ts";
 import type { InterpreterState, Turn } from "../../interpreter/instruction.ts";
@@ -33,7 +33,7 @@ export interface RoleEnv {
   /** The scripts of all roles that this device knows. */
   readonly scripts: ScriptsByRole;
   /** The behaviour that depends on the script's format version. */
-  readonly rules: FormatRules;
+  readonly rules: ScriptRules;
   readonly device: Device;
   /** The device's private inputs, which actions get as `device`. */
   readonly inputs: unknown;

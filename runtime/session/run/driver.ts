@@ -432,7 +432,7 @@ function* runCallee(
   if (earlier !== undefined) return earlier === "uncounted" ? UNCOUNTED : ABSENT;
   let id: string | undefined;
   try {
-    const callee = yield* calls.callee(call, calledSession(env, call));
+    const callee = calls.callee(call, calledSession(env, call));
     const { session } = callee;
     const scripts = calledScripts(env.scripts, call.label);
     requireRunnable([script, ...Object.values(scripts)], session);

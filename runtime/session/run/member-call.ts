@@ -128,7 +128,7 @@ export class MemberCall {
    */
   *#withInputs(stopsOnAbort: boolean): Task<CallPlan | Failed> {
     if (this.#prepare === undefined) return this.#plan;
-    const session = stopsOnAbort ? yield* this.#session() : undefined;
+    const session = stopsOnAbort ? this.#session() : undefined;
     const check = (): void => {
       if (session !== undefined && this.#isAborted(session)) this.stop();
     };
@@ -161,10 +161,10 @@ export class MemberCall {
    * Returns the nested session for this member of the family, or `undefined` for an invalid call,
    * which fails when it is run.
    */
-  *#session(): Task<Session | undefined> {
+  #session(): Session | undefined {
     const { calls, env } = this.#stages;
     try {
-      return (yield* calls.callee(this.#plan, calledSession(env, this.#plan))).session;
+      return calls.callee(this.#plan, calledSession(env, this.#plan)).session;
     } catch (error) {
       if (error instanceof ProtocolError) return undefined;
       throw error;

@@ -1,7 +1,7 @@
 /** Warns of a key share among a role's private inputs, which are stored until the role ends. */
 import { BUILT_IN_KEYS } from "../../../dsl/model/keys.ts";
 import { isBytes, isObject } from "../../../dsl/support/built-ins.ts";
-import { rulesFor } from "../../compat/rules.ts";
+import { rulesFor } from "../../origin/script-rules.ts";
 import { nodesWithin } from "../../monitor/local-types.ts";
 import { fits, publicPackage } from "../../schema.ts";
 import { partsOf } from "../../value/parts.ts";

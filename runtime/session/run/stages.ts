@@ -3,7 +3,7 @@
  * is an object that does one part of the role's work, such as calling actions, receiving or writing
  * events.
  */
-import { rulesFor } from "../../compat/rules.ts";
+import { rulesFor } from "../../origin/script-rules.ts";
 import { openedStep } from "../../event/record.ts";
 import { ownEnd } from "../../ledger/role-records.ts";
 import { SessionMonitor } from "../../monitor/monitor.ts";
@@ -128,7 +128,7 @@ export function openStages(
     collectors,
     waits,
     receiver: new Receiver(env, { collectors, waits, notices }),
-    calls: new Calls(env, (label) => abort.waitAt(label), caller?.calls),
+    calls: new Calls(env, caller?.calls),
     records,
     confirmation,
     results,

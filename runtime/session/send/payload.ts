@@ -42,10 +42,9 @@ export function* encodePayload(
   env: RoleEnv,
 ): Task<unknown> {
   if (payload instanceof EncodedPayload) return payload.wire;
-  const { rules, ledger, session } = env;
   const place = placeOf(env, label);
   const sending = encodingOptions(event, isSealed);
-  const result = yield* rules.encodePayload(payload, sending, { ledger, session, place });
+  const result = yield* env.rules.encodePayload(payload, sending);
   const wire = wireOrThrow(result, event, place);
   noteNormalized(label, payload, wire, env);
   return wire;

@@ -15,13 +15,12 @@ import {
   votingKeyOf,
 } from "../../../runtime/crypto/voting-key.ts";
 import { publicSide } from "../../../runtime/event/device.ts";
-import { advertiseFormat } from "../../../runtime/ledger/format-support.ts";
 import { MemoryLedger } from "../../../runtime/ledger/memory.ts";
 import { factEvent } from "../../../runtime/membership/propose.ts";
 import { AccountKeeper } from "../../../runtime/membership/keeper.ts";
 import { keepSecret } from "../../../runtime/membership/voting-memory.ts";
 import { virtualClock } from "../../../runtime/time/virtual-clock.ts";
-import { Workload, alice, bob, random } from "../ledger/store/workload.ts";
+import { Workload, alice, random } from "../ledger/store/workload.ts";
 
 const secret = makeVotingSecret(random(32), 0);
 const votingKey = votingKeyOf(secret);
@@ -45,7 +44,6 @@ async function accountAt(height: number, removed: number) {
   });
   const roster = { ...first, constitution, earlier: [first.constitution] };
   const ledger = new MemoryLedger(roster);
-  advertiseFormat(alice, ledger);
   await keepSecret(alice.erasable, secret);
   const keeper = new AccountKeeper({
     device: alice,
@@ -57,7 +55,7 @@ async function accountAt(height: number, removed: number) {
   return { roster, ledger, keeper };
 }
 
-it("writes account events beyond 65,536 once every member has upgraded", () => {
+it("writes account events beyond 65,536", () => {
   const workload = new Workload();
   const { ledger } = workload;
   const type = "CachePresenceTicket";
@@ -65,9 +63,6 @@ it("writes account events beyond 65,536 once every member has upgraded", () => {
   workload.write(alice, { session: ledger.account, type, step: type, payload, nonce: 65_535 });
   const next = () =>
     ledger.append(factEvent(ledger, alice, type, { ...payload, serial: 1 }, 0).bytes);
-  advertiseFormat(alice, ledger);
-  expect(next).toThrow("Upgrade aura-choreography on bob");
-  advertiseFormat(bob, ledger);
   expect(next()).toMatchObject({ status: "admitted", event: { nonce: 65_536 } });
 });
 
@@ -91,10 +86,6 @@ it("renews a voting key under its first root, and keeps each key to its height",
 
 it("changes members beyond height 1,024 and 256 former members", async () => {
   const { roster, ledger, keeper } = await accountAt(1023, 600);
-  await expect(keeper.change({ add: [guardian("dave")] })).rejects.toMatchObject({
-    code: "Outdated",
-    missing: ["carol"],
-  });
   await keeper.change({ remove: ["carol"] });
   await expect(keeper.change({ add: [guardian("old-1000")] })).rejects.toThrow("removed member");
   const next = await keeper.change({ add: [guardian("dave")] });

@@ -24,7 +24,7 @@ import {
 } from "../../../../protocols/index.ts";
 import type { Asking, KeyShare, RecoveryDevice } from "../../../../protocols/index.ts";
 import { abortReasons } from "../../../../protocols/recovery/account.ts";
-import { abortsShowNoVeto } from "../../../../runtime/compat/abort-reasons.ts";
+import { abortsShowNoVeto } from "../../../../runtime/session/role/abort-reasons.ts";
 import { votingKeyMade } from "../../../../runtime/index.ts";
 import type { Invitation, SessionRun } from "../../../../runtime/index.ts";
 import { lossReports } from "../../../../runtime/membership/loss.ts";

@@ -1,9 +1,9 @@
 /**
  * Recovers a machine-readable reason from the English sentence in an abort record or a server's
- * refusal. Devices that run an earlier release (wire formats 1 and 2) write only that sentence. The
+ * refusal. A record holds only that sentence. The
  * patterns describe data that already exists: never reword them.
  */
-import type { ProtocolErrorReason } from "../../dsl/errors/errors.ts";
+import type { ProtocolErrorReason } from "../../../dsl/errors/errors.ts";
 
 type ReasonPatterns = readonly (readonly [RegExp, ProtocolErrorReason])[];
 
@@ -33,8 +33,8 @@ const QUOTED_ABORT =
   /^Aborted: the session was (?:aborted|given up) by [^"]*"((?:[^"\\\p{Cc}]|\\["\\bfnrt]|\\u[\da-f]{4})*)/u;
 
 /**
- * Matches the start of an abort record's sentence: its error code, and the words that earlier
- * releases look for. They must stay at the start.
+ * Matches the start of an abort record's sentence: its error code, and the words that peers
+ * look for. They must stay at the start.
  */
 const OPENING =
   /^\w+:(?: this device cancelled its part| the session was aborted by| it does not have this version of the protocol)?/;
@@ -70,7 +70,7 @@ export function translateRecord(sentence: string): Translation {
 }
 
 /**
- * Returns the prefix of an abort record's sentence that earlier releases match on, and that must
+ * Returns the prefix of an abort record's sentence that peers match on, and that must
  * therefore stay first. Empty if the sentence has no error code.
  */
 export function openingOf(sentence: string): string {
