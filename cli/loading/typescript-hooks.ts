@@ -29,11 +29,8 @@ export function resolve<Found>(
   context: ResolveHookContext,
   next: (specifier: string, context: ResolveHookContext) => Found,
 ): Found {
-  if (/^aura-choreography(?:\/|$)/.test(specifier)) {
-    // The CLI runs the separate modules, which the package exports to bundlers, and not Node's chunks.
-    const conditions = [...context.conditions, "module"];
-    return next(specifier, { ...context, conditions, parentURL: import.meta.url });
-  }
+  if (/^aura-choreography(?:\/|$)/.test(specifier))
+    return next(specifier, { ...context, parentURL: import.meta.url });
   const source =
     typeScriptUrlFor(specifier, context.parentURL ?? packageRoot) ??
     resolveByTsconfig(specifier, context);

@@ -1,4 +1,4 @@
-/** Where this package is. The depth of a module differs between the sources, the build and Node's chunks. */
+/** Where this package is. The depth of a module differs between the sources and the build. */
 import { fileURLToPath } from "node:url";
 
 const here: string = fileURLToPath(import.meta.url).replaceAll("\\", "/");
@@ -10,7 +10,7 @@ export const packageRoot: string = here.slice(
   here.lastIndexOf(isSource ? "/codegen/" : "/dist/") + 1,
 );
 
-/** The path of one of this package's modules, such as `protocols/index`, as a file of its own. */
+/** The path of one of this package's modules, such as `protocols/index`. */
 export function ownModule(name: string): string {
   return isSource ? `${packageRoot}${name}.ts` : `${packageRoot}dist/${name}.js`;
 }

@@ -1,30 +1,28 @@
-/**
- * The time that a new process takes to import an entry point. The baseline is the checkout that `BENCH_RELEASE` names,
- * or else this one's separate modules.
- */
+/** The time that a new process takes to import an entry point, beside the checkout that `BENCH_RELEASE` names. */
 import { execFileSync } from "node:child_process";
 import { ownFolder, releaseFolder } from "./checkouts.ts";
 import { median, row } from "./timing.ts";
 
 const ROUNDS = 11;
 
-const MODULES: Readonly<Record<string, string>> = {
-  "aura-choreography": "./dist/index.js",
-  "aura-choreography/server": "./dist/hosts/server/index.js",
-  "aura-choreography/client": "./dist/hosts/client/index.js",
-  "aura-choreography/dsl": "./dist/dsl/index.js",
-};
+const ENTRY_POINTS: readonly string[] = [
+  "aura-choreography",
+  "aura-choreography/server",
+  "aura-choreography/client",
+  "aura-choreography/dsl",
+];
 
 export function benchImport(print: (line: string) => void): void {
   const release = releaseFolder(print);
-  for (const [name, module] of Object.entries(MODULES)) {
+  for (const name of ENTRY_POINTS) {
     const rounds = Array.from({ length: ROUNDS }, () => ({
       ours: importMs(name, ownFolder),
-      other: importMs(release === undefined ? module : name, release ?? ownFolder),
+      other: release === undefined ? undefined : importMs(name, release),
     }));
-    const baseline = median(rounds.map(({ other }) => other));
-    print(row(release === undefined ? "separate modules" : "BENCH_RELEASE", baseline, baseline));
-    print(row(name, median(rounds.map(({ ours }) => ours)), baseline));
+    const time = median(rounds.map(({ ours }) => ours));
+    const baseline = median(rounds.map(({ other }) => other ?? time));
+    if (release !== undefined) print(row("BENCH_RELEASE", baseline, baseline));
+    print(row(name, time, baseline));
   }
 }
 
