@@ -1,7 +1,8 @@
-/** A guide's reader needs only the entry points that the guide is about. */
+/** A guide's reader needs only the entry points that the guide is about. Reads dist/. */
 import { readFileSync, readdirSync } from "node:fs";
 import { expect, it } from "vitest";
-import { reportedExports } from "../compat/tools/read-report.ts";
+import { readApi } from "../compat/tools/declarations.ts";
+import { tieredExports } from "../compat/tools/tiers.ts";
 import { sourceFolders } from "../tidy/source.ts";
 
 const ROOT = ".";
@@ -43,7 +44,7 @@ const SECTIONS: Readonly<Record<string, readonly string[]>> = {
   "The ledger in your document": ["./runtime", "./runtime/node"],
 };
 
-const exported = reportedExports();
+const exported = tieredExports(await readApi());
 
 function captures(text: string, pattern: RegExp): readonly string[] {
   return [...text.matchAll(pattern)].map(([, capture = ""]) => capture);

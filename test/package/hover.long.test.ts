@@ -1,6 +1,7 @@
 /** The hover text of the package's exports and of the chain's verbs. test/docs.test.ts checks the examples. Reads dist/. */
 import { expect, it } from "vitest";
-import { reportedExports } from "../compat/tools/read-report.ts";
+import { readApi } from "../compat/tools/declarations.ts";
+import { tieredExports } from "../compat/tools/tiers.ts";
 import { openEditor } from "../messages/editor.ts";
 import type { HoverText } from "../messages/editor.ts";
 import { sampled } from "../seed.ts";
@@ -9,7 +10,7 @@ const editor = openEditor("test/package/hovered.ts", { isBuilt: true });
 
 /** A generated protocol, a renamed export, a deprecated alias, and a type with a value's name. */
 const SPECIAL = new Set(["dkdProtocol", "signingProtocol", "Place", "ProposeCount"]);
-const reported = reportedExports();
+const reported = tieredExports(await readApi());
 const exported = [
   ...new Set([
     ...reported.filter(({ name, tier }) => tier === "everyday" || SPECIAL.has(name)),

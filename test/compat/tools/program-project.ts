@@ -1,8 +1,9 @@
-/** A temporary project in which released programs are compiled against a build of the package. */
-import { spawnSync } from "node:child_process";
+/** A temporary project in which a release's programs are compiled and run against the build of the working directory. */
+import { execFile, spawnSync } from "node:child_process";
 import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join, resolve } from "node:path";
+import { basename, dirname, join, resolve } from "node:path";
+import { promisify } from "node:util";
 
 /** One configuration for Node's programs and for pages, so that a single run of the compiler checks them all. */
 const compilerOptions = {
@@ -21,7 +22,17 @@ const compilerOptions = {
   noEmit: true,
 };
 
-export interface CompilerError {
+/** This lesson has a tsconfig.json of its own, without `exactOptionalPropertyTypes`. */
+const NOTES = "programs/examples/15-notes";
+const CONFIGS: Readonly<Record<string, object>> = {
+  "tsconfig.json": { compilerOptions, exclude: [NOTES] },
+  "tsconfig.notes.json": {
+    compilerOptions: { ...compilerOptions, exactOptionalPropertyTypes: false },
+    include: [NOTES],
+  },
+};
+
+interface CompilerError {
   /** The path within the project. */
   readonly file: string;
   readonly line: number;
@@ -29,31 +40,49 @@ export interface CompilerError {
   readonly text: string;
 }
 
+/** A program that ends by itself. */
+export interface ProgramRun {
+  readonly file: string;
+  /** What the manual says that it prints. */
+  readonly output?: string;
+}
+
 export interface ProgramProject {
   readonly folder: string;
   readonly compile: () => readonly CompilerError[];
+  /** Resolves with the standard output, and rejects if the command fails. So does `run`. */
+  readonly aura: (...args: readonly string[]) => Promise<string>;
+  readonly run: (file: string) => Promise<string>;
   readonly remove: () => void;
 }
 
-/** @param build the folder of a built checkout. All other packages are those of the working directory. */
-export function programProject(build: string): ProgramProject {
+export function programProject(): ProgramProject {
   const outer = mkdtempSync(join(tmpdir(), "aura-programs-"));
   const folder = join(outer, "project");
   mkdirSync(join(folder, "node_modules"), { recursive: true });
   symlinkSync(resolve("node_modules"), join(outer, "node_modules"));
-  symlinkSync(resolve(build), join(folder, "node_modules", "aura-choreography"));
+  symlinkSync(resolve("."), join(folder, "node_modules", "aura-choreography"));
   writeFileSync(join(folder, "package.json"), '{ "type": "module" }');
-  writeFileSync(join(folder, "tsconfig.json"), JSON.stringify({ compilerOptions }));
+  for (const [name, config] of Object.entries(CONFIGS))
+    writeFileSync(join(folder, name), JSON.stringify(config));
   return {
     folder,
-    compile: () => errorsIn(folder),
+    compile: () => Object.keys(CONFIGS).flatMap((config) => errorsIn(folder, config)),
+    aura: (...args) => node(folder, [resolve("aura.js"), ...args]),
+    run: (file) => node(join(folder, dirname(file)), ["--import", "tsx", basename(file)]),
     remove: () => rmSync(outer, { recursive: true, force: true }),
   };
 }
 
-function errorsIn(folder: string): readonly CompilerError[] {
+async function node(cwd: string, args: readonly string[]): Promise<string> {
+  return (await promisify(execFile)(process.execPath, args, { cwd, timeout: 300_000 })).stdout;
+}
+
+function errorsIn(folder: string, config: string): readonly CompilerError[] {
   const command = [
     resolve("node_modules/typescript/bin/tsc"),
+    "--project",
+    config,
     "--pretty",
     "false",
     "--checkers",

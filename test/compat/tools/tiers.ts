@@ -1,5 +1,6 @@
 /** The tier of an export, which its doc comment gives as a tag. */
 import { ts } from "ts-morph";
+import type { Api } from "./declarations.ts";
 
 const TIERS: readonly string[] = ["everyday", "advanced", "internal"];
 
@@ -17,4 +18,17 @@ function tiersIn(declaration: ts.Declaration): readonly string[] {
 export function tierOf({ declarations = [] }: ts.Symbol): string | undefined {
   const tags = declarations.map((declaration) => tiersIn(declaration).join());
   return TIERS.find((tier) => tags.length > 0 && tags.every((tag) => tag === tier));
+}
+
+interface TieredExport {
+  /** A key of `exports` in package.json, such as `./server`. */
+  readonly entry: string;
+  readonly name: string;
+  readonly tier: string | undefined;
+}
+
+export function tieredExports({ entries }: Api): readonly TieredExport[] {
+  return entries.flatMap(({ subpath, exports }) =>
+    exports.map(({ name, symbol }) => ({ entry: subpath, name, tier: tierOf(symbol) })),
+  );
 }

@@ -1,13 +1,14 @@
 /**
- * Writes the API report and the reference of everyday names from the built package, and fails if an export has no tier.
- * With `--check`, writes nothing, and also fails if either file is out of date.
+ * Writes the reference of everyday names from the built package, and fails if an export has no tier.
+ * With `--check`, writes nothing, and also fails if the reference is out of date.
  */
-import { existsSync, readFileSync, writeFileSync } from "node:fs";
+import { readFileSync, writeFileSync } from "node:fs";
 import type { ts } from "ts-morph";
 import { readApi } from "./declarations.ts";
 import { referenceOf } from "./reference.ts";
-import { reportOf } from "./report.ts";
 import { tierOf } from "./tiers.ts";
+
+const REFERENCE = "docs/reference/everyday.md";
 
 function fail(message: string): void {
   console.error(message);
@@ -29,12 +30,9 @@ if (untiered.length > 0)
       `"@tier everyday", "@tier advanced" or "@tier internal":\n  ${untiered.join("\n  ")}`,
   );
 
-const outputs = [
-  ["test/compat/api-report.txt", await reportOf(api), "The public API or CLI"],
-  ["docs/reference/everyday.md", referenceOf(api), "An everyday export or its doc comment"],
-] as const;
-for (const [path, text, subject] of outputs) {
-  if (!process.argv.includes("--check")) writeFileSync(path, text);
-  else if (!existsSync(path) || readFileSync(path, "utf8").replaceAll("\r\n", "\n") !== text)
-    fail(`${subject} has changed. Run "npm run api" and review the diff of ${path}.`);
-}
+const text = referenceOf(api);
+if (!process.argv.includes("--check")) writeFileSync(REFERENCE, text);
+else if (readFileSync(REFERENCE, "utf8").replaceAll("\r\n", "\n") !== text)
+  fail(
+    `An everyday export or its doc comment has changed. Run "npm run api" and review the diff of ${REFERENCE}.`,
+  );
