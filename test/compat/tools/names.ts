@@ -11,24 +11,32 @@ import { shapeOfExport } from "./members.ts";
 import type { Shape } from "./members.ts";
 import { tierOf } from "./tiers.ts";
 
-/** How many members deep each tier is listed. Below that, the paths lead into the runtime's own classes. */
-const LEVELS: Readonly<Record<string, number>> = { everyday: 3, advanced: 2 };
+/** How many members deep an everyday export is listed. Below that, the paths lead into the runtime's own classes. */
+const EVERYDAY_LEVELS = 3;
 
+/** The members down to `levels`, and the options of the methods among them. */
 function pathsBelow(
   path: string,
   shape: Shape,
   levels: number,
   words: ReadonlySet<string>,
 ): readonly string[] {
+  const members = levels > 0 ? shape.members : [];
   return [
-    ...shape.members
+    ...members
       .filter(({ name, isInternal }) => words.has(name) && !isInternal)
       .flatMap(({ name, inner }) => {
         const member = path === "" ? name : `${path}.${name}`;
-        return [member, ...(levels > 1 ? pathsBelow(member, inner(), levels - 1, words) : [])];
+        return [member, ...pathsBelow(member, inner(), levels - 1, words)];
       }),
     ...shape.arguments.flatMap(({ position, shape: argument }) =>
-      pathsBelow(`${path}(${position})`, argument, levels, words),
+      // A method of the export itself keeps its options even at the last level.
+      pathsBelow(
+        `${path}(${position})`,
+        argument,
+        /^\w*$/.test(path) ? Math.max(levels, 1) : levels,
+        words,
+      ),
     ),
     ...(shape.result === undefined ? [] : pathsBelow(`${path}()`, shape.result, levels, words)),
   ];
@@ -39,12 +47,15 @@ export function shownNames(api: Api, words: ReadonlySet<string>): readonly strin
   const shown = api.entries.flatMap(({ subpath, exports }) =>
     exports.flatMap(({ name, symbol }) => {
       // Users never name `Chain`, but they write its verbs and their options.
-      const isShown = subpath === "./dsl/types" ? name === "Chain" : words.has(name);
-      const levels = name === "Chain" ? 2 : LEVELS[tierOf(symbol) ?? ""];
-      return isShown && levels !== undefined ? { line: `${subpath}: ${name}`, symbol, levels } : [];
+      const isShown =
+        subpath === "./dsl/types"
+          ? name === "Chain"
+          : words.has(name) && tierOf(symbol) !== "internal";
+      return isShown ? { line: `${subpath}: ${name}`, symbol } : [];
     }),
   );
-  return shown.flatMap(({ line, symbol, levels }) => {
+  return shown.flatMap(({ line, symbol }) => {
+    const levels = tierOf(symbol) === "everyday" ? EVERYDAY_LEVELS : 1;
     // An export of several entry points has its members listed under the first.
     const isFirst = shown.find((each) => each.symbol === symbol)?.line === line;
     const paths = isFirst ? pathsBelow("", shapeOfExport(symbol, api), levels, words) : [];
