@@ -69,13 +69,20 @@ export async function applicantFor(
         : (stored?.roster?.params ?? encodeParams(version, params)),
     // Tell the server that this client has a folder, and so may come back after any time.
     isDurable: stored && true,
-    // The steps that count as side effects only because this client passes an `undo` for them.
-    passedUndos: passedUndosIn(bound),
   });
+  const passedUndos = passedUndosIn(bound);
   const erasable = stored?.erasable ?? memorySecrets();
   return {
     version,
-    hello: { type: "hello", token, digest, roles, key: signing.publicKey, ...optional },
+    hello: {
+      type: "hello",
+      token,
+      digest,
+      roles,
+      passedUndos,
+      key: signing.publicKey,
+      ...optional,
+    },
     device: withSealingSecret({ id: "", signing, random, erasable }, sealingSecret),
   };
 }

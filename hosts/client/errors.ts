@@ -81,13 +81,18 @@ export function invalidMessage(kind: "event" | "roster"): ProtocolError {
   });
 }
 
-export function noRooms(): ProtocolError {
-  return new ProtocolError({
-    code: "Outdated",
-    what: "the server's version of aura-choreography has no rooms",
-    todo: "Upgrade the server",
-  });
-}
+/**
+ * Stands in for the answer of a server that is too old. It is temporary, because the session is
+ * unharmed, and the next connection may reach an upgraded process.
+ */
+export const OLDER_SERVER: Frame<"refusal"> = {
+  type: "refusal",
+  code: "Outdated",
+  reason: "Outdated",
+  what: "the server has a version of aura-choreography before 0.5",
+  todo: "Upgrade the server",
+  isTemporary: true,
+};
 
 /**
  * The error for a stored session whose protocol version the client does not have.

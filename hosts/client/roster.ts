@@ -6,7 +6,7 @@
 import type { AnyProtocol } from "../../runtime/session/parties/requirements.ts";
 import { sameValue } from "../../runtime/value/canonical.ts";
 import { SERVER, otherRoles } from "../wire/roles.ts";
-import type { Frame } from "../wire/web-frames.ts";
+import type { Frame, Welcome } from "../wire/web-frames.ts";
 
 /**
  * Builds the roster of a session with one client, in which the server plays every role that the
@@ -15,7 +15,7 @@ import type { Frame } from "../wire/web-frames.ts";
 export function pairRoster(
   protocol: AnyProtocol,
   hello: Frame<"hello">,
-  welcome: Frame<"welcome">,
+  welcome: Welcome,
   params: Uint8Array,
 ): Frame<"roster"> {
   const party = (
@@ -44,7 +44,7 @@ export function pairRoster(
 export function isValidRoster(
   { roles }: AnyProtocol,
   hello: Frame<"hello">,
-  welcome: Frame<"welcome">,
+  welcome: Welcome,
   { parties, params }: Frame<"roster">,
 ): boolean {
   const [self, server] = [welcome.client, SERVER].map((name) =>

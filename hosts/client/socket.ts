@@ -7,15 +7,22 @@
 import { ProtocolError } from "../../dsl/errors/errors.ts";
 import { present } from "../../dsl/support/defined-fields.ts";
 import { printable } from "../../runtime/event/show.ts";
+import { RELEASE } from "../../runtime/format.ts";
 import type { AfterWriting } from "../../runtime/platform/files.ts";
 import { backoff } from "../../runtime/time/backoff.ts";
 import type { TimeSource } from "../../runtime/time/time-source.ts";
 import { ReconnectingSocket } from "../wire/reconnecting-socket.ts";
 import type { ConnectionLoss } from "../wire/reconnecting-socket.ts";
-import { finalError, refused } from "./errors.ts";
+import { OLDER_SERVER, finalError, refused } from "./errors.ts";
 import { freshCredential } from "./options.ts";
 import type { ClientOptions } from "./options.ts";
-import { MAX_FRAME_BYTES, RESUME_SECONDS, readFrame, writeFrame } from "../wire/web-frames.ts";
+import {
+  MAX_FRAME_BYTES,
+  RESUME_SECONDS,
+  isFromOutdatedPeer,
+  readFrame,
+  writeFrame,
+} from "../wire/web-frames.ts";
 import type { Frame } from "../wire/web-frames.ts";
 
 interface ClientSocketOptions {
@@ -162,7 +169,9 @@ export class ClientSocket {
     const { login, reply } = this.#connection;
     const greeting = this.#options.greeting(login.credential);
     if (greeting === undefined) return;
-    const frame = writeFrame((this.greeting = { ...greeting, ...present(login) }));
+    const frame = writeFrame(
+      (this.greeting = { ...greeting, ...present(login), release: RELEASE }),
+    );
     this.#options.afterWriting(() => reply(frame));
   }
 
@@ -194,7 +203,7 @@ export class ClientSocket {
   #receive(bytes: Uint8Array, reply: (bytes: Uint8Array) => void): boolean {
     const { time, onFrame, onDenied, onFailure } = this.#options;
     try {
-      const frame = readFrame(bytes);
+      const frame = readFrame(bytes) ?? (isFromOutdatedPeer(bytes) ? OLDER_SERVER : undefined);
       if (frame === undefined) return false;
       if (frame.type === "refusal" && frame.isTemporary === true) {
         if (frame.isDenied !== true || !onDenied(frame)) this.#retry(frame);

@@ -2,7 +2,7 @@
  * The messages between a client and a server: one CBOR map per WebSocket message. The client sends
  * `hello`, or `resume` on a later connection, and gets a `welcome` or a `refusal`. In a *room* (a
  * session of several clients), a `roster` of the parties follows. Both sides then exchange
- * `events`. Version numbers below are earlier releases of this package, which a peer may still run.
+ * `events`.
  */
 import * as v from "valibot";
 import { SEALING_KEY_BYTES } from "../../runtime/crypto/hpke.ts";
@@ -39,8 +39,37 @@ const keys = { key: binary(32), sealingKey: v.optional(binary(SEALING_KEY_BYTES)
 const token = binary(32);
 const id = v.pipe(v.string(), v.regex(DEVICE_ID));
 const names = v.array(v.string());
-/** The schema of an optional boolean field. Version 0.2 neither sends nor reads such fields. */
 const flag = v.optional(v.boolean());
+/** The schema of the sender's `RELEASE`, by which a peer can ask for a feature. Version 0.5 sends none. */
+const release = v.optional(v.number());
+const welcome = v.object({
+  type: v.literal("welcome"),
+  release,
+  // The device id that the server has assigned to the client.
+  client: id,
+  have,
+  /**
+   * True if the server has side effects: a step marked `once`, or a `save` callback. A client
+   * that loses the session then cannot assume that nothing happened, and reports an unknown
+   * outcome.
+   */
+  hasEffects: v.boolean(),
+  /** True if the server has a store, and keeps the session while the client is offline. */
+  isDurable: flag,
+  /**
+   * True if the session is a room. A roster then follows on every connection, once the room is
+   * complete, and until then frames have no events. A client of 0.5 requires this field in a room.
+   */
+  isRoom: flag,
+  /** An opaque id of the user that the server has authenticated for this client. */
+  user: v.string(),
+  /**
+   * True if the server authenticates the client again on resuming, so that an unchanged
+   * credential does not imply the same user.
+   */
+  reauthenticates: flag,
+  ...keys,
+});
 const frame = v.union([
   v.object({
     type: v.literal("events"),
@@ -69,7 +98,7 @@ const frame = v.union([
      * for an operator's retry) instead of aborting. It keeps the client from timing out because of
      * a stall. The value is the seconds since the last stall ended, or `"now"` during one. It is
      * also `"now"` while an action is running or due, since a hang is detected only at a deadline,
-     * and the client must not time out first. Version 0.3 ignores it.
+     * and the client must not time out first.
      */
     stall: v.optional(v.union([v.literal("now"), have])),
     /**
@@ -89,6 +118,7 @@ const frame = v.union([
   }),
   v.object({
     type: v.literal("hello"),
+    release,
     token,
     // The digest of the client's version of the protocol.
     digest: v.string(),
@@ -99,40 +129,33 @@ const frame = v.union([
     params: v.optional(binary()),
     /** True if the client stores its session in a folder, and so may come back after any time. */
     isDurable: flag,
-    /**
-     * The steps that count as side effects only because the client passes an `undo` for them.
-     * Version 0.3 neither sends nor reads this field.
-     */
-    passedUndos: v.optional(names),
+    /** The steps that count as side effects only because the client passes an `undo` for them. */
+    passedUndos: names,
     ...keys,
   }),
   v.object({
     type: v.literal("resume"),
+    release,
     token,
     have,
     credential: v.optional(v.string()),
-    /**
-     * The login details of a resuming client. Version 0.2 sends neither these nor its credential.
-     */
-    login: v.optional(
-      v.object({
-        /**
-         * The client's claim that its login is still the one that was admitted to the session. The
-         * server relies on it where comparing credentials cannot decide: to skip authenticating
-         * again if the old or new credential is missing, and to recognize an anonymous user. The
-         * client sets it if it is merely reconnecting (this run was admitted before), or if it
-         * resumes a stored session with the same credential or none.
-         */
-        isKnown: v.boolean(),
-        /**
-         * The `user` from the server's welcome. Like `room` and `roles` from the hello, it is used
-         * only if the server does not have the session any more.
-         */
-        user: v.optional(v.string()),
-        room: v.optional(v.pipe(v.string(), v.minLength(1), v.maxLength(MAX_ROOM_NAME))),
-        roles: names,
-      }),
-    ),
+    login: v.object({
+      /**
+       * The client's claim that its login is still the one that was admitted to the session. The
+       * server relies on it where comparing credentials cannot decide: to skip authenticating
+       * again if the old or new credential is missing, and to recognize an anonymous user. The
+       * client sets it if it is merely reconnecting (this run was admitted before), or if it
+       * resumes a stored session with the same credential or none.
+       */
+      isKnown: v.boolean(),
+      /**
+       * The `user` from the server's welcome. Like `room` and `roles` from the hello, it is used
+       * only if the server does not have the session any more.
+       */
+      user: v.optional(v.string()),
+      room: v.optional(v.pipe(v.string(), v.minLength(1), v.maxLength(MAX_ROOM_NAME))),
+      roles: names,
+    }),
     /**
      * True if the client lacks the session's protocol version, and will abort its roles if it is
      * admitted.
@@ -141,33 +164,7 @@ const frame = v.union([
     /** True if the client's run is over, and it reconnects only to report that. */
     isLeaving: flag,
   }),
-  v.object({
-    type: v.literal("welcome"),
-    // The device id that the server has assigned to the client.
-    client: id,
-    have,
-    /**
-     * True if the server has side effects: a step marked `once`, or a `save` callback. A client
-     * that loses the session then cannot assume that nothing happened, and reports an unknown
-     * outcome.
-     */
-    hasEffects: flag,
-    /** True if the server has a store, and keeps the session while the client is offline. */
-    isDurable: flag,
-    /**
-     * True if the session is a room. A roster then follows on every connection, once the room is
-     * complete, and until then frames have no events.
-     */
-    isRoom: flag,
-    /** An opaque id of the user that the server has authenticated for this client. */
-    user: v.optional(v.string()),
-    /**
-     * True if the server authenticates the client again on resuming, so that an unchanged
-     * credential does not imply the same user.
-     */
-    reauthenticates: flag,
-    ...keys,
-  }),
+  welcome,
   v.object({
     type: v.literal("roster"),
     /** The session's parties, which include the server only if it plays a role. */
@@ -177,10 +174,8 @@ const frame = v.union([
   v.object({
     type: v.literal("refusal"),
     code: v.picklist(REFUSAL_CODES),
-    /**
-     * A `ProtocolErrorReason`, perhaps of a newer release. Version 0.2 neither sends nor reads it.
-     */
-    reason: v.optional(v.string()),
+    /** A `ProtocolErrorReason`, perhaps of a newer release. */
+    reason: v.string(),
     // The error's description, followed in `todo` by advice on how to fix it.
     what: v.string(),
     todo: v.string(),
@@ -214,18 +209,45 @@ const frame = v.union([
   }),
 ]);
 
+const absent = v.optional(v.never());
+/**
+ * The handshake frames of a peer that is older than 0.5. Such a peer names no release, so it is
+ * known by a field that it lacks. One that has all these fields speaks the current protocol.
+ */
+const outdatedFrame = v.union([
+  v.object({ type: v.literal("hello"), token, passedUndos: absent }),
+  v.object({ type: v.literal("resume"), token, login: absent }),
+  v.object({ type: v.literal("welcome"), key: keys.key, user: absent }),
+  v.object({ type: v.literal("refusal"), what: v.string(), reason: absent }),
+]);
+/** A welcome in a client's folder. One from a server of 0.2 has no `user`, and may lack `hasEffects`. */
+const storedWelcome = v.partial(welcome, ["user", "hasEffects"]);
+
+/** The server's welcome as a client remembers it. */
+export type Welcome = Omit<Frame<"welcome">, "user"> & { readonly user?: string | undefined };
+
 type AnyFrame = v.InferOutput<typeof frame>;
 export type Frame<Type extends AnyFrame["type"] = AnyFrame["type"]> = Extract<
   AnyFrame,
   { type: Type }
 >;
 
-export function writeFrame(value: Frame): Uint8Array {
+export function writeFrame(value: Frame | Welcome): Uint8Array {
   return encode({ version: VERSION, ...value });
 }
 
 export function readFrame(bytes: Uint8Array): Frame | undefined {
   return readAs(frame, bytes, "the peer's message");
+}
+
+/** Returns true if bytes that `readFrame` does not accept come from a release before 0.5. */
+export function isFromOutdatedPeer(bytes: Uint8Array): boolean {
+  return readAs(outdatedFrame, bytes, "the peer's message") !== undefined;
+}
+
+export function readStoredWelcome(bytes: Uint8Array): Welcome | undefined {
+  const stored = readAs(storedWelcome, bytes, "a session in the client's folder");
+  return stored && { ...stored, hasEffects: stored.hasEffects ?? true };
 }
 
 /**

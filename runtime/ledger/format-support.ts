@@ -17,7 +17,7 @@ import { signEvent } from "../event/envelope.ts";
 import type { EventBody } from "../event/envelope.ts";
 import type { Session } from "../event/session.ts";
 import type { Ledger } from "./ledger.ts";
-import { FORMAT, FORMAT_SESSION } from "../format.ts";
+import { FORMAT, FORMAT_SESSION, RELEASE } from "../format.ts";
 import { isKitId } from "../account/kit.ts";
 
 export { FORMAT_SESSION };
@@ -31,9 +31,6 @@ const TYPE = "SupportFormat";
  * advertisement's type and its iteration, which holds the format number, so they understand both.
  */
 const WITH_COMPUTED = "SupportFormat.computed";
-
-/** The release that this device advertises: 5 stands for version 0.5. Raise it with a feature that peers must ask for. */
-const RELEASE = 5;
 
 const singleProcessLedgers = new WeakSet<Ledger>();
 

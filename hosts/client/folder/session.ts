@@ -30,8 +30,8 @@ import type { Dropped } from "../../wire/ledger.ts";
 import { secondAfter } from "../../wire/seconds.ts";
 import { cancelled } from "../errors.ts";
 import type { ClientOptions } from "../options.ts";
-import { readFrame, writeFrame } from "../../wire/web-frames.ts";
-import type { Frame } from "../../wire/web-frames.ts";
+import { readFrame, readStoredWelcome, writeFrame } from "../../wire/web-frames.ts";
+import type { Frame, Welcome } from "../../wire/web-frames.ts";
 import { DAY_MS, ENDLESS_DAYS, WAIT_DAYS, recordShape } from "./expiry.ts";
 import { alreadyOpen, damaged, stillUndoing } from "./log.ts";
 import type { OpenLog, SessionLog } from "./log.ts";
@@ -149,7 +149,7 @@ export class StoredSession {
    * `dropped`, it holds the value read at opening, and is not updated.
    */
   readonly identity: Identity | undefined;
-  readonly welcome: Frame<"welcome"> | undefined;
+  readonly welcome: Welcome | undefined;
   readonly roster: Frame<"roster"> | undefined;
   /**
    * The server's report that its roles failed. It is stored because the server may have forgotten
@@ -198,14 +198,16 @@ export class StoredSession {
       if (name.startsWith(EVENT))
         this.#serial = Math.max(this.#serial, Number(name.slice(EVENT.length)) + 1);
     }
-    const [identity, dropped] = ["identity", "dropped"].map((name) => this.#values.get(name));
-    const [welcomeFrame, rosterFrame, refusalFrame] = ["welcome", "roster", "refusal"]
+    const [identity, dropped, welcome] = ["identity", "dropped", "welcome"].map((name) =>
+      this.#values.get(name),
+    );
+    const [rosterFrame, refusalFrame] = ["roster", "refusal"]
       .map((name) => this.#values.get(name))
       .map((bytes) => bytes && readFrame(bytes));
     this.key = key;
     this.identity = identity && read(identityShape, identity);
     this.dropped = dropped && read(v.object({ dropped: droppedShape }), dropped).dropped;
-    this.welcome = welcomeFrame?.type === "welcome" ? welcomeFrame : undefined;
+    this.welcome = welcome && readStoredWelcome(welcome);
     this.roster = rosterFrame?.type === "roster" ? rosterFrame : undefined;
     this.refusal = refusalFrame?.type === "refusal" ? refusalFrame : undefined;
     this.events = [...this.#values].flatMap(([name, value]) =>
@@ -258,7 +260,7 @@ export class StoredSession {
     this.#putIfChanged("credential", fromHex(credentialHash(greeting)));
   }
 
-  keepFrame(frame: Frame<"welcome" | "roster" | "refusal">): void {
+  keepFrame(frame: Welcome | Frame<"roster" | "refusal">): void {
     this.#putIfChanged(frame.type, writeFrame(frame));
   }
 

@@ -46,6 +46,7 @@ export function handleFailure(seat: ClientSeat, failure: unknown, isTemporary: b
     mayStillBeRunning &&
     (failure.code === "NotAdmitted" ||
       failure.code === "InvalidInput" ||
+      failure.reason === "Outdated" ||
       failure.reason === "HandshakeTimeout");
   close(seat, isLockedOut ? "lockedOut" : "failed", failure);
 }
@@ -141,7 +142,7 @@ export async function leave(seat: ClientSeat): Promise<void> {
   const { link } = seat;
   const { room, time, folder } = seat.options;
   const isWorthReconnecting =
-    seat.hasEffects === true || seat.welcome?.isDurable === true || (room ?? folder) !== undefined;
+    seat.hasEffects || seat.welcome?.isDurable === true || (room ?? folder) !== undefined;
   if (seat.welcome && seat.socket && (isWorthReconnecting || seat.socket.isOpen)) {
     const isServerInformed = (): boolean =>
       link.isDone ? room === undefined && link.isDelivered : seat.isOnline;

@@ -11,7 +11,7 @@ import type { AnyProtocol } from "../../../runtime/session/parties/requirements.
 import { sameValue } from "../../../runtime/value/canonical.ts";
 import { isOutdated, versionOf } from "../applicant.ts";
 import type { Applicant } from "../applicant.ts";
-import { invalidMessage, noRooms, refused } from "../errors.ts";
+import { invalidMessage, refused } from "../errors.ts";
 import { isValidRoster, pairRoster } from "../roster.ts";
 import { encodeParams } from "../../wire/opening.ts";
 import type { Frame } from "../../wire/web-frames.ts";
@@ -97,10 +97,9 @@ function onWelcome(
 ): void {
   const { version, hello } = applicant;
   const { room, params } = seat.options;
-  if (room !== undefined && frame.isRoom !== true) throw noRooms();
   const { user, reauthenticates = false } = frame;
   // Keep the session's first welcome, and update only its fields about the login.
-  const welcome = { ...(seat.welcome ?? frame), ...present({ user }), reauthenticates };
+  const welcome = { ...(seat.welcome ?? frame), user, reauthenticates };
   if (seat.socket?.greeting) seat.stored?.keepCredential(seat.socket.greeting);
   seat.stored?.keepFrame(welcome);
   seat.welcome = welcome;

@@ -195,7 +195,7 @@ async function openNextStored(
   seat.stored = stored;
   seat.welcome = seat.stored.welcome;
   seat.link.received = seat.stored.received;
-  seat.hasEffects = seat.welcome?.hasEffects;
+  seat.hasEffects = seat.welcome?.hasEffects ?? false;
   const needsCheck =
     seat.welcome !== undefined &&
     (seat.welcome.reauthenticates === true || seat.isOtherLogin(credential));

@@ -5,8 +5,7 @@
  *
  * For example, the connection is lost for good just after the client's roles have returned. The
  * server may have completed the session and saved an order, so the client must not undo its payment
- * for it. `seat.hasEffects` is the server's report of whether its part has side effects. A server
- * of version 0.2 does not report that, so only `false` rules them out.
+ * for it. `seat.hasEffects` is the server's report of whether its part has side effects.
  */
 import type { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { hasOnceStep } from "../../../runtime/monitor/local-types.ts";
@@ -27,7 +26,7 @@ export function runError(seat: ClientSeat, thrown: unknown): ProtocolError {
   // that must not be repeated) of this run, of an earlier run or of another client in the room.
   const mayHaveActed =
     roles?.party.session !== undefined &&
-    (seat.hasEffects !== false ||
+    (seat.hasEffects ||
       roles.host.settlement.hasBegun ||
       (hasOtherClientsOrRuns && hasOnceStep(Object.values(seat.protocol.scripts))));
   if (mayHaveActed && seat.closeCause === "lockedOut" && seat.failure)
@@ -69,8 +68,7 @@ export function serverState(seat: ClientSeat): ServerState | undefined {
  * able to finish: the client's roles have returned, or the session is stored on either side.
  */
 function mayServerHaveSaved(seat: ClientSeat): boolean {
-  const { failure } = seat;
-  const hasEffects = seat.hasEffects !== false;
+  const { failure, hasEffects } = seat;
   const isResumable = seat.welcome?.isDurable === true || seat.stored?.roster !== undefined;
   if (failure === undefined) return hasEffects && !seat.isOnline;
   const isUnknown =

@@ -14,7 +14,7 @@ import type { ClientSocket } from "../socket.ts";
 import type { StoredSession } from "../folder/session.ts";
 import { Link } from "../../wire/link.ts";
 import { LinkBacklog } from "../../wire/link-backlog.ts";
-import type { Frame } from "../../wire/web-frames.ts";
+import type { Frame, Welcome } from "../../wire/web-frames.ts";
 import { DIALLING, nextConnection, nextRun } from "./state.ts";
 import type { CloseCause, ConnectionEvent, ConnectionState, RunEvent, RunState } from "./state.ts";
 
@@ -54,14 +54,11 @@ export class ClientSeat {
   /**
    * The server's welcome frame. Until the server answers, this is the copy stored in the folder.
    */
-  welcome: Frame<"welcome"> | undefined;
+  welcome: Welcome | undefined;
   /** The client's roles. Absent until the session's parties are known. */
   roles: ClientRoles | undefined;
-  /**
-   * True if the server's session can have a side effect, or has had one. Undefined for a server of
-   * version 0.2, which does not report it.
-   */
-  hasEffects: boolean | undefined;
+  /** True if the server's session can have a side effect, or has had one. */
+  hasEffects = false;
   /**
    * Cancels the grace period in which, after a connection failure, the roles may fail with a
    * recorded abort. Present only during that period.

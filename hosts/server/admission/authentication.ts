@@ -88,7 +88,8 @@ export async function authenticate(
     key,
     isDurable,
     credential: credentialHash(hello),
-    ...present({ sealingKey, hasParams, owner, passedUndos: knownUndoLabels(hello, protocol) }),
+    passedUndos: knownUndoLabels(hello, protocol),
+    ...present({ sealingKey, hasParams, owner }),
     ...userField,
   };
   return { protocol, room, clientRoles, user, seat, digest: protocol.digest, params };
@@ -101,8 +102,8 @@ export async function authenticate(
 function knownUndoLabels(
   { passedUndos }: Frame<"hello">,
   { scripts }: AnyProtocol,
-): readonly string[] | undefined {
-  if (passedUndos === undefined || passedUndos.length === 0) return passedUndos;
+): readonly string[] {
+  if (passedUndos.length === 0) return passedUndos;
   const labels = new Set(nodesWithin(Object.values(scripts)).map(({ label }) => label));
   return [...new Set(passedUndos)].filter((label) => labels.has(label));
 }

@@ -9,10 +9,10 @@ import type { WebSocket } from "ws";
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { TimeSource } from "../../../runtime/time/time-source.ts";
 import { secondAfter } from "../../wire/seconds.ts";
-import { NEWER_CLIENT, refuse, slowAuthentication } from "../state/refusals.ts";
+import { NEWER_CLIENT, OLDER_CLIENT, refuse, slowAuthentication } from "../state/refusals.ts";
 import type { Refusal } from "../state/refusals.ts";
 import { refuseUpgrade } from "../http/upgrades.ts";
-import { MAX_FRAME_BYTES, readFrame } from "../../wire/web-frames.ts";
+import { MAX_FRAME_BYTES, isFromOutdatedPeer, readFrame } from "../../wire/web-frames.ts";
 import type { Frame } from "../../wire/web-frames.ts";
 
 interface HandshakesOptions {
@@ -135,7 +135,9 @@ export class Handshakes {
     bytes: Buffer,
   ): Promise<boolean | void> {
     try {
-      const frame = readFrame(new Uint8Array(bytes));
+      const message = new Uint8Array(bytes);
+      const frame = readFrame(message);
+      if (frame === undefined && isFromOutdatedPeer(message)) return refuse(socket, OLDER_CLIENT);
       if (frame?.type !== "hello" && frame?.type !== "resume") return socket.terminate();
       // Track only new clients. A resuming client must not get a final refusal because of a delay,
       // so that it retries.

@@ -114,8 +114,6 @@ export class Logins {
    */
   mustReauthenticate(frame: Greeting, { credential }: SeatClaim): boolean {
     if (this.#context.settings.reauthenticate === true) return true;
-    // A client of version 0.2 sends no `login` field, and resumes by its token alone.
-    if (frame.type === "resume" && frame.login === undefined) return false;
     if (credential === credentialHash(frame)) return false;
     const hasBothCredentials = credential !== undefined && frame.credential !== undefined;
     return hasBothCredentials || !claimsSameLogin(frame);
@@ -142,7 +140,7 @@ export class Logins {
     // A client's seat (its stored place in the session) from version 0.2 has no recorded credential
     // to compare.
     const isLegacySeat =
-      claim.credential === undefined && frame.type === "resume" && frame.login?.user === undefined;
+      claim.credential === undefined && frame.type === "resume" && frame.login.user === undefined;
     // Anonymous users can be told apart only by their credentials.
     const hasSameCredential =
       isLegacySeat || claimsSameLogin(frame) || claim.credential === credentialHash(frame);
@@ -228,5 +226,5 @@ function withCause(problem: string, { user }: Login): string {
  * credential and relies on its session token.
  */
 function claimsSameLogin(frame: Greeting): boolean {
-  return frame.type === "resume" && frame.login?.isKnown === true;
+  return frame.type === "resume" && frame.login.isKnown;
 }

@@ -164,7 +164,7 @@ export class Reception {
    * users share a client's folder, only the seat's own user may be told.
    */
   #claimToGoneSession(token: string, frame: Frame<"resume">): SeatClaim | undefined {
-    if (frame.login?.user === undefined) return undefined;
+    if (frame.login.user === undefined) return undefined;
     const { user: tag, room, roles } = frame.login;
     const claim = { protocol: this.#context.served, room, roles, token, tag };
     return this.#logins.mustReauthenticate(frame, claim) ? claim : undefined;

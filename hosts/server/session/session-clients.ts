@@ -8,6 +8,7 @@
 import type { WebSocket } from "ws";
 import { present } from "../../../dsl/support/defined-fields.ts";
 import { fromHex } from "../../../runtime/crypto/hash.ts";
+import { RELEASE } from "../../../runtime/format.ts";
 import { peerText } from "../../../runtime/event/peer-text.ts";
 import { hasCommitPoint } from "../../../runtime/monitor/local-types.ts";
 import { LinkBacklog } from "../../wire/link-backlog.ts";
@@ -261,6 +262,7 @@ export class SessionClients {
     const { key, store, mayHaveEffects, settings } = this.#options.context;
     return {
       type: "welcome",
+      release: RELEASE,
       client: id,
       user: ownerTag(token, owner),
       key: key.signing.publicKey,

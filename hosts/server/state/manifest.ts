@@ -483,7 +483,10 @@ export interface Seat {
    * resume after a restart.
    */
   readonly isDurable: boolean;
-  /** The steps for which the client passes an `undo`, as stated in its greeting. */
+  /**
+   * The steps for which the client passes an `undo`, as stated in its greeting. Absent in a seat
+   * that version 0.3 stored, so any of that client's steps may have one.
+   */
   readonly passedUndos?: readonly string[] | undefined;
   /** True if this client passed the room's params. */
   readonly hasParams?: boolean | undefined;

@@ -36,6 +36,15 @@ export const NEWER_CLIENT: Refusal = {
   todo: "Upgrade the server",
 };
 
+/** It is temporary, so that a client keeps its stored session, and resumes it once it is upgraded. */
+export const OLDER_CLIENT: Refusal = {
+  code: "Outdated",
+  reason: "Outdated",
+  what: "this client has a version of aura-choreography before 0.5",
+  todo: "Upgrade the client. In a browser, reload the page",
+  isTemporary: true,
+};
+
 export const UNKNOWN_SESSION: Refusal = {
   code: "Aborted",
   reason: "ServerRestarted",

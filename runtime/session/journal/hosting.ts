@@ -24,8 +24,8 @@ export interface ServerRule {
   /** On the server, returns true if this client has no connection. */
   readonly isOffline?: (client: string) => boolean;
   /**
-   * On the server, returns the steps for which this client passes an `undo`. Clients up to version
-   * 0.3 do not report them.
+   * On the server, returns the steps for which this client passes an `undo`. They are unknown for
+   * a client that version 0.3 stored.
    */
   readonly passedUndos?: (client: string) => readonly string[] | undefined;
   /**

@@ -192,7 +192,14 @@ it("stops reconnecting ten seconds after it has cancelled", async () => {
 
 describe("a server that is not this package's", () => {
   const key = makeDevice("shop").signing.publicKey;
-  const welcome: Frame = { type: "welcome", client: "client-1", have: 0, key };
+  const welcome: Frame = {
+    type: "welcome",
+    client: "client-1",
+    user: "user-1",
+    hasEffects: true,
+    have: 0,
+    key,
+  };
   const events = { type: "events", events: [], have: 0, isDone: false } satisfies Frame;
 
   async function answering(...answers: readonly (Frame | Uint8Array)[]) {
@@ -254,20 +261,5 @@ describe("a server that is not this package's", () => {
       await pass(5);
     }
     expect([network.dials, order.isOver]).toEqual([2, false]);
-  });
-
-  it("may have acted if it is of version 0.2, which gets no order after a cancellation", async () => {
-    const { order, sockets, pass } = await answering(welcome);
-    const what = "the server ended the session: it is shutting down";
-    sockets[0]?.send(writeFrame({ type: "refusal", code: "Aborted", what, todo: "Start again" }));
-    await pass();
-    expectFailure(order, { reason: "OutcomeUnknown" });
-    const other = await answering(welcome);
-    other.network.isReachable = false;
-    other.network.drop();
-    await other.network.settle();
-    other.run.cancel();
-    await other.pass(10);
-    expect(other.network.dials).toBe(1);
   });
 });

@@ -92,16 +92,6 @@ describe("a client that waits for its room", () => {
     expect(heard).toContainEqual(expect.objectContaining({ type: "resume", token: hello.token }));
     expect(codes).not.toContain(FINISHED);
   });
-
-  it("leaves a server that knows no rooms", async () => {
-    const { network, time, pass, codes, heard } = scriptedServer(() => [WELCOME]);
-    const order = watched(
-      connect(plainShop, { url: network.url, role: "customer", room: "a", time }).result,
-    );
-    await pass();
-    expectFailure(order, { code: "Outdated", todo: "Upgrade the server" });
-    expect([codes, heard.length]).toEqual([[FINISHED], 1]);
-  });
 });
 
 describe("a roster", () => {

@@ -10,11 +10,15 @@ export const WELCOME: Frame<"welcome"> = {
   type: "welcome",
   client: "client-1",
   have: 0,
+  user: "user-1",
+  hasEffects: true,
   key: makeDevice("shop").signing.publicKey,
 };
 export const NO_EVENTS: Frame<"events"> = { type: "events", events: [], have: 0, isDone: false };
 
-export function scriptedServer(greet: (frame: Frame<"hello" | "resume">) => readonly Frame[]) {
+export function scriptedServer(
+  greet: (frame: Frame<"hello" | "resume">) => readonly (Frame | Uint8Array)[],
+) {
   const { network, time, pass } = site();
   const [heard, codes, sockets] = [Array<Frame>(), Array<number>(), Array<WebSocket>()];
   const server = {
@@ -36,7 +40,8 @@ export function scriptedServer(greet: (frame: Frame<"hello" | "resume">) => read
       if (frame === undefined) return;
       heard.push(frame);
       if (frame.type === "hello" || frame.type === "resume")
-        for (const answer of server.greet(frame)) socket.send(writeFrame(answer));
+        for (const answer of server.greet(frame))
+          socket.send(answer instanceof Uint8Array ? answer : writeFrame(answer));
       else if (frame.type === "events" && frame.events.length === 0)
         socket.send(writeFrame(NO_EVENTS));
     });

@@ -36,8 +36,10 @@ const hello = {
   token,
   digest: plainShop.digest,
   roles: ["customer"],
+  passedUndos: [],
   key: device.signing.publicKey,
 } satisfies Frame;
+const login = { isKnown: true, roles: hello.roles };
 const NO_EVENTS = { type: "events", events: [], have: 0, isDone: false } satisfies Frame;
 
 type Shop = ReturnType<typeof openShop>;
@@ -142,7 +144,7 @@ describe("a session", () => {
     const protocol = shopProtocol([charges("Paid", () => PAID), ORDER]);
     const { send, opening, shop } = await welcomed({ inputs: undefined }, protocol);
     await send(opening());
-    const resumed = await dial(shop, { type: "resume", token, have: 1 });
+    const resumed = await dial(shop, { type: "resume", token, have: 1, login });
     await resumed.send(Uint8Array.of(0xff));
     const warning = { hasActed: true, todo: expect.stringContaining("may have happened") };
     expect(resumed.heard).toMatchObject([{ hasEffects: true }, { events: [] }, warning]);
@@ -155,7 +157,7 @@ describe("a session", () => {
       await dial(shop, { ...hello, token: each }).then(({ send }) => send(hello));
     const answers = [];
     for (const each of tokens)
-      answers.push(...(await dial(shop, { type: "resume", token: each, have: 0 })).heard);
+      answers.push(...(await dial(shop, { type: "resume", token: each, have: 0, login })).heard);
     expect(answers).toMatchObject([{ reason: "ServerRestarted" }, { reason: "Rejected" }]);
   });
 
@@ -163,7 +165,7 @@ describe("a session", () => {
     const { shop, closed, service } = await welcomed({ limits: { sessionBytes: 3 * 4096 } });
     const again = await dial(shop, hello);
     expect([closed.isOver, again.heard[0]?.type, service.sessions]).toEqual([true, "welcome", 1]);
-    const resume = { type: "resume", token, have: 99 } as const;
+    const resume = { type: "resume", token, have: 99, login } as const;
     expect((await dial(shop, resume)).heard).toMatchObject([{ type: "welcome" }, NO_EVENTS]);
     expect((await dial(shop, resume)).heard).toMatchObject([{ reason: "LimitExceeded" }]);
   });

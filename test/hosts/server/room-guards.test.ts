@@ -27,6 +27,7 @@ const HELLO = {
   digest: protocol.digest,
   room: "a",
   roles: ["guest"],
+  passedUndos: [],
   key: device.signing.publicKey,
 } satisfies Frame;
 

@@ -1,7 +1,7 @@
 /** A server neither waits for a client's step without a side effect, nor undoes because of it. */
 import { describe, expect, it, onTestFinished, vi } from "vitest";
+import * as authentication from "../../../hosts/server/admission/authentication.ts";
 import { ask } from "../../../index.ts";
-import * as idleSteps from "../../../runtime/session/finish/idle-steps.ts";
 import { calledParcel } from "../../contracts/parcel/generated/calledParcel.protocol.ts";
 import { optionalParcel } from "../../contracts/parcel/generated/optionalParcel.protocol.ts";
 import { parcel } from "../../contracts/parcel/generated/parcel.protocol.ts";
@@ -11,6 +11,7 @@ import { temporaryFolder } from "../relay/harness.ts";
 import { Cluster } from "../server/cluster.ts";
 import type { AnyProtocol, StoreName } from "../server/cluster.ts";
 
+const { authenticate } = authentication;
 const fail = () => Promise.reject(new Error("no screen"));
 
 async function order(store: StoreName, protocol: AnyProtocol, customer: object, more = {}) {
@@ -57,10 +58,14 @@ describe.each([parcel, calledParcel, optionalParcel])("$name", (protocol) => {
     expect(counts()).toEqual({ saved: 0, undone: 1 });
   });
 
-  it("is undone for a client of version 0.3, which does not name such steps", async () => {
-    const silent = vi.spyOn(idleSteps, "passedUndosIn").mockReturnValue(undefined as never);
-    onTestFinished(() => silent.mockRestore());
-    const { cluster, counts } = await order("memory", protocol, { Show: fail });
+  it("is undone for a client that version 0.3 stored, without its list of such steps", async () => {
+    const old = vi.spyOn(authentication, "authenticate").mockImplementation(async (...given) => {
+      const admitted = await authenticate(...given);
+      if ("code" in admitted) return admitted;
+      return { ...admitted, seat: { ...admitted.seat, passedUndos: undefined } };
+    });
+    onTestFinished(() => old.mockRestore());
+    const { cluster, counts } = await order("SQLite", protocol, { Show: fail });
     await cluster.pass(20);
     expect(counts().undone).toBe(1);
   });
