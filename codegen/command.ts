@@ -125,7 +125,7 @@ export const addGenerate: AddCommand = generateCommand();
  * Prints the generator's report. Sets the exit code to 1 if a choreography has errors, or if
  * `--check` found a generated file that is outdated or stray (no source produces it any more).
  */
-export function printGenerated(
+function printGenerated(
   { outcomes, refused, warnings = [] }: GenerateReport,
   check: boolean,
   host: CommandHost,

@@ -4,5 +4,3 @@
  */
 export { generate } from "./generate.ts";
 export type { GenerateOptions, GenerateOutcome, GenerateReport } from "./generate.ts";
-
-export * from "./deprecated.ts";

@@ -15,6 +15,7 @@ export type { ProtocolErrorReason } from "./errors/errors.ts";
 // Exported through types.ts, so that the compiler has loaded that module when a declaration file
 // must name a chain's type.
 export type {
+  ActionContext,
   Agreed,
   Collected,
   Contribution,
@@ -40,6 +41,3 @@ export { Pinned } from "./model/pinned.ts";
 export { boundedLoop } from "./model/stream.ts";
 export type { AmountsOf, Outlines, RoleProtocolOf } from "./application/protocol.ts";
 export type { ActionsOf, ChangeIn, ProtocolOf, ScriptOf, Unchanged } from "./types.ts";
-
-export * from "./deprecated.ts";
-export type { ActionContext } from "./model/public-context.ts";

@@ -4,11 +4,6 @@
  * choreographies.
  */
 export type * from "./model/action.ts";
-export type {
-  ActionContext as GivenActionContext,
-  CommonContext as GivenCommonContext,
-} from "./model/action.ts";
-export type { ActionContext, CommonContext } from "./model/public-context.ts";
 export type * from "./model/amount.ts";
 export type * from "./errors/errors.ts";
 export type * from "./model/event.ts";

@@ -19,5 +19,3 @@ export type { KeyHistory } from "./kept-shares.ts";
 export { aboutKey, groupKeyOf, keyShare, packageHash } from "./shared-key.ts";
 export type { AboutKey, KeyShare, PublicPackage } from "./shared-key.ts";
 export type { Asking } from "./approval.ts";
-
-export * from "./deprecated.ts";

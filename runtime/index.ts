@@ -45,7 +45,7 @@ export type { GroupEvent, GroupSigned } from "./event/group-signed.ts";
 export { sealingKeysFor } from "./session/sealing/offers.ts";
 export { runScript } from "./session/run/context.ts";
 
-export { childSession, openSession } from "./deprecated/open-session.ts";
+export { openSession } from "./origin/new-session.ts";
 export type { Participants } from "../dsl/model/role.ts";
 export type { Calling } from "./origin/child-session.ts";
 export type { Session, SessionOrigin } from "./event/session.ts";
@@ -103,7 +103,6 @@ export type { ReceiptFault } from "./receipt/faults.ts";
 export type { AccountChange } from "./receipt/changes.ts";
 export type { Receipt, ReceiptEvent } from "./receipt/receipt.ts";
 export { MemoryLedger } from "./ledger/memory.ts";
-export { AutomergeLedger } from "./ledger/sync/automerge-ledger.ts";
 export { documentOf, readDocument } from "./ledger/sync/document.ts";
 export type { DocumentReading } from "./ledger/sync/document.ts";
 export type { TimeSource } from "./time/time-source.ts";
@@ -116,6 +115,5 @@ export type { Replicator, ReplicatorOptions } from "./ledger/sync/replicator.ts"
 export { inProcessChannel } from "./ledger/sync/channel.ts";
 export type { Channel, InProcessOptions } from "./ledger/sync/channel.ts";
 
-export * from "./deprecated/index.ts";
 export { doubtOf } from "./session/journal/doubt.ts";
 export type { Doubt } from "./session/journal/doubt.ts";

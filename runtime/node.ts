@@ -1,5 +1,4 @@
-/** The runtime's Node-only exports: ledgers on disk, sockets, and loading Automerge. */
-export { loadAutomerge } from "./ledger/automerge/library.ts";
+/** The runtime's Node-only exports: ledgers on disk, and sockets. */
 export { inspectLedger, readLedger } from "../hosts/device/disk/ledger-readers.ts";
 export type { ReadLedgerOptions } from "../hosts/device/disk/ledger-readers.ts";
 export type { FileProblem } from "./ledger/store/contents.ts";
@@ -15,5 +14,3 @@ export type { ByteSocket } from "./ledger/sync/socket.ts";
 export type { OpenLedger, OpenLedgerOptions, OpenReport } from "./ledger/store/open.ts";
 export { readFormat0Ledger } from "./ledger/store/format0/ledger.ts";
 export type { Format0Event, Format0Ledger } from "./ledger/store/format0/ledger.ts";
-
-export * from "./deprecated/node.ts";

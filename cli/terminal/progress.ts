@@ -89,10 +89,7 @@ export function eraseBeforeWrites(stream: StatusStream, progress: ProgressLine):
   return () => void Reflect.set(stream, "write", write);
 }
 
-/**
- * Shows progress over files. Unlike `withProgress` it is synchronous, because the deprecated
- * `runCli` is.
- */
+/** Like `withProgress`, for synchronous work on files. */
 export function withFileProgress<T>(host: CommandHost, work: (onFile: OnFile) => T): T {
   const progress = new ProgressLine(host.status);
   try {

@@ -36,7 +36,6 @@ const commonFields = [
   "keys",
   "session",
   "participants",
-  "cast",
   "turn",
   "last",
   "idempotencyKey",
@@ -142,9 +141,7 @@ export function commonCode(step: GlobalStep<SourceCode>): readonly SourceCode[] 
  * too.
  */
 function fieldsForDate(given: ReadonlySet<string>): ReadonlySet<string> {
-  return new Set(
-    [...given].filter((name) => !["session", "idempotencyKey", "cast"].includes(name)),
-  );
+  return new Set([...given].filter((name) => !["session", "idempotencyKey"].includes(name)));
 }
 
 /**

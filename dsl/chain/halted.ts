@@ -51,24 +51,24 @@ type HaltedArguments = readonly (HaltedOptions | HaltedParts | ((chain: Halted) 
 
 /**
  * The likeliest wrong names for verbs. A call of one fails with advice, where an unknown property would only print the
- * chain's type. They are marked as deprecated so that editors strike them out and list them last.
+ * chain's type.
  * @tier internal
  */
 export interface NonVerbs {
-  /** @deprecated Not a verb. Use `parallel`. */
+  /** Not a verb. Use `parallel`. */
   first(hint: NotAVerb<"first">, ...rest: HaltedArguments): Halted;
-  /** @deprecated Not a verb. Use `parallel`. */
+  /** Not a verb. Use `parallel`. */
   race(hint: NotAVerb<"race">, ...rest: HaltedArguments): Halted;
-  /** @deprecated Not a verb. Use `rec`. */
+  /** Not a verb. Use `rec`. */
   loop(hint: NotAVerb<"loop">, ...rest: HaltedArguments): Halted;
-  /** @deprecated Not a verb. Use `rec`. */
+  /** Not a verb. Use `rec`. */
   repeat(hint: NotAVerb<"repeat">, ...rest: HaltedArguments): Halted;
-  /** @deprecated Not a verb. Use `again`. */
+  /** Not a verb. Use `again`. */
   continue(hint: NotAVerb<"continue">, ...rest: HaltedArguments): Halted;
-  /** @deprecated Not a verb. Use `choice`. */
+  /** Not a verb. Use `choice`. */
   branch(hint: NotAVerb<"branch">, ...rest: HaltedArguments): Halted;
-  /** @deprecated Not a verb. Use `send`. */
+  /** Not a verb. Use `send`. */
   receive(hint: NotAVerb<"receive">, ...rest: HaltedArguments): Halted;
-  /** @deprecated Not a verb. Use `wait`. */
+  /** Not a verb. Use `wait`. */
   sleep(hint: NotAVerb<"sleep">, ...rest: HaltedArguments): Halted;
 }

@@ -220,7 +220,7 @@ type NamingContext<H extends HeadType, Facts extends AnyFacts, Views> = WithAgre
  * error message if the options `Given` conflict with it.
  */
 type Until<H extends HeadType, Facts extends AnyFacts, Views, Given> = (
-  context: WithAgreed<Omit<H["common"], "session" | "idempotencyKey" | "cast">, Facts, Views>,
+  context: WithAgreed<Omit<H["common"], "session" | "idempotencyKey">, Facts, Views>,
 ) => DeadlineFaultOr<"until", Given, Date>;
 
 /**

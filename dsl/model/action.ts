@@ -19,7 +19,7 @@ interface Streams {
 /** A value now or later: actions may be asynchronous. @tier advanced */
 export type Awaitable<T> = T | Promise<T>;
 
-/** The part of an action's context that is the same on every device. @tier internal */
+/** The part of an action's context that is the same on every device. @tier advanced */
 export interface CommonContext<Params, Who = Participants> {
   /** The session's public parameters, the same on every device. */
   readonly params: Params;
@@ -27,8 +27,6 @@ export interface CommonContext<Params, Who = Participants> {
   readonly session: string;
   /** The device ids that play each role. */
   readonly participants: Who;
-  /** @deprecated Use `participants`. */
-  readonly cast: Who;
   /**
    * A UUID for this call of the action, to pass to services that deduplicate requests. A crash inside an action runs it
    * again with the same key. It differs by session, step, turn, role, device and receiver; at `everyone`, all devices get
@@ -52,7 +50,7 @@ export interface LastTurnContext<Last> extends TurnContext {
 /**
  * The context of a role's action. It also holds the values that the role knows at that step, each under its label.
  * Labels start with a capital letter, so they cannot collide with these fields.
- * @tier internal
+ * @tier advanced
  */
 export interface ActionContext<Params, Device, Who = Participants> extends CommonContext<
   Params,

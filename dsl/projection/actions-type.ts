@@ -722,38 +722,3 @@ type AnswerAt<Step extends AnyStep, Declared> = Step extends {
 /** The labels of the branches `Parts`, each of which is named after its first step. */
 type FirstLabels<Parts> =
   Parts extends Snoc<infer Init, { readonly label: infer L }> ? L | FirstLabels<Init> : never;
-
-/**
- * The form of `ActionReturning` in release 0.2, kept for programs and declaration files that name
- * it.
- * @tier internal
- */
-export type Action<
-  _Sentence extends string,
-  Context,
-  Answer,
-  S extends AnySite,
-  P extends RoleFacts,
-> =
-  | Run<Context, Answer>
-  | {
-      readonly run: Run<Context, Answer>;
-      readonly accept?: IsReceiver<S["step"], P["role"]> extends true
-        ? OnlyCheck<"", S, P>["accept"]
-        : `${P["role"]} receives nothing at '${S["step"]["label"]}': move accept to a role that does`;
-      readonly undo?: (answer: Answer, call: Undone) => unknown;
-    };
-
-/**
- * The form of `AcceptOnly` in release 0.2, kept for programs and declaration files that name it.
- * @tier internal
- */
-export interface OnlyCheck<_Sentence extends string, S extends AnySite, P extends RoleFacts> {
-  readonly accept: CheckOf<
-    At<P["declared"], S["step"]["label"]>,
-    S["step"]["label"],
-    P["own"] & TurnAt<S["scope"], P> & FactsAt<S, P>
-  >;
-  readonly run?: never;
-  readonly undo?: never;
-}

@@ -27,8 +27,6 @@ export interface RelayServerOptions {
     | undefined;
   /** How long a mailbox message is stored: a duration, or a number of seconds. Defaults to `"30d"`; `Infinity` keeps everything. */
   readonly retention?: number | Duration | undefined;
-  /** @deprecated Use `retention`. */
-  readonly retentionSeconds?: number | Duration | undefined;
   /** The most connections for each issued credential, in each process. Defaults to 256. */
   readonly maxConnections?: number | undefined;
   /** Receives database failures, during which the relay keeps running. Defaults to a process warning. */
@@ -37,21 +35,33 @@ export interface RelayServerOptions {
   readonly time?: TimeSource | undefined;
 }
 
-/** Returns the retention option in epochs of the relay's clock. */
-export function retentionOf(
-  { retention, retentionSeconds }: RelayServerOptions,
-  time: TimeSource,
-): number {
-  const [current, deprecated] = Object.entries({ retention, retentionSeconds }).map(
-    ([option, value]) =>
-      value === undefined || value === Infinity ? value : epochsOf(option, value, time),
-  );
-  warnOfRetention(retention, "the relay deletes a mailbox message");
-  if (current === undefined || deprecated === undefined || current === deprecated)
-    return current ?? deprecated ?? 30 * 86_400;
+const OPTIONS: Readonly<Record<keyof RelayServerOptions, true>> = {
+  host: true,
+  port: true,
+  folder: true,
+  database: true,
+  tls: true,
+  retention: true,
+  maxConnections: true,
+  onError: true,
+  time: true,
+};
+
+/** A misnamed `retention` or `database` would otherwise lose messages without a word. */
+export function refuseUnknown(options: RelayServerOptions): void {
+  const unknown = Object.keys(options).find((name) => !Object.hasOwn(OPTIONS, name));
+  if (unknown === undefined) return;
   throw new ProtocolError({
     code: "InvalidInput",
-    what: "retention and retentionSeconds differ",
-    todo: "Pass only retention; retentionSeconds is its deprecated name",
+    what: `${JSON.stringify(unknown)} is not an option of startRelay`,
+    todo: `Remove it, or use one of ${Object.keys(OPTIONS).join(", ")}`,
   });
+}
+
+/** Returns the retention option in epochs of the relay's clock. */
+export function retentionOf({ retention }: RelayServerOptions, time: TimeSource): number {
+  if (retention === undefined) return 30 * 86_400;
+  const epochs = retention === Infinity ? retention : epochsOf("retention", retention, time);
+  warnOfRetention(retention, "the relay deletes a mailbox message");
+  return epochs;
 }

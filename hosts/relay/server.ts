@@ -22,7 +22,7 @@ import { Logs } from "./logs.ts";
 import type { RelayContext } from "./logs.ts";
 import { maintain } from "./maintenance.ts";
 import { Metrics } from "./metrics.ts";
-import { retentionOf } from "./options.ts";
+import { refuseUnknown, retentionOf } from "./options.ts";
 import type { RelayServerOptions } from "./options.ts";
 import type { Database } from "./store/database.ts";
 import { openDatabase } from "./store/open.ts";
@@ -52,6 +52,7 @@ const REPORT_EVERY_SECONDS = 60;
  * @tier everyday
  */
 export async function startRelay(options: RelayServerOptions = {}): Promise<RelayServer> {
+  refuseUnknown(options);
   const {
     folder = ".aura/relay",
     maxConnections = 256,

@@ -38,10 +38,11 @@ export interface SessionSpec extends PinnedKeys {
 }
 
 /**
- * The session that `spec` describes.
+ * The session that `spec` describes. Every participating device makes it from the same values.
  *
  * @throws ProtocolError `InvalidInput` for an unknown or repeated device, an empty family, or params that cannot be
  *   encoded
+ * @tier advanced
  */
 export function openSession(spec: SessionSpec): Session {
   return openSessionFromWire(spec, paramsToWire(spec.script, spec.params));

@@ -16,7 +16,6 @@ const PRIVATE: readonly string[] = [
   "origin",
   "earlier",
   "inputs",
-  "brought",
   "answer",
   "~progress",
 ];

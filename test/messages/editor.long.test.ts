@@ -21,9 +21,7 @@ const choice = (branches: string) =>
   `${told}.choice("Yes or No", { by: "chair", decide: () => "Yes", branches: { ${branches} } })`;
 
 const known =
-  "account cast device entropy epoch idempotencyKey params participants self session signal".split(
-    " ",
-  );
+  "account device entropy epoch idempotencyKey params participants self session signal".split(" ");
 
 const places: readonly (readonly [string, string, readonly string[]])[] = [
   ["the next label", 'open.broadcast("|")', ["Ask"]],

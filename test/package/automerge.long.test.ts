@@ -108,19 +108,6 @@ it.each([
   expect(files.filter((file) => file.includes("/@automerge/"))).toEqual([]);
 });
 
-it("shares the Automerge of loadAutomerge with the application", () => {
-  const { instances, printed } = watched(`${ACCOUNT}
-    import { loadAutomerge } from "aura-choreography/runtime/node";
-    import * as slim from "@automerge/automerge/slim";
-    loadAutomerge();
-    const ledger = new aura.AutomergeLedger({ roster, device: "a" });
-    await write(ledger);
-    const saved = ledger.saveDocuments().map(({ bytes }) => slim.load(bytes));
-    await import("@automerge/automerge");
-    console.log(saved.flatMap(Object.keys).length === ledger.size);`);
-  expect([instances, printed]).toEqual([1, ["true"]]);
-});
-
 it("replicates with another version of automerge-repo, and loads no Automerge beside it", () => {
   const { modules, instances, printed } = watched(`${ACCOUNT}
     import { replicateWith } from "aura-choreography/automerge";

@@ -8,8 +8,8 @@ import { sampled } from "../seed.ts";
 
 const editor = openEditor("test/package/hovered.ts", { isBuilt: true });
 
-/** A generated protocol, a renamed export, a deprecated alias, and a type with a value's name. */
-const SPECIAL = new Set(["dkdProtocol", "signingProtocol", "Place", "ProposeCount"]);
+/** A generated protocol, a renamed export, and a type with a value's name. */
+const SPECIAL = new Set(["dkdProtocol", "signingProtocol", "AbortDkdSession"]);
 const reported = tieredExports(await readApi());
 const exported = [
   ...new Set([
@@ -80,8 +80,8 @@ it("shows an example of each verb and each host", () => {
   const shown = hoverAt(uses);
   const withoutExample = uses.filter((use, index) => {
     const tags = shown[index]?.tags ?? [];
-    // A deprecated member, such as `loop`, only names the verb to use in its place.
-    if (tags.some((tag) => tag.startsWith("@deprecated Not a verb"))) return false;
+    // A member such as `loop` only names the verb to use in its place.
+    if (shown[index]?.description.startsWith("Not a verb") === true) return false;
     const [, call = use] = /\|([\w.]+\()/.exec(use) ?? [];
     return !tags.some((tag) => tag.startsWith("@example") && tag.includes(call));
   });

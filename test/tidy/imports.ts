@@ -29,11 +29,7 @@ const reaches: ReadonlyMap<string, Reach> = new Map([
 ] satisfies readonly (readonly [(typeof publishedFolders)[number] | "cli", Reach])[]);
 
 /** Files that only re-export names whose code has moved to a higher layer. */
-export const reachUpwards = new Set([
-  "codegen/deprecated.ts",
-  "runtime/deprecated/node.ts",
-  "runtime/node.ts",
-]);
+export const reachUpwards = new Set(["runtime/node.ts"]);
 
 const freeFolders = new Set(["docs", "examples", "test", ""]);
 

@@ -1,11 +1,5 @@
 /** The options of `Home` take durations, optional policy functions, and one name for the devices to ask. */
-import {
-  expectAssignable,
-  expectDeprecated,
-  expectError,
-  expectNotAssignable,
-  expectType,
-} from "tsd";
+import { expectAssignable, expectError, expectNotAssignable, expectType } from "tsd";
 import { startRelay } from "../../hosts/relay/index.ts";
 import { checkout } from "../fixtures/protocols/checkout/generated/checkout.protocol.ts";
 import { Home, accepted, rejected } from "../../index.ts";
@@ -41,14 +35,10 @@ expectAssignable<Policy>({ recovery: { cooldown: "2d", isWanted: answer } });
 expectNotAssignable<Policy>({ change: () => undefined });
 expectNotAssignable<Policy>({ derive: () => "yes" });
 
-for (const options of [{ devices: ["laptop"] }, { present: ["laptop"] }]) {
-  await home.derive({ application: "", context: "" }, options);
-  await home.sign({ ...login, until: 0 }, options);
-  await home.lock("backup", options);
-  await home.removeDevice("phone", options);
-  await home.reshare("dkd", options);
-}
-
-const invitation = await home.account.agent.invitations(checkout).next();
-expectType<typeof invitation.brought>(invitation.inputs);
-expectDeprecated(invitation.brought);
+const options = { devices: ["laptop"] };
+await home.derive({ application: "", context: "" }, options);
+await home.sign({ ...login, until: 0 }, options);
+await home.lock("backup", options);
+await home.removeDevice("phone", options);
+await home.reshare("dkd", options);
+expectError(home.reshare("dkd", { present: ["laptop"] }));

@@ -14,7 +14,6 @@ import type { AccountContext } from "./context.ts";
 import type { DeviceChoice } from "./options.ts";
 import { VOTER, closedError, requireStanding, whileMember } from "./refusal.ts";
 import type { Standing } from "./standing.ts";
-import { isSameSet } from "./sharing.ts";
 import { warnOnce } from "../../../runtime/warning.ts";
 
 /** Options of a call that can be cancelled. @tier everyday */
@@ -248,18 +247,17 @@ export function isDeviceList(value: readonly string[] | object): value is readon
 }
 
 /**
- * Returns the `devices` option, or its deprecated alias `present`.
- * @throws ProtocolError `InvalidInput` if the value is not a list, or both options are set and
- * differ
+ * Returns the `devices` option.
+ * @throws ProtocolError `InvalidInput` if the value is not a list, or has the wrong name
  */
 export function devicesIn(choice: DeviceChoice): readonly string[] | undefined {
-  const present = choice.present ?? undefined;
-  const devices = choice.devices ?? present;
-  const isList = isDeviceList(devices ?? []) && isDeviceList(present ?? []);
-  if (isList && isSameSet(devices ?? [], present ?? devices ?? [])) return devices;
+  const devices = choice.devices ?? undefined;
+  // Ignoring this name would ask devices that the caller has left out.
+  const isMisnamed = "present" in choice;
+  if (!isMisnamed && isDeviceList(devices ?? [])) return devices;
   throw new ProtocolError({
     code: "InvalidInput",
-    what: isList ? "devices and its deprecated alias present differ" : "devices is not a list",
-    todo: 'Pass only devices, as a list of ids: { devices: ["laptop", "phone"] }',
+    what: isMisnamed ? "present is not an option" : "devices is not a list",
+    todo: 'Pass devices, as a list of ids: { devices: ["laptop", "phone"] }',
   });
 }

@@ -106,8 +106,6 @@ export interface AccountDeviceOptions extends Omit<AgentOptions, "group"> {
 export interface DeviceChoice {
   /** Ids of the devices to ask. */
   readonly devices?: readonly string[] | undefined;
-  /** @deprecated Use `devices`. */
-  readonly present?: readonly string[];
 }
 
 /** The holders of a threshold key. @tier everyday */

@@ -61,7 +61,7 @@ type Served<Asked, User, Only = string> =
 /** A prompt's context without the fields that the server does not store. */
 type Stored<Context> = unknown extends Context ? unknown : Omit<Context, Unstored>;
 
-type Unstored = "device" | "entropy" | "signal" | "account" | "epoch" | "cast";
+type Unstored = "device" | "entropy" | "signal" | "account" | "epoch";
 
 type StepsOf<Asked> = Asked extends { readonly step: infer Step } ? Step : never;
 

@@ -65,7 +65,7 @@ import type { RunScope } from "./run-scope.ts";
  * The fields of an action's context that are not stored with a prompt. `device` is among them,
  * because it holds the inputs of all the server's roles.
  */
-const UNSTORED_FIELDS = new Set(["device", "entropy", "signal", "account", "epoch", "cast"]);
+const UNSTORED_FIELDS = new Set(["device", "entropy", "signal", "account", "epoch"]);
 /** The longest time that overdue timers are held back while the roles process an earlier answer. */
 const HOLD_SECONDS = 30;
 

@@ -174,7 +174,7 @@ export class UnusedAnswers {
     const { session, params, participants } = this.client ?? {};
     return {
       // Omit these inside a called choreography, which has its own params and participants.
-      ...(step === labelOf(answer) && { params, participants, cast: participants }),
+      ...(step === labelOf(answer) && { params, participants }),
       ...present({ session, self, idempotencyKey, turn }),
       device: await this.#resolveOption("inputs", call),
       epoch: this.#copy.context.time.epoch(),

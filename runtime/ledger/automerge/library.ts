@@ -1,7 +1,5 @@
 /** Loads Automerge on Node at first use. No module of the runtime imports it statically. */
 
-import { errorMessage } from "../../../dsl/support/built-ins.ts";
-import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { requireModule } from "../../platform/node/index.ts";
 import { type DecodedChange, valueAt } from "./entries.ts";
 
@@ -11,11 +9,8 @@ import { type DecodedChange, valueAt } from "./entries.ts";
  */
 export interface Library {
   isWasmInitialized(): boolean;
-  init(): object;
   load(bytes: Uint8Array): object;
-  save(document: object): Uint8Array;
   free(document: object): void;
-  change(document: object, options: { time: number }, edit: (root: unknown) => void): object;
   getAllChanges(document: object): readonly Uint8Array[];
   decodeChange(change: Uint8Array): DecodedChange;
 }
@@ -31,25 +26,6 @@ export function automerge(): Library | undefined {
     return load();
   } catch {
     return undefined;
-  }
-}
-
-/**
- * Loads Automerge and its WebAssembly, unless the application has. `AutomergeLedger` does so itself when it needs them.
- *
- * @throws ProtocolError `InvalidState` if the package cannot be loaded, as in a bundle
- * @tier advanced
- */
-export function loadAutomerge(): void {
-  try {
-    load();
-  } catch (cause) {
-    throw new ProtocolError({
-      code: "InvalidState",
-      what: `@automerge/automerge cannot be loaded: ${errorMessage(cause)}`,
-      todo: "Call loadAutomerge on Node 20.19 or later, and keep aura-choreography out of the bundle",
-      cause,
-    });
   }
 }
 

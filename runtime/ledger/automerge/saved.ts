@@ -1,9 +1,6 @@
-/**
- * Reads and writes ledger events in Automerge's own binary encodings, using the Automerge library.
- */
+/** Reads ledger events from Automerge's own binary encodings, using the Automerge library. */
 
-import type { SignedEvent } from "../../event/envelope.ts";
-import { CLOSED_PREFIX, entriesOf, putEntries } from "./entries.ts";
+import { CLOSED_PREFIX, entriesOf } from "./entries.ts";
 import { type Library, automerge } from "./library.ts";
 
 /**
@@ -32,17 +29,4 @@ function changesOf(library: Library, saved: Uint8Array): readonly Uint8Array[] {
   const changes = library.getAllChanges(document);
   library.free(document);
   return changes;
-}
-
-/**
- * Encodes events as a saved Automerge document. Returns `undefined` if Automerge cannot be loaded.
- */
-export function savedDocument(events: readonly SignedEvent[]): Uint8Array | undefined {
-  const library = automerge();
-  if (library === undefined) return undefined;
-  const entries = events.map(({ hash, bytes }) => ({ key: hash, bytes }));
-  const document = library.change(library.init(), { time: 0 }, (root) => putEntries(root, entries));
-  const bytes = library.save(document);
-  library.free(document);
-  return bytes;
 }

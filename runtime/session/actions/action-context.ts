@@ -131,7 +131,5 @@ function addSharedFields(
   // Checkpoints do not change the id that the functions of a bounded loop see.
   context["session"] = boundedSegment(session)?.of ?? session.id;
   context["participants"] = participants;
-  // `cast` is the deprecated name of `participants`.
-  context["cast"] = participants;
   return Object.assign(context, iterationContext(turns), keysField(session));
 }

@@ -42,8 +42,6 @@ export interface Invitation<Params, Who extends Participants, Device, Result, Ac
    * take precedence over new ones.
    */
   readonly inputs?: Device;
-  /** @deprecated Use `inputs`. */
-  readonly brought?: Device;
   /**
    * Set if this device does not serve the session's version. The params are then unchecked, and the
    * invitation can only be declined.
@@ -322,8 +320,7 @@ export class Invitations<Params, Who extends Participants, Device, Result, Actio
         ...(version === undefined ? { session: own } : this.#withCurrentDefaults(own)),
       };
       const outdated = version === undefined || undefined;
-      const inputs = before?.data;
-      const marks = present({ inputs, brought: inputs, outdated, resumed, undoes });
+      const marks = present({ inputs: before?.data, outdated, resumed, undoes });
       return loggable({ protocol: version ?? this.#protocol, ...about, ...marks });
     }
     return undefined;

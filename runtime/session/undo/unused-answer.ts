@@ -80,7 +80,7 @@ export class MissingValue extends ProtocolError {}
  * Matches the context fields that only a running role has: step values, whose labels are
  * capitalized, and session data.
  */
-const ROLE_FIELDS = /^([A-Z].*|params|participants|cast|turn|last|to|entropy|account)$/;
+const ROLE_FIELDS = /^([A-Z].*|params|participants|turn|last|to|entropy|account)$/;
 
 /**
  * Builds the context of an inline `undo` for a late answer. The role may never have reached the

@@ -13,7 +13,6 @@ export interface Comment {
 const LABELS: Readonly<Record<string, string>> = {
   throws: "Throws",
   returns: "Returns",
-  deprecated: "Deprecated.",
   see: "See",
 };
 
@@ -49,7 +48,7 @@ function unwrapped(text: string): string {
 
 export function commentOf(declaration: ts.Declaration, link: Linker): Comment {
   const [description = "", ...rest] = textOfComment(declaration).split(
-    /(?<=^|\s)@(tier|example|param|returns|throws|deprecated|see|internal)\b/,
+    /(?<=^|\s)@(tier|example|param|returns|throws|see|internal)\b/,
   );
   const tags = rest.flatMap((name, at) => (at % 2 === 0 ? { name, text: rest[at + 1] ?? "" } : []));
   const lines = [

@@ -7,7 +7,6 @@ export interface Export {
   /** The declared symbol, behind any re-export. */
   readonly symbol: ts.Symbol;
   readonly isValue: boolean;
-  readonly isDeprecated: boolean;
 }
 
 interface Entry {
@@ -47,8 +46,7 @@ export function hasTag(symbol: ts.Symbol, tag: string): boolean {
 function exportOf(exported: ts.Symbol, values: object, checker: ts.TypeChecker): Export {
   const isAlias = (exported.flags & ts.SymbolFlags.Alias) !== 0;
   const symbol = isAlias ? checker.getAliasedSymbol(exported) : exported;
-  const isDeprecated = [exported, symbol].some((each) => hasTag(each, "deprecated"));
-  return { name: exported.name, symbol, isValue: exported.name in values, isDeprecated };
+  return { name: exported.name, symbol, isValue: exported.name in values };
 }
 
 export async function readApi(): Promise<Api> {

@@ -150,9 +150,9 @@ it("names the cause of a failed start, without the password", async () => {
   for (const [options, cause] of [
     [{ database: "mysql://u:hunter2@db" }, "postgres://"],
     [{ database: `postgres://u:hunter2@localhost/db?host=${temporaryFolder()}` }, "ENOENT"],
-    [{ retentionSeconds: 0 }, "retentionSeconds"],
+    [{ retention: 0 }, "retention"],
     [{ retention: "-1d" }, 'retention cannot be "-1d"'],
-    [{ retention: "1d", retentionSeconds: 60 }, "retention and retentionSeconds differ"],
+    [{ port: 0, retentionSeconds: 60 }, '"retentionSeconds" is not an option of startRelay'],
     [{ tls: { cert: "x", key: "hunter2" } }, "TLS"],
     [{ tls: { cert: "", key: "" } }, "TLS"],
   ] as const) {

@@ -3,7 +3,6 @@ import { describe, test } from "vitest";
 
 import { ledgerConformance } from "../../../runtime/conformance/index.ts";
 import { MemoryLedger } from "../../../runtime/ledger/memory.ts";
-import { AutomergeLedger } from "../../../runtime/ledger/sync/automerge-ledger.ts";
 import { openFolder } from "../../../runtime/ledger/store/open.ts";
 import { SimulatedDisk } from "../../../runtime/simulator/world/disk.ts";
 import type { AccountRoster } from "../../../runtime/account/authority.ts";
@@ -12,7 +11,6 @@ const SEED = process.env["SEED"] ?? "2026";
 
 const implementations = {
   MemoryLedger: (roster: AccountRoster) => new MemoryLedger(roster),
-  AutomergeLedger: (roster: AccountRoster) => new AutomergeLedger({ roster, device: "alice" }),
   "A ledger in a folder": (roster: AccountRoster) =>
     openFolder(new SimulatedDisk(), "/account", { roster, device: "alice" }).ledger,
 };

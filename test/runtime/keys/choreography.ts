@@ -103,7 +103,7 @@ export const everywhere = choreography("everywhere", {
   .call("Numbers", { choreography: numbers, roles: { holder: "holder" }, params: () => ({}) })
   .broadcast("First", {
     by: "holder",
-    only: ({ keys, cast }) => cast.holder.find(keys.vault.isHolder) ?? "",
+    only: ({ keys, participants }) => participants.holder.find(keys.vault.isHolder) ?? "",
     schema: z.string(),
     payload: ({ self, Threshold, Numbers }) => `${self} ${Threshold} ${Numbers}`,
   })

@@ -53,7 +53,7 @@ it("with what it brought at first, whatever it brings then", async () => {
   await pass(stage, 1);
   const again = await restart(2);
   const invitation = await again.invitations(talk).next();
-  expect(invitation).toMatchObject({ inputs: { word: "blue" }, brought: { word: "blue" } });
+  expect(invitation).toMatchObject({ inputs: { word: "blue" } });
   const { result } = again.join(invitation, { inputs: { word: "red" } });
   void listen(session);
   expect(await result).toEqual({ text: "blue" });

@@ -1,4 +1,4 @@
-/** `devices` says which devices a call asks, and `present` is its deprecated alias. */
+/** `devices` says which devices a call asks. */
 import { expect, it } from "vitest";
 import { LOGIN, MAIL, Scene, of } from "../account/scene.ts";
 
@@ -20,10 +20,10 @@ async function scene() {
   return { w, home, calls };
 }
 
-it.each(["devices", "present"])("asks only those in %s", async (name) => {
+it("asks only those in devices", async () => {
   const { w, home, calls } = await scene();
   for (const id of ["phone", "tablet"]) w.takeQuestions(id);
-  const options = { [name]: ["laptop", "tablet"] };
+  const options = { devices: ["laptop", "tablet"] };
   await w.run(home.derive(MAIL, options));
   await w.run(home.sign(LOGIN, options));
   expect([w.takeQuestions("phone"), w.takeQuestions("tablet")]).toEqual([[], ["derive", "sign"]]);
@@ -31,15 +31,12 @@ it.each(["devices", "present"])("asks only those in %s", async (name) => {
     await expect(w.run(call())).rejects.toMatchObject({ missing: ["phone", "tv"] });
 });
 
-it("takes both names only if they agree, and only lists", async () => {
-  const { w, home, calls } = await scene();
-  const devices = ["laptop", "phone"];
-  for (const call of calls({ devices, present: ["laptop", "tablet"] }))
-    await expect(w.run(call())).rejects.toThrow("present differ");
+it("refuses the name present, and anything but a list", async () => {
+  const { w, calls } = await scene();
+  for (const call of calls({ present: ["laptop", "tablet"] }))
+    await expect(w.run(call())).rejects.toThrow("present is not an option");
   for (const call of calls({ devices: "laptop" }))
     await expect(w.run(call())).rejects.toThrow("devices is not a list");
-  const signed = await w.run(home.sign(LOGIN, { devices, present: devices.toReversed() }));
-  expect(signed.signature).toHaveLength(64);
 });
 
 it("names the holders if too few are listed, and takes null as absent", async () => {
@@ -48,7 +45,7 @@ it("names the holders if too few are listed, and takes null as absent", async ()
     await expect(w.run(home.sign(LOGIN, { devices }))).rejects.toThrow(
       "List enough of laptop, phone, tablet",
     );
-  const absent: object = { present: null, devices: null };
+  const absent: object = { devices: null };
   expect((await w.run(home.sign(LOGIN, absent))).signature).toHaveLength(64);
   await home.close();
   await expect((async () => home.sign(LOGIN))()).rejects.toMatchObject({ reason: "Closed" });

@@ -12,7 +12,7 @@ interface ExpectedScriptType extends ScriptOf<typeof everywhere, "holder"> {}
 export const holder = {
   protocol: "everywhere",
   role: "holder",
-  digest: "7247d84f542fde1fad44c6292cbace770fe41823ec671afbc790bec80505eea2",
+  digest: "22bd4b6720288b7a074f4d8a350e009a622275e75497fffc60f190a32865a5f4",
   format: 2,
   keys: ["spare", "vault"],
   abort: stepEvents.abort,
@@ -43,7 +43,7 @@ export const holder = {
       event: stepEvents.First,
       payload: ({ self, Threshold, Numbers }) => `${self} ${Threshold} ${Numbers}`,
       within: ({ keys }) => 100 * keys.spare.publicPackage.threshold,
-      only: ({ keys, cast }) => cast.holder.find(keys.vault.isHolder) ?? "",
+      only: ({ keys, participants }) => participants.holder.find(keys.vault.isHolder) ?? "",
       agreed: ["Threshold", "Numbers"],
     },
     // The result is First.

@@ -8,7 +8,7 @@ import type { everywhere as EverywhereChoreography } from "../choreography.ts";
 
 const head = {
   protocol: "everywhere",
-  digest: "7247d84f542fde1fad44c6292cbace770fe41823ec671afbc790bec80505eea2",
+  digest: "22bd4b6720288b7a074f4d8a350e009a622275e75497fffc60f190a32865a5f4",
   format: 2,
   keys: ["spare", "vault"],
   abort: stepEvents.abort,

@@ -1,0 +1,19 @@
+/** The Automerge documents in which format 0 saved a ledger. */
+import { Repo } from "@automerge/automerge-repo";
+import { expect, it } from "vitest";
+import { replicateWith } from "../../hosts/automerge/index.ts";
+import { MemoryLedger } from "../../runtime/index.ts";
+import { ROSTER } from "../runtime/ledger/fixtures.ts";
+import format0 from "./fixtures/format-0-documents.json" with { type: "json" };
+
+it("loads exactly their events with replicateWith", () => {
+  const ledger = new MemoryLedger({ ...ROSTER, account: format0.account });
+  for (const { bytes } of format0.documents)
+    replicateWith(ledger, new Repo({}).import(Buffer.from(bytes, "base64"))).close();
+  expect(
+    ledger
+      .events({})
+      .map(({ hash }) => hash)
+      .toSorted(),
+  ).toEqual(format0.events.toSorted());
+});
