@@ -6,13 +6,13 @@
 import * as Automerge from "@automerge/automerge/slim";
 import { cbor, isValidDocumentId } from "@automerge/automerge-repo/slim";
 import type { DocumentId, Message, PeerId } from "@automerge/automerge-repo/slim";
-import bs58check from "bs58check";
 import { Tokenizer, Type } from "cborg";
 import * as v from "valibot";
 import { isBytes } from "../../dsl/support/built-ins.ts";
 import { isEventChange } from "../../runtime/ledger/sync/document.ts";
 
 import { batches } from "../../runtime/ledger/sync/batches.ts";
+import { base58check } from "./base58check.ts";
 
 /** The most CBOR items in a valid automerge-repo message. */
 const MAX_ITEMS = 64;
@@ -66,7 +66,10 @@ export type RelayMessage = v.InferOutput<typeof message>;
  * A document id that is requested as a ping. The protocol has none, but every relay answers a
  * request for a document that it does not have.
  */
-export const PING_DOCUMENT: DocumentId = v.parse(documentId, bs58check.encode(new Uint8Array(16)));
+export const PING_DOCUMENT: DocumentId = v.parse(
+  documentId,
+  base58check.encode(new Uint8Array(16)),
+);
 
 /** Parses and sanitizes a message. Returns `undefined` if it is malformed. */
 export function readRelayMessage(encoded: Uint8Array): RelayMessage | undefined {

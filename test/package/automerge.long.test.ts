@@ -222,11 +222,11 @@ it("reads and writes a sync server's log when automerge-repo has another copy of
   symlinkSync(join(root, "node_modules", OWN, "node_modules/@automerge/automerge"), older);
   const { printed } = watched(`
     import { EventEmitter } from "node:events";
-    import bs58check from "bs58check";
+    import { base58check } from "./node_modules/${manifest.name}/dist/hosts/wire/base58check.js";
     import { connectClient } from "./node_modules/${manifest.name}/dist/hosts/device/network/connect.js";
     const relayAdapter = () => Object.assign(new EventEmitter(), { connect() {}, send() {}, isReady: () => true, async whenReady() {} });
     const client = await connectClient("ws://127.0.0.1", { relayAdapter, onError: console.error });
-    const log = client.log(bs58check.encode(new Uint8Array(16).fill(1)));
+    const log = client.log(base58check.encode(new Uint8Array(16).fill(1)));
     log.read((messages) => messages.forEach((bytes) => console.log(Buffer.from(bytes).toString())));
     for (const text of ["one", "two"]) log.append(Buffer.from(text));
     process.exit();`);

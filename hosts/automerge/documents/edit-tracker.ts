@@ -4,10 +4,10 @@
  * the event loop. Nor does it send a change without a visible effect, such as a merge that loses.
  */
 import type { DocHandle } from "@automerge/automerge-repo/slim";
-import bs58check from "bs58check";
 import { toHex } from "../../../runtime/crypto/hash.ts";
 import { searchForRepo } from "./sending-repo.ts";
 import type { RepoHandles } from "./sending-repo.ts";
+import { base58check } from "../../wire/base58check.ts";
 
 export class EditTracker {
   readonly #onEdit: () => void;
@@ -66,7 +66,7 @@ export class EditTracker {
       if (
         has(
           id,
-          heads.map((head) => toHex(bs58check.decode(head))),
+          heads.map((head) => toHex(base58check.decode(head))),
         )
       )
         this.#edited.delete(id);

@@ -2,14 +2,15 @@
  * Contact cards. A card is a signed text with a device's name, its public keys for sessions with
  * other accounts, and its inbox address.
  */
+import { base64urlnopad } from "@scure/base";
 import * as v from "valibot";
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
-import { labelled, toHex } from "../../../runtime/crypto/hash.ts";
+import { concatBytes, labelled, toHex } from "../../../runtime/crypto/hash.ts";
 import { SEALING_KEY_BYTES } from "../../../runtime/crypto/hpke.ts";
 import { signatures } from "../../../runtime/crypto/signature.ts";
 import { DEVICE_ID } from "../../../runtime/event/envelope.ts";
 import { encode } from "../../../runtime/value/cbor.ts";
-import { codesIn, readWords } from "../transport/pasted.ts";
+import { bytesOfCode, codesIn, readWords } from "../transport/pasted.ts";
 import { VERSION, binary, readAs } from "../../wire/encoding.ts";
 
 /** A device of another account, identified by its card. @tier everyday */
@@ -99,10 +100,8 @@ export function identify(name: string, key: Uint8Array): Pick<Contact, "id" | "f
 
 export function signCard(fields: CardBody, secretKey: Uint8Array): string {
   const body = encode({ version: VERSION, ...fields });
-  const base64 = btoa(
-    String.fromCharCode(...signatures.sign(secretKey, labelled(CARD_LABEL, body)), ...body),
-  );
-  return CARD_PREFIX + base64.replaceAll("+", "-").replaceAll("/", "_").replaceAll("=", "");
+  const signature = signatures.sign(secretKey, labelled(CARD_LABEL, body));
+  return CARD_PREFIX + base64urlnopad.encode(concatBytes(signature, body));
 }
 
 /** Parses and verifies a card that a device sent or stored. */
@@ -133,9 +132,8 @@ function leadingCard(pasted: string): Card | undefined {
 }
 
 function decodeCard(base64: string): Card | undefined {
-  const decoded =
-    base64.length % 4 === 1 ? "" : atob(base64.replaceAll("-", "+").replaceAll("_", "/"));
-  const bytes = Uint8Array.from(decoded, (letter) => letter.charCodeAt(0));
+  const bytes = bytesOfCode(base64);
+  if (bytes === undefined) return undefined;
   const fields = readAs(shape, bytes.slice(64), "the card");
   return fields !== undefined &&
     signatures.verify(fields.key, labelled(CARD_LABEL, bytes.slice(64)), bytes.slice(0, 64))

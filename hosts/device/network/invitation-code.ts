@@ -1,9 +1,10 @@
 /** Encodes invitation codes, and parses them from text that users paste. */
+import { base64urlnopad } from "@scure/base";
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { encode, readCbor } from "../../../runtime/value/cbor.ts";
 import { refuseNewerMessage } from "../../../runtime/value/newer-message.ts";
 import { bytes, fits, record, text } from "../../../runtime/schema.ts";
-import { WRAPPING, codesIn, readWords } from "../transport/pasted.ts";
+import { WRAPPING, bytesOfCode, codesIn, readWords } from "../transport/pasted.ts";
 import { MAX_URL_LENGTH, CHANNEL_KEY_BYTES } from "../transport/place.ts";
 import type { RelayPlace } from "../transport/place.ts";
 
@@ -14,8 +15,7 @@ const relayPlace = record<RelayPlace>({
 
 /** Encodes the relay URL and the invitation's channel key as CBOR in unpadded base64url. */
 export function invitationCode(meeting: RelayPlace): string {
-  const base64 = btoa(String.fromCharCode(...encode(meeting)));
-  return base64.replaceAll("+", "-").replaceAll("/", "_").replaceAll("=", "");
+  return base64urlnopad.encode(encode(meeting));
 }
 
 /**
@@ -53,9 +53,8 @@ export function readInvitationCode(pasted: string): RelayPlace {
 }
 
 function decodeInvitation(code: string): RelayPlace | undefined {
-  const base64 = code.replaceAll("-", "+").replaceAll("_", "/");
-  if (!/^[A-Za-z0-9+/]+$/.test(base64) || base64.length % 4 === 1) return undefined;
-  const encoded = Uint8Array.from(atob(base64), (letter) => letter.charCodeAt(0));
+  const encoded = bytesOfCode(code);
+  if (encoded === undefined) return undefined;
   const reading = readCbor(encoded, { maxBytes: 1024, maxDepth: 1 });
   if (reading.ok && fits(relayPlace, reading.value)) return reading.value;
   refuseNewerMessage("the invitation code", encoded);

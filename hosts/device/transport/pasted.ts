@@ -1,4 +1,5 @@
 /** Parses relay URLs and codes that users paste from a terminal, a chat or an email. */
+import { base64urlnopad } from "@scure/base";
 import { invalidAddress, requireAddress } from "./place.ts";
 import type { RelayAccess } from "./place.ts";
 
@@ -73,4 +74,13 @@ export function readWords<T>(
     }
   }
   return undefined;
+}
+
+/** Decodes a code, or returns `undefined` if it is not unpadded base64url. */
+export function bytesOfCode(code: string): Uint8Array | undefined {
+  try {
+    return base64urlnopad.decode(code);
+  } catch {
+    return undefined;
+  }
 }

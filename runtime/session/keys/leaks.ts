@@ -1,4 +1,5 @@
 /** Searches a value for a key share, in the forms that ordinary code gives it. */
+import { base64nopad, base64urlnopad } from "@scure/base";
 import { bytesToNumberLE } from "@noble/curves/utils.js";
 import { isArrayBuffer, isObject } from "../../../dsl/support/built-ins.ts";
 import { toHex } from "../../crypto/hash.ts";
@@ -27,10 +28,10 @@ function formsOf(share: Uint8Array): readonly string[] {
   const scalar = bytesToNumberLE(share);
   const texts = [Uint8Array.from(share), share.toReversed()].flatMap((bytes) => {
     // Base64 encodes groups of three bytes, so its digits depend on where the share begins.
-    const base64 = [0, 1, 2].map((skipped) => btoa(latin1(bytes.subarray(skipped, skipped + 30))));
-    const base64url = base64.map((each) => each.replaceAll("+", "-").replaceAll("/", "_"));
+    const runs = [0, 1, 2].map((skipped) => bytes.subarray(skipped, skipped + 30));
+    const encoded = runs.flatMap((run) => [base64nopad.encode(run), base64urlnopad.encode(run)]);
     const json = JSON.stringify(bytes);
-    return [latin1(bytes), bytes.join(), json, toHex(bytes), ...base64, ...base64url];
+    return [latin1(bytes), bytes.join(), json, toHex(bytes), ...encoded];
   });
   const numbers = [scalar.toString(16), String(scalar)];
   return [...texts, ...numbers].filter(({ length }) => length >= MIN_LENGTH);

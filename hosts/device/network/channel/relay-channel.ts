@@ -4,17 +4,17 @@
  * read and forge nothing.
  */
 import { xchacha20poly1305 } from "@noble/ciphers/chacha.js";
-import bs58check from "bs58check";
 import { ProtocolError } from "../../../../dsl/errors/errors.ts";
 import { concatBytes } from "../../../../runtime/crypto/hash.ts";
 import { hkdf } from "../../../../runtime/crypto/kdf.ts";
 import type { RandomBytes } from "../../../../dsl/model/action.ts";
 import { CHANNEL_KEY_BYTES } from "../../transport/place.ts";
+import { base58check } from "../../../wire/base58check.ts";
 
 const NONCE_BYTES = 24;
 
 export function logIdOf(channelKey: Uint8Array, name: string): string {
-  return bs58check.encode(hkdf(channelKey, name, "aura/room/document/v1", 16));
+  return base58check.encode(hkdf(channelKey, name, "aura/room/document/v1", 16));
 }
 
 export class RelayChannel {

@@ -4,14 +4,15 @@
  * therefore converted to UUIDs only until the server answers for a non-UUID id, which proves that
  * it accepts them.
  */
+import { isValidDocumentId } from "@automerge/automerge-repo/slim";
 import type { Repo } from "@automerge/automerge-repo/slim";
-import bs58check from "bs58check";
 import type { TimeSource } from "../../../../runtime/time/time-source.ts";
 import type { RelayClient } from "../../../wire/relay-client.ts";
 import { SwitchingClient } from "../switching-client.ts";
+import { base58check } from "../../../wire/base58check.ts";
 
 const WAIT_MS = 2000;
-const NON_UUID_PROBE_ID = bs58check.encode(new Uint8Array(16).fill(1));
+const NON_UUID_PROBE_ID = base58check.encode(new Uint8Array(16).fill(1));
 
 /**
  * Wraps a client so that it switches to UUID document ids if the server does not answer the plain
@@ -60,8 +61,8 @@ export function withUuidFallback(
  * Sets the version and variant bits of a UUID version 4 in a document id (RFC 9562, section 5.4).
  */
 function asUuid(id: string): string {
-  return bs58check.encode(
-    bs58check
+  return base58check.encode(
+    base58check
       .decode(id)
       .map((byte, at) =>
         at === 6 ? (byte & 0x0f) | 0x40 : at === 8 ? (byte & 0x3f) | 0x80 : byte,
@@ -70,5 +71,5 @@ function asUuid(id: string): string {
 }
 
 function hasUuidVariant(id: string): boolean {
-  return (bs58check.decodeUnsafe(id)?.[8] ?? 0) >> 6 === 2;
+  return isValidDocumentId(id) && (base58check.decode(id)[8] ?? 0) >> 6 === 2;
 }

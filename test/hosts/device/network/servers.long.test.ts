@@ -5,7 +5,6 @@ import {
   WebSocketClientAdapter,
   WebSocketServerAdapter,
 } from "@automerge/automerge-repo-network-websocket";
-import bs58check from "bs58check";
 import WebSocket from "isomorphic-ws";
 import { expect, it, onTestFinished } from "vitest";
 import type { RelayAccess } from "../../../../hosts/device/transport/place.ts";
@@ -15,6 +14,7 @@ import { DeviceAgent, MemoryLedger, accountRoster, publicSide } from "../../../.
 import { makeDevice } from "../../../runtime/stage.ts";
 import { eventually, relayWith } from "../../relay/harness.ts";
 import { idleClock } from "../../../idle-clock.ts";
+import { base58check } from "../../../../hosts/wire/base58check.ts";
 
 const roster = accountRoster(["alice", "bob"].map((id) => publicSide(makeDevice(id))));
 const time = idleClock(50);
@@ -50,7 +50,7 @@ class UuidsOnly extends WebSocketServerAdapter {
     const message = readRelayMessage(bytes);
     const id =
       message !== undefined && "documentId" in message
-        ? Buffer.from(bs58check.decode(message.documentId))
+        ? Buffer.from(base58check.decode(message.documentId))
         : undefined;
     if (id === undefined || /^.{12}[1-5]...[89ab]/.test(id.toString("hex")))
       super.receiveMessage(bytes, socket);
