@@ -14,8 +14,7 @@ import {
 } from "@noble/hashes/utils.js";
 
 import { ProtocolError } from "../../dsl/errors/errors.ts";
-import { nodeModule } from "../platform/node-module.ts";
-import { isAscii, writeAscii } from "../ascii.ts";
+import { opensslHashes } from "../platform/node/index.ts";
 
 /** Compares two byte arrays in constant time. */
 export const equalBytes: (a: Uint8Array, b: Uint8Array) => boolean = nobleEqual;
@@ -44,26 +43,13 @@ export const utf8ToBytes: (text: string) => Uint8Array = nobleUtf8;
 /** SHA-256 in pure JavaScript, for every host. */
 export const portableSha256: (message: Uint8Array) => Uint8Array = nobleSha256;
 
-/** Node's one-shot `crypto.hash`, available since 20.12. */
-const nativeHash = nodeModule("node:crypto")?.hash;
-
-/**
- * SHA-256, by Node's OpenSSL if available, because every event is hashed on admission. The one-shot
- * call avoids a hash object, which costs more than the hash itself.
- */
-export const sha256: (message: Uint8Array) => Uint8Array = nativeHash
-  ? (message) => {
-      // Request the digest as a binary string, because a `Buffer` would be allocated outside the
-      // heap.
-      const hash = new Uint8Array(32);
-      writeAscii(nativeHash("sha256", message, "binary"), hash, 0);
-      return hash;
-    }
-  : portableSha256;
+/** SHA-256, by OpenSSL in Node, because every event is hashed on admission. */
+export const sha256: (message: Uint8Array) => Uint8Array =
+  opensslHashes()?.sha256 ?? portableSha256;
 
 /** Hex SHA-256. */
 export function sha256Hex(message: Uint8Array): string {
-  return nativeHash?.("sha256", message, "hex") ?? toHex(portableSha256(message));
+  return toHex(sha256(message));
 }
 
 /**
@@ -89,36 +75,15 @@ export function fromHex(hex: string): Uint8Array {
  * the replacement character and two different strings to one
  */
 export function lengthPrefixed(...parts: readonly (string | Uint8Array)[]): Uint8Array {
-  return prefixed(parts, (length) => new Uint8Array(length));
-}
-
-function prefixed(
-  parts: readonly (string | Uint8Array)[],
-  allocate: (length: number) => Uint8Array,
-): Uint8Array {
-  const plain = parts.map((part) =>
-    typeof part === "string" && isAscii(part) ? part : bytesOf(part),
-  );
-  const bytes = allocate(plain.reduce((sum, { length }) => sum + 4 + length, 0));
+  const encoded = parts.map(bytesOf);
+  const bytes = new Uint8Array(encoded.reduce((sum, { length }) => sum + 4 + length, 0));
   let at = 0;
-  for (const part of plain) {
+  for (const part of encoded) {
     for (let shift = 24; shift >= 0; shift -= 8, at += 1) bytes[at] = part.length >>> shift;
-    if (typeof part === "string") writeAscii(part, bytes, at);
-    else bytes.set(part, at);
+    bytes.set(part, at);
     at += part.length;
   }
   return bytes;
-}
-
-/**
- * A reusable buffer for hash inputs, because allocating one costs more than the hash. With new
- * buffers for the input, its text and the digest, a message costs about 8% more
- * (`npm run bench -- message`).
- */
-const scratch = new Uint8Array(2048);
-
-function scratchOfLength(length: number): Uint8Array {
-  return length > scratch.length ? new Uint8Array(length) : scratch.subarray(0, length);
 }
 
 /**
@@ -127,7 +92,7 @@ function scratchOfLength(length: number): Uint8Array {
  * @param label the purpose, for example `aura/dkd/commit/v1`
  */
 export function labelled(label: string, ...parts: readonly (string | Uint8Array)[]): Uint8Array {
-  const input = prefixed([label, ...parts], scratchOfLength);
+  const input = lengthPrefixed(label, ...parts);
   const hash = sha256(input);
   input.fill(0);
   return hash;

@@ -29,8 +29,6 @@ export class NotCanonical extends Error {}
 const UNDEFINED = SIMPLE | 23;
 const INDEFINITE = 31;
 const MAX_SAFE = BigInt(Number.MAX_SAFE_INTEGER);
-/** Up to this length, ASCII text is faster to build without the decoder. */
-const SHORT_TEXT = 13;
 const utf8 = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 
 export class CborReader {
@@ -132,14 +130,6 @@ export class CborReader {
 
   #text(length: number): string {
     const start = this.#skip(length);
-    let text = "";
-    const end = length <= SHORT_TEXT ? this.#at : start;
-    for (let at = start; at < end; at += 1) {
-      const byte = this.#bytes[at] ?? 0;
-      if (byte > 0x7f) break;
-      text += String.fromCharCode(byte);
-    }
-    if (text.length === length) return text;
     return utf8.decode(this.#bytes.subarray(start, this.#at));
   }
 

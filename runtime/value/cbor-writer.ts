@@ -1,11 +1,10 @@
 /** Writes the data model of `cbor.ts` in its canonical encoding. */
 import { isBytes } from "../../dsl/support/built-ins.ts";
 import { ProtocolError } from "../../dsl/errors/errors.ts";
-import { isAscii, writeAscii } from "../ascii.ts";
 import { isPlainObject } from "./plain.ts";
 
 const MAX_UINT64 = 2n ** 64n - 1n;
-const BUFFER_BYTES = 2048;
+const INITIAL_BYTES = 256;
 const utf8 = new TextEncoder();
 
 /** The major types (RFC 8949, section 3.1), as the high bits of an item's first byte. */
@@ -21,14 +20,8 @@ export const SIMPLE = 0xe0;
 /** The CBOR simple values 20, 21 and 22. */
 export const SIMPLE_VALUES: readonly (boolean | null)[] = [false, true, null];
 
-/**
- * Wiped buffers for reuse, since allocating one costs more than encoding a small value. Several may
- * be needed, because a getter can start a nested writer.
- */
-const spareBuffers: Uint8Array[] = [];
-
 export class CborWriter {
-  #bytes = spareBuffers.pop() ?? new Uint8Array(BUFFER_BYTES);
+  #bytes = new Uint8Array(INITIAL_BYTES);
   #length = 0;
 
   /** Returns a copy of the encoded bytes. */
@@ -36,10 +29,9 @@ export class CborWriter {
     return this.#bytes.slice(0, this.#length);
   }
 
-  /** Returns the buffer to the pool. It is wiped first, because the value may be a secret. */
-  release(): void {
+  /** Erases the buffer, because the value may be a secret. */
+  wipe(): void {
     this.#bytes.fill(0);
-    if (this.#bytes.length === BUFFER_BYTES) spareBuffers.push(this.#bytes);
   }
 
   /**
@@ -48,7 +40,7 @@ export class CborWriter {
    * `depth`
    */
   write(value: unknown, depth: number): void {
-    if (typeof value === "string") return this.#text(value);
+    if (typeof value === "string") return this.#string(TEXT, encodeText(value));
     if (typeof value === "number" || typeof value === "bigint") return this.#integer(value);
     if (typeof value === "boolean" || value === null)
       return this.#header(SIMPLE, 20 + SIMPLE_VALUES.indexOf(value));
@@ -61,11 +53,11 @@ export class CborWriter {
       return;
     }
     if (!isPlainObject(value)) throw unencodableError("an object that is not a plain record");
-    const keys = Object.keys(value);
-    keys.sort(keys.every(isAscii) ? byAsciiOrder : byWireOrder);
+    const keys = Object.keys(value).map((key) => ({ key, bytes: encodeText(key) }));
+    keys.sort((a, b) => byLengthAndBytes(a.bytes, b.bytes));
     this.#header(MAP, keys.length);
-    for (const key of keys) {
-      this.#text(key);
+    for (const { key, bytes } of keys) {
+      this.#string(TEXT, bytes);
       this.write(value[key], depth - 1);
     }
   }
@@ -76,17 +68,6 @@ export class CborWriter {
     const argument = value >= 0 ? value : -1n - BigInt(value);
     if (argument > MAX_UINT64) throw unencodableError("an integer of more than 64 bits");
     this.#header(value >= 0 ? UNSIGNED : NEGATIVE, argument);
-  }
-
-  #text(text: string): void {
-    const before = this.#length;
-    this.#header(TEXT, text.length);
-    const start = this.#reserve(text.length);
-    if (writeAscii(text, this.#bytes, start)) return;
-    // UTF-8 has no lone surrogates: encoding one would replace it and merge distinct strings.
-    if (/\p{Surrogate}/u.test(text)) throw unencodableError("text with half of a surrogate pair");
-    this.#length = before;
-    this.#string(TEXT, utf8.encode(text));
   }
 
   #string(major: number, content: Uint8Array): void {
@@ -115,7 +96,7 @@ export class CborWriter {
     if (this.#length > this.#bytes.length) {
       const larger = new Uint8Array(2 * this.#length);
       larger.set(this.#bytes);
-      this.release();
+      this.wipe();
       this.#bytes = larger;
     }
     return start;
@@ -136,15 +117,19 @@ export function argumentSize(argument: number | bigint): number {
  * 8949, section 4.2.1).
  */
 export function byWireOrder(a: string, b: string): number {
-  if (isAscii(a) && isAscii(b)) return byAsciiOrder(a, b);
-  const left = utf8.encode(a);
-  const right = utf8.encode(b);
-  const at = left.findIndex((byte, index) => byte !== right[index]);
-  return left.length - right.length || (left[at] ?? 0) - (right[at] ?? 0);
+  return byLengthAndBytes(utf8.encode(a), utf8.encode(b));
 }
 
-function byAsciiOrder(a: string, b: string): number {
-  return a.length - b.length || (a < b ? -1 : Number(a > b));
+function byLengthAndBytes(left: Uint8Array, right: Uint8Array): number {
+  if (left.length !== right.length) return left.length - right.length;
+  const at = left.findIndex((byte, index) => byte !== right[index]);
+  return (left[at] ?? 0) - (right[at] ?? 0);
+}
+
+function encodeText(text: string): Uint8Array {
+  // UTF-8 has no lone surrogates: encoding one would replace it and merge distinct strings.
+  if (/\p{Surrogate}/u.test(text)) throw unencodableError("text with half of a surrogate pair");
+  return utf8.encode(text);
 }
 
 function unencodableError(what: string): ProtocolError {

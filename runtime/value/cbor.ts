@@ -45,7 +45,7 @@ export function encode(value: unknown): Uint8Array {
     writer.write(value, MAX_ENCODED_DEPTH);
     return writer.finish();
   } finally {
-    writer.release();
+    writer.wipe();
   }
 }
 

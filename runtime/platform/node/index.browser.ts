@@ -3,6 +3,7 @@ import { noFileSystem } from "../node-host.ts";
 import type * as node from "./index.ts";
 
 export const opensslEd25519: typeof node.opensslEd25519 = () => undefined;
+export const opensslHashes: typeof node.opensslHashes = () => undefined;
 export const requireModule: typeof node.requireModule = noFileSystem;
 export const lockFolder: typeof node.lockFolder = noFileSystem;
 export const nodeFileAccess: typeof node.nodeFileAccess = {

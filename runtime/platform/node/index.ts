@@ -2,4 +2,5 @@
 export { nodeFileAccess } from "./file-access.ts";
 export { lockFolder } from "./folder-lock.ts";
 export { opensslEd25519 } from "./openssl.ts";
+export { opensslHashes } from "./openssl-hashes.ts";
 export { requireModule } from "./require.ts";
