@@ -4,13 +4,12 @@
  */
 
 import { xchacha20poly1305 } from "@noble/ciphers/chacha.js";
-import { scrypt } from "@noble/hashes/scrypt.js";
+import { scrypt, scryptAsync } from "@noble/hashes/scrypt.js";
 
 import type { RandomBytes } from "../../dsl/model/action.ts";
 import { ProtocolError } from "../../dsl/errors/errors.ts";
 import { concatBytes, equalBytes, lengthPrefixed, utf8ToBytes } from "./hash.ts";
-import { slicedScrypt } from "./sliced-scrypt.ts";
-import { nodeModule } from "../platform/node-module.ts";
+import { opensslHashes } from "../platform/node/index.ts";
 import { newerFormat } from "../format.ts";
 
 const KEY_BYTES = 32;
@@ -28,7 +27,12 @@ const HEADER = concatBytes(utf8ToBytes("AURV"), Uint8Array.of(1));
 const COST = { N: 1 << 17, r: 8, p: 1 };
 /** The memory limit for scrypt. OpenSSL's default of 32 MiB is too low for these parameters. */
 const COST_MEMORY_BYTES = 2 * 128 * COST.N * COST.r;
-const SCRYPT = { ...COST, maxmem: COST_MEMORY_BYTES };
+const SCRYPT = { ...COST, maxmem: COST_MEMORY_BYTES, dkLen: KEY_BYTES };
+/**
+ * How long scrypt runs in a page between two pauses. Without `scheduler.yield` each pause is a
+ * timer, which takes a second in a hidden page, so the slices are nearly a long task (50 ms).
+ */
+const SLICE_MS = 40;
 
 /** The key that a passphrase gives with this salt. */
 export interface StretchedKey {
@@ -102,11 +106,7 @@ export function refuseNewerSealed(subject: string, sealed: Uint8Array): void {
  * @throws ProtocolError `InvalidInput` for an empty passphrase or a short salt
  */
 export function passphraseKey(passphrase: string, salt: Uint8Array): Uint8Array {
-  const secret = secretOf(passphrase, salt);
-  const native = nodeModule("node:crypto");
-  return native === undefined
-    ? scrypt(secret, salt, { ...SCRYPT, dkLen: KEY_BYTES })
-    : new Uint8Array(native.scryptSync(secret, salt, KEY_BYTES, SCRYPT));
+  return (opensslHashes()?.scrypt ?? scrypt)(secretOf(passphrase, salt), salt, SCRYPT);
 }
 
 /**
@@ -120,14 +120,8 @@ export async function passphraseKeyAsync(
   signal?: AbortSignal,
 ): Promise<Uint8Array> {
   const secret = secretOf(passphrase, salt);
-  const native = nodeModule("node:crypto");
-  if (native === undefined)
-    return slicedScrypt(secret, salt, { ...SCRYPT, dkLen: KEY_BYTES }, signal);
-  return new Promise((resolve, reject) => {
-    native.scrypt(secret, salt, KEY_BYTES, SCRYPT, (error, key) =>
-      error === null ? resolve(new Uint8Array(key)) : reject(error),
-    );
-  });
+  const options = { ...SCRYPT, asyncTick: SLICE_MS, onProgress: () => signal?.throwIfAborted() };
+  return (opensslHashes()?.scryptAsync ?? scryptAsync)(secret, salt, options);
 }
 
 function secretOf(passphrase: string, salt: Uint8Array): Uint8Array {

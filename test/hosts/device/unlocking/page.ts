@@ -27,23 +27,31 @@ function outcomeOf(call: Promise<unknown>): Promise<string> {
 }
 
 class UnlockingPage {
-  /** Every derivation normalises its passphrase, and one in slices also posts a task. */
+  /** Every derivation normalises its passphrase, and one in slices then yields. */
   readonly derivations = { all: 0, sliced: 0 };
-  /** Awaited at the start of a derivation in slices. */
+  /** Awaited at the first pause of a derivation in slices. */
   onDerivation = (): unknown => undefined;
   #home: Home | undefined;
   #cancel = new AbortController();
 
   constructor() {
+    let hasPaused = true;
     const normalize = new Proxy(Reflect.get(String.prototype, "normalize"), {
-      apply: (...call): unknown => ((this.derivations.all += 1), Reflect.apply(...call)),
+      apply: (...call): unknown => {
+        this.derivations.all += 1;
+        hasPaused = false;
+        return Reflect.apply(...call);
+      },
     });
     Reflect.set(String.prototype, "normalize", normalize);
-    const postTask = scheduler.postTask.bind(scheduler);
-    scheduler.postTask = async (...call): Promise<unknown> => {
-      this.derivations.sliced += 1;
-      await this.onDerivation();
-      return postTask(...call);
+    const pause = scheduler.yield.bind(scheduler);
+    scheduler.yield = async (): Promise<void> => {
+      if (!hasPaused) {
+        hasPaused = true;
+        this.derivations.sliced += 1;
+        await this.onDerivation();
+      }
+      return pause();
     };
   }
 

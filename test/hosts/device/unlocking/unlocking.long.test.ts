@@ -70,33 +70,35 @@ async function invitationCode(change: () => boolean | Promise<boolean>): Promise
   return (await desk.invite()).code;
 }
 
-it("timers fire while scrypt runs, and a busy page does not starve it", async () => {
+it("a page paints and takes input while scrypt runs, and a busy page does not starve it", async () => {
   const [page] = await tabs();
-  await page.evaluate(() => {
+  await page.exposeFunction("press", () => page.keyboard.press("a"));
+  const { key, frames, presses } = await page.evaluate(async (text) => {
     const { port1, port2 } = new MessageChannel();
     port1.addEventListener("message", () => port2.postMessage(0));
     port1.start();
     port2.postMessage(0);
-  });
-  const [key, timers] = await derive(page);
+    const counts = { frames: 0, presses: 0 };
+    addEventListener("keydown", () => (counts.presses += 1));
+    const paint = (): void => {
+      counts.frames += 1;
+      void Reflect.get(globalThis, "press")().catch(() => undefined);
+      requestAnimationFrame(paint);
+    };
+    requestAnimationFrame(paint);
+    const [derived] = await unlocking.derive(text);
+    return { key: derived, ...counts };
+  }, passphrase);
   expect(key).toBe(KEY);
-  expect(timers).toBeGreaterThan(15);
+  expect(Math.min(frames, presses)).toBeGreaterThan(2);
 });
 
-it("without a scheduler, scrypt pauses too, but waits for no timer of a hidden page", async () => {
+it("without a scheduler, scrypt pauses too", async () => {
   const [page] = await tabs();
   await page.evaluate(() => Reflect.set(globalThis, "scheduler", undefined));
   const [key, timers] = await derive(page);
   expect(key).toBe(KEY);
   expect(timers).toBeGreaterThan(3);
-  // The page is hidden at its first pause, and no later timer fires.
-  await page.evaluate(() =>
-    Reflect.set(globalThis, "setTimeout", (resume: () => void) => {
-      if (!document.hidden) resume();
-      Object.defineProperty(document, "hidden", { value: true });
-    }),
-  );
-  expect((await derive(page))[0]).toBe(KEY);
 });
 
 it("timers fire while a voting key is generated and renewed, which gives the same keys", async () => {
