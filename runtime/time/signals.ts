@@ -1,6 +1,5 @@
 /** Combines abort signals. */
 import { hasTag } from "../../dsl/support/built-ins.ts";
-import { ProtocolError } from "../../dsl/errors/errors.ts";
 
 /**
  * Keeps the sources of each combined signal alive. Node 20 holds them weakly, and would collect an
@@ -15,12 +14,6 @@ const copies = new WeakMap<AbortSignal, AbortSignal>();
  * add them with `once`.
  */
 export function anySignal(signals: readonly AbortSignal[]): AbortSignal {
-  if (typeof AbortSignal.any !== "function")
-    throw new ProtocolError({
-      code: "InvalidState",
-      what: "this platform has no AbortSignal.any",
-      todo: "Use a newer browser or test environment: see docs/reference/platforms.md",
-    });
   // Flatten combined signals, because Node 20 fails an assertion on one whose source is calling its
   // listeners.
   const sources = signals.flatMap((each) => (each.aborted ? each : (sourcesOf.get(each) ?? each)));
@@ -37,7 +30,7 @@ export function isSignal(value: unknown): value is AbortSignal {
  * Mirrors a signal from another realm, because jsdom's `AbortSignal.any` rejects Node's signals.
  */
 function inThisRealm(signal: AbortSignal): AbortSignal {
-  if (signal.constructor === AbortSignal || !isSignal(signal)) return signal;
+  if (signal.constructor === AbortSignal) return signal;
   if (signal.aborted) return AbortSignal.abort(signal.reason);
   const known = copies.get(signal);
   if (known !== undefined) return known;

@@ -6,7 +6,7 @@ import type { Awaitable } from "../../../dsl/model/action.ts";
 import { ProtocolError } from "../../../dsl/index.ts";
 import type { ProtocolErrorCode, ProtocolErrorReason } from "../../../dsl/errors/errors.ts";
 import { unlessAborted } from "../../../protocols/approval.ts";
-import { anySignal, isSignal } from "../../../runtime/time/signals.ts";
+import { anySignal } from "../../../runtime/time/signals.ts";
 import type { TimeSource } from "../../../runtime/time/time-source.ts";
 import { wallClock } from "../../../runtime/time/wall-clock.ts";
 import { waitUntil } from "../../../runtime/time/wait-until.ts";
@@ -185,7 +185,7 @@ export class Call {
     // The call may have waited in a queue since it was made.
     requireStanding(this.#context, this.#name, this.#allowed);
     return whileMember(this.#context, this.#name, this.signal, (signal) => {
-      this.signal = isSignal(signal) ? anySignal([signal, this.#context.callsEnded]) : signal;
+      this.signal = anySignal([signal, this.#context.callsEnded]);
       return this.#repeat(attempt);
     });
   }

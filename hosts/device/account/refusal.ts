@@ -1,7 +1,7 @@
 /** Refuses the calls that this device's standing rules out, with advice for that standing. */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { isKitId } from "../../../runtime/account/kit.ts";
-import { anySignal, isSignal } from "../../../runtime/time/signals.ts";
+import { anySignal } from "../../../runtime/time/signals.ts";
 import { WORDS_STOLEN, kitOr, repeatRecovery } from "./advice.ts";
 import { onlineMembers } from "./context.ts";
 import type { AccountContext } from "./context.ts";
@@ -95,10 +95,8 @@ export async function whileMember<Result>(
   const stop = isRemoved()
     ? undefined
     : context.reconciler.watch(() => isRemoved() && removal.abort());
-  const given = signal ?? removal.signal;
   try {
-    // A polyfilled `AbortSignal` cannot be combined with another, so it is passed on unchanged.
-    return await work(isSignal(given) ? anySignal([given, removal.signal]) : given);
+    return await work(signal === undefined ? removal.signal : anySignal([signal, removal.signal]));
   } catch (cause) {
     const lacksAnswers =
       cause instanceof ProtocolError && (cause.code === "Timeout" || cause.reason === "NoQuorum");

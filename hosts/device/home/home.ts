@@ -84,6 +84,7 @@ import { checkKit, makeRecoveryKit, revokeKit } from "./kits/calls.ts";
 import type { CheckKitOptions, KitOptions, RecoveryKit, RevokeKitOptions } from "./kits/calls.ts";
 import { resumeKitRecovery } from "./kits/recovery.ts";
 import { KitUpkeep } from "./kits/upkeep.ts";
+import { isSignal } from "../../../runtime/time/signals.ts";
 
 /**
  * One device of an account, with its storage and connections. Keep it open for as long as the application runs, since
@@ -641,12 +642,12 @@ export class Home {
  */
 function checkedSignal({ ifOpen, signal }: OpenHomeOptions): AbortSignal | undefined {
   if (ifOpen === undefined) return undefined;
-  const isSignal = signal === undefined || "aborted" in Object(signal);
-  if (["wait", "take-over"].includes(ifOpen) && isSignal) return signal;
+  const isValid = signal === undefined || isSignal(signal);
+  if (["wait", "take-over"].includes(ifOpen) && isValid) return signal;
   throw new ProtocolError({
     code: "InvalidInput",
-    what: `${isSignal ? "ifOpen" : "signal"} is invalid`,
-    todo: isSignal ? 'Pass "wait" or "take-over", or leave it out' : "Pass an AbortSignal",
+    what: `${isValid ? "ifOpen" : "signal"} is invalid`,
+    todo: isValid ? 'Pass "wait" or "take-over", or leave it out' : "Pass an AbortSignal",
   });
 }
 
