@@ -3,6 +3,7 @@
  * folder or a schema, so the program would silently begin with an empty store.
  */
 import { isPostgresUrl } from "./connection.ts";
+import { warn } from "../../runtime/warning.ts";
 
 /** Each pattern is matched against one segment of a path. */
 const MISSING_VALUES = [
@@ -28,7 +29,7 @@ export function warnOfMissingValue(option: string, location: string): void {
     MISSING_VALUES.flatMap((form) => form.exec(name.trim())?.[0] ?? []),
   );
   if (text === undefined) return;
-  process.emitWarning(
+  warn(
     `${option} contains "${text}", which looks like a missing value or an unexpanded variable. It is used as the name of a ${isUrl ? "schema" : "local folder"}. Check the value that you pass. Data that is already stored under this name does not move when you correct it.`,
     { code: "AURA_STORE_MISSING_VALUE" },
   );

@@ -11,6 +11,7 @@ import { getOrMake } from "../../runtime/get-or-make.ts";
 import { SqliteProcess } from "./sqlite-process.ts";
 import { ChildFailure } from "./sqlite-process-errors.ts";
 import { sqliteUri } from "./sqlite-uri.ts";
+import { warn } from "../../runtime/warning.ts";
 
 /**
  * An SQL statement and how to run it. `all` returns the rows, and `run` the number of changed rows.
@@ -71,13 +72,13 @@ export function connectSqlite(path: string): SqliteConnection {
     return inChild(path);
   } catch (error) {
     if (!(error instanceof ChildFailure)) throw error;
-    return { warned: error.fault.then(warn), ...inThisProcess(path) };
+    return { warned: error.fault.then(warnInProcess), ...inThisProcess(path) };
   }
 }
 
-function warn({ what, todo }: Fault): void {
+function warnInProcess({ what, todo }: Fault): void {
   const text = `SQLite runs in this process, because ${what}. ${todo}. Otherwise open or copy the store's files only from another process.`;
-  if (!warnings.has(text)) process.emitWarning(text, { code: "AURA_SQLITE_IN_PROCESS" });
+  if (!warnings.has(text)) warn(text, { code: "AURA_SQLITE_IN_PROCESS" });
   warnings.add(text);
 }
 

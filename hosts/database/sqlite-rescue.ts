@@ -7,6 +7,7 @@ import { renameSync, statSync, truncateSync } from "node:fs";
 import type { BigIntStats } from "node:fs";
 import * as v from "valibot";
 import type { SqliteConnection } from "./sqlite-connection.ts";
+import { warn } from "../../runtime/warning.ts";
 
 /** The identities (device and inode) of the -wal and -shm files, or "" for a missing file. */
 export interface LogFiles {
@@ -42,7 +43,7 @@ export function setLogAside(path: string): void {
   if (log === undefined || log.size === 0n || (statsOf(path)?.size ?? 0n) > 0n) return;
   const kept = `${path}-wal.${log.mtimeMs}`;
   renameSync(`${path}-wal`, kept);
-  process.emitWarning(
+  warn(
     `${path} is missing or empty, so the store begins empty. Its latest writes are in ${kept}. To keep the data, stop this program, move the new database away with its -wal and -shm files, put yours back, and rename the kept log to ${path}-wal. Otherwise delete it.`,
     { code: "AURA_SQLITE_LOG_KEPT" },
   );

@@ -28,6 +28,7 @@ import type { Database } from "./store/database.ts";
 import { openDatabase } from "./store/open.ts";
 import { initSetting, readSetting } from "./store/settings.ts";
 import { Topics } from "./topics.ts";
+import { warn } from "../../runtime/warning.ts";
 
 /** A running relay, as returned by `startRelay`. @tier everyday */
 export interface RelayServer {
@@ -58,8 +59,8 @@ export async function startRelay(options: RelayServerOptions = {}): Promise<Rela
     maxConnections = 256,
     time = wallClock({ epochMs: 1000 }),
   } = options;
-  const warn = options.onError ?? ((error: Error): void => process.emitWarning(error));
-  const onError = (error: unknown): void => warn(isError(error) ? error : new Error(String(error)));
+  const onError = (error: unknown): void =>
+    (options.onError ?? warn)(isError(error) ? error : new Error(String(error)));
   const retention = retentionOf(options, time);
   requirePositive("maxConnections", maxConnections);
   const http = httpServer(options);

@@ -27,6 +27,7 @@ import {
   ownershipOf,
 } from "../state/owner.ts";
 import type { Ownership } from "../state/owner.ts";
+import { warn } from "../../../runtime/warning.ts";
 
 type Greeting = Frame<"hello" | "resume">;
 
@@ -208,7 +209,7 @@ export class Logins {
   #warnOfMissingId(login: Login): void {
     if (this.#warned.has(NO_ID)) return;
     this.#warned.add(NO_ID);
-    process.emitWarning(
+    warn(
       `${this.#context.served.name}: ${withCause(NO_ID, login)}. Resuming after a new login, seats in rooms and limits.sessionsPerUser depend on it. ${RETURN_ID}.`,
       { code: "AURA_USER_WITHOUT_ID" },
     );

@@ -6,6 +6,7 @@ import type { IncomingMessage } from "node:http";
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { printable } from "../../../runtime/event/show.ts";
 import type { Settings } from "./serve-options.ts";
+import { warn } from "../../../runtime/warning.ts";
 
 const MAX_ORIGIN_LENGTH_IN_WARNING = 100;
 
@@ -38,7 +39,7 @@ export class Origins {
       return origin !== "null" && Boolean(await this.#isAllowed(origin));
     if (cookie !== undefined && !this.#hasWarned && !isSameOrigin(origin, headers)) {
       this.#hasWarned = true;
-      process.emitWarning(
+      warn(
         `A page of another origin (${printable(origin.slice(0, MAX_ORIGIN_LENGTH_IN_WARNING))}) connected with a cookie. If authenticate reads cookies, that page can act as its visitor. Pass serve the origins of your own pages, as in origins: ["https://shop.example"].`,
         { code: "AURA_CROSS_ORIGIN_COOKIE" },
       );

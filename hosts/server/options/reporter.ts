@@ -13,6 +13,7 @@ import { Notifier } from "../../../runtime/time/notifier.ts";
 import { waitUntil } from "../../../runtime/time/wait-until.ts";
 import { forLoggers } from "../../../runtime/value/loggable.ts";
 import type { ServedSession, Settings } from "./serve-options.ts";
+import { warn } from "../../../runtime/warning.ts";
 
 type Client = ServedSession<unknown, unknown>;
 
@@ -41,7 +42,7 @@ export class Reporter {
   error(failure: unknown, client?: Client, isRoutine = false): void {
     const onError = this.#onError;
     if (onError === undefined)
-      return void (isRoutine || warn(withSessionInMessage(failure, client)));
+      return void (isRoutine || warnOf(withSessionInMessage(failure, client)));
     const report = (): unknown => {
       try {
         return onError(failure, client && forLoggers(client));
@@ -59,8 +60,8 @@ export class Reporter {
       }
     };
     this.track(report).catch((error: unknown) => {
-      if (!isRoutine && error !== failure) warn(failure);
-      warn(error);
+      if (!isRoutine && error !== failure) warnOf(failure);
+      warnOf(error);
     });
   }
 
@@ -107,6 +108,6 @@ function withSessionInMessage(failure: unknown, client: Client | undefined): unk
   });
 }
 
-function warn(error: unknown): void {
-  process.emitWarning(isError(error) ? error : inspect(error));
+function warnOf(error: unknown): void {
+  warn(isError(error) ? error : inspect(error));
 }

@@ -9,6 +9,7 @@ import type { Script, ScriptNode } from "../../../dsl/projection/script.ts";
 import { nothing } from "../../../runtime/schema.ts";
 import { isWait } from "../../../runtime/session/host/passed-actions.ts";
 import type { AnyProtocol } from "../../../runtime/session/parties/requirements.ts";
+import { warn } from "../../../runtime/warning.ts";
 
 /** A role's send or receive of one message. */
 interface Part {
@@ -45,7 +46,7 @@ export class UnsealedSteps {
     const todo = isOldVersion
       ? "Clients can still choose this version, so stop serving it once its sessions have ended"
       : "To keep a step private, make it a send or distribute with sealed: true. If it is public, broadcast it to the client too";
-    process.emitWarning(
+    warn(
       `${name}: a client that plays ${roles.join(" and ")} can read what others are sent at ${paths.join(", ")}, because each client gets all events of its session. ${todo}.`,
       { code: "AURA_UNSEALED_STEP" },
     );

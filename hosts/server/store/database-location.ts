@@ -15,6 +15,7 @@ import type { ServerKey } from "./server-keys.ts";
 import { SQLITE_FILE } from "./session-database.ts";
 import type { SessionTables, TablesListener } from "./session-tables.ts";
 import { publicKeyIn } from "./session-row.ts";
+import { warn } from "../../../runtime/warning.ts";
 
 export class DatabaseLocation {
   /**
@@ -60,7 +61,7 @@ export class DatabaseLocation {
     // Warn about a store inside `.next`. A standalone Next.js server changes into that folder, so a
     // relative path ends up there.
     if (!isUrl && /[\\/]\.next[\\/]/.test(this.#location))
-      process.emitWarning(
+      warn(
         `The store ${this.#location} is inside .next, and the next build will delete its sessions. Move it, and pass an absolute path.`,
         { code: "AURA_STORE_IN_BUILD" },
       );

@@ -8,6 +8,7 @@ import type { TimeSource } from "../../../runtime/time/time-source.ts";
 import { isLikelyDays } from "../../database/retention-unit.ts";
 import { DEFAULT_RETENTION_SECONDS } from "../options/context.ts";
 import type { SessionTables } from "./session-tables.ts";
+import { warn } from "../../../runtime/warning.ts";
 
 export interface PeriodOptions {
   readonly time: TimeSource;
@@ -105,7 +106,7 @@ export class RetentionPeriod {
     await tables.announceRetention(seconds, time.epoch());
     const days = Math.round(seconds / 86_400);
     if (this.#seconds === initial)
-      process.emitWarning(
+      warn(
         option === undefined
           ? `serve has no retention option, so it keeps ended sessions for ${days} days, as its store did before. Pass retention to choose.`
           : `serve's store had a longer retention than ${initial} seconds, which stays in force for the next 24 hours. Then ended sessions are deleted. Pass retention with a unit to choose now.`,

@@ -13,6 +13,7 @@ import { INSPECT, loggable } from "../../value/loggable.ts";
 import { isPlainObject } from "../../value/plain.ts";
 import { withoutSecrets } from "../../value/secret-fields.ts";
 import type { SecretFields } from "../../value/secret-fields.ts";
+import { warn } from "../../warning.ts";
 
 /**
  * The outcome of an action. It is `"unknown"` if the device stopped while the action was running.
@@ -124,11 +125,11 @@ export function reportOrphan(orphan: Orphan, handlers: OrphanHandlers): Awaitabl
 }
 
 /** Passes an error to `onError`, or else logs it. Never throws. */
-export function tellError(error: ProtocolError, { onError = warnHost }: OrphanHandlers): void {
+export function tellError(error: ProtocolError, { onError = warn }: OrphanHandlers): void {
   try {
     onError(error);
   } catch {
-    warnHost(error);
+    warn(error);
   }
 }
 
@@ -150,19 +151,4 @@ function orphanError(orphan: Orphan, hasHandler: boolean, cause: unknown): Proto
     cause,
   });
   return Object.defineProperty(error, "orphan", { value: loggableOrphan(orphan) });
-}
-
-interface Host {
-  readonly process?: { emitWarning?(error: Error): void };
-  reportError?(error: Error): void;
-}
-
-/**
- * Logs an error without stopping the program: as a warning on Node, and through `reportError` in a
- * browser.
- */
-function warnHost(error: Error): void {
-  const host: Host = globalThis;
-  if (host.process?.emitWarning === undefined) host.reportError?.(error);
-  else host.process.emitWarning(error);
 }
