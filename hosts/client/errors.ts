@@ -1,7 +1,6 @@
 /** The errors of `connect`. Control characters in text from the server are made printable. */
 import { ProtocolError } from "../../dsl/errors/errors.ts";
 import { reasonNamed } from "../../dsl/errors/reasons.ts";
-import { translateRefusal } from "../../runtime/session/role/abort-reasons.ts";
 import { printable } from "../../runtime/event/show.ts";
 import { CHECK_FIRST, CONNECT_AGAIN } from "../wire/advice.ts";
 import type { Frame } from "../wire/web-frames.ts";
@@ -41,14 +40,11 @@ export function finalError(error: unknown, mayHaveActed: boolean): ProtocolError
   return new ProtocolError({ ...rest, code, reason: isOutcomeUnseen ? "OutcomeUnknown" : reason });
 }
 
-/**
- * Converts the server's refusal frame to an error. A server of an earlier release sends no
- * `reason`, so that is inferred from its message.
- */
+/** Converts the server's refusal frame to an error. */
 export function refused({ code, reason, what, todo }: Frame<"refusal">): ProtocolError {
   return new ProtocolError({
     code,
-    reason: reasonNamed(reason ?? translateRefusal(what)) ?? "Failed",
+    reason: reasonNamed(reason) ?? "Failed",
     what: printable(what),
     todo: printable(todo),
   });

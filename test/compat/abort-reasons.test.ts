@@ -4,7 +4,7 @@ import { describe, expect, it } from "vitest";
 import { ProtocolError } from "../../dsl/errors/errors.ts";
 import type { ProtocolErrorCode, ProtocolErrorReason } from "../../dsl/errors/errors.ts";
 import { REASONS } from "../../dsl/errors/reasons.ts";
-import { abortsShowNoVeto, translateRefusal } from "../../runtime/session/role/abort-reasons.ts";
+import { abortsShowNoVeto } from "../../runtime/session/role/abort-reasons.ts";
 import { abortPayload, fits } from "../../runtime/schema.ts";
 import { abortRecord, readAbort } from "../../runtime/session/role/abort-record.ts";
 import { Cancellation, cancelled } from "../../runtime/session/run/cancel.ts";
@@ -76,27 +76,6 @@ describe("a released device's record", () => {
       expect(readAbort(passedOn(passedOn(record, "aborted"), "given up")).reason).toBe("Cancelled");
     }
   });
-});
-
-it.each([
-  ["the server has too many open sessions", "ServerFull"],
-  [
-    "the server no longer has the session: it restarted, or the connection was down too long",
-    "ServerRestarted",
-  ],
-  ["the server ended the session: it is shutting down", "ServerClosing"],
-  [
-    "the server ended the session: the client sent more than limits.sessionBytes (9)",
-    "LimitExceeded",
-  ],
-  ["the server ended the session: the client was silent for too long", "Disconnected"],
-  ["the server ended the session: it could not start its role", "ActionFailed"],
-  ["the server ended the session: the client sent an invalid message", "Rejected"],
-  ["the server ended the session: it does not match the client's greeting", "Rejected"],
-  ["the server did not authenticate this client", "Declined"],
-  ["the server runs another version of greeting", "Declined"],
-])("a released server's refusal %j is %s", (sentence, reason) => {
-  expect(translateRefusal(sentence)).toBe(reason);
 });
 
 describe("this release's record", () => {

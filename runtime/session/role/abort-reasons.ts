@@ -39,26 +39,10 @@ const QUOTED_ABORT =
 const OPENING =
   /^\w+:(?: this device cancelled its part| the session was aborted by| it does not have this version of the protocol)?/;
 
-/** Maps the sentence with which a server refused a client to its reason. The first match wins. */
-const REFUSAL_PATTERNS: ReasonPatterns = [
-  [/too many open sessions$/, "ServerFull"],
-  [/^the server no longer has/, "ServerRestarted"],
-  [/shutting down$/, "ServerClosing"],
-  [/sessionBytes/, "LimitExceeded"],
-  [/too long$/, "Disconnected"],
-  [/start its role$/, "ActionFailed"],
-  [/(?:sent an \w+ message|'s greeting)$/, "Rejected"],
-];
-
 interface Translation {
   readonly reason?: ProtocolErrorReason | undefined;
   /** The text that the matching pattern captured, such as a user's reason for cancelling. */
   readonly detail?: string | undefined;
-}
-
-function translate(sentence: string, patterns: ReasonPatterns): Translation {
-  const [pattern, reason] = patterns.find(([each]) => each.test(sentence)) ?? [];
-  return { reason, detail: pattern?.exec(sentence)?.[1] };
 }
 
 /**
@@ -66,7 +50,8 @@ function translate(sentence: string, patterns: ReasonPatterns): Translation {
  * matches, and the caller then falls back on the error code.
  */
 export function translateRecord(sentence: string): Translation {
-  return translate(sentence, ABORT_PATTERNS);
+  const [pattern, reason] = ABORT_PATTERNS.find(([each]) => each.test(sentence)) ?? [];
+  return { reason, detail: pattern?.exec(sentence)?.[1] };
 }
 
 /**
@@ -81,14 +66,6 @@ export function openingOf(sentence: string): string {
 export function quotedRecord(sentence: string): string | undefined {
   const quoted = QUOTED_ABORT.exec(sentence)?.[1];
   return quoted === undefined ? undefined : String(JSON.parse(`"${quoted}"`));
-}
-
-/**
- * Returns the reason for which a server of an earlier release refused a client, or `Declined` if
- * the sentence is unknown.
- */
-export function translateRefusal(sentence: string): ProtocolErrorReason {
-  return translate(sentence, REFUSAL_PATTERNS).reason ?? "Declined";
 }
 
 /**
