@@ -141,7 +141,7 @@ export function markPart({ name }: Table, mark: string): StorePart {
   };
 }
 
-export function functionPart(name: string, definition: string): StorePart {
+function functionPart(name: string, definition: string): StorePart {
   return {
     name: `the function ${name}`,
     isThere: `EXISTS (SELECT FROM pg_proc WHERE proname = '${name}' AND pronamespace = ${SCHEMA})`,
@@ -165,7 +165,13 @@ export interface DeleteTrigger {
  * Returns the parts for a delete trigger and its function. The function uses its table's schema,
  * even if an operator deletes rows under another search path.
  */
-export function triggerParts({ name, table, each, body, catchUp }: DeleteTrigger): StorePart[] {
+export function triggerParts({
+  name,
+  table,
+  each,
+  body,
+  catchUp,
+}: DeleteTrigger): readonly [StorePart, StorePart] {
   const definition = `() RETURNS trigger LANGUAGE plpgsql SET search_path = pg_catalog AS $$ BEGIN
     PERFORM set_config('search_path', quote_ident(TG_TABLE_SCHEMA), true); ${body}; RETURN NULL; END $$`;
   const trigger = {

@@ -16,9 +16,8 @@ import type { Table } from "./tables.ts";
 
 /**
  * The *marks*: table comments that record whether a store is in the default schema or in one of its
- * own, named by the URL. They survive `TRUNCATE` and dumps. Tables of version 0.2 have none. A
- * store in the default schema keeps 0.2's notification channels, because 0.2 processes may share
- * it.
+ * own, named by the URL. They survive `TRUNCATE` and dumps. Tables of version 0.2 have none. The
+ * mark decides the names of the notification channels, on which a store's processes must agree.
  */
 export const MARKS = {
   default: "aura-choreography: default schema",
@@ -111,7 +110,7 @@ export async function locateStore(
     });
   }
   const hasTables = found.some(({ schema }) => schema === named);
-  if (byDefault !== undefined && markAt(byDefault, found) === "old" && !hasTables)
+  if (byDefault !== undefined && markAt(byDefault, found) === "unmarked" && !hasTables)
     return { ...byDefault, warning: ignoredSchemaWarning(named, byDefault.schema, store) };
   // PostgreSQL truncates names to 63 bytes, so two longer names could refer to the same schema.
   if (Buffer.byteLength(named) > 63 || /^pg_|^\$user$|\0/.test(named))
@@ -168,19 +167,19 @@ async function defaultPlace(
   // Use the current search path if it leads to a store marked as default, or to one of version 0.2
   // while the initial search path leads to no marked store.
   const [used, other] =
-    mark === MARKS.default || (mark === "old" && !hasMarkedStoreOnInitialPath)
+    mark === MARKS.default || (mark === "unmarked" && !hasMarkedStoreOnInitialPath)
       ? [current, initial]
       : [initial, current];
   return { ...used, warning: ambiguousPathWarning(used.schema, other.schema) };
 }
 
 /**
- * Returns the mark of the store's tables in a schema, or "old" if they have none. Tables that this
+ * Returns the mark of the store's tables in a schema, or "unmarked" if they have none. Tables that this
  * user cannot read are ignored, since they were never its store.
  */
 function markAt({ schema }: StorePlace, found: readonly FoundTables[]): string | undefined {
   const tables = found.find((each) => each.schema === schema && each.isReadable);
-  return tables && (tables.mark ?? "old");
+  return tables && (tables.mark ?? "unmarked");
 }
 
 /**

@@ -1,8 +1,7 @@
 /**
  * Creates a PostgreSQL store, or the parts (tables, indexes, functions) that it lacks, and checks
  * existing tables for lost rows. A complete store is only read here, so its user needs no privilege
- * to create anything. During a rolling upgrade, processes of this package's version 0.2 may share
- * the store.
+ * to create anything.
  */
 import { escapeIdentifier, escapeLiteral } from "pg";
 import { ProtocolError } from "../../dsl/errors/errors.ts";
@@ -54,10 +53,7 @@ interface ExistingTables {
 
 /** Describes one kind of store, the relay's or the server's, for `setUpStore`. */
 export interface StoreLayout extends StoreTables {
-  /**
-   * The key of the advisory lock that serializes setup in the default schema. Version 0.2 takes the
-   * same lock.
-   */
+  /** The key of the advisory lock that serializes setup in the default schema. */
   readonly lock: number;
   /** SQL that reads the store's format version. `insertVersion` writes it in a new store. */
   readonly selectVersion: string;
@@ -65,11 +61,6 @@ export interface StoreLayout extends StoreTables {
   /** Throws if the row that `selectVersion` returned is from a newer format. */
   readonly refuseNewer: (stored: unknown) => void;
   readonly trigger: DeleteTrigger;
-  /**
-   * The SQL function through which version 0.2 writes. It is kept for rolling upgrades and
-   * rollbacks. This version never calls it, so a failure to create it is ignored.
-   */
-  readonly oldWrite: StorePart;
   /** Returns the kinds of data loss to check for. */
   readonly losses: (remains: ExistingTables) => readonly Loss[];
   /** Advice on what to do about the store's secrets if others may have read its tables. */
@@ -131,24 +122,25 @@ class StoreSetup {
    * keeps its mark, or stays without one, so that all its processes keep using the same channels.
    */
   async run(intent: Intent): Promise<ReadyStore> {
-    const { settings, tables, trigger, oldWrite, selectVersion, insertVersion } = this.#layout;
+    const { settings, tables, trigger, selectVersion, insertVersion } = this.#layout;
     const { schema, isDefault } = this.#place;
     const { names, mark } = await this.#find();
     const hasVersion = names.includes(settings.name) && (await this.#checkVersion());
     const repairs = intent === "write" || names.length < tables.length;
     await this.#checkRows(names, repairs);
+    const [triggerFunction, triggerItself] = triggerParts(trigger);
     const parts = [
       schemaPart(schema),
       ...tables.map(tablePart),
       ...tables.flatMap((table) => indexParts(table)),
       ...tables.filter(({ key }) => key === undefined).map(replicaIdentityPart),
-      ...triggerParts(trigger),
-      oldWrite,
+      triggerFunction,
+      triggerItself,
     ];
     const missing = await this.#filterBySql(parts, ({ isThere }) => `NOT (${isThere})`);
     // Tables that an operator has moved here from the default schema are marked like new ones. The
-    // move leaves the `oldWrite` function behind, so no process of version 0.2 can be using them.
-    const needsNewMark = names.length === 0 || (!isDefault && missing.includes(oldWrite));
+    // move leaves the trigger's function behind, unless it sets the mark too, as the advised one does.
+    const needsNewMark = names.length === 0 || (!isDefault && missing.includes(triggerFunction));
     const wantedMark = needsNewMark ? MARKS[isDefault ? "default" : "own"] : mark;
     // Write the mark, a table's SQL comment, on every table if it changes, and otherwise only on
     // the tables about to be created.
@@ -237,7 +229,7 @@ class StoreSetup {
 
   /**
    * Creates the parts one at a time, after creating them together has failed. Throws if a part that
-   * the store needs fails, and otherwise warns, except for `oldWrite`. This also serves as a retry
+   * the store needs fails, and otherwise warns. This also serves as a retry
    * if another process was creating the same parts under a different lock key.
    */
   async #makeEach(parts: readonly StorePart[]): Promise<void> {
@@ -250,7 +242,7 @@ class StoreSetup {
           todo: `${todo}. A start as the owner of the database and its tables creates it, and so does \`${sql}\``,
         };
         if (part.isNeeded) throw this.#pool.errors.with(fault);
-        if (part !== this.#layout.oldWrite) this.#warn(fault);
+        this.#warn(fault);
       });
   }
 

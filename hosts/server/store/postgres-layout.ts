@@ -1,5 +1,5 @@
 /**
- * The PostgreSQL tables, function and trigger of the session store, and the checks for lost data.
+ * The PostgreSQL tables and trigger of the session store, and the checks for lost data.
  *
  * `aura_sessions` has one row per session, whose `head` is its encrypted state. Two *detail* tables
  * belong to it: `aura_session_log` has the events and secrets, and `aura_session_seats` indexes
@@ -7,7 +7,6 @@
  * process, and `expires` is set once it has ended. The checks run when the store is opened, and
  * tell the operator if one of the tables was dropped or emptied without the others.
  */
-import { functionPart } from "../../database/postgres-parts.ts";
 import type { StoreLayout } from "../../database/postgres-setup.ts";
 import {
   INSERT_VERSION,
@@ -17,45 +16,6 @@ import {
   tables,
 } from "./session-database.ts";
 
-/**
- * The stored function through which version 0.2 writes a session. It is kept for rolling upgrades
- * and rollbacks. This release writes with the statements in `postgres-sessions.ts`.
- */
-const OLD_WRITE = `(
-    _service TEXT, _id TEXT, _version INTEGER, _kind TEXT, _room TEXT, _session TEXT, _open BOOLEAN,
-    _due FLOAT8, _expires FLOAT8, _head BYTEA, _events BYTEA, _secrets BYTEA, _erases BOOLEAN,
-    _tokens TEXT[], _owners TEXT[], _writer TEXT) RETURNS BOOLEAN LANGUAGE plpgsql AS $$
-  BEGIN
-    IF current_setting('synchronous_commit') = 'off' THEN SET LOCAL synchronous_commit = on; END IF;
-    IF _version = 1 THEN
-      INSERT INTO aura_sessions VALUES (_service, _id, 1, _kind, _room, _session, _open, _due, _expires, _head)
-        ON CONFLICT DO NOTHING;
-    ELSE
-      UPDATE aura_sessions s SET version = _version, kind = _kind, room = _room, session = _session,
-          is_open = is_open AND _open, due = _due, expires = _expires, head = _head
-        WHERE service = _service AND id = _id AND version = _version - 1
-          AND (room IS NOT DISTINCT FROM _room OR NOT (is_open AND _open) OR NOT EXISTS (
-            SELECT FROM aura_sessions WHERE service = _service AND room = _room AND is_open))
-        RETURNING s.is_open INTO _open;
-    END IF;
-    IF NOT FOUND THEN RETURN false; END IF;
-    IF _erases THEN
-      _secrets := NULL;
-      UPDATE aura_session_log SET secrets = NULL WHERE service = _service AND id = _id AND secrets IS NOT NULL;
-    END IF;
-    IF _events IS NOT NULL OR _secrets IS NOT NULL THEN
-      INSERT INTO aura_session_log VALUES (_service, _id, _version, _events, _secrets);
-    END IF;
-    IF _tokens IS NOT NULL THEN
-      DELETE FROM aura_session_seats WHERE service = _service AND id = _id;
-      INSERT INTO aura_session_seats SELECT _service, _id, * FROM unnest(_tokens, _owners);
-    END IF;
-    IF NOT _open THEN
-      UPDATE aura_session_seats SET owner = NULL WHERE service = _service AND id = _id;
-    END IF;
-    PERFORM pg_notify('aura_session', concat_ws(' ', _writer, _service, _version, _id));
-    RETURN true;
-  END $$`;
 /** The tables whose rows belong to a row of `aura_sessions`. */
 const DETAIL_TABLES = ["aura_session_log", "aura_session_seats"];
 
@@ -88,7 +48,6 @@ export const SESSION_LAYOUT: StoreLayout = {
   selectVersion: SELECT_VERSION,
   insertVersion: INSERT_VERSION,
   refuseNewer: refuseNewerSchema,
-  oldWrite: functionPart("aura_session_write", OLD_WRITE),
   trigger: {
     name: "aura_session_delete",
     table: "aura_sessions",

@@ -2,6 +2,7 @@
 import { execFileSync } from "node:child_process";
 import { join } from "node:path";
 import { expect, onTestFinished } from "vitest";
+import { ROW_BYTES } from "../../../hosts/database/connection.ts";
 import { RELAY } from "../../../hosts/database/owner.ts";
 import { PostgresPool } from "../../../hosts/database/postgres-pool.ts";
 import { hearsWhileIdle } from "../../../hosts/database/postgres-probe.ts";
@@ -218,7 +219,7 @@ it("a write whose process died before it could notify is found", async () => {
   await eventually(() => [heard.has("a@2"), seen]).toEqual([true, ["first", "second"]]);
 });
 
-it("on the tables of version 0.2, notices leave after the commit, and both versions hear each other", async () => {
+it("on the tables of version 0.2, notices leave after the commit, on the default channels", async () => {
   const { url, sql, name, makeOld } = await fresh();
   await Promise.all([sessionsAt(url), relayDatabase(url)]).then(makeOld);
   await sql(`ALTER DATABASE ${name} SET search_path = public, pg_catalog;
@@ -234,12 +235,6 @@ it("on the tables of version 0.2, notices leave after the commit, and both versi
   const client = clientOf((await relayWith({ database: asGuest(url) })).url);
   await client.append("c", bytesOf("new"));
   await eventually(() => notices).toEqual(["1 a off", "c off"]);
-  const { heard } = await sessionsAt(asGuest(url));
-  const seen = follow(client, "c");
-  await old.query(`SELECT aura_append('default', 'c', repeat('d', 22), 'permanent', 'old', 0, 'old'),
-    aura_session_write(service, id, 2, kind, NULL, id, true, NULL, NULL, head, NULL, NULL, false, NULL, NULL, 'old')
-    FROM aura_sessions`);
-  await eventually(() => [[...heard], seen]).toEqual([["a@2"], ["new", "old"]]);
 });
 
 it("a relay judges a group of appends in order, also when another process is just ahead", async () => {
@@ -263,10 +258,12 @@ it("a relay judges a group of appends in order, also when another process is jus
   const same = [message("c", "1"), message("d", "1")];
   await ahead.query("BEGIN");
   for (const { account, digest } of same)
-    await ahead.query("SELECT aura_append($1, 'c', $2, 'retention', '1', 0, '')", [
-      account,
-      digest,
-    ]);
+    await ahead.query(
+      `WITH charged AS (
+         UPDATE aura_accounts SET used = used + $3, last_seq = last_seq + 1 WHERE name = $1 RETURNING last_seq)
+       INSERT INTO aura_messages SELECT $1, 'c', last_seq, $2, 'retention', 0, $3, '1' FROM charged`,
+      [account, digest, 1 + ROW_BYTES],
+    );
   const raced = append([...same, message("d", "2")], 0);
   await eventually(() => sql("SELECT FROM pg_locks WHERE NOT granted")).toHaveLength(1);
   await ahead.query("COMMIT").then(() => ahead.end());

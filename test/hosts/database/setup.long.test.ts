@@ -2,6 +2,7 @@
 import { createServer } from "node:http";
 import { escapeIdentifier } from "pg";
 import { describe, expect, onTestFinished } from "vitest";
+import { MARKS } from "../../../hosts/database/postgres-schema.ts";
 import { serve } from "../../../hosts/server/index.ts";
 import { pingPong } from "../../fixtures/protocols/ping-pong/generated/ping-pong.protocol.ts";
 import { testWith } from "../../tools.ts";
@@ -124,6 +125,20 @@ describe("?schema=", () => {
     expect(await use(url, "e")).toEqual(holding("e"));
   });
 
+  it("marks tables that were moved to it, and leaves the mark of those that its path made", async () => {
+    const { url, sql } = await used();
+    const marksIn = (schema: string) =>
+      sql(`SELECT DISTINCT obj_description(oid, 'pg_class') AS mark FROM pg_class
+        WHERE relnamespace = '${schema}'::regnamespace AND relkind = 'r'`);
+    const moves = ALL.split(", ").map((table) => `ALTER TABLE ${table} SET SCHEMA moved`);
+    await sql(`CREATE SCHEMA moved; CREATE SCHEMA made; ${moves.join("; ")}`);
+    expect(await use(`${url}&schema=moved`, "b")).toEqual(holding("a", "b"));
+    expect(await marksIn("moved")).toEqual([{ mark: MARKS.own }]);
+    await use(`${url}&options=${encodeURIComponent("-c search_path=made")}`, "c");
+    expect(await use(`${url}&schema=made`, "d")).toEqual(holding("c", "d"));
+    expect(await marksIn("made")).toEqual([{ mark: MARKS.default }]);
+  });
+
   it("is refused with the cause if it cannot be used", async () => {
     const { url, sql } = await fresh();
     for (const name of ["x".repeat(64), "pg_temp", "$user", "a%00"])
@@ -139,10 +154,7 @@ describe("?schema=", () => {
 
 describe("a start", () => {
   it.each([
-    [
-      "DROP FUNCTION aura_append, aura_refund, aura_session_write, aura_session_delete CASCADE",
-      ["a"],
-    ],
+    ["DROP FUNCTION aura_refund, aura_session_delete CASCADE", ["a"]],
     [
       "DROP INDEX aura_digests, aura_tokens, aura_expiry, aura_sessions_room, aura_sessions_due",
       ["a"],
@@ -246,7 +258,7 @@ describe("a start", () => {
   it("gives the SQL for what its user may not create, and works without it if it can", async () => {
     const { url, sql } = await used();
     await sql(
-      "DROP INDEX aura_sessions_due; DROP FUNCTION aura_append, aura_refund CASCADE; ALTER INDEX aura_digests RENAME TO renamed",
+      "DROP INDEX aura_sessions_due; DROP FUNCTION aura_refund CASCADE; ALTER INDEX aura_digests RENAME TO renamed",
     );
     const found = await use(asGuest(url), "b");
     const missing = ["index aura_sessions_due", "function aura_refund", "trigger aura_refund"];
