@@ -18,16 +18,10 @@ import * as refusals from "../state/refusals.ts";
 import type { Refusal } from "../state/refusals.ts";
 import type { ServiceContext } from "../options/context.ts";
 import type { Seat } from "../state/manifest.ts";
-import {
-  COMPARABLE_USER,
-  hadNoOwner,
-  idFault,
-  isPlainData,
-  ownerTag,
-  ownershipOf,
-} from "../state/owner.ts";
+import { COMPARABLE_USER, idFault, isPlainData, ownerTag, ownershipOf } from "../state/owner.ts";
 import type { Ownership } from "../state/owner.ts";
 import { warn } from "../../../runtime/warning.ts";
+import { isStoredWithoutLogin, isStoredWithoutOwner } from "../store/migrations/seats.ts";
 
 type Greeting = Frame<"hello" | "resume">;
 
@@ -133,18 +127,13 @@ export class Logins {
     if (login === refusals.UNKNOWN_USER) return refusals.LOGIN_ENDED;
     if ("code" in login) return { ...login, isTemporary: true };
     if (!login.hasId) this.#warnOfMissingId(login);
-    // Version 0.3 stored no owner for an id that is a class instance, so accept such a user for a
-    // seat without one.
-    const isLegacyOwnerless = claim.tag === ownerTag(claim.token) && hadNoOwner(login.user);
-    const owner = isLegacyOwnerless ? undefined : login.owner;
+    const owner = isStoredWithoutOwner(claim, login.user) ? undefined : login.owner;
     const isOwner = ownerTag(claim.token, owner) === claim.tag;
-    // A client's seat (its stored place in the session) from version 0.2 has no recorded credential
-    // to compare.
-    const isLegacySeat =
-      claim.credential === undefined && frame.type === "resume" && frame.login.user === undefined;
     // Anonymous users can be told apart only by their credentials.
     const hasSameCredential =
-      isLegacySeat || claimsSameLogin(frame) || claim.credential === credentialHash(frame);
+      isStoredWithoutLogin(claim, frame) ||
+      claimsSameLogin(frame) ||
+      claim.credential === credentialHash(frame);
     return isOwner && (owner !== undefined || hasSameCredential) ? undefined : refusals.OTHER_USER;
   }
 

@@ -148,7 +148,8 @@ async function tryAnswer(
   const isEffect = objection !== undefined && (await mayBeEffect(session, routing.slot, request));
   if (objection !== undefined && !isEffect) throw request.fault ?? refusal(objection, routing);
   const checked = await validateAnswer(session, routing, request);
-  if ((request.turn ?? 0) === 0 && session.wasAnsweredIn03(routing.slot)) throw refusal("ended");
+  if ((request.turn ?? 0) === 0 && session.refusesFurtherAnswer(routing.slot))
+    throw refusal("ended");
   const otherUses = otherUsesOfKey(session, request);
   const storing = session.answer({ ...reply, ...checked, ticket, at, otherUses, isEffect });
   return handledLater(

@@ -25,7 +25,7 @@ import { withClientSeated, advanceGathering, withSeatReclaimed } from "../state/
 import type { Entrant } from "../state/gathering.ts";
 import { assigneeAt, hasLeft, isOverdue, withSeat } from "../state/manifest.ts";
 import type { Ending, Manifest, Seat, Slot } from "../state/manifest.ts";
-import { labelOf, wasCompletedBy03 } from "../state/inbox.ts";
+import { labelOf } from "../state/inbox.ts";
 import { withLeaseIfDue, dueTime, isHolder, withRolesWoken, withLease } from "../state/lease.ts";
 import { withReassignment } from "../state/reassignments.ts";
 import type { ReassignRefusal, Transfer } from "../state/reassignments.ts";
@@ -205,13 +205,10 @@ export class ServerSession {
     return this.#driver.notices.mayBeOnce(slot);
   }
 
-  /**
-   * Returns true for a step that has its message in a session that version 0.3 completed. Such a
-   * session keeps that version's rule, and refuses a second answer without reporting an orphan.
-   */
-  wasAnsweredIn03(slot: Slot): boolean {
+  /** Returns true for a step that has its message, in a session that `refusesFurtherAnswers`. */
+  refusesFurtherAnswer(slot: Slot): boolean {
     return (
-      wasCompletedBy03(this.manifest) &&
+      this.manifest.inbox?.refusesFurtherAnswers === true &&
       this.#replica.events.some(
         ({ author, step }) => author === slot.party && step === labelOf(slot),
       )

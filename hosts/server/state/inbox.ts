@@ -156,11 +156,6 @@ export function withReportsDue(manifest: Manifest): Manifest {
   return { ...manifest, inbox: { ...manifest.inbox, answers } };
 }
 
-/** Returns true if version 0.3 completed the session. Later versions store `missed` at the end. */
-export function wasCompletedBy03({ isCompleted, isDone, inbox }: Manifest): boolean {
-  return isCompleted === true && isDone && inbox !== undefined && inbox.missed === undefined;
-}
-
 /**
  * Returns true if a late answer, one that no role took and whose step got no other, has yet to be
  * undone.
@@ -318,7 +313,8 @@ function withoutPrompts(inbox: Inbox, isClosed: (prompt: StoredPrompt) => boolea
 function withMissed(inbox: Inbox, isClosed: (prompt: StoredPrompt) => boolean): Inbox {
   const ids = inbox.prompts.filter(isClosed).map(({ id }) => id);
   const missed = [...(inbox.missed ?? []), ...ids].slice(-MAX_MISSED);
-  return { ...withoutPrompts(inbox, isClosed), missed };
+  const { refusesFurtherAnswers: _lifted, ...rest } = withoutPrompts(inbox, isClosed);
+  return { ...rest, missed };
 }
 
 /**

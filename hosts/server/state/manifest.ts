@@ -289,6 +289,11 @@ export interface Inbox {
   readonly digests?: readonly (readonly [ticket: string, digest: string])[] | undefined;
   /** The ids of the most recent prompts that closed without an answer. */
   readonly missed?: readonly string[] | undefined;
+  /**
+   * Set if the session completed without a record of its `missed` prompts. A second answer to a
+   * step is then refused without a report. It is derived when the manifest is read.
+   */
+  readonly refusesFurtherAnswers?: true;
 }
 
 export interface AskedSlot extends Slot {

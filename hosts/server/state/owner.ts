@@ -81,14 +81,6 @@ export function idFault(user: unknown): string | undefined {
   return fault === undefined ? undefined : `is identified by an instance whose ${fault}`;
 }
 
-/**
- * Returns true if version 0.3, which could not read ids that are class instances, gave this user no
- * owner.
- */
-export function hadNoOwner(user: unknown): boolean {
-  return plainOwnership(user).owner === undefined;
-}
-
 function textUnlessDate(instance: object): string | undefined {
   return isDate(instance) ? undefined : textFormOf(instance).text;
 }
@@ -131,7 +123,7 @@ function hasIdField(record: object): boolean {
 }
 
 /** Hashes the id and scopes of a user whose ids are plain data. */
-function plainOwnership(user: unknown): Ownership {
+export function plainOwnership(user: unknown): Ownership {
   try {
     const { name, isId } = identifierOf(user);
     const given = isId ? SCOPE_FIELDS.map((scope) => fieldOf(user, scope)) : [];

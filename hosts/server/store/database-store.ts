@@ -12,7 +12,7 @@ import { versionGone } from "../state/refusals.ts";
 import { stallOf } from "../state/stall.ts";
 import type { DatabaseLocation } from "./database-location.ts";
 import { detached } from "./detached.ts";
-import { indexEarlierSessions } from "./earlier-sessions.ts";
+import { indexEarlierSessions } from "./migrations/list-index.ts";
 import { indexPagesOf, pagesOf } from "./manifest-pages.ts";
 import { MissingKeys } from "./missing-keys.ts";
 import { RetentionPeriod } from "./retention-period.ts";

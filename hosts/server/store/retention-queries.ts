@@ -1,9 +1,9 @@
 /**
  * The queries that store each session's end time and each process's retention.
  *
- * Version 0.3 and earlier store the time of deletion in the column `expires`. This version stores
+ * Version 0.3 and earlier stored the time of deletion in the column `expires`. This version stores
  * the session's end time there, plus an offset of millions of years. So no table is altered, the
- * column's index still works, and a process of 0.3 never deletes such a row.
+ * column's index still works, and the two forms can be told apart.
  */
 import * as v from "valibot";
 import { withManifests } from "./manifest-pages.ts";

@@ -274,13 +274,12 @@ function seatsMissingFrom(
 /**
  * Returns false if the session was deleted and another has taken its row id. It compares the
  * creation time (`since`, and `order` in microseconds) and the id on the ledger (`session`), which
- * a new session gets only later. A missing `order` is tolerated, because a write by version 0.2
- * drops it.
+ * a new session gets only later.
  */
 function isSameSession(earlier: Manifest, later: Manifest): boolean {
   return (
     earlier.since === later.since &&
-    earlier.order === (later.order ?? earlier.order) &&
+    earlier.order === later.order &&
     (earlier.session ?? later.session) === later.session
   );
 }

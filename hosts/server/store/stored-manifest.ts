@@ -1,20 +1,18 @@
 /**
- * Encodes and decodes a session's manifest (its stored state) as JSON, and upgrades those of
- * earlier releases. `state/manifest.ts` explains the fields.
+ * Encodes and decodes a session's manifest (its stored state) as JSON.
+ * `state/manifest.ts` explains the fields.
  */
 import * as v from "valibot";
 import type { ProtocolErrorCode } from "../../../dsl/errors/errors.ts";
 import { REASONS } from "../../../dsl/errors/reasons.ts";
 import { utf8ToBytes } from "../../../runtime/crypto/hash.ts";
 import { refuseNewer } from "../../../runtime/format.ts";
-import { restore } from "../../../runtime/value/snapshot.ts";
-import { isWorkflow } from "../state/manifest.ts";
-import type { AskedSlot, Manifest, Inbox, Seat } from "../state/manifest.ts";
-import { isAt, isPending } from "../state/inbox.ts";
-import { ownershipOf } from "../state/owner.ts";
+import type { Manifest, Inbox } from "../state/manifest.ts";
+import { migrateInbox } from "./migrations/inbox.ts";
+import { withCurrentOwner } from "./migrations/seats.ts";
 import { REFUSAL_CODES } from "../../wire/web-frames.ts";
 
-/** The newest manifest format that this release reads and writes. */
+/** The manifest format that this release writes. The schema also reads versions 1 and 2. */
 const VERSION = 3;
 
 const text = v.optional(v.string());
@@ -254,28 +252,18 @@ const manifest = v.object({
 });
 
 export function encodeManifest(value: Manifest): Uint8Array {
-  const stored = value.inbox && withMisdirectedApart(value.inbox);
-  return utf8ToBytes(
-    JSON.stringify({ version: lowestFormatVersion(value), ...value, inbox: stored }),
-  );
-}
-
-/** Stores misdirected answers in a field of their own, since version 0.4 would take them as early ones. */
-function withMisdirectedApart(given: Inbox): object {
-  const misdirected = given.answers.filter((each) => each.isMisdirected);
-  if (misdirected.length === 0) return given;
-  return { ...given, answers: given.answers.filter((each) => !each.isMisdirected), misdirected };
+  const stored = value.inbox && storedInbox(value.inbox);
+  return utf8ToBytes(JSON.stringify({ version: VERSION, ...value, inbox: stored }));
 }
 
 /**
- * Returns the format version to store with a manifest: 3 if a role has been reassigned to another
- * user, otherwise 2 for a workflow (a session that the application started, or that has had a
- * prompt or an answer), and otherwise 1. An earlier release refuses versions that it does not know,
- * so the lowest possible one lets it keep running the sessions that it understands.
+ * Misdirected answers have a field of their own. Version 0.4 stores the same format, so it cannot
+ * be kept out of a store, and it would take them for early answers.
  */
-function lowestFormatVersion(value: Manifest): number {
-  if (value.reassignments !== undefined) return VERSION;
-  return isWorkflow(value) ? 2 : 1;
+function storedInbox({ refusesFurtherAnswers: _derived, ...given }: Inbox): object {
+  const misdirected = given.answers.filter((each) => each.isMisdirected);
+  if (misdirected.length === 0) return given;
+  return { ...given, answers: given.answers.filter((each) => !each.isMisdirected), misdirected };
 }
 
 /**
@@ -286,40 +274,9 @@ export function decodeManifest(bytes: Uint8Array): Manifest {
   const value: unknown = JSON.parse(new TextDecoder().decode(bytes));
   refuseNewer("a session in the server's store", value, VERSION);
   const { inbox: stored, ...read } = v.parse(manifest, value);
-  return {
-    ...read,
-    ...(stored && { inbox: withTakenTurns(stored) }),
-    seats: read.seats.map(withCurrentOwner),
-  };
-}
-
-/**
- * Upgrades the prompts and answers that version 0.3 stored, which lack `taken`: the ranges of loop
- * iterations in which a step consumed an answer. If the session no longer stores all its answers,
- * every iteration that is not still waiting is assumed to have consumed one, so that a second
- * answer is not undone.
- */
-function withTakenTurns({ misdirected = [], ...stored }: v.InferOutput<typeof inbox>): Inbox {
-  const { prompts, answers: routed, tickets } = stored;
-  const unanswered = [...prompts, ...routed.filter(isPending)];
-  const asked = stored.asked.map((each): AskedSlot => {
-    // The step's last iteration that may have consumed an answer: its latest prompted one (`turn`),
-    // or the one before if that still has an open prompt or a pending answer.
-    const last = (each.turn ?? 0) - Number(unanswered.some(isAt(each)));
-    // An answer's ticket (id) outlives it, so surplus tickets show that answers have left the
-    // inbox.
-    const mayHaveTaken = last >= 0 && tickets.length > routed.length;
-    return { ...each, taken: each.taken ?? (mayHaveTaken ? [[0, last]] : []) };
-  });
-  return { ...stored, asked, answers: [...routed, ...misdirected] };
-}
-
-/**
- * Recomputes the user id hash (`owner`) of a client's entry that version 0.2 stored, since that
- * version recognized fewer kinds of user ids. Such an entry is recognized by its lack of a
- * `credential`.
- */
-function withCurrentOwner(stored: Seat): Seat {
-  if (stored.credential !== undefined || stored.user === undefined) return stored;
-  return { ...stored, owner: ownershipOf(restore(stored.user)).owner };
+  const seats = read.seats.map(withCurrentOwner);
+  if (stored === undefined) return { ...read, seats };
+  const { misdirected = [], ...routed } = stored;
+  const current = migrateInbox(routed, read);
+  return { ...read, seats, inbox: { ...current, answers: [...current.answers, ...misdirected] } };
 }

@@ -400,9 +400,9 @@ describe("a stored head", () => {
   const jsonOf = (manifest: Manifest): unknown =>
     JSON.parse(new TextDecoder().decode(encodeManifest(manifest)));
 
-  it("gets a newer version only with a reassignment", () => {
+  it("has the same version with a reassignment, and keeps that", () => {
     const moved = move(started, "ann", "ben") as Manifest;
-    expect([started, moved].map(jsonOf)).toMatchObject([{ version: 2 }, { version: 3 }]);
+    expect([started, moved].map(jsonOf)).toMatchObject([{ version: 3 }, { version: 3 }]);
     expect(decodeManifest(encodeManifest(moved))).toEqual(moved);
   });
 

@@ -2,11 +2,11 @@
  * Backfills the list index for sessions stored by releases that had none. It changes no session,
  * and can be repeated or interrupted.
  */
-import { indexKeys } from "../state/lists.ts";
-import { pagesOf } from "./manifest-pages.ts";
-import type { ServerKey } from "./server-keys.ts";
-import type { ManifestRow } from "./session-row.ts";
-import type { SessionTables, StoredManifest } from "./session-tables.ts";
+import { indexKeys } from "../../state/lists.ts";
+import type { Manifest } from "../../state/manifest.ts";
+import { pagesOf } from "../manifest-pages.ts";
+import type { ServerKey } from "../server-keys.ts";
+import type { SessionTables, StoredManifest } from "../session-tables.ts";
 
 /**
  * Adds the index keys of all sessions from earlier releases. A setting per server key records that
@@ -16,7 +16,7 @@ import type { SessionTables, StoredManifest } from "./session-tables.ts";
 export async function indexEarlierSessions(
   tables: SessionTables,
   keys: readonly ServerKey[],
-  open: (row: StoredManifest) => ManifestRow | undefined,
+  open: (row: StoredManifest) => { readonly id: string; readonly manifest: Manifest } | undefined,
 ): Promise<void> {
   const doneMarkers = keys.map(({ publicKey }) => `indexed ${tables.service} ${publicKey}`);
   if (!(await Promise.all(doneMarkers.map((marker) => tables.setting(marker)))).includes(undefined))
