@@ -9,7 +9,6 @@ import type { DiagnosticCode } from "../dsl/check/diagnostics.ts";
 import { ProtocolError } from "../dsl/index.ts";
 import { checkActions } from "./check/actions.ts";
 import { checkDeviceState } from "./check/checkpoints.ts";
-import { checkFormat0Loops } from "./check/format0.ts";
 import { checkBranchValues } from "./check/branch-values.ts";
 import { checkKeyReads } from "./check/keys.ts";
 import { checkOperations } from "./check/operations.ts";
@@ -84,7 +83,6 @@ export function compile(file: SourceFile, taken: Set<string> = new Set()): Compi
       ...checkBranchValues(each, locals),
       ...checkUndeclaredLast(each),
       ...checkDeviceState(each),
-      ...checkFormat0Loops(each),
       ...checkOperations(each),
       ...checkSecrets(each),
       ...checkKeyReads(each),

@@ -10,7 +10,7 @@ import { hasScripts, ownCallees } from "./project/callees.ts";
 import { leakWarnings } from "./check/leaks.ts";
 import { compile, openProject, scriptsKey } from "./compile.ts";
 import type { Compilation } from "./compile.ts";
-import { hasLegacyScripts, restoreLegacyDigest } from "./digest/legacy.ts";
+import { restoreLegacyDigest } from "./digest/legacy.ts";
 import {
   entriesOf,
   generatedIn,
@@ -204,19 +204,14 @@ function compileAll(request: GenerationRequest): readonly Compiled[] {
   return compiled;
 }
 
-/**
- * Returns whether a source's scripts are missing or stale, and may be overwritten. Scripts of
- * version 0.1 are kept, because regenerating would change their digest.
- */
-function needsWriting({ path, locals, choreographies }: Compiled): boolean {
+/** Returns whether a source's scripts are missing or stale, and may be overwritten. */
+function needsWriting({ path, locals }: Compiled): boolean {
   const files = filesToGenerate(path, locals);
   return (
     files.some(
       ([file, text]) =>
         !existsSync(file) || !isSameProgram(readSource(file), withResolvableImports(file, text)),
-    ) &&
-    !files.some(([file]) => isHandWritten(file)) &&
-    !choreographies.some(hasLegacyScripts)
+    ) && !files.some(([file]) => isHandWritten(file))
   );
 }
 
@@ -235,7 +230,7 @@ export function generateAll(request: GenerationRequest): Generation {
   const roles = errorFree.flatMap(({ locals }) => locals);
   const wanted = new Map([
     ...errorFree.flatMap(({ path, locals }) => filesToGenerate(path, locals)),
-    ...roleModulesOf(roles, check),
+    ...roleModulesOf(roles),
   ]);
   if (!check) for (const path of wanted.keys()) refuseHandWritten(path, cwd);
   const foldersWithErrors = new Set(
@@ -378,12 +373,11 @@ function foldersUnder(folder: string): readonly string[] {
 
 /**
  * Returns the path and text of the files to generate for `source`: scripts, protocols, events and
- * the constants of expanded fragments. `format` 1 prints scripts as version 0.1 did.
+ * the constants of expanded fragments.
  */
 export function filesToGenerate(
   source: string,
   locals: Compilation["locals"],
-  format: 1 | 2 = 2,
 ): readonly (readonly [path: string, text: string])[] {
   const folder = resolve(source, "..", generatedFolder);
   const named = ({ global }: SourceChoreography, part: string): string =>
@@ -393,7 +387,7 @@ export function filesToGenerate(
     ...locals.map((local) => {
       const { name, roles } = local.choreography.global;
       const file = `${scriptFile(name, local.role, Object.keys(roles))}.ts`;
-      return [join(folder, file), printScript(local, format)] as const;
+      return [join(folder, file), printScript(local)] as const;
     }),
     ...[...choreographies].flatMap((one) => {
       const events = printEvents(one);
@@ -411,12 +405,7 @@ function updateFile(file: string, text: string, cwd: string, check: boolean): Ge
   return onDisk(path, () => {
     const wanted = withResolvableImports(file, text);
     const found = asInput(file, existsSync) ? readSource(file) : "";
-    if (check) {
-      // With `check`, also accept `.js` imports, which earlier versions wrote in Next.js projects
-      // too.
-      const isCurrent = [...new Set([wanted, text])].some((each) => isSameProgram(found, each));
-      return { path, status: isCurrent ? "current" : "outdated" };
-    }
+    if (check) return { path, status: isSameProgram(found, wanted) ? "current" : "outdated" };
     // Rewriting a formatted file would undo the formatter's work, and wake every watcher.
     if (isSameText(found, wanted)) return { path, status: "current" };
     makeFolder(dirname(file));

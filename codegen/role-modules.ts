@@ -36,16 +36,9 @@ export function groupsNeedingRoleModules(locals: readonly Role[]): readonly (rea
 /**
  * Returns the text, by path, of the per-role modules for the projected roles `locals`. A callee's
  * modules are included if any of them is missing on disk.
- * @param check if true, skips a choreography that has none of these files, because version 0.2 did
- * not write them
  */
-export function roleModulesOf(
-  locals: readonly Role[],
-  check: boolean,
-): ReadonlyMap<string, string> {
-  const groups = groupsNeedingRoleModules(locals).filter(
-    (roles) => !check || roles.flatMap(pathsOf).some((path) => existsSync(path)),
-  );
+export function roleModulesOf(locals: readonly Role[]): ReadonlyMap<string, string> {
+  const groups = groupsNeedingRoleModules(locals);
   const called = groups
     .flatMap(calleesNeedingRoleModules)
     .filter((roles) => !roles.flatMap(pathsOf).every(existsSync));

@@ -218,7 +218,7 @@ function checkFile(
       endsWithin: lengthOf(global),
       hasDurations: usesDurations(global.steps),
     }));
-    const generated = new Map([...filesToGenerate(path, locals), ...roleModulesOf(locals, false)]);
+    const generated = new Map([...filesToGenerate(path, locals), ...roleModulesOf(locals)]);
     const leaks = leakWarnings(locals, generated, nameOf);
     return { problems, lengths, warnings: [...warningsIn(choreographies, nameOf), ...leaks] };
   }

@@ -11,19 +11,15 @@ import { actKinds } from "../../runtime/verify/move-runner.ts";
 import type { TraceStep } from "../../runtime/verify/trace.ts";
 import { inferredWaits } from "./inferred-waits.ts";
 import type { Arrow, Explored, Lane, Moment, ShownRun } from "./model.ts";
-import { stepOfFormat1 } from "./counterexample-format1.ts";
 
-/** The schema of one step of a trace. Replay codes of the older format 1 hold a string instead. */
-const stepShape: v.GenericSchema<unknown, TraceStep> = v.union([
-  v.strictObject({
-    device: v.string(),
-    kind: v.picklist(actKinds),
-    label: v.string(),
-    from: v.array(v.string()),
-    text: v.string(),
-  }),
-  v.pipe(v.string(), v.transform(stepOfFormat1)),
-]);
+/** The schema of one step of a trace. */
+const stepShape: v.GenericSchema<unknown, TraceStep> = v.strictObject({
+  device: v.string(),
+  kind: v.picklist(actKinds),
+  label: v.string(),
+  from: v.array(v.string()),
+  text: v.string(),
+});
 
 const counterexampleShape = v.strictObject({
   protocol: v.string(),

@@ -5,7 +5,6 @@
 import { existsSync, statSync } from "node:fs";
 import { basename, dirname, relative, resolve } from "node:path";
 import { openProject } from "../../codegen/compile.ts";
-import { hasCurrentFormat1Scripts } from "../../codegen/format1-scripts.ts";
 import { generate } from "../../codegen/generate.ts";
 import { generatedIn, sourcesIn } from "../../codegen/project/generated-files.ts";
 import { readChoreographies } from "../../codegen/read/choreography.ts";
@@ -16,7 +15,7 @@ import { generatedImports } from "./generated-imports.ts";
 
 /**
  * Checks that the generated scripts that `path` stands for or imports match their choreographies.
- * Scripts in the older format 1 pass if they still match their source. A path that does not exist passes too.
+ * A path that does not exist passes.
  * @returns the generator's warnings that a digest may cover other code than the application runs
  * @throws ProtocolError `InvalidInput` if a script is out of date, or a choreography's own error if
  * it is invalid
@@ -25,9 +24,7 @@ import { generatedImports } from "./generated-imports.ts";
 export function expectCurrent(path: string, cwd: string): readonly string[] {
   const place = resolve(cwd, path);
   if (!existsSync(place)) return [];
-  const files = sourcesUsedBy(place)
-    .filter((file) => !hasCurrentFormat1Scripts(file))
-    .map((file) => relative(cwd, file));
+  const files = sourcesUsedBy(place).map((file) => relative(cwd, file));
   if (files.length === 0) return [];
   const { outcomes, refused, warnings = [] } = generate({ files, cwd, check: true });
   const [problem] = refused;

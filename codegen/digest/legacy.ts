@@ -147,14 +147,6 @@ function nextLegacyDigest(before: Digests, digest: string, legacy: string): stri
 }
 
 /**
- * Returns whether the existing scripts have the digest that format 1 computes for this
- * choreography.
- */
-export function hasLegacyScripts(choreography: SourceChoreography): boolean {
-  return digestsInExistingScript(choreography).digest === legacyDigestOf(choreography.global);
-}
-
-/**
  * Reads the digests from the first role's existing script. `complete` holds the digests of the last
  * build in which all imports resolved, if the script has saved them in a comment.
  */
@@ -174,7 +166,7 @@ function digestsInExistingScript({
 }
 
 /** Computes the format 1 digest from the source as it is, ignoring existing scripts. */
-export function legacyDigestOf(global: GlobalType<SourceCode>): string {
+function legacyDigestOf(global: GlobalType<SourceCode>): string {
   return hashOf(
     structureOf(global, {
       event: (event) => [event.text, ...eventTokens(event)],

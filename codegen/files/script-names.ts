@@ -59,10 +59,7 @@ export function valuesFile(protocol: string, number: number): string {
   return `${protocol}.${number === 0 ? "shared-values" : `value-${number}`}`;
 }
 
-/**
- * Returns whether a generated file is a single role's protocol or the outlines. Version 0.2 wrote
- * neither.
- */
+/** Returns whether a generated file is a single role's protocol or the outlines. */
 export function isRoleModule(fileName: string): boolean {
   return /^[^.]+\.(?:[^.]+\.protocol|role-outlines)\.[cm]?[jt]s$/.test(fileName);
 }

@@ -8,7 +8,6 @@ import { ProtocolError } from "../../dsl/index.ts";
 import { optionsOfBuilds } from "../project/builds.ts";
 import { compile, openProject } from "../compile.ts";
 import { digestOf } from "../digest/digest.ts";
-import { hasLegacyScripts } from "../digest/legacy.ts";
 import { resolveSourceFiles, generate, noChoreography } from "../generate.ts";
 import { generatedIn } from "../project/generated-files.ts";
 import { errorOf, withFiles } from "../problem.ts";
@@ -162,8 +161,7 @@ function hasPassedAction(steps: Steps<unknown>): boolean {
 
 /**
  * Returns the choreographies of `path`, and throws if their scripts are stale. Stale scripts would
- * freeze new code under an old digest (version hash). Scripts with the digest that
- * aura-choreography 0.1 computes for this source count as current.
+ * freeze new code under an old digest (version hash).
  */
 function currentChoreographies(path: string, cwd: string): readonly SourceChoreography[] {
   const file = relative(cwd, path);
@@ -171,7 +169,6 @@ function currentChoreographies(path: string, cwd: string): readonly SourceChoreo
     choreographies,
     problems: [problem],
   } = compile(onDisk(file, () => openProject().addSourceFileAtPath(path)));
-  if (choreographies.length > 0 && choreographies.every(hasLegacyScripts)) return choreographies;
   if (problem !== undefined) throw errorOf(withFiles(problem, (each) => relative(cwd, each)));
   if (choreographies.length === 0) throw noChoreography(file);
   const { outcomes } = generate({ files: [file], cwd, check: true });

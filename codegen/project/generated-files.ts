@@ -20,7 +20,7 @@ interface Generated {
 export function generatedIn(folder: string): readonly Generated[] {
   const scripts = join(folder, generatedFolder);
   return filesIn(scripts)
-    .filter((name) => isTypeScript(name) || isScriptOfRoleD(name))
+    .filter(isTypeScript)
     .flatMap((name) => {
       const path = join(scripts, name);
       const source = sourceLine.exec(readListedSource(path))?.[1];
@@ -94,14 +94,6 @@ export function entriesOf(folder: string): Dirent[] {
     if (["ENOENT", "ENOTDIR", "ELOOP", "EACCES", "EPERM"].includes(code)) return [];
     throw error;
   }
-}
-
-/**
- * Recognizes `NAME.d.ts`, to which version 0.1 wrote the script of a role named `d`. A script's
- * real declaration file has one more dot.
- */
-function isScriptOfRoleD(name: string): boolean {
-  return /^[^.]+\.d\.ts$/.test(name);
 }
 
 /** Returns whether `name` is a `.ts` file other than a declaration file. */

@@ -6,7 +6,6 @@ import { ts } from "ts-morph";
 import { leafOf } from "../digest/canonical.ts";
 import type { Tree } from "../digest/canonical.ts";
 import { rememberedMark } from "../digest/legacy.ts";
-import { earlierTypeNames } from "./imports.ts";
 import { hasSyntaxError } from "../reach/syntax.ts";
 import { generatedMark } from "../files/generated-mark.ts";
 
@@ -20,10 +19,7 @@ export function isSameText(found: string, wanted: string): boolean {
   return found === wanted || normalForm(found, "exact") === normalForm(wanted, "exact");
 }
 
-/**
- * Returns whether two texts are the same program. Their explanatory comments may differ, and so may
- * the names that earlier releases gave to a script's own types.
- */
+/** Returns whether two texts are the same program. Their explanatory comments may differ. */
 export function isSameProgram(found: string, wanted: string): boolean {
   return found === wanted || normalForm(found, "program") === normalForm(wanted, "program");
 }
@@ -61,7 +57,6 @@ const logicalOperators: ReadonlySet<ts.SyntaxKind> = new Set([
 function normalForm(text: string, strictness: Strictness): string {
   const file = ts.createSourceFile("script.ts", text, ts.ScriptTarget.Latest, true);
   if (hasSyntaxError(file)) return text;
-  const names = strictness === "program" ? earlierTypeNames : new Map<string, string>();
   const comments = commentsIn(file);
   const mark = comments.findIndex((comment) => comment.startsWith(generatedMark));
   const isKept = (comment: string, index: number): boolean =>
@@ -72,7 +67,7 @@ function normalForm(text: string, strictness: Strictness): string {
   return JSON.stringify([
     comments.filter(isKept).map(withoutLayout).toSorted(),
     file.statements.filter(ts.isImportDeclaration).flatMap(bindingsOf).toSorted(),
-    code.map((statement) => treeOf(statement, names)),
+    code.map(treeOf),
   ]);
 }
 
@@ -97,7 +92,7 @@ function withoutLayout(comment: string): string {
 /** One entry for each imported name, however the statements group them. */
 function bindingsOf(statement: ts.ImportDeclaration): readonly string[] {
   const { importClause, moduleSpecifier, attributes } = statement;
-  const from = [moduleSpecifier, attributes].map((part) => part && treeOf(part, new Map()));
+  const from = [moduleSpecifier, attributes].map((part) => part && treeOf(part));
   const isTypeOnly = importClause?.phaseModifier === SyntaxKind.TypeKeyword;
   const entry = (imported: string, local: string, isType = false): string =>
     JSON.stringify([from, imported, local, isTypeOnly || isType]);
@@ -112,18 +107,15 @@ function bindingsOf(statement: ts.ImportDeclaration): readonly string[] {
   return [...whole, ...named];
 }
 
-/**
- * Returns the syntax tree of `given` without formatting.
- * @param names replacements for identifiers
- */
-function treeOf(given: ts.Node, names: ReadonlyMap<string, string>): Tree {
+/** Returns the syntax tree of `given` without formatting. */
+function treeOf(given: ts.Node): Tree {
   const node = withoutParentheses(given);
-  if (ts.isIdentifier(node)) return names.get(node.text) ?? node.text;
+  if (ts.isIdentifier(node)) return node.text;
   const leaf = leafOf(node);
   if (leaf !== undefined) return leaf;
   // Unlike `(a?.b).c`, `a?.b.c` is one chain.
   const chain = ts.isOptionalChain(node) ? ["?."] : [];
-  return [node.kind, ...chain, ...partsOf(node).map((part) => treeOf(part, names))];
+  return [node.kind, ...chain, ...partsOf(node).map(treeOf)];
 }
 
 function withoutParentheses(node: ts.Node): ts.Node {

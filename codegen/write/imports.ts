@@ -30,15 +30,6 @@ export const expectedTypeName = "ExpectedScriptType";
 export const checkTypeName = "ScriptIsUpToDate";
 
 /**
- * Maps the names that releases up to 0.3 gave a script's expected type and its check type to their
- * current names.
- */
-export const earlierTypeNames: ReadonlyMap<string, string> = new Map([
-  ["ScriptOfToday", expectedTypeName],
-  ["ScriptIsOfToday", checkTypeName],
-]);
-
-/**
  * The type names that every script imports or declares, and that user code in it must not reuse.
  */
 export const typesOfScript: readonly string[] = [...scriptTypes, expectedTypeName, checkTypeName];

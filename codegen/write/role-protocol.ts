@@ -88,7 +88,7 @@ export function printRoleProtocol(projected: Role): string {
  */
 function inlinedScript(projected: Role): Copies | undefined {
   const { choreography, role, body } = projected;
-  const { names, lines } = scriptParts(projected, 2);
+  const { names, lines } = scriptParts(projected);
   // Maps the script module of each callee with inlined private code to its one-role protocol
   // module, which is imported instead.
   const calleeModules = new Map(

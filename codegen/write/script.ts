@@ -9,7 +9,7 @@ import { keysOption } from "../../dsl/check/keys.ts";
 import { streamsOf } from "../../dsl/projection/streams.ts";
 import { recursionsOf } from "../../dsl/projection/iterations.ts";
 import { digestOf } from "../digest/digest.ts";
-import { carriedLegacyDigest, legacyDigestOf } from "../digest/legacy.ts";
+import { carriedLegacyDigest } from "../digest/legacy.ts";
 import { isBuiltIn } from "../reach/resolve.ts";
 import type { SourceChoreography } from "../read/choreography.ts";
 import type { ImportedName, ProjectedRole } from "../read/source.ts";
@@ -61,15 +61,11 @@ export function markLine({ file }: SourceChoreography): string {
   return `${generatedMark} from ../${posix.basename(file)}: do not edit, run "aura generate".`;
 }
 
-/**
- * Returns the text of a role's script file.
- * @param format the script format: 2 is the current one, and 1 reproduces the text that version 0.1
- * wrote, to compare with its scripts
- */
-export function printScript(script: ProjectedRole<SourceChoreography>, format: 1 | 2): string {
+/** Returns the text of a role's script file. */
+export function printScript(script: ProjectedRole<SourceChoreography>): string {
   const { choreography } = script;
   const { global } = choreography;
-  const { names, lines } = scriptParts(script, format);
+  const { names, lines } = scriptParts(script);
   return [
     firstLine(choreography),
     `// ${global.name}: ${global.session.trim().split(/\s+/).join(" ")}`,
@@ -82,13 +78,13 @@ export function printScript(script: ProjectedRole<SourceChoreography>, format: 1
 }
 
 /** Returns the declarations of a script, and the names that they import. */
-export function scriptParts(
-  script: ProjectedRole<SourceChoreography>,
-  format: 1 | 2,
-): { readonly names: readonly ImportedName[]; readonly lines: readonly string[] } {
+export function scriptParts(script: ProjectedRole<SourceChoreography>): {
+  readonly names: readonly ImportedName[];
+  readonly lines: readonly string[];
+} {
   const { choreography, role, body } = script;
   const { global, exportName } = choreography;
-  const params = format === 1 ? undefined : scriptParams(choreography);
+  const params = scriptParams(choreography);
   const binding = scriptBinding(role);
   const userImports = importsOfUserCode(script, params);
   const taken = [role, exportName, ...typesOfScript, ...userImports.map(({ local }) => local)];
@@ -103,7 +99,7 @@ export function scriptParts(
     `${binding === role ? "export " : ""}const ${binding} = {`,
     `  protocol: ${printName(choreography)},`,
     `  role: "${role}",`,
-    ...(format === 1 ? [`  digest: "${legacyDigestOf(global)}",`] : versionLines(choreography)),
+    ...versionLines(choreography),
     ...(params === undefined ? [] : [`  params: ${indented(params.text, "  ")},`]),
     ...keysLines(global),
     ...(choreography.rerun === false ? ["  rerun: false,"] : []),
@@ -141,8 +137,8 @@ export function versionLines(choreography: SourceChoreography): readonly string[
     `  digest: "${digestOf(choreography).digest}",`,
     ...(legacy === undefined ? [] : [`  legacyDigest: "${legacy}",`]),
     ...(remembered === undefined ? [] : [`  ${remembered}`]),
-    // Built-in protocols omit `format`, because they must run with format 1 devices. They verify
-    // their results cryptographically.
+    // Built-in protocols omit `format`, because their stored sessions depend on the rules without
+    // it. They verify their results cryptographically.
     ...(isBuiltIn(choreography.file) ? [] : ["  format: 2,"]),
   ];
 }

@@ -9,7 +9,6 @@
 import { present } from "../../dsl/support/defined-fields.ts";
 import type { Script, ScriptNode } from "../../dsl/projection/script.ts";
 import { isRaceNode } from "../../dsl/projection/race-node.ts";
-import { fromFormat0 } from "./format0-script.ts";
 import { detached } from "../event/detached.ts";
 import { counted, iterationOf } from "./counts.ts";
 import { rememberEndedDates } from "./dates.ts";
@@ -25,17 +24,18 @@ import type {
   Step,
 } from "./instruction.ts";
 import { failed, instructionOf, driverMisuseError, pinnableAt, writesAt } from "./request.ts";
-import { arrival, arrivalAt, latestAfterAgain, overrun, turnIn } from "./turns.ts";
+import { arrival, arrivalAt, overrun, turnIn } from "./turns.ts";
 import type { Arrival } from "./turns.ts";
 import { delaysOf } from "./amount.ts";
 import { runOf, withoutLosers } from "./race.ts";
+import { requireCurrentLayout } from "./script-layout.ts";
 
 /**
  * Starts a script, and returns its first instruction.
  * @tier advanced
  */
-export function start(given: Script, session: ScriptSession): Step {
-  const script = fromFormat0(given);
+export function start(script: Script, session: ScriptSession): Step {
+  requireCurrentLayout(script);
   const nothing = Object.freeze({});
   const place = { frames: frameOf(script.steps), outer: Object.freeze([]), sent: 0 };
   const known = { facts: nothing, performed: nothing, turns: Object.freeze([]), latest: undefined };
@@ -147,25 +147,17 @@ function runToInstruction(at: Draft): Step {
       else if (at.outer.length > 0) return issue(at, { kind: "EndOfBlock" });
       else throw driverMisuseError(at, "the script ends without a Return");
     } else if (node.instruction === "Loop") {
-      if (at.script.recursions === undefined)
-        return issue(at, failed(at, outdatedScriptFault(node.label)));
       at.frames = enter(at.frames, node.steps, node.label);
     } else if (node.instruction === "Again") {
       const frames = hasJumpedBack ? undefined : backTo(at.frames, node.label);
       if (frames === undefined)
         return issue(at, failed(at, badLoopFault(node.label, hasJumpedBack)));
-      at.latest = latestAfterAgain(at, node.label);
       at.frames = frames;
       hasJumpedBack = true;
     } else {
       return enterNode(node, at);
     }
   }
-}
-
-function outdatedScriptFault(loop: string) {
-  const what = `the script does not mark the iterations of the loop '${loop}'`;
-  return { code: "InvalidState", what, todo: "Run aura generate" } as const;
 }
 
 function badLoopFault(loop: string, isEmptyIteration: boolean) {

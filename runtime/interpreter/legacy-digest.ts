@@ -1,15 +1,10 @@
 /**
- * Adapts generated scripts to a session of an older format. Format 0 scripts are converted. A
- * regenerated script can run under its legacy digest, the version hash that format 1 computed for
- * the same choreography.
- *
- * A *script* is the generated program of one role, and a *format* is a version of this library's
- * data formats. A session's id covers its protocol's digest. So to share a session with a device of
- * an earlier release, a current device must use the digest that the earlier release computes.
+ * Runs a script under its legacy digest, the version hash that format 1 computed for the same
+ * choreography. A session's id covers its protocol's digest, so a session that version 0.1 opened
+ * can be finished only under that one.
  */
 import { changedBody } from "../../dsl/projection/script.ts";
 import type { Script } from "../../dsl/projection/script.ts";
-import { fromFormat0 } from "./format0-script.ts";
 
 type ScriptsByRole = Readonly<Record<string, Script>>;
 
@@ -37,7 +32,7 @@ export function legacyVersionOf<Version extends WithScripts>(
   return version && { ...version, digest, scripts: scriptsUnder(version.scripts, digest) };
 }
 
-/** The scripts for a session with this digest: unchanged unless it is their legacy digest, or they are of format 0. */
+/** The scripts for a session with this digest: unchanged unless it is their legacy digest. */
 export function scriptsUnder<Scripts extends ScriptsByRole>(
   scripts: Scripts,
   digest: string,
@@ -50,7 +45,7 @@ export function scriptsUnder<Scripts extends ScriptsByRole>(
 
 /** Like {@link scriptsUnder}, for one script. */
 export function scriptUnder<S extends Script>(script: S, digest: string): S {
-  return script.legacyDigest === digest ? legacyScript(script) : fromFormat0(script);
+  return script.legacyDigest === digest ? legacyScript(script) : script;
 }
 
 /**

@@ -12,7 +12,7 @@ import { advance, backTo, enter, frameOf, leave, nodeOf } from "./frames.ts";
 import type { InterpreterState } from "./instruction.ts";
 import type { Position } from "./position.ts";
 import { scriptFacts } from "./script-facts.ts";
-import { arrivalAt, latestAfterAgain, turnIn } from "./turns.ts";
+import { arrivalAt, turnIn } from "./turns.ts";
 
 /** The step whose reachability is being checked. */
 export interface Target {
@@ -148,9 +148,7 @@ const NEXT: Cases<Place, readonly Place[]> = {
       frames: enter(place.frames, body),
     })),
   Loop: ({ label, steps }, place) => [{ ...place, frames: enter(place.frames, steps, label) }],
-  Again: ({ label }, place) => [
-    { ...place, latest: latestAfterAgain(place, label), frames: backTo(place.frames, label) ?? [] },
-  ],
+  Again: ({ label }, place) => [{ ...place, frames: backTo(place.frames, label) ?? [] }],
   Fork: intoBlocks,
   Race: intoBlocks,
   Abort: () => [],

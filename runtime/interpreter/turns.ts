@@ -54,33 +54,10 @@ export function arrivalAt(
     // A new iteration begins, so inner loops restart and the previous iteration's values are
     // dropped.
     hasOuterLoopAdvanced = true;
-    if (jumpBackLabel(recursion) === undefined) keptFacts = withoutLabels(keptFacts, steps);
+    keptFacts = withoutLabels(keptFacts, steps);
     return describeIteration(recursion, before.turn + 1, facts);
   });
   return { facts: keptFacts, turns: currentTurns, latest: { step, turns: currentTurns } };
-}
-
-/**
- * Returns the label that stands for a loop's jump back (`Again`), as if that were a step. Only
- * scripts converted from the earliest releases (format 0) have one. An iteration of such a loop
- * ends at the jump, and its values stay known in the next iteration.
- */
-function jumpBackLabel(
-  recursion: (Recursion & { readonly again?: string }) | undefined,
-): string | undefined {
-  return recursion?.again;
-}
-
-/**
- * Returns the role's latest step after it jumps back to the start of `loop`. This is unchanged,
- * except in a format 0 script, where the jump counts as a step.
- */
-export function latestAfterAgain(
-  { script, latest }: Pick<InterpreterState, "script" | "latest">,
-  loop: string,
-): InterpreterState["latest"] {
-  const step = jumpBackLabel(script.recursions?.find(({ label }) => label === loop));
-  return step === undefined ? latest : latest && { ...latest, step };
 }
 
 /**

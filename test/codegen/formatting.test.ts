@@ -46,17 +46,13 @@ describe("a project with a formatter", () => {
     expect(texts()).toEqual(formatted);
   });
 
-  it("accepts the names and comments of earlier releases, and generate renews them", () => {
+  it("accepts other comments, and generate renews them", () => {
     const path = "generated/poll.chair.ts";
-    const earlier = bench
-      .read(path)
-      .replaceAll("ExpectedScriptType", "ScriptOfToday")
-      .replace("ScriptIsUpToDate", "ScriptIsOfToday")
-      .replaceAll("send to", "write to the ledger, for");
+    const earlier = bench.read(path).replaceAll("send to", "write to the ledger, for");
     bench.write(path, earlier);
     expect(statuses(true)).toEqual(new Set(["current"]));
     expect(statuses(false)).toContain("written");
-    expect(bench.read(path)).not.toMatch(/OfToday|write to the ledger/);
+    expect(bench.read(path)).not.toMatch(/write to the ledger/);
   });
 
   it("finds a change to one role's code, which the digest does not cover", () => {

@@ -65,7 +65,7 @@ it("imports a shared module from its place", async () => {
   expect(await playFrozen()).toBe(112);
 });
 
-it("names no .js file in a Next.js project, also where its sources and scripts do", async () => {
+it("names no .js file in a Next.js project, also where its sources do", async () => {
   const compilerOptions = {
     moduleResolution: "bundler",
     noEmit: true,
@@ -73,6 +73,7 @@ it("names no .js file in a Next.js project, also where its sources and scripts d
   };
   bench.write("tsconfig.json", JSON.stringify({ compilerOptions }));
   bench.write("package.json", '{ "dependencies": { "next": "16" } }');
+  expect(await bench.aura("generate", "pay/choreography.ts")).toMatchObject({ code: 0 });
   expect(await freeze()).toMatchObject({ code: 0, errors: [] });
   for (const file of ["index.ts", "src/lib/price.ts", "src/pay/_generated/pay.a.ts"])
     expect(bench.read(`pay/frozen/pay.v1/${file}`)).not.toContain('.js"');

@@ -155,26 +155,26 @@ describe("the protocol of one role", () => {
   });
 });
 
-describe("a folder that version 0.2 generated", () => {
+describe("a folder without the roles' protocols", () => {
   const files = { "deal.ts": everyVerb, "inner/inner.ts": inner };
   const outdated = (cwd: string) =>
     generate({ cwd, check: true }).outcomes.flatMap(({ path, status }) =>
       status === "current" ? [] : path,
     );
 
-  function released() {
+  function withoutThem() {
     const bench = project(files, Object.keys(files));
     for (const folder of ["generated", "inner/generated"])
       for (const name of bench.list(folder).filter(isRoleModule)) bench.remove(`${folder}/${name}`);
     return bench;
   }
 
-  it("is current without the roles' protocols", () => {
-    expect(outdated(released().folder)).toEqual([]);
+  it("is outdated", () => {
+    expect(outdated(withoutThem().folder)).toContain(join("generated", "deal.role-outlines.ts"));
   });
 
   it("gets the files that a regenerated caller imports", async () => {
-    const bench = released();
+    const bench = withoutThem();
     generate({ cwd: bench.folder, files: ["deal.ts"] });
     expect(await bench.code("deal.customer")).toContain("CUSTOMER card");
     expect(outdated(bench.folder)).toEqual([]);

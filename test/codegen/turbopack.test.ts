@@ -22,11 +22,11 @@ beforeEach(async () => {
 });
 afterEach(() => bench.close());
 
-it("accepts scripts with .js as current, and regenerates them with no other change", async () => {
+it("regenerates scripts with .js with no other change", async () => {
   const before = scripts();
   expect(before).toContain('"../parts.js"');
   configure("package.json", next);
-  expect(await bench.aura("generate", "--check")).toMatchObject({ code: 0 });
+  expect(await bench.aura("generate", "--check")).toMatchObject({ code: 1 });
   await bench.aura("generate");
   expect(scripts()).toBe(before.replaceAll('.js"', '"'));
   expect(await bench.aura("generate", "--check")).toMatchObject({ code: 0 });

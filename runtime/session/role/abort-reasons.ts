@@ -1,7 +1,6 @@
 /**
- * Recovers a machine-readable reason from the English sentence in an abort record or a server's
- * refusal. A record holds only that sentence. The
- * patterns describe data that already exists: never reword them.
+ * Recovers a machine-readable reason from the English sentence in an abort record. A record holds only
+ * that sentence. The patterns describe data that already exists: never reword them.
  */
 import type { ProtocolErrorReason } from "../../../dsl/errors/errors.ts";
 

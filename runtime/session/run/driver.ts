@@ -7,6 +7,7 @@
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { Script } from "../../../dsl/projection/script.ts";
 import { scriptUnder, scriptsUnder } from "../../interpreter/legacy-digest.ts";
+import { requireCurrentLayout } from "../../interpreter/script-layout.ts";
 import { openedStep } from "../../event/record.ts";
 import { isUncounted } from "../../interpreter/block-loss.ts";
 import type {
@@ -92,6 +93,7 @@ export function* scriptTask<const S extends Script>(
  * session's format.
  */
 export function standalone<S extends Script>(given: OptionsFor<S>): OptionsFor<S> {
+  requireCurrentLayout(given.script);
   const { digest } = given.session;
   const script = scriptUnder<S>(given.script, digest);
   const all = given.scripts && { scripts: scriptsUnder(given.scripts, digest) };

@@ -1,5 +1,4 @@
 /** Runs as the explorer shows them: simulated, signed by devices, and found by `aura verify`. */
-import { deflateRawSync } from "node:zlib";
 import { expect, it } from "vitest";
 import { faultFreeWorld, play } from "../../../cli/explorer/play.ts";
 import { Cast } from "../../../cli/explorer/cast.ts";
@@ -269,21 +268,6 @@ it("shows how devices end in a counterexample, and a nested step by its path", (
     { step: "Lock.Request" },
     { kind: "aborted" },
     { kind: "returned" },
-  ]);
-});
-
-it("reads a replay code of version 0.1.0", () => {
-  const steps = [
-    "voter 1 writes Vote",
-    "host goes on with Vote of voter 1, voter 2",
-    "host crashes",
-  ];
-  const told = { protocol: "poll", devices: { voter: 2 }, broken: "every device ends", steps };
-  const word = `told.${deflateRawSync(JSON.stringify(told)).toString("base64url")}`;
-  expect(decodeCounterexample(word).steps).toMatchObject([
-    { device: "voter 1", kind: "writes", label: "Vote" },
-    { device: "host", kind: "reads", label: "Vote", from: ["voter 1", "voter 2"] },
-    { device: "host", kind: "crashes" },
   ]);
 });
 
