@@ -1,6 +1,5 @@
 /**
- * Saves the `--cooldown` flag in a file in the device's folder. `Home.open` and earlier releases
- * ignore that file.
+ * Saves the `--cooldown` flag in a file in the device's folder. `Home.open` ignores that file.
  */
 import { ProtocolError } from "../../dsl/errors/errors.ts";
 import { withStorageErrors } from "../../hosts/device/disk/storage.ts";

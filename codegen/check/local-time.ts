@@ -1,6 +1,6 @@
 /**
  * Warns of local time in code whose results devices compare. It is not an error, because the
- * program is correct while its devices share a time zone, and earlier releases accepted it.
+ * program is correct while its devices share a time zone.
  */
 import { ts } from "ts-morph";
 import { isDated } from "../../dsl/model/dates.ts";

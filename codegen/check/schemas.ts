@@ -1,7 +1,7 @@
 /**
  * Warns of schemas whose result depends on the device, such as a check that a date is in the
  * future. A receiver that rejects what the sender accepted would blame the sender. It is not an
- * error, because earlier releases accepted such programs.
+ * error, because such a check can be intended.
  */
 import { ts } from "ts-morph";
 import { allSteps } from "../../dsl/model/global.ts";

@@ -63,9 +63,8 @@ const released: Readonly<Record<string, Release>> = {
     digest: "52cd1ca5b84bbaeb076c055af6c601abda742875fb638aa74f13a898ded6a38d",
   },
   "take-lock": {
-    // Released devices lack the optional param `uncontended`, which skips the sleep `Meet`. They
-    // refuse a session that sets it, and run the same steps as this release if it is unset, so the
-    // released digest still applies.
+    // The sleep `Meet` is skipped only if the optional param `uncontended` is set. Otherwise the
+    // steps are those of the stored sessions that name this digest.
     steps: "c456bdebc7b43f92",
     digest: "1cf126465e1e51e1b2cc25549f224051a1861289f562938c7e8a408235f8a396",
   },

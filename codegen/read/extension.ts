@@ -5,7 +5,7 @@ import type { Config } from "../reach/tsconfig.ts";
 /**
  * Returns the extension with which a file beside `path` imports a TypeScript module: `.js`, unless
  * the nearest `tsconfig.json` and the projects that compile the file allow `.ts`. A referenced
- * project alone does not select `.ts`, because that would outdate the scripts of earlier releases.
+ * project alone does not select `.ts`, because that would outdate existing scripts.
  * Without a tsconfig it returns `withoutConfig`.
  */
 export function moduleExtension(path: string, withoutConfig: ".ts" | ".js" = ".ts"): ".ts" | ".js" {

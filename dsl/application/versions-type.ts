@@ -195,8 +195,8 @@ export type DeviceOfAll<Versions, CurrentDevice> = Versions extends readonly [
  * There are two exceptions:
  *
  * - If the two types are equivalent, or the current version declares no inputs, nothing is added.
- * - If the current version has only dropped inputs, those are optional, since programs for release
- *   0.2 start sessions without them.
+ * - If the current version has only dropped inputs, those are optional, since a new session does
+ *   not read them.
  */
 type AddedInputs<Earlier, CurrentDevice> =
   Fits<Earlier, CurrentDevice> extends false

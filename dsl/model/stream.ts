@@ -4,8 +4,7 @@
 export const UNTIL_CANCELLED = 2 ** 32;
 
 /**
- * Used by generated scripts: marks the segments of a bounded loop. It is a function so that version
- * 0.4, which would run the loop by the rules of a stream, fails to load the script.
+ * Used by generated scripts: marks the segments of a bounded loop.
  * @tier internal
  */
 export function boundedLoop<const Segments extends object>(

@@ -519,7 +519,7 @@ export interface Script {
   readonly abort: AbortEvent;
   /**
    * The version of the script format. In format 2, sessions parse their params and compare their
-   * results. The field is absent if devices that know only format 1 can run the same digest.
+   * results. The scripts of the built-in protocols have no such field.
    */
   readonly format?: 2;
   /** The schema of the session's params, if the choreography has one. */

@@ -17,8 +17,7 @@ export class WriteLock {
   }
 
   /**
-   * Runs `work` while holding the lock, or without it if the lock file is missing or unusable. A
-   * relay of version 0.3 creates no such file.
+   * Runs `work` while holding the lock, or without it if the lock file is missing or unusable.
    * @param work receives true if the lock is held
    * @throws Error that `isBusy` accepts, while another process holds the lock
    */

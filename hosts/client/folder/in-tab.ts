@@ -118,10 +118,6 @@ function sessionRemoval(key: string): FileChange {
   return (store) => [key, generationPath(key)].forEach((path) => removal(path)(store));
 }
 
-/**
- * Version 0.4 takes no generation. But it takes this file for an abandoned session, and deletes it
- * unless its own Web Lock is held. So it too supersedes a page that has lost its locks.
- */
 function generationPath(key: string): string {
   return `generation(${key})`;
 }
