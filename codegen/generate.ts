@@ -27,7 +27,14 @@ import { generatedFolder } from "./read/source.ts";
 import type { SourceChoreography } from "./read/choreography.ts";
 import { roleModulesOf } from "./role-modules.ts";
 import { declaringSources, importedChoreographies } from "./project/search.ts";
-import { explainedFileError, lookUp, makeFolder, onDisk, readSource } from "./files/text-file.ts";
+import {
+  explainedFileError,
+  lookUp,
+  makeFolder,
+  onDisk,
+  readSource,
+  requireText,
+} from "./files/text-file.ts";
 import { asInput, noteOutput } from "./files/inputs.ts";
 import { withResolvableImports } from "./project/turbopack.ts";
 import { warningsIn } from "./check/warnings.ts";
@@ -181,6 +188,9 @@ function compileAll(request: GenerationRequest): readonly Compiled[] {
     onFile?.(done, all.length);
     return compiledOf(source, taken);
   });
+  // The compiler finds nothing in a file that is not text. Refuse it, or its scripts would be removed.
+  for (const { path, source } of compiled.filter(isEmpty))
+    if (source.getFullText().includes("\0")) requireText(relative(cwd, path), cwd);
   const empty = compiled.find(isEmpty);
   if (isNamed && empty !== undefined) throw noChoreography(relative(cwd, empty.path));
   const compileExtra = (source: SourceFile): Compiled => {

@@ -22,6 +22,7 @@ import { wallClock } from "../../runtime/time/wall-clock.ts";
 import { between, portNumber } from "../flags/parsers.ts";
 import { untilInterrupted } from "../terminal/interrupt.ts";
 import { aligned } from "../terminal/table.ts";
+import { decodeText } from "../../codegen/files/decode-text.ts";
 
 interface RelayFlags {
   readonly host: string;
@@ -169,12 +170,12 @@ function addCredentialCommands(relay: Command, host: CommandHost): void {
 function readTlsFiles(
   { tlsCert, tlsKey }: RelayFlags,
   { cwd }: CommandHost,
-): { cert: Buffer; key: Buffer } | undefined {
-  const read = (flag: string, file: string | undefined): Buffer => {
+): { cert: string; key: string } | undefined {
+  const read = (flag: string, file: string | undefined): string => {
     if (file === undefined)
       throw invalid(`${flag} is missing`, "Pass both --tls-cert and --tls-key");
     try {
-      return readFileSync(resolve(cwd, file));
+      return decodeText(readFileSync(resolve(cwd, file)));
     } catch (error) {
       // Do not echo the argument if it looks like the private key itself, as PEM or base64.
       if (/-----|\n|^(?:LS0t|M[A-I])[A-Za-z\d+/= ]{50,}$/.test(file))

@@ -2,6 +2,7 @@
 import { createInterface } from "node:readline";
 import { ReadStream } from "node:tty";
 import { ProtocolError } from "../../dsl/errors/errors.ts";
+import { decodedInput } from "./decoded-input.ts";
 
 const CTRL_C = "\u0003";
 const BACKSPACE = "\b";
@@ -20,7 +21,7 @@ export class Keyboard {
 
   /** Reads the next line, or returns `undefined` at the end of the input. */
   async line(): Promise<string | undefined> {
-    this.#lines ??= createInterface({ input: this.#input })[Symbol.asyncIterator]();
+    this.#lines ??= createInterface({ input: decodedInput(this.#input) })[Symbol.asyncIterator]();
     const next = await this.#lines.next();
     return next.done === true ? undefined : next.value;
   }

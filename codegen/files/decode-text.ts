@@ -1,14 +1,9 @@
-/** Decodes UTF-8 or UTF-16, drops a byte order mark and turns every line end into LF. Also runs in browsers. */
-export function decodeText(bytes: Uint8Array, options: TextDecoderOptions = {}): string {
-  return new TextDecoder(encodingOf(bytes), options).decode(bytes).replaceAll(/\r\n?/g, "\n");
-}
+import { legacyHookDecode } from "@exodus/bytes/encoding-browser.js";
 
 /**
- * Detects the encoding from the first bytes. Without a byte order mark, UTF-16 is recognized by its
- * zero bytes, since all our formats start with ASCII.
+ * Decodes UTF-8, or UTF-16 with a byte order mark, as the WHATWG Encoding Standard's "decode" does,
+ * and turns every line end into LF. Also runs in browsers.
  */
-function encodingOf([first, second, third, fourth]: Uint8Array): string {
-  if ((first === 0xff && second === 0xfe) || (second === 0 && fourth === 0)) return "utf-16le";
-  if ((first === 0xfe && second === 0xff) || (first === 0 && third === 0)) return "utf-16be";
-  return "utf-8";
+export function decodeText(bytes: Uint8Array): string {
+  return legacyHookDecode(bytes).replaceAll(/\r\n?/g, "\n");
 }

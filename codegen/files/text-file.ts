@@ -2,6 +2,7 @@
  * Reads users' text files in UTF-8 or UTF-16 with any line ends, and reports the real cause if one
  * cannot be read.
  */
+import { isUtf8 } from "node:buffer";
 import { accessSync, constants, lstatSync, mkdirSync, readFileSync, statSync } from "node:fs";
 import { relative, resolve } from "node:path";
 import { isError } from "../../dsl/support/built-ins.ts";
@@ -58,16 +59,16 @@ export function readText(path: string): string | Fault {
   } catch (error) {
     return whyNoFile(path, todo) ?? fileFault(error);
   }
-  const loose = decodeText(bytes);
-  // Text has no NUL character. Zero bytes are normal in UTF-16, but binary data can look like it,
-  // so then the text must also start with ASCII.
-  const isBinary = loose.includes("\0") || (bytes.includes(0) && !/^[\s -~]|^$/.test(loose));
-  if (isBinary) return { what: "the file is not text", todo };
-  try {
-    return decodeText(bytes, { fatal: true });
-  } catch {
-    return { what: "the file is neither UTF-8 nor UTF-16", todo: "Save it as UTF-8" };
-  }
+  const text = decodeText(bytes);
+  if (text.includes("\0"))
+    return {
+      what: "the file is not text, or is UTF-16 without a byte order mark",
+      todo: "Name a text file, saved as UTF-8",
+    };
+  // Decoding replaces each malformed sequence, but a file can also contain that character itself.
+  if (text.includes("\uFFFD") && !isUtf8(bytes))
+    return { what: "the file has bytes that are not valid text", todo: "Save it as UTF-8" };
+  return text;
 }
 
 /**

@@ -60,7 +60,7 @@ export function tokensOf(text: string, file: string): readonly ScribbleToken[] {
  * none.
  */
 function skipFrom(text: string, at: number, placeAt: (at: number) => SourceLocation): number {
-  if (/\s/.test(text.charAt(at)) || (at === 0 && text.startsWith("\uFEFF"))) return at + 1;
+  if (/\s/.test(text.charAt(at))) return at + 1;
   const comment = comments.find(([opens]) => text.startsWith(opens, at));
   if (comment === undefined) return at;
   const [opens, closes] = comment;

@@ -220,9 +220,9 @@ export const poll = choreography("poll", { roles: { chair: one, clerk: one }, se
     code: "AURA1804",
     name: "no text",
     path: "noise.scr",
-    text: new Uint8Array([0xff, 0xfe, 0, 1]),
+    text: new Uint8Array([0x89, 0x50, 0, 1]),
     exit: 2,
-    says: "noise.scr:1:1: the file is not text. Name a text file that can be read. (AURA1804)",
+    says: "noise.scr:1:1: the file is not text, or is UTF-16 without a byte order mark. Name a text file, saved as UTF-8. (AURA1804)",
   },
   {
     code: "AURA1805",

@@ -1,7 +1,9 @@
 /** Files, flags and folders as users have them. */
 import { join } from "node:path";
+import { Readable } from "node:stream";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { readScenario } from "../../cli/loading/scenario-text.ts";
+import { Keyboard } from "../../cli/terminal/keyboard.ts";
 import manifest from "../../package.json" with { type: "json" };
 import { openSession } from "../../runtime/origin/new-session.ts";
 import { readOrigin } from "../../runtime/event/session.ts";
@@ -25,7 +27,6 @@ describe.each<[string, (text: string) => string | Uint8Array]>([
   ["a byte order mark", (text) => `\uFEFF${text}`],
   ["UTF-16LE", (text) => Buffer.from(`\uFEFF${text}`, "utf16le")],
   ["UTF-16BE", (text) => Buffer.from(`\uFEFF${text}`, "utf16le").swap16()],
-  ["unmarked UTF-16", (text) => Buffer.from(text, "utf16le")],
 ])("saved with %s", (_, saved) => {
   it("a choreography and its scripts are current", async () => {
     bench.write("poll.ts", rightSource);
@@ -45,6 +46,17 @@ describe.each<[string, (text: string) => string | Uint8Array]>([
     expect(await bench.aura("check", "p.NUSCR")).toMatchObject(done);
   });
 
+  it("standard input, such as a kit's words, gives the same lines", async () => {
+    const bytes = Buffer.from(saved("1. café\n2. zoo\n"));
+    // The chunks end inside a character.
+    const keyboard = new Keyboard(
+      Readable.from([bytes.subarray(0, 7), bytes.subarray(7)]),
+      () => {},
+    );
+    const lines = [await keyboard.line(), await keyboard.line(), await keyboard.line()];
+    expect(lines).toEqual(["1. café", "2. zoo", undefined]);
+  });
+
   it("a scenario and a package.json are read", async () => {
     bench.write("s.toml", saved(scenario));
     expect(readScenario("s.toml", bench.folder).name).toBe("café");
@@ -52,6 +64,24 @@ describe.each<[string, (text: string) => string | Uint8Array]>([
     expect(await bench.aura("new", "ask")).toMatchObject(done);
     expect(JSON.parse(bench.read("package.json"))).toMatchObject({ name: "café" });
   });
+});
+
+it("refuses UTF-16 without a byte order mark by name, and keeps the scripts", async () => {
+  bench.write("poll.ts", rightSource);
+  await bench.aura("generate", "poll.ts");
+  const scripts = bench.list("generated");
+  bench.write("poll.ts", Buffer.from(rightSource, "utf16le"));
+  bench.write("p.scr", Buffer.from(scribble, "utf16le"));
+  const cause = "the file is not text, or is UTF-16 without a byte order mark";
+  expect(await bench.aura("generate")).toMatchObject(refusal(`poll.ts: ${cause}`));
+  expect(await bench.aura("generate", "poll.ts")).toMatchObject(refusal(`poll.ts: ${cause}`));
+  expect(await bench.aura("import", "p.scr")).toMatchObject(refusal(`p.scr: ${cause}`));
+  expect(bench.list("generated")).toEqual(scripts);
+});
+
+it("reads a replacement character that a file contains", () => {
+  bench.write("s.toml", scenario.replace("é", "\uFFFD"));
+  expect(readScenario("s.toml", bench.folder).name).toBe("caf\uFFFD");
 });
 
 it("names the cause for a file that cannot be used", async () => {
