@@ -4,8 +4,8 @@ import { ProtocolError } from "../dsl/errors/errors.ts";
 /** The newest format that this release reads and writes. `docs/internals/formats.md` lists the formats. */
 export const FORMAT = 2;
 
-/** The release that a device, client or server advertises: 5 stands for version 0.5. Raise it with a feature that peers must ask for. */
-export const RELEASE = 5;
+/** The release that a device, client or server advertises: 6 stands for version 0.6. Raise it with a feature that peers must ask for. */
+export const RELEASE = 6;
 
 /** The session in which devices advertise their format: "format" in ASCII. Other session ids are hashes. */
 export const FORMAT_SESSION = "666f726d6174";

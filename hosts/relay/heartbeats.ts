@@ -8,8 +8,8 @@ import { systemEntropy } from "../../runtime/crypto/system-entropy.ts";
 import type { Database } from "./store/database.ts";
 
 /**
- * The prefix of a heartbeat. It reads as an empty account name, so version 0.2 finds no listener
- * for it.
+ * The prefix of a heartbeat. It reads as an empty account name, so it cannot be taken for a message
+ * to an account.
  */
 const PREFIX = " heartbeat ";
 const MAX_MISSED = 3;

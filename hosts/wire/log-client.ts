@@ -9,8 +9,7 @@ export type Lifetime = "retention" | "until-truncated" | "permanent";
 
 /**
  * The storage that an append may use. `headroom` is for a message that lets the client delete
- * others, and may take the account to twice its quota. A relay of version 0.3 or earlier has no
- * headroom.
+ * others, and may take the account to twice its quota.
  */
 export type Budget = "quota" | "headroom";
 
@@ -59,8 +58,7 @@ export interface LogClient extends Pick<RelayClient, "isConnected" | "topic" | "
   /** Deletes the messages up to and including `cursor`, except permanent ones. */
   readonly truncate: (channel: string, cursor: string) => Promise<void>;
   /**
-   * Deletes the `until-truncated` messages in a range. Only a reader whose cursor is in it sees a gap. A relay of version
-   * 0.3 or earlier deletes nothing.
+   * Deletes the `until-truncated` messages in a range. Only a reader whose cursor is in it sees a gap.
    */
   readonly erase: (channel: string, range: LogRange) => Promise<void>;
   /** Calls back after each (re)connection. Returns a function that unsubscribes. */

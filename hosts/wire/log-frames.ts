@@ -31,17 +31,16 @@ const notice = v.pipe(
 );
 /** The presence messages that the relay publishes on a listener's behalf. See `Notices`. */
 const notices = v.optional(v.object({ busy: notice, closed: notice, silent: notice }));
-/** The schema of an optional boolean field. Version 0.2 neither sends nor reads such fields. */
+/** The schema of an optional boolean field. */
 const flag = v.optional(v.boolean());
 const lifetime = v.picklist(["retention", "until-truncated", "permanent"]);
 /**
- * The schema of an append's `budget`, which says whether it may exceed the quota. Version 0.3
- * ignores it.
+ * The schema of an append's `budget`, which says whether it may exceed the quota.
  */
 const budget = v.optional(v.picklist(["quota", "headroom"]));
 /**
- * The schema of the range of messages that a `truncate` erases. Version 0.3 ignores it, so such a
- * frame has an empty `cursor`, which makes an old relay delete nothing.
+ * The schema of the range of messages that a `truncate` erases. Such a frame has an empty `cursor`,
+ * so that a relay that ignored the range would delete nothing.
  */
 const range = v.optional(v.object({ after: cursor, upTo: cursor }));
 
@@ -91,7 +90,7 @@ const serverFrame = v.variant("type", [
   // is arriving.
   v.object({ type: v.literal("pong"), isUnasked: flag }),
   // The relay's greeting. With `watches`, it publishes presence notices for its clients, and shows
-  // the progress of every long frame.
+  // the progress of every long frame. A device refuses a relay without it as outdated.
   v.object({ type: v.literal("welcome"), version: id, watches: flag }),
   v.object({ type: v.literal("peer") }),
 ]);
@@ -128,7 +127,7 @@ function read<Frame>(
   bytes: Uint8Array,
 ): Frame | undefined {
   try {
-    // Accept non-canonical CBOR, which earlier releases and Automerge sync servers write.
+    // Accept non-canonical CBOR, which Automerge sync servers and their clients write.
     return v.parse(schema, new CborReader(bytes, false).read(MAX_DEPTH));
   } catch {
     return undefined;

@@ -20,7 +20,7 @@ export type SkipKind = "counters" | "locks";
 
 /**
  * The amount by which one skip raises the floors. For counters it covers several of the largest
- * ranges. For locks it is small enough that voters of version 0.2 still vote for the next token.
+ * ranges. All devices must use the same amounts.
  */
 export const SKIP_SIZE: Readonly<Record<SkipKind, number>> = {
   counters: 10_000_000,

@@ -26,7 +26,6 @@ export interface LockParams {
   readonly majority?: boolean | undefined;
   /**
    * The requester expects no rival for the lock, so the voters answer its first try at once.
-   * Devices of version 0.2 refuse this.
    */
   readonly uncontended?: boolean | undefined;
 }

@@ -20,7 +20,7 @@ import { fits } from "../../runtime/schema.ts";
 import type { AccountRecovery } from "./context.ts";
 import { GuardianApproval, approval } from "./events.ts";
 import { recentSessions } from "../../runtime/ledger/live.ts";
-import { supportsFormat } from "../../runtime/ledger/format-support.ts";
+import { formatOf } from "../../runtime/ledger/format-support.ts";
 import type { Session } from "../../runtime/event/session.ts";
 import { abortsShowNoVeto } from "../../runtime/session/role/abort-reasons.ts";
 
@@ -129,10 +129,9 @@ export function otherAttempts(
         status === "Aborted" &&
         approved.length >= threshold &&
         abortedBy("owner").size > 0 &&
-        // Guardians on an older release (data format 1) treat every abort by an old device as a
-        // veto. All guardians must compute the same cooldown and number of vetoes, so timeouts and
-        // withdrawals are excused only if all support format 2.
-        !(supportsFormat(ledger, guardians, 2) && endedWithoutVeto(ledger, other)),
+        // All guardians must compute the same cooldown and number of vetoes. Version 0.5 excuses a
+        // timeout or a withdrawal only once every guardian has advertised format 2.
+        !(guardians.every((one) => formatOf(ledger, one) >= 2) && endedWithoutVeto(ledger, other)),
     };
   });
 }

@@ -11,7 +11,7 @@ const name = "bytes-signing";
 
 /**
  * The signing protocol under a separate name, which the session id covers. So no handler of
- * statements, such as that of version 0.4, is ever invited to it. It has the params of a statement,
+ * statements is ever invited to it. It has the params of a statement,
  * of which only `message` is signed.
  */
 export const bytesSigning: SigningProtocol = Object.freeze({

@@ -1,7 +1,7 @@
 /**
- * Encodes the threshold keys that a session's opening record pins. Released devices refuse an origin
+ * Encodes the threshold keys that a session's opening record pins. Version 0.5 refuses an origin
  * with an unknown field, and with it all later events of its author. The keys therefore travel in the
- * origin's `nonce`, which those devices hash without reading it.
+ * origin's `nonce`.
  */
 import type { PublicPackage } from "../../dsl/model/keys.ts";
 import { present } from "../../dsl/support/defined-fields.ts";

@@ -102,6 +102,13 @@ export class AuthorChains {
     return [...(this.#ends.get(author)?.open ?? [])];
   }
 
+  /** Whether the author has events, and the predecessor of each has arrived. */
+  isWhole(author: string): boolean {
+    this.#recomputeStale();
+    const ends = this.#ends.get(author);
+    return ends !== undefined && ends.open.size > 0 && ends.missingPredecessors.size === 0;
+  }
+
   /**
    * Returns the length of the chain that ends at each hash. A shared prefix is walked only once.
    */

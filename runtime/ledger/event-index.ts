@@ -169,6 +169,10 @@ export class EventIndex {
     return rankedEnds(this.#chains.endsLongestFirst(author), (hash) => this.find(hash));
   }
 
+  hasWholeChain(author: string): boolean {
+    return this.#chains.isWhole(author);
+  }
+
   /** Whether the event is unknown here: it is not admitted, pending, dropped or expired. */
   lacks(hash: string): boolean {
     return !this.#has(hash) && !this.#pending.has(hash);

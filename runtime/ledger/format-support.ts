@@ -1,21 +1,19 @@
 /**
- * Tracks which format (version of the wire and storage formats) each device of an account supports,
- * so that no device writes what a peer cannot read.
+ * Tracks which format and release each device of an account runs, and refuses a device that is older
+ * than version 0.5.
  *
- * A device advertises its format with one signed event in a reserved session. A format 1 device
- * treats that as a step of a session that nobody opened: it stores and forwards the event, computes
- * the same state hash, and never compacts it. From version 0.5 on, the event's payload also names the
- * device's release, for features that need no new format. Earlier releases ignore the payload.
+ * A device advertises both with a signed event in a reserved session, before it writes anything else,
+ * and again after each upgrade. The handshake between devices shows no release, and an upgrade is
+ * learned only from the ledger, so events are replicated with a device of any age.
  *
- * Advertisements reach replicas at different times. Use them to decide what to write, never to
- * judge a peer's event.
+ * Advertisements reach replicas at different times. Use them to decide what to start, never to judge
+ * a peer's event, and wait `UPGRADE_WAIT` before you refuse a device.
  */
 import { ProtocolError } from "../../dsl/errors/errors.ts";
 import type { ErrorPlace } from "../../dsl/errors/errors.ts";
 import type { Device } from "../event/device.ts";
 import { signEvent } from "../event/envelope.ts";
-import type { EventBody } from "../event/envelope.ts";
-import type { Session } from "../event/session.ts";
+import type { EventBody, SignedEvent } from "../event/envelope.ts";
 import type { Ledger } from "./ledger.ts";
 import { FORMAT, FORMAT_SESSION, RELEASE } from "../format.ts";
 import { isKitId } from "../account/kit.ts";
@@ -25,12 +23,14 @@ export { FORMAT_SESSION };
 /** The event type of an advertisement. */
 const TYPE = "SupportFormat";
 
-/**
- * The step name of an advertisement that signals that its device can read `SessionComputed`
- * records. Version 0.2 advertises under the step {@link TYPE}. Its devices read only an
- * advertisement's type and its iteration, which holds the format number, so they understand both.
- */
+/** The step of a device's first advertisement. Version 0.5 writes `SessionComputed` records only to peers that have one. */
 const WITH_COMPUTED = "SupportFormat.computed";
+
+/** The oldest release that a peer may run. */
+export const OLDEST_RELEASE = 5;
+
+/** Epochs to wait for the advertisement of a device that may have just been upgraded, or be connecting. */
+export const UPGRADE_WAIT = 30;
 
 const singleProcessLedgers = new WeakSet<Ledger>();
 
@@ -48,77 +48,49 @@ function isAlwaysCurrent(ledger: Ledger, device: string): boolean {
 /** The newest format that the device has advertised to this replica; 1 if it has advertised none. */
 export function formatOf(ledger: Ledger, device: string): number {
   if (isAlwaysCurrent(ledger, device)) return FORMAT;
-  return ledger
-    .events({ session: FORMAT_SESSION, type: TYPE, authors: [device] })
-    .reduce((newest, { iteration }) => Math.max(newest, iteration), 1);
+  return advertisementsOf(ledger, device).reduce(
+    (newest, { iteration }) => Math.max(newest, iteration),
+    1,
+  );
 }
 
-/**
- * Whether the device is assumed to read `SessionComputed` records, which carry hashes of locally
- * computed values. True if it has advertised that it can, or has advertised nothing yet.
- */
-export function mayReadComputed(ledger: Ledger, device: string): boolean {
-  const steps = advertisedSteps(ledger, device);
-  return steps.length === 0 || steps.includes(WITH_COMPUTED);
+function advertisementsOf(ledger: Ledger, device: string): readonly SignedEvent[] {
+  return ledger.events({ session: FORMAT_SESSION, type: TYPE, authors: [device] });
 }
 
-/**
- * Whether all participants can read `SessionComputed` records. An older release's monitor would
- * report one as a violation.
- */
-export function allReadComputed(ledger: Ledger, { participants }: Session): boolean {
-  return Object.values(participants)
-    .flat()
-    .every((device) => mayReadComputed(ledger, device));
-}
-
-function advertisedSteps(ledger: Ledger, device: string): readonly string[] {
-  const events = ledger.events({ session: FORMAT_SESSION, type: TYPE, authors: [device] });
-  return events.map(({ step }) => step);
-}
-
-/** The newest release that the device has advertised to this replica, such as 5 for version 0.5; 0 for any earlier one. */
+/** The newest release that the device has advertised to this replica, such as 5 for version 0.5; 0 if it has advertised none. */
 export function releaseOf(ledger: Ledger, device: string): number {
   if (isAlwaysCurrent(ledger, device)) return RELEASE;
-  return ledger
-    .events({ session: FORMAT_SESSION, type: TYPE, authors: [device] })
-    .reduce((newest, { payload }) => Math.max(newest, releaseIn(payload)), 0);
+  return advertisementsOf(ledger, device).reduce(
+    (newest, { payload }) => Math.max(newest, releaseIn(payload)),
+    0,
+  );
 }
 
-/** Ignores other fields, which a later release may add. */
+/** Versions 0.2 to 0.4 stored an empty payload. Other fields, which a later release may add, are ignored. */
 function releaseIn(payload: unknown): number {
   const hasRelease = typeof payload === "object" && payload !== null && "release" in payload;
   return hasRelease && typeof payload.release === "number" ? payload.release : 0;
 }
 
-/** Whether all these devices have advertised `format` or a later one. */
-export function supportsFormat(
-  ledger: Ledger,
-  devices: readonly string[],
-  format: number,
-): boolean {
-  return devices.every((device) => formatOf(ledger, device) >= format);
-}
-
 /**
- * Requires that all these devices support `format`.
- *
- * @param feature the subject of the message, for example "removing a lost device"
- * @throws ProtocolError `Outdated`, with the devices to upgrade in `missing`. Nobody is blamed
+ * Whether the ledger shows that a member last ran a version before 0.5: its advertisements name no
+ * release, or it has events and none of them is an advertisement. So a device that has just joined,
+ * or whose advertisement is still on its way, is not outdated.
  */
-export function requireFormat(
-  ledger: Ledger,
-  devices: readonly string[],
-  format: number,
-  feature: string,
-  where: ErrorPlace = {},
-): void {
-  const missing = [...new Set(devices)].filter((device) => formatOf(ledger, device) < format);
-  if (missing.length > 0) throw outdatedError(`${feature} needs format ${format}`, missing, where);
+export function isOutdated(ledger: Ledger, device: string): boolean {
+  if (releaseOf(ledger, device) >= OLDEST_RELEASE || ledger.state.member(device) === undefined)
+    return false;
+  return formatOf(ledger, device) > 1 || ledger.hasWholeChain?.(device) === true;
+}
+
+/** Returns those of the devices that are {@link isOutdated outdated}, each once. */
+export function outdatedAmong(ledger: Ledger, devices: readonly string[]): readonly string[] {
+  return [...new Set(devices)].filter((device) => isOutdated(ledger, device));
 }
 
 /**
- * Requires that all these devices run `release` or a later one.
+ * Requires that all these devices have advertised `release` or a later one.
  *
  * @param feature the subject of the message, for example "signing bytes"
  * @throws ProtocolError `Outdated`, with the devices to upgrade in `missing`. Nobody is blamed
@@ -131,17 +103,25 @@ export function requireRelease(
   where: ErrorPlace = {},
 ): void {
   const missing = [...new Set(devices)].filter((device) => releaseOf(ledger, device) < release);
-  if (missing.length > 0)
-    throw outdatedError(`${feature} needs version 0.${release}`, missing, where);
+  if (missing.length > 0) throw outdatedError(feature, missing, where, release);
 }
 
-function outdatedError(need: string, missing: readonly string[], where: ErrorPlace): ProtocolError {
+/**
+ * Builds the refusal of devices that have not advertised `release`.
+ * @param feature the subject of the message, for example "signing bytes"
+ */
+export function outdatedError(
+  feature: string,
+  missing: readonly string[],
+  where: ErrorPlace = {},
+  release: number = OLDEST_RELEASE,
+): ProtocolError {
   const names = missing.join(", ");
   const [has, it] = missing.length === 1 ? ["has", "it"] : ["have", "them"];
   return new ProtocolError({
     code: "Outdated",
-    what: `${need}, which ${names} ${has} not advertised`,
-    todo: `Upgrade aura-choreography on ${names}, bring ${it} online once, and try again`,
+    what: `${feature} needs version 0.${release} or later, which ${names} ${has} not advertised`,
+    todo: `Upgrade aura-choreography on ${names}, bring ${it} online once, and try again. Remove a member that cannot be upgraded from the account, with Home.lost if it is a device`,
     where,
     missing,
   });
@@ -167,9 +147,8 @@ function tryToAdvertise({ id, signing }: Device, ledger: Ledger): boolean {
   const member = ledger.state.member(id);
   if (member === undefined) return false;
   if (formatOf(ledger, id) >= FORMAT && releaseOf(ledger, id) >= RELEASE) return true;
-  // Earlier releases look for the step `WITH_COMPUTED`. Once that is filled, another payload in it
-  // would be an equivocation.
-  const isFilled = advertisedSteps(ledger, id).includes(WITH_COMPUTED);
+  // A second payload under one step would be an equivocation.
+  const isFilled = advertisementsOf(ledger, id).some(({ step }) => step === WITH_COMPUTED);
   const [previous] = ledger.ends(id);
   const body: EventBody = {
     version: 1,

@@ -45,6 +45,8 @@ export interface Ledger {
   hasExpired?(id: string): boolean;
   /** @internal Whether the event has never arrived. One that was compacted or has expired is not lacking. */
   lacks?(hash: string): boolean;
+  /** @internal Whether the author has events here, and no predecessor of one of them is lacking. */
+  hasWholeChain?(author: string): boolean;
   /**
    * @internal Present on a ledger that defers the sync of its peers' events. Makes them durable, as
    * is due before the application acts on them.

@@ -196,6 +196,11 @@ export class MemoryLedger implements Ledger {
     return this.index.ends(author);
   }
 
+  /** @internal */
+  hasWholeChain(author: string): boolean {
+    return this.index.hasWholeChain(author);
+  }
+
   equivocation(slot: Slot): readonly string[] {
     return this.index
       .sessionFor({ session: slot.session, step: slot.step, iteration: slot.iteration })

@@ -5,7 +5,6 @@
  * safe, so devices that ignore them cause no split.
  */
 import { peerText } from "../event/peer-text.ts";
-import { formatOf } from "../ledger/format-support.ts";
 import type { Ledger } from "../ledger/ledger.ts";
 import { noteType } from "../ledger/notes.ts";
 import { factsIn } from "./propose.ts";
@@ -109,13 +108,13 @@ export function reasonsFor(ledger: Ledger, event: string, devices: readonly stri
 
 /**
  * Returns the voters who have agreed anew to a change that was withdrawn and then proposed again in
- * `event`. A device on ledger format 1 writes no such note, so it is always included.
+ * `event`.
  */
 export function agreedAgain(ledger: Ledger, event: string): readonly string[] {
   const notes = renewals.read(ledger).filter(({ payload }) => payload.event === event);
   return ledger.state.constitution.voters
     .map(({ id }) => id)
-    .filter((id) => formatOf(ledger, id) < 2 || notes.some(({ author }) => author === id));
+    .filter((id) => notes.some(({ author }) => author === id));
 }
 
 /** The voters who have not agreed to the constitution with this hash. */

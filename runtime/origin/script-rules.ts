@@ -5,6 +5,9 @@
 import type { PayloadSchema } from "../../dsl/model/event.ts";
 import type { Script } from "../../dsl/projection/script.ts";
 import { EVENT_LIMITS } from "../event/envelope.ts";
+import type { Session } from "../event/session.ts";
+import { formatOf, outdatedAmong } from "../ledger/format-support.ts";
+import type { Ledger } from "../ledger/ledger.ts";
 import type { Task } from "../task.ts";
 import { outgoing, outgoingTask } from "../value/outgoing.ts";
 import type { Outgoing, Sending } from "../value/outgoing.ts";
@@ -89,6 +92,24 @@ const builtInRules: ScriptRules = {
   joinsCompleted: false,
   lendsShares: false,
 };
+
+/**
+ * Returns the other participants whose release is too old to run a session of this script. The built-in
+ * protocols, which have no `format`, are the same in every release, so their callers choose. A device
+ * that uses no `DeviceAgent` never advertises, so one without an advertisement counts only in a
+ * session of version 0.1, the only kind that such a version can run.
+ */
+export function outdatedPlayers(
+  ledger: Ledger,
+  script: Script,
+  { participants }: Pick<Session, "participants">,
+  self: string,
+): readonly string[] {
+  if (script.format === undefined) return [];
+  return outdatedAmong(ledger, Object.values(participants).flat()).filter(
+    (id) => id !== self && (rulesFor(script) === builtInRules || formatOf(ledger, id) > 1),
+  );
+}
 
 /** The choice depends only on the script, so all participants make the same one. */
 export function rulesFor(script: Pick<Script, "digest" | "legacyDigest" | "format">): ScriptRules {

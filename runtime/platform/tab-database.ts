@@ -68,7 +68,7 @@ export class TabDatabase {
   #connection: IDBDatabase | undefined;
   /** True after the first transaction. If the database is missing later, it has been deleted. */
   #hasExisted = false;
-  /** This page's generation. It is stored as a file, which earlier releases can read. */
+  /** This page's generation. It is stored as a file, so that the IndexedDB version stays 1. */
   #generation: FilePart | undefined;
   /** Set if the storage was too full for a new generation. The page may then only read. */
   #quotaError: Error | undefined;

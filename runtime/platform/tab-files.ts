@@ -115,8 +115,7 @@ function databaseName(name: string): string {
 }
 
 /**
- * Version 0.4 takes no generation. But it deletes the ledger's temporary files when it opens a
- * device, so with this path it supersedes a page too.
+ * The file in which a device's generation is stored. Version 0.5 uses the same path.
  */
 function generationPath(name: string): string {
   return `${name}/ledger/generation${TEMPORARY}`;

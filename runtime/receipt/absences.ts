@@ -2,7 +2,7 @@
  * Adds warnings (`doubts`) to the receipt of a completed session in which some participants did not
  * complete. A session can complete without the members of a family, a role with several devices.
  * Its opener chooses which roles are families, and so could complete a session that the others
- * never agreed to. Earlier releases reject a receipt with unknown warnings, so these are added when
+ * never agreed to. A receipt's warnings are part of its stored format, so these are added when
  * a receipt is checked, and not when it is made.
  */
 import { abortedStep, completedStep } from "../event/record.ts";

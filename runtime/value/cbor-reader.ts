@@ -74,7 +74,7 @@ export class CborReader {
     if (major === SIMPLE) return this.#simple(minor);
     const argument = this.#argument(major, minor);
     if (major === TAG && this.#isStrict) {
-      // Released versions accept a tag number beyond the safe range as an integer. Keep that,
+      // Stored events and version 0.5 take a tag number beyond the safe range as an integer. Keep that,
       // because all replicas must agree.
       if (typeof argument === "bigint") return argument;
       throw new Error("a tag is not read");

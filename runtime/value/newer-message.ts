@@ -1,5 +1,5 @@
 /**
- * Detects that an unreadable CBOR message comes from a newer version. Format 1 readers reject
+ * Detects that an unreadable CBOR message comes from a newer version. Readers reject
  * unknown fields, so a message has no `version` field until its layout changes. Every later layout
  * is a map with that field.
  */

@@ -1,6 +1,7 @@
 /** A recovery kit for an account that version 0.4.0 has stored. */
 import { expect, it } from "vitest";
 import { signatures } from "../../runtime/crypto/signature.ts";
+import { UPGRADE_WAIT } from "../../runtime/ledger/format-support.ts";
 import { lose, makeKit, recoverWith } from "../hosts/device/kits/scene.ts";
 import { loadWorld } from "./tools/stored-world.ts";
 
@@ -11,7 +12,7 @@ it("names the device to upgrade, and then recovers the account from a kit", asyn
   const laptop = await world.open("laptop");
   await world.open("phone");
   await world.settle();
-  await expect(world.run(laptop.makeRecoveryKit(), 1)).rejects.toMatchObject({
+  await expect(world.run(laptop.makeRecoveryKit(), UPGRADE_WAIT + 1)).rejects.toMatchObject({
     code: "Outdated",
     missing: ["tablet"],
   });

@@ -7,7 +7,7 @@ import { RelaySocket } from "../../hosts/device/transport/automerge/relay-socket
 import { startRelay } from "../../hosts/relay/server.ts";
 import { accessToLedger } from "../../cli/loading/ledger-keys.ts";
 import { accepted } from "../../dsl/index.ts";
-import { supportsFormat } from "../../runtime/ledger/format-support.ts";
+import { outdatedAmong } from "../../runtime/ledger/format-support.ts";
 import { FORMAT } from "../../runtime/format.ts";
 import { checkReceipt, toHex, wallClock } from "../../runtime/index.ts";
 import type { TimeSource } from "../../runtime/index.ts";
@@ -68,7 +68,7 @@ it.each(formats)("format %i opens whole, derives, signs and votes", async (forma
   const laptop = await Home.open({ ...common, folder: join(folder, "laptop") });
   onTestFinished(() => laptop.close());
   await expect.poll(() => phone.network.connected).toEqual(["laptop"]);
-  await expect.poll(() => supportsFormat(account.agent.ledger, both, FORMAT)).toBe(true);
+  await expect.poll(() => outdatedAmong(account.agent.ledger, both)).toEqual([]);
 
   expect(toHex((await account.derive(expected.request, both)).secretKey)).toBe(expected.derivedKey);
   const signed = await account.sign({

@@ -1,13 +1,11 @@
-/** Devices advertise their format, and features wait for the devices that they need. */
+/** Devices advertise their release, and features wait for the devices that they need. */
 import { expect, it } from "vitest";
 import {
   FORMAT_SESSION,
   formatOf,
-  mayReadComputed,
+  outdatedAmong,
   releaseOf,
-  requireFormat,
   requireRelease,
-  supportsFormat,
 } from "../../runtime/ledger/format-support.ts";
 import { signEvent } from "../../runtime/event/envelope.ts";
 import { FORMAT } from "../../runtime/format.ts";
@@ -37,12 +35,11 @@ function startOn(ledger: MemoryLedger, device: Device): DeviceAgent {
 it("names the devices to upgrade until they have advertised", () => {
   const ledger = new MemoryLedger(roster);
   startOn(ledger, laptop);
-  expect(supportsFormat(ledger, both, FORMAT)).toBe(false);
-  expect(() => requireFormat(ledger, both, FORMAT, "this")).toThrow(
+  expect(() => requireRelease(ledger, both, 6, "this")).toThrow(
     expect.objectContaining({ code: "Outdated", missing: ["phone"], blamed: [] }),
   );
   startOn(ledger, phone);
-  expect(supportsFormat(ledger, both, FORMAT)).toBe(true);
+  expect(() => requireRelease(ledger, both, 6, "this")).not.toThrow();
 });
 
 it("advertises once, and opens no session", () => {
@@ -53,29 +50,55 @@ it("advertises once, and opens no session", () => {
   expect(ledger.state.sessions()).toEqual([]);
 });
 
-it("names a device of 0.4 until it upgrades, which is no equivocation", () => {
+it.each([
+  ["0.2", "SupportFormat", {}, ["phone"]],
+  ["0.4", "SupportFormat.computed", {}, ["phone"]],
+  ["0.5", "SupportFormat.computed", { release: 5 }, []],
+])("knows a device of %s, whose upgrade is no equivocation", (_, step, payload, outdated) => {
   const ledger = new MemoryLedger(roster);
-  const slot = { session: FORMAT_SESSION, step: "SupportFormat.computed", iteration: 2 };
-  const first = { version: 1, nonce: 0, parents: [], epoch: 0, payload: {} } as const;
+  const slot = { session: FORMAT_SESSION, step, iteration: 2 };
+  const first = { version: 1, nonce: 0, parents: [], epoch: 0, payload } as const;
   const body = { ...slot, ...first, account: ledger.account, type: "SupportFormat" };
   const author = { author: "phone", authorization: { kind: "device" } } as const;
   ledger.append(signEvent({ ...body, ...author }, phone.signing.secretKey).bytes);
   startOn(ledger, laptop);
-  expect(() => requireRelease(ledger, both, 5, "this")).toThrow(
+  expect(outdatedAmong(ledger, both)).toEqual(outdated);
+  expect(() => requireRelease(ledger, both, 6, "this")).toThrow(
     expect.objectContaining({
       code: "Outdated",
-      what: "this needs version 0.5, which phone has not advertised",
+      what: "this needs version 0.6 or later, which phone has not advertised",
       missing: ["phone"],
       blamed: [],
     }),
   );
   startOn(ledger, phone);
   startOn(ledger, phone);
-  expect(both.map((id) => releaseOf(ledger, id))).toEqual([5, 5]);
-  // Version 0.4 has the same function.
-  expect(both.map((id) => mayReadComputed(ledger, id))).toEqual([true, true]);
+  expect(both.map((id) => releaseOf(ledger, id))).toEqual([6, 6]);
+  expect(outdatedAmong(ledger, both)).toEqual([]);
   const events = ledger.events({ session: FORMAT_SESSION });
   expect(events.map((event) => ledger.equivocation(event))).toEqual([[], [], []]);
+  // Version 0.5 waits for this step.
+  const computed = events.filter((event) => event.step === "SupportFormat.computed");
+  expect(computed.map((event) => event.author).toSorted()).toEqual(both);
+});
+
+const release = (ledger: MemoryLedger) =>
+  factEvent(ledger, phone, "ReleaseOperationLock", { operation: "a", token: 1 }, 0).bytes;
+
+it("knows a device of 0.1 by a history without an advertisement", () => {
+  const ledger = new MemoryLedger(roster);
+  expect(outdatedAmong(ledger, both)).toEqual([]);
+  ledger.append(release(ledger));
+  expect(outdatedAmong(ledger, both)).toEqual(["phone"]);
+  startOn(ledger, phone);
+  expect(outdatedAmong(ledger, both)).toEqual([]);
+});
+
+it("does not refuse a device whose advertisement was overtaken", () => {
+  const [own, other] = [new MemoryLedger(roster), new MemoryLedger(roster)];
+  startOn(own, phone);
+  expect(other.append(release(own)).status).toBe("admitted");
+  expect(outdatedAmong(other, both)).toEqual([]);
 });
 
 it("advertises later if the disk was full", () => {
@@ -104,5 +127,5 @@ it("knows at once that local and simulated devices are current", () => {
   const devices = [...localAgents(...both), ...world.addAccountWithDevices(both)];
   world.crash("phone");
   world.restart("phone");
-  for (const { ledger } of devices) expect(supportsFormat(ledger, both, FORMAT)).toBe(true);
+  for (const { ledger } of devices) expect(both.map((id) => releaseOf(ledger, id))).toEqual([6, 6]);
 });

@@ -9,6 +9,7 @@ import type { Protocol } from "../../../dsl/application/protocol.ts";
 import type { Participants } from "../../../dsl/model/role.ts";
 import type { KeptShares } from "../../../protocols/index.ts";
 import type { AccountKeeper, DeviceAgent, Invitation } from "../../../runtime/index.ts";
+import { isOutdated } from "../../../runtime/ledger/format-support.ts";
 import { answerInvitations } from "../../../runtime/session/open/answer-invitations.ts";
 import { anySignal } from "../../../runtime/time/signals.ts";
 import type { AccountKeys } from "./keys.ts";
@@ -88,13 +89,13 @@ export function readOnly<Context extends AccountContext>(context: Context): Cont
 
 /**
  * Returns the ids of the online members, including this device. Without the `connected` option, all
- * members count as online.
+ * members count as online. One that is older than version 0.5 never does.
  */
 export function onlineMembers({ ledger, device, connected }: AccountContext): readonly string[] {
   const peers = connected?.();
   return liveMembers(ledger)
     .map(({ id }) => id)
-    .filter((id) => id === device.id || (peers?.includes(id) ?? true));
+    .filter((id) => id === device.id || ((peers?.includes(id) ?? true) && !isOutdated(ledger, id)));
 }
 
 /**

@@ -63,6 +63,7 @@ import type {
   SignedStatement,
 } from "./options.ts";
 import { checkPolicy } from "./policy.ts";
+import { reportOutdatedMembers, requireVotes } from "./outdated.ts";
 import { Reconciler } from "./reconcile.ts";
 import { requireStanding, whileMember } from "./refusal.ts";
 import { membershipOf } from "./standing.ts";
@@ -86,6 +87,7 @@ type Parts = KeyContext & {
   readonly outcomes: Recoveries["outcomes"];
   /** Cancels a sponsor's run as soon as it cannot succeed. */
   readonly supervise: Recoveries["supervise"];
+  readonly requireCurrentRecoverers: Sponsor["requireCurrent"];
   /** The symmetric keys that encrypt the account's data. */
   readonly dataKeys: DataKeys;
   /** Encrypts the data keys to each device, and rotates them. */
@@ -196,14 +198,15 @@ export class AccountDevice {
     this.#recoveries = new Recoveries(this.#context, this.#keyChanges.resharings, rewrap);
     const { outcomes } = this.#recoveries;
     const supervise = this.#recoveries.supervise.bind(this.#recoveries);
+    this.#sponsor = new Sponsor(this.#context, this.#recoveries);
     internalsByDevice.set(this, {
       ...this.#context,
       dataKeys: rewrap.keys,
       rewrap,
       outcomes,
       supervise,
+      requireCurrentRecoverers: this.#sponsor.requireCurrent.bind(this.#sponsor),
     });
-    this.#sponsor = new Sponsor(this.#context, this.#recoveries);
   }
 
   /** Returns the records from which this device's standing follows. */
@@ -299,7 +302,8 @@ export class AccountDevice {
   }
 
   /** Proposes a change of members or keys, and resolves with the new constitution once a quorum has voted for it. */
-  change(change: ConstitutionChange): Promise<Constitution> {
+  async change(change: ConstitutionChange): Promise<Constitution> {
+    await requireVotes(this.#context, "the change", undefined);
     return this.keeper.change(change);
   }
 
@@ -517,6 +521,7 @@ function startUpkeep(context: KeyContext): void {
     });
   }
   keys.eraseSupersededShares(onError);
+  reportOutdatedMembers(context);
   startRetention(context);
   // Keep counter values and lock tokens from repeating after a restore or a recovery.
   startHighMarks(context);

@@ -4,6 +4,12 @@
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { ProtocolErrorCode } from "../../../dsl/errors/errors.ts";
 import type { KeyShare } from "../../../protocols/index.ts";
+import {
+  UPGRADE_WAIT,
+  isOutdated,
+  outdatedAmong,
+  outdatedError,
+} from "../../../runtime/ledger/format-support.ts";
 import { PEER_WAIT } from "./calls.ts";
 import type { Call } from "./calls.ts";
 import { onlineMembers } from "./context.ts";
@@ -12,8 +18,33 @@ import { ifDeviceIsLost, kitWithKeysOr } from "./advice.ts";
 import { guardiansOf } from "./sharing.ts";
 
 /**
+ * Returns the devices without the outdated ones. Unless `needed` of the others are online, it first
+ * gives upgrades time to arrive.
+ * @param pace above 1, offline devices count too, since they have time to come online
+ * @throws ProtocolError `Outdated` if the call needs an outdated device
+ */
+export async function withoutOutdated(
+  context: AccountContext,
+  call: Call,
+  devices: readonly string[],
+  needed: number,
+  pace: number = 1,
+): Promise<readonly string[]> {
+  const outdated = (): readonly string[] => outdatedAmong(context.ledger, devices);
+  const current = (): string[] => devices.filter((id) => !isOutdated(context.ledger, id));
+  const offline = (): string[] => current().filter((id) => !onlineMembers(context).includes(id));
+  const isReady = (): boolean =>
+    outdated().length === 0 || current().length - offline().length >= needed;
+  if (await call.waitFor(isReady, UPGRADE_WAIT, outdated)) return current();
+  const areEnough = current().length >= needed;
+  if (areEnough && pace > 1) return current();
+  const { what, where } = call.about(areEnough ? `without ${offline().join(", ")} online` : "");
+  throw outdatedError(what.trimEnd(), outdated(), where);
+}
+
+/**
  * Waits until `needed` of the devices are online, and returns those that are. On timeout, it throws
- * a `NoQuorum` error with the given `code`.
+ * a `NoQuorum` error with the given `code`, or `Outdated`.
  */
 export async function findOnline(
   context: AccountContext,
@@ -24,6 +55,7 @@ export async function findOnline(
 ): Promise<readonly string[]> {
   const online = (): string[] => devices.filter((id) => onlineMembers(context).includes(id));
   const offline = (): string[] => devices.filter((id) => !online().includes(id));
+  await withoutOutdated(context, call, devices, needed);
   if (await call.waitFor(() => online().length >= needed, PEER_WAIT, offline)) return online();
   throw noQuorumError(context, call, code, offline(), needed);
 }
@@ -85,5 +117,7 @@ export async function helpersFor(
   const { threshold } = share.publicPackage;
   if (threshold === 1) return [context.device.id];
   const holders = remainingHolders(context, call, share);
-  return pace > 1 ? holders : findOnline(context, call, holders, threshold);
+  return pace > 1
+    ? withoutOutdated(context, call, holders, threshold, pace)
+    : findOnline(context, call, holders, threshold);
 }

@@ -44,12 +44,12 @@ export interface Policy {
   readonly derive?: (derivation: Derivation, asking: Asking) => Awaitable<boolean | Verdict>;
   /**
    * Whether to generate or reshare one key among these members. With `keyChange`, it is asked only on a guardian, when
-   * the guardians reshare among themselves, and for a proposer that has not upgraded.
+   * the guardians reshare among themselves, and for a proposer that has published no plan.
    */
   readonly reshare?: (resharing: KeySharing, asking: Asking) => Awaitable<boolean | Verdict>;
   /**
    * The single question for `makeKey`, `replaceKey`, `reshare`, `removeDevice` and `entrust`. Without it, and for a
-   * proposer that has not upgraded, `reshare` and `change` are asked instead.
+   * proposer that has published no plan, `reshare` and `change` are asked instead.
    */
   readonly keyChange?: (change: KeyChange, asking: Asking) => Awaitable<boolean | Verdict>;
   /** Whether to help sign a statement that another device proposes. */

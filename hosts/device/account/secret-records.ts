@@ -16,7 +16,7 @@ export interface SecretRecords {
   /**
    * Announces that the author's release handles `replaceKey` fully: it stops using the data keys
    * that were escrowed to the replaced threshold key, and can follow a recovery that uses such a
-   * key. Version 0.2 does neither.
+   * key. Version 0.5 waits for this record.
    */
   readonly RetiresReplacedKeys: Readonly<Record<string, never>>;
   /** The author's long-term HPKE public key. */

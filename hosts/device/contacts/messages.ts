@@ -77,7 +77,7 @@ export interface ReceivedRequest extends EventRequest {
   readonly from: Card;
   /**
    * True if no other party can have made the request. All parties have the session's key, and
-   * releases up to 0.4 do not sign requests.
+   * the requests that versions up to 0.4 left in an inbox are unsigned.
    */
   readonly isAuthentic: boolean;
 }
@@ -144,8 +144,7 @@ export async function writeMessage(
 }
 
 /**
- * Encodes a request for missing events. A release that predates requests reads it as a message
- * without events.
+ * Encodes a request for missing events.
  */
 export function writeRequest(charter: Charter, request: EventRequest, sender: Device): Uint8Array {
   const message = messageFields(charter, [], sender);

@@ -72,7 +72,7 @@ export function positionsLacking(
 /**
  * Returns the positions to retransmit unasked: the aborts, the opening, and a few small events
  * since the receiver's last event. This is for a receiver that cannot send requests, because it
- * lacks the invitation, has not joined, or runs version 0.2.
+ * lacks the invitation or has not joined.
  */
 export function unconfirmedPositions(sent: readonly SignedEvent[], receiver: string): number[] {
   const from = sent.findLastIndex(({ author }) => author === receiver) + 1;

@@ -16,8 +16,8 @@ export function drawNonce({ random, signing }: Device): Uint8Array {
 }
 
 /**
- * Returns false if the session of this opening event was started with another key. Releases up to
- * 0.4 use only the random bytes, which name no starter.
+ * Returns false if the session of this opening event was started with another key. The sessions
+ * that versions up to 0.4 stored have only the random bytes, which name no starter.
  */
 export function mayBeStarter(key: Uint8Array, opening: SignedEvent): boolean {
   const record = readRecord(opening);

@@ -44,8 +44,7 @@ export function ledgerKeys(
 
 /**
  * Returns true if a passphrase on this store encrypts the ledger too. A format 1 ledger stays in
- * plaintext until its passphrase is set again, because programs of that release read it without a
- * key.
+ * plaintext until its passphrase is set again.
  */
 export function encryptsLedger(store: KeyStore): boolean {
   return store.has(NAME);

@@ -45,7 +45,7 @@ export interface AccountRecord {
 
 interface StoredAccount extends Pick<AccountRecord, "place"> {
   /**
-   * The record's format. Absent in format 1, whose releases refuse a record that has this field.
+   * The record's format. Absent in format 1.
    */
   readonly version?: number | undefined;
   readonly id: string;
@@ -95,7 +95,8 @@ export function readAccount(
 }
 
 /**
- * Rewrites the account record in the current format, so that earlier releases refuse the folder.
+ * Rewrites the account record in the current format, so that a release of an earlier format refuses
+ * the folder.
  * Call it before the device advertises its format.
  */
 export function upgradeAccount(store: KeyStore, folder: string): void {

@@ -277,21 +277,16 @@ export class Home {
     // The agent would throw at once too, but only call this device's name unknown.
     if (removalOf(partsOf(this.account))?.by === "vote") requireStanding();
     const { agent } = this.account;
-    // A refusal from here rejects the run's `result`, before anything is written.
-    this.#open.beforeNextAppend = () => {
-      requireStanding();
-      this.#starts.requireSpace();
-    };
-    try {
-      const { onOrphan = this.#open.options.onOrphan } = starting;
-      const run = agent.start<Params, Who, Inputs, Result, Input, Actions>(protocol, {
-        ...starting,
-        onOrphan,
-      });
-      return this.#starts.follow({ agent, scripts: protocol.scripts, run });
-    } finally {
-      this.#open.beforeNextAppend = undefined;
-    }
+    const { onOrphan = this.#open.options.onOrphan } = starting;
+    const run = agent.start<Params, Who, Inputs, Result, Input, Actions>(protocol, {
+      ...starting,
+      onOrphan,
+      beforeOpening: () => {
+        requireStanding();
+        this.#starts.requireSpace();
+      },
+    });
+    return this.#starts.follow({ agent, scripts: protocol.scripts, run });
   }
 
   /**
@@ -359,7 +354,8 @@ export class Home {
    * devices and keys. They are returned once, and not stored. Each other device asks `policy.change`, and then as for
    * an `entrust` of every key. `status().kits` shows when the words would recover everything.
    *
-   * @throws ProtocolError `Outdated` if a member runs version 0.4 or earlier; `InvalidState` if the account has no relay;
+   * @throws ProtocolError `Outdated` if a member is older than version 0.5; `InvalidState` if the
+   * account has no relay;
    *   `Timeout` if no quorum is online, or the relay is not; `Storage` if that is full; `Aborted` if a device refuses
    */
   async makeRecoveryKit(options: KitOptions = {}): Promise<RecoveryKit> {
@@ -466,7 +462,8 @@ export class Home {
    * needs a share of it. Each other signer asks its `policy.signBytes`.
    *
    * @throws ProtocolError `InvalidInput` for the keys `sig`, `dkd` and `link`, more than 60,000 bytes, or
-   *   the bytes of a statement or a group-signed event; `Outdated` if it needs a device of version 0.4 or earlier
+   *   the bytes of a statement or a group-signed event; `Outdated` if it needs a device older than
+   * version 0.5
    */
   async signBytes(keyset: string, bytes: Uint8Array, options?: SignOptions): Promise<SignedBytes> {
     // The caller may reuse its buffer while this call waits.
@@ -579,7 +576,8 @@ export class Home {
    * Moves the account and its documents to another relay, or to a new URL or token of the same one. The other devices follow when they next
    * reach the old URL, so keep it working until then. It also retires the Automerge mailbox of an older account.
    *
-   * @throws ProtocolError `Outdated` if a member has not been upgraded, `InvalidState` or `Timeout` if a relay is unreachable
+   * @throws ProtocolError `Outdated` if a member is older than version 0.5, `InvalidState` or
+   * `Timeout` if a relay is unreachable
    */
   async moveRelay(url: string, options: { readonly signal?: AbortSignal } = {}): Promise<void> {
     return this.#open.mayComplete(moveRelay(this.#open, url, options.signal));

@@ -12,8 +12,8 @@ import { PLATFORM } from "./platform.ts";
 import type { Inode } from "./platform.ts";
 
 /**
- * The file that records the inodes. It is separate from the stamp, because earlier releases compare
- * the whole stamp.
+ * The file that records the inodes. It is separate from the stamp, because version 0.5 compares the
+ * whole stamp.
  */
 const INODES = "instance.inodes";
 /**

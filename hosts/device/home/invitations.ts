@@ -17,6 +17,7 @@ import { nowOf } from "../../../runtime/time/time-source.ts";
 import { askWhileWanted } from "../account/asking.ts";
 import { voterIds } from "../account/calls.ts";
 import { partsOf } from "../account/device.ts";
+import { requireVotes } from "../account/outdated.ts";
 import { askPolicy } from "../account/policy.ts";
 import { invite } from "../network/invitation.ts";
 import type { DeviceInvitation, InviteContext } from "../network/invitation.ts";
@@ -69,6 +70,7 @@ export class DeviceInvitations {
       );
     await open.ready(options.signal);
     open.require("inviting");
+    await requireVotes(partsOf(open.account), "inviting", options.signal);
     return this.#createInvitation(options, async ({ id, signingKey, votingKey }, pending) => {
       const card = { id, signingKey };
       const member = kind === "guardian" ? { ...card, kind } : { ...card, kind, votingKey };
@@ -120,6 +122,7 @@ export class DeviceInvitations {
         `the account has no device '${unknown}'`,
         `Name the lost ones among ${voters.map(({ id }) => id).join(", ")}`,
       );
+    await partsOf(open.account).requireCurrentRecoverers(lost, options.signal);
     /** The new device's voting key by its id, filled in when the device joins. */
     const add: Record<string, VotingKey> = {};
     const invitation = await this.#createInvitation(options, async (member, pending) => {

@@ -7,7 +7,7 @@
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { present } from "../../../dsl/support/defined-fields.ts";
 import type { AccountRoster, SignedEvent, TimeSource } from "../../../runtime/index.ts";
-import { formatOf } from "../../../runtime/ledger/format-support.ts";
+import { UPGRADE_WAIT, releaseOf, requireRelease } from "../../../runtime/ledger/format-support.ts";
 import { endorsements } from "../../../runtime/membership/endorsement.ts";
 import { VotingMemory } from "../../../runtime/membership/voting-memory.ts";
 import { whenWritten } from "../../../runtime/platform/files.ts";
@@ -91,11 +91,6 @@ export class OpenDevice {
    * caught up.
    */
   wasRestored = false;
-  /**
-   * A one-shot check that runs before the next write to the ledger, and may throw to refuse the
-   * write.
-   */
-  beforeNextAppend: (() => void) | undefined;
   /** Uploads this device's unsent documents before it is removed. See `AccountContext.hooks`. */
   beforeLeaving: AccountContext["hooks"]["beforeLeaving"];
   /** Finds a change of members that this device has missed. See `OwnRecords.missedChange`. */
@@ -136,12 +131,7 @@ export class OpenDevice {
     this.#backlog = new AccountBacklog(this.ledger, this.clock, this.device.id, network);
     closers.unshift(() => this.#backlog.close());
     this.ledger.guard = {
-      beforeAppend: () => {
-        this.requireWritable();
-        const check = this.beforeNextAppend;
-        this.beforeNextAppend = undefined;
-        check?.();
-      },
+      beforeAppend: () => this.requireWritable(),
       onReceive: (event) => this.#received(event),
     };
     const { files } = storage.disk;
@@ -373,18 +363,29 @@ export class OpenDevice {
   }
 
   /**
-   * Gives these members time to advertise format 2, as one that has just joined does only when it
-   * first connects.
-   * @param subject the call's name in `status().pending`
+   * Requires that all these members have advertised `release`. They get time for that, since one that
+   * has just joined advertises only when it first connects.
+   * @param subject the call's name in `status().pending` and in the error
+   * @throws ProtocolError `Outdated`; `Aborted` if the signal fires first
    */
-  async untilUpgraded(
+  async requireRelease(
     subject: string,
     ids: readonly string[],
+    release: number,
     signal: AbortSignal | undefined,
   ): Promise<void> {
-    const outdated = (): string[] => ids.filter((id) => formatOf(this.ledger, id) < 2);
-    const describe = (): PendingWork => ({ kind: "call", subject, waitingFor: outdated() });
-    await this.callUntil(() => outdated().length === 0, PEER_WAIT, describe, signal);
+    const { ledger, device } = this;
+    const behind = (): string[] => ids.filter((id) => releaseOf(ledger, id) < release);
+    const describe = (): PendingWork => ({ kind: "call", subject, waitingFor: behind() });
+    if (await this.callUntil(() => behind().length === 0, UPGRADE_WAIT, describe, signal)) return;
+    this.requireOpen();
+    if (signal?.aborted === true)
+      throw this.aborted(
+        "Cancelled",
+        `${subject} was cancelled`,
+        "Call it again if it is still needed",
+      );
+    requireRelease(ledger, ids, release, subject, { device: device.id });
   }
 
   /**

@@ -7,7 +7,7 @@
 import { amendConstitution } from "../../../runtime/account/amendment.ts";
 import type { AccountRoster } from "../../../runtime/account/authority.ts";
 import type { Constitution } from "../../../runtime/account/constitution.ts";
-import { FORMAT_SESSION, requireFormat } from "../../../runtime/ledger/format-support.ts";
+import { FORMAT_SESSION, OLDEST_RELEASE } from "../../../runtime/ledger/format-support.ts";
 import {
   lossCancellations,
   lossNotices,
@@ -23,6 +23,7 @@ import { anySignal } from "../../../runtime/time/signals.ts";
 import type { CallOptions } from "../account/calls.ts";
 import { askPolicy, recoveryCooldown } from "../account/policy.ts";
 import type { PendingWork } from "../account/reconcile.ts";
+import { requireVotes } from "../account/outdated.ts";
 import { closedError, whileMember } from "../account/refusal.ts";
 import { removalOf } from "../account/standing.ts";
 import type { Standing } from "../account/standing.ts";
@@ -382,17 +383,15 @@ export class Losses {
     const confirmed = this.#confirmedRoster(id);
     if (confirmed !== undefined) return open.adopt(confirmed);
     this.#requireSurvivors(id);
-    if (survivors.length >= quorum) return this.#propose(id, signal);
+    if (survivors.length >= quorum) return this.#propose(id, survivors, signal);
     if (survivors.length < 2)
       throw open.error(
         "InvalidState",
         "one device of two cannot remove the other, since a thief could do the same",
         this.#withRecoveryAdvice(overrideAdvice(partsOf(this.#open.account)), [id]),
       );
-    // Loss reports need ledger format 2, so give the other survivor time to advertise it.
-    await open.untilUpgraded(`removing ${id}`, survivors, signal);
+    await open.requireRelease(`removing ${id}`, survivors, OLDEST_RELEASE, signal);
     open.requireOpen();
-    requireFormat(open.ledger, survivors, 2, "removing a lost device");
     if (account.constitution.hash === hash)
       await this.#report(
         id,
@@ -402,9 +401,10 @@ export class Losses {
   }
 
   /** Proposes the removal to a quorum. A restart would withdraw the proposal, so closing does too. */
-  async #propose(id: string, signal: AbortSignal): Promise<void> {
+  async #propose(id: string, survivors: readonly string[], signal: AbortSignal): Promise<void> {
     const context = partsOf(this.#open.account);
     const { keeper, callsEnded, time } = context;
+    await requireVotes(context, `removing ${id}`, signal, survivors);
     const expires = time.epoch() + REPORT_LIFETIME;
     await keeper
       .change({ remove: [id] }, { signal: anySignal([signal, callsEnded]), expires })

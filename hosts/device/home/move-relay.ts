@@ -3,7 +3,7 @@
  * relays, and waits until this device has followed.
  */
 import { equalBytes } from "../../../runtime/crypto/hash.ts";
-import { requireFormat } from "../../../runtime/ledger/format-support.ts";
+import { OLDEST_RELEASE } from "../../../runtime/ledger/format-support.ts";
 import type { NegotiatedClient } from "../../wire/log-client.ts";
 import { voterIds } from "../account/calls.ts";
 import { partsOf } from "../account/device.ts";
@@ -40,12 +40,11 @@ export async function moveRelay(
     );
   await whileMember(partsOf(open.account), NAME, signal, async (stop) => {
     const ids = idsOf(ledger.state.constitution.members);
-    await open.untilUpgraded(NAME, ids, stop);
+    await open.requireRelease(NAME, ids, OLDEST_RELEASE, stop);
     const move = new RelayMove(open, relay, stop);
     const hide = open.reconciler.show(() => ({ kind: "call", subject: NAME, ...move.awaited() }));
     try {
       await move.prepare();
-      requireFormat(ledger, ids, 2, NAME, { device: device.id });
       await move.copyDocuments(url);
       await move.to(url);
       await move.sendDocuments();

@@ -180,8 +180,8 @@ export class StatusStore {
     this.#publishedJson = text;
     for (const subscriber of isNew ? this.#subscribers : []) {
       this.#enqueue(subscriber);
-      // Send the `status` kind only to applications that use snapshots, since a listener written
-      // for an earlier release may reject an unknown kind. React's listener takes no argument.
+      // Send the `status` kind only to applications that use snapshots, since other listeners may
+      // reject an unknown kind. React's listener takes no argument.
       if (this.#hasUsedSnapshot || subscriber.listener.length === 0)
         subscriber.queue.push({ kind: "status", status });
     }

@@ -21,7 +21,7 @@ export interface WatchedChannel extends Channel {
 }
 
 /**
- * Message kinds, sent as a message's first byte. Version 0.2 and earlier ignore kinds above 5.
+ * Message kinds, sent as a message's first byte.
  * `LEDGER` carries ledger synchronization.
  */
 export const LEDGER = 0;

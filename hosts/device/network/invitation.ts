@@ -37,7 +37,7 @@ interface Welcome {
   readonly height: number;
   /** The inviter's one-time public key, to which the request is sealed. */
   readonly key: Uint8Array;
-  /** Set if the account has had a recovery kit. Version 0.4 refuses the field, as it would mistake a kit for a guardian. */
+  /** Set if the account has had a recovery kit. A joining device older than 0.5, which would mistake a kit for a guardian, refuses the field. */
   readonly version?: 2 | undefined;
 }
 
@@ -318,8 +318,7 @@ async function serveJoinRequest(channel: Channel, receiving: JoinRequestContext)
 }
 
 /**
- * Returns the cipher for the data keys, which travel in a separate message. Earlier releases skip a
- * message that they cannot decrypt, but would refuse an unknown field.
+ * Returns the cipher for the data keys, which travel in a separate message.
  */
 function dataKeysCipher(secret: Uint8Array, { random }: Device): RelayChannel {
   return new RelayChannel(labelled(`${INFO} data keys`, secret), random);
@@ -344,8 +343,8 @@ export interface Joined {
   readonly roster: AccountRoster;
   readonly place: AccountPlace;
   /**
-   * The account's encoded data keys. Absent for a guardian, in a recovery, and from an inviter of
-   * version 0.3 or earlier.
+   * The account's encoded data keys. Absent for a guardian, in a recovery, and if the inviter sent
+   * none.
    */
   readonly dataKeys: Uint8Array | undefined;
 }

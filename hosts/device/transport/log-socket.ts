@@ -16,7 +16,7 @@ import type { TimeSource } from "../../../runtime/time/time-source.ts";
 import { Assembler } from "../../wire/pieces.ts";
 import { ReconnectingSocket } from "../../wire/reconnecting-socket.ts";
 import type { ConnectionLoss } from "../../wire/reconnecting-socket.ts";
-import { relayUnreachable } from "./relay-errors.ts";
+import { relayOutdated, relayUnreachable } from "./relay-errors.ts";
 import {
   CLOSE,
   LOG_VERSION,
@@ -45,7 +45,7 @@ interface Listener {
   readonly onFrame: (frame: ServerFrame) => void;
   readonly onDrop: () => void;
   /**
-   * Called when a relay that monitors its clients has been silent for `ms` milliseconds despite
+   * Called when the relay has been silent for `ms` milliseconds despite
    * pings.
    */
   readonly onSilence: (ms: number) => void;
@@ -53,12 +53,12 @@ interface Listener {
 
 const INTERVAL_MS = 5000;
 /**
- * The silent intervals before a ping. This and the next five constants are in units of
+ * The silent intervals before a ping, while a frame is unanswered. This and the next five constants are in units of
  * `INTERVAL_MS`.
  */
 const PING_EVERY = 2;
 /**
- * The silent intervals before a ping, on an idle connection to a relay that monitors its clients.
+ * The silent intervals before a ping, on an idle connection.
  */
 const WATCHED_PING_EVERY = 5;
 /**
@@ -92,8 +92,7 @@ export class LogSocket {
   #pingedAt = -Infinity;
   #unansweredPings = 0;
   /**
-   * The number of intervals since the last frame was sent, or since the last ping if the relay does
-   * not monitor its clients.
+   * The number of intervals since the last frame was sent.
    */
   #quietIntervals = 0;
   /** True if a frame has been sent since the last one was received. */
@@ -103,7 +102,6 @@ export class LogSocket {
    * `Infinity` if it has not been pinged during this silence.
    */
   #firstPingInterval = Infinity;
-  #relayMonitorsClients = false;
   readonly #assembler = new Assembler();
   #isClosed = false;
   #silenceTimeout = MIN_SILENCE_TIMEOUT;
@@ -120,12 +118,9 @@ export class LogSocket {
     this.#socket = this.#dial();
   }
 
-  /**
-   * True if the connection is open, and the relay monitors it and will tell this device's peers
-   * when it ends.
-   */
+  /** True if the connection is open. The relay then monitors it, and will tell this device's peers when it ends. */
   get isWatched(): boolean {
-    return this.state === "open" && this.#relayMonitorsClients;
+    return this.state === "open";
   }
 
   /**
@@ -182,7 +177,7 @@ export class LogSocket {
 
   /** Sends a frame, or drops it if there is no connection. */
   send(frame: ClientFrame): void {
-    if (this.#relayMonitorsClients) this.#quietIntervals = 0;
+    this.#quietIntervals = 0;
     this.#awaitsReply = true;
     if (this.state === "open") this.#socket.send(encodeFrame(frame));
   }
@@ -204,15 +199,11 @@ export class LogSocket {
     // in use.
     const limit = this.#awaitsReply || this.#unansweredPings > 0 ? PING_EVERY : WATCHED_PING_EVERY;
     const isOverdue = silentIntervals >= limit && this.#firstPingInterval === Infinity;
-    if (isOverdue || this.#quietIntervals >= this.#pingEvery()) {
+    if (isOverdue || this.#quietIntervals >= WATCHED_PING_EVERY) {
       this.#firstPingInterval = Math.min(this.#firstPingInterval, silentIntervals);
       this.#ping();
     }
     if (silentIntervals === MIN_SILENCE_TIMEOUT) this.#noteSilence();
-  }
-
-  #pingEvery(): number {
-    return this.#relayMonitorsClients ? WATCHED_PING_EVERY : PING_EVERY;
   }
 
   #ping(): void {
@@ -264,7 +255,7 @@ export class LogSocket {
       this.#unansweredPings = Math.max(0, this.#unansweredPings - 1);
       this.#silenceTimeout = Math.max(
         MIN_SILENCE_TIMEOUT,
-        this.#silenceTimeout - this.#pingEvery(),
+        this.#silenceTimeout - WATCHED_PING_EVERY,
       );
     } else if (frame.type === "peer") {
       this.close();
@@ -274,8 +265,11 @@ export class LogSocket {
         this.#socket.reconnect();
         return this.#fail(newerFormat("the relay's greeting", frame.version));
       }
+      if (frame.watches !== true) {
+        this.#socket.reconnect();
+        return this.#fail(relayOutdated(this.#options.url));
+      }
       this.state = "open";
-      this.#relayMonitorsClients = frame.watches === true;
       this.#unansweredPings = 0;
       this.#reportAt = undefined;
       this.#listener.onOpen();

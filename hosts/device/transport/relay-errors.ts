@@ -28,6 +28,16 @@ export function relayUnreachable(url: string, cause: string = ""): ProtocolError
   });
 }
 
+/** Builds the error for a relay whose greeting shows that it is older than version 0.5. */
+export function relayOutdated(url: string): ProtocolError {
+  const { host } = new URL(url);
+  return new ProtocolError({
+    code: "Outdated",
+    what: `the relay at ${host} runs a version before 0.5`,
+    todo: "Upgrade aura-choreography there, and start it with the same database. This device keeps its events, and connects again by itself",
+  });
+}
+
 export function relayCannotStore(url: string, reason: "quota" | "unavailable"): ProtocolError {
   const [why, remedy] =
     reason === "quota"

@@ -1,6 +1,6 @@
 /**
  * Makes the relay look like an automerge-repo sync server to one client. This is for devices that
- * do not speak the relay's own log protocol: those of version 0.1 (format 1), and those with a
+ * do not speak the relay's own log protocol: those with a
  * `relayAdapter`.
  *
  * Each document id names a relay channel. The document's changes are that channel's stored messages

@@ -128,8 +128,8 @@ export function endsWithPurge(row: CredentialRow | undefined, below: number): bo
 
 /**
  * Runs a purge again after a restore. It deletes the messages numbered under `below`, but spares
- * those stored after the time that `below` encodes. That second test is needed because version 0.2
- * issues a revoked name again without raising its sequence number.
+ * those stored after the time that `below` encodes. That second test is needed because a database
+ * of version 0.2 may hold a revoked name that was issued again without raising its sequence number.
  */
 export function repeatPurge(database: Database, name: string, below: number): Promise<void> {
   return purge(database, name, below, Math.ceil(below / STAMPS_PER_MS / 1000));

@@ -6,7 +6,6 @@
  */
 import { callsStep } from "../../event/computed.ts";
 import { callSiteOf } from "../../event/session.ts";
-import { allReadComputed } from "../../ledger/format-support.ts";
 import type { RoleEnv } from "../role/role-env.ts";
 import { writeEntries } from "../send/tally.ts";
 import type { EventWriter } from "../send/write.ts";
@@ -32,7 +31,7 @@ export function recordCalls({ env, writer, callees }: Caller): void {
     const site = segment === undefined ? callSiteOf(origin) : undefined;
     if (site !== undefined) counts.set(site.label, (counts.get(site.label) ?? 0) + 1);
   }
-  if (counts.size === 0 || !rules.comparesResults || !allReadComputed(ledger, session)) return;
+  if (counts.size === 0 || !rules.comparesResults) return;
   const entries = [...counts].map(([label, count]) => [label, String(count)] as const);
   writeEntries({ env, writer }, callsStep(script.role), entries);
 }

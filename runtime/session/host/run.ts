@@ -45,6 +45,8 @@ export type Joining<Inputs, Result, About = unknown, Actions = unknown> = {
   readonly untilExpiry?: boolean;
   /** The epoch from which a `wait` step counts, if that is before this device reaches it. @internal */
   readonly sleepsSince?: () => number | undefined;
+  /** Called before anything of the run is written. Its error rejects the run's `result`. @internal */
+  readonly beforeOpening?: () => void;
   /**
    * How long this device waits after its last step for its peers to confirm that they hold the same events and values. By
    * default, as long as those steps' `within`. If a peer is silent for longer, an equivocation can go unnoticed here.
@@ -65,7 +67,14 @@ export type Joining<Inputs, Result, About = unknown, Actions = unknown> = {
 
 export type RunOptions<Result> = Pick<
   Joining<unknown, Result>,
-  "signal" | "save" | "onOrphan" | "untilExpiry" | "sleepsSince" | "confirmWithin" | "keys"
+  | "signal"
+  | "save"
+  | "onOrphan"
+  | "untilExpiry"
+  | "sleepsSince"
+  | "beforeOpening"
+  | "confirmWithin"
+  | "keys"
 > & {
   readonly inputs?: unknown;
   readonly actions?: unknown;

@@ -19,6 +19,7 @@ import { getOrMake } from "../../get-or-make.ts";
 import type { Ledger } from "../../ledger/ledger.ts";
 import { ownEnd } from "../../ledger/role-records.ts";
 import type { ScriptsByRole } from "../../monitor/local-types.ts";
+import { outdatedPlayers } from "../../origin/script-rules.ts";
 import { drive } from "../../task.ts";
 import type { Pause, Task } from "../../task.ts";
 import { epochsOf } from "../../time/durations.ts";
@@ -46,6 +47,7 @@ import { eraseKeys } from "../sealing/one-time-keys.ts";
 import { groupKeyFault } from "../send/group.ts";
 import type { Group } from "../send/group.ts";
 import { announce } from "../send/write.ts";
+import { awaitUpgrades } from "./outdated-peers.ts";
 import { bindRoles, actionsForVersion } from "./passed-actions.ts";
 import type { Versioned } from "./passed-actions.ts";
 import type { OutcomesByRole, PromptingRun, RunOptions } from "./run.ts";
@@ -86,6 +88,7 @@ interface RoleSettings {
   readonly sleepsSince?: RunOptions<unknown>["sleepsSince"];
   readonly confirmWithin?: number | undefined;
   readonly keys?: RunOptions<unknown>["keys"];
+  readonly beforeOpening?: RunOptions<unknown>["beforeOpening"];
   /** True if the device joins only to record that it declines. */
   readonly isDeclined?: boolean;
 }
@@ -166,8 +169,16 @@ export class SessionHost {
     settings: RoleSettings,
     own: readonly Script[],
   ): Promise<OutcomesByRole<Scripts>> {
-    const { off } = this.options;
-    if (own.length > 0) announce({ ...this.options, session });
+    const { off, ledger, device } = this.options;
+    const [first] = own;
+    if (first !== undefined) {
+      if (!settings.isDeclined && outdatedPlayers(ledger, first, session, device.id).length > 0) {
+        const stopped = anySignal([settings.signal ?? [], off ?? []].flat());
+        await awaitUpgrades(this.options, session, first, stopped);
+      }
+      settings.beforeOpening?.();
+      announce({ ...this.options, session });
+    }
     // If the session's group key is not the account's, run the roles only to decline the session.
     const refusal = await groupKeyFault(session, this.options);
     const refused =
@@ -283,6 +294,7 @@ export class SessionHost {
         confirmWithin,
         sleepsSince,
         keys: options.keys,
+        beforeOpening: options.beforeOpening,
         signal: anySignal(signals),
         waitUntil: untilExpiry === true ? session.expires : undefined,
         ...(save && { save: this.#sharedSave(session, save) }),

@@ -18,7 +18,7 @@ import type { Participant } from "../send/write.ts";
 /**
  * Aborts this device's roles in a session whose protocol version it lacks.
  * @param script a script from another version. The record takes the name of its abort event, which
- * peers of earlier releases require
+ * peers require
  */
 export function abortUnknownVersion(
   participant: Participant,

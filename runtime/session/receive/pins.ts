@@ -78,7 +78,7 @@ export function asPin(
     },
     judge: (value, author, hash) => {
       // A pin (a broadcast that fixes which contributions count) below its quorum blames nobody,
-      // because honest devices of earlier releases pin whatever has arrived.
+      // because in sessions that earlier releases stored, honest devices pinned whatever had arrived.
       const explanation = pinShortfall(value, pins());
       if (explanation !== undefined) return { accepted: false, explanation };
       const pendingChecks = isCollected(value) ? value.map(requireAccepted).filter(isPromise) : [];

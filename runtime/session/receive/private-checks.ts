@@ -15,7 +15,6 @@ import { leading, nodeAfter } from "../../interpreter/frames.ts";
 import type { InterpreterState, Wanted } from "../../interpreter/instruction.ts";
 import { scriptFacts } from "../../interpreter/script-facts.ts";
 import type { EventsWait } from "../../interpreter/wait-rule.ts";
-import { allReadComputed } from "../../ledger/format-support.ts";
 import { recordsIn } from "../../ledger/role-records.ts";
 import type { Task } from "../../task.ts";
 import { abortWatch } from "../../wait/aborts.ts";
@@ -46,8 +45,7 @@ export function announceChecks(env: RoleEnv, writer: EventWriter): void {
   if (checked.length === 0) return;
   const step = tallyStep(script.role, CHECKS);
   const isWritten = ledger.events({ session: session.id, step, authors: [device.id] }).length > 0;
-  // Announce nothing if a participant runs an older release, which would see a violation.
-  if (!isWritten && allReadComputed(ledger, session)) writeEntries({ env, writer }, step, checked);
+  if (!isWritten) writeEntries({ env, writer }, step, checked);
 }
 
 /**

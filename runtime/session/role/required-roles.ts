@@ -1,7 +1,7 @@
 /**
  * Defines which roles a session needs. A role is *optional* if some step can continue without it,
  * and *dispensable* if every step that waits for it can. It is *required* if one device plays it
- * and it is not optional. Peers that run earlier releases compute the same sets, so these
+ * and it is not optional. Peers on version 0.5 compute the same sets, so these
  * definitions must not change.
  */
 import type { Script, Stream } from "../../../dsl/projection/script.ts";

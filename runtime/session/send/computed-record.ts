@@ -17,7 +17,6 @@ import {
 } from "../../event/computed.ts";
 import type { ComputedPayload } from "../../event/computed.ts";
 import type { Awaitable } from "../../../dsl/model/action.ts";
-import { allReadComputed } from "../../ledger/format-support.ts";
 import type { Task } from "../../task.ts";
 import { isPlainObject } from "../../value/plain.ts";
 import { nodesOf } from "../role/computed.ts";
@@ -109,8 +108,6 @@ export function* writeComputed(
   env: RoleEnv,
   writer: Pick<EventWriter, "writeStep">,
 ): Task<void> {
-  const { ledger, session } = env;
-  if (!allReadComputed(ledger, session)) return;
   const slot = { step: computedStep(step), iteration };
   const sealed = yield* sealToEach(secrets, { ...slot, event: SealedHashes }, env);
   const wire = { hashes, ...(Object.keys(sealed).length > 0 && { sealed }) };

@@ -10,7 +10,6 @@ import { computeDate } from "../../interpreter/dates.ts";
 import type { ComputedDate } from "../../interpreter/dates.ts";
 import type { Step } from "../../interpreter/instruction.ts";
 import { scriptFacts } from "../../interpreter/script-facts.ts";
-import { allReadComputed } from "../../ledger/format-support.ts";
 import { dateDisagreement } from "../../wait/aborts.ts";
 import { warnOnce } from "../../warning.ts";
 import type { RoleEnv } from "../role/role-env.ts";
@@ -49,7 +48,7 @@ function commit(role: Author, date: ComputedDate): void {
   // Peers' monitors look for the dates of the role's script as all devices know it.
   const { nodes } = scriptFacts(scripts[script.role] ?? script);
   const isOwn = nodes.some((node) => "until" in node && node.until === date.name);
-  if (!isOwn || !allReadComputed(ledger, session)) return;
+  if (!isOwn) return;
   const [first] = ledger.events({ session: session.id, step, authors: [device.id] });
   const hasChanged = first !== undefined && committedEpoch(first.payload) !== date.epoch;
   writeEntries(role, step, [["epoch", String(date.epoch)]], hasChanged ? 1 : 0);

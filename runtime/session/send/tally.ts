@@ -71,7 +71,7 @@ export function writeNote(
 
 /**
  * Like `writeNote`, with any pairs of strings. They go in the field `hashes`, the only one that
- * earlier releases allow.
+ * peers allow.
  */
 export function writeEntries(
   { env, writer }: Author,

@@ -50,7 +50,7 @@ export function isRequired(role: Role): boolean {
  * @param view a snapshot of the ledger, with which each role is traced through its loops, choices
  * and calls. Without it, a role's remaining work is estimated from its last message. The default is
  * a view only where a server orders the events, because it is exact only there, and peers on
- * earlier releases must reach the same decision
+ * version 0.5 must reach the same decision
  */
 export function sessionDecision(
   role: Role,

@@ -8,7 +8,6 @@ import { addressedStep } from "../../event/addressed.ts";
 import { membersOf } from "../../event/session.ts";
 import { voteStep } from "../../event/vote.ts";
 import { majorityOf } from "../../interpreter/wait-rule.ts";
-import { allReadComputed } from "../../ledger/format-support.ts";
 import { recordsIn } from "../../ledger/role-records.ts";
 import type { RoleEnd } from "../../ledger/role-records.ts";
 import { consensusState } from "../receive/votes.ts";
@@ -55,12 +54,10 @@ export function messageOf(
 }
 
 /**
- * Writes the record that asks the other roles for their tallies. It writes nothing if a participant
- * runs an older release, which would report that record as a protocol violation.
+ * Writes the record that asks the other roles for their tallies.
  */
 export function requestTallies(role: Finishing): void {
-  const { ledger, session } = role.env;
-  if (allReadComputed(ledger, session)) writeNote(role, REQUEST);
+  writeNote(role, REQUEST);
 }
 
 /** Returns this device's event for the message, if it has been written. */
@@ -100,7 +97,7 @@ function hasCounted(
   if (!hasEnded) return undefined;
   // The receiver has ended with the message in its causal past, but without a tally, the record of
   // the messages that it used. Assume that it used the message if it was not asked for tallies in
-  // time, or completed under an earlier release, which writes none.
+  // time, or completed in a session stored by an earlier release, which wrote none.
   const request = recordOf(env, env.device.id, REQUEST);
   if (request === undefined || request.nonce > sent.nonce) return true;
   return isCompleted && recordOf(env, device, tallyStep(role)) === undefined;

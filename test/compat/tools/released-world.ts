@@ -34,9 +34,4 @@ export class ReleasedWorld extends World {
   override async open(name: string): Promise<Home> {
     return (this.device(name).home = await this.run(agent.Home.open(this.#options(name))));
   }
-
-  /** Opens a device with the current source instead. */
-  upgrade(name: string): Promise<Home> {
-    return super.open(name);
-  }
 }

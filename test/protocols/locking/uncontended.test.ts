@@ -1,18 +1,7 @@
-/** When the voters wait for rivals, and that devices of version 0.2 still take part. */
+/** When the voters wait for rivals. */
 import { expect, it } from "vitest";
-import { allNodes } from "../../../dsl/projection/script.ts";
-import type { Script } from "../../../dsl/projection/script.ts";
-import { takeLockScripts } from "../../../protocols/index.ts";
-import { replaceNode } from "../../../runtime/simulator/edit.ts";
 import { found } from "../../runtime/stage.ts";
 import { RivalDevices, lockOf } from "../rivals.ts";
-
-/** The voter's script of version 0.2, which has the same digest. */
-function releasedVoter(): Script {
-  const voter: Script = takeLockScripts.voter;
-  const meet = found(allNodes(voter.steps).find((node) => node.instruction === "WaitEpochs"));
-  return replaceNode(voter, meet, [{ instruction: "WaitEpochs", label: "Meet", epochs: 3 }]);
-}
 
 /** For each try of the last session, the epochs from the request to the first vote. */
 function waitsIn({ world }: RivalDevices, holder: string): readonly number[] {
@@ -27,12 +16,9 @@ function waitsIn({ world }: RivalDevices, holder: string): readonly number[] {
 
 const options = { tags: true, network: { latency: [0, 0] } } as const;
 
-it.each([
-  ["this version", takeLockScripts],
-  ["version 0.2", { ...takeLockScripts, voter: releasedVoter() }],
-])("without the parameter, voters of %s wait three epochs", async (_, scripts) => {
+it("without the parameter, voters wait three epochs", async () => {
   const at = new RivalDevices(1, 3, options);
-  const roles = await at.take("alice", {}, scripts);
+  const roles = await at.take("alice", {});
   const ends = await at.world.run(roles);
   expect(ends.map(({ result }) => result)).toEqual(roles.map(() => found(lockOf(roles))));
   expect(ends.flatMap(({ blamed }) => blamed ?? [])).toEqual([]);

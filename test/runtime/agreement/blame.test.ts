@@ -5,11 +5,6 @@ import { accepted, rejected } from "../../../dsl/model/action.ts";
 import type { Verdict } from "../../../dsl/model/action.ts";
 import { event } from "../../../dsl/model/event.ts";
 import type { ScriptNode } from "../../../dsl/projection/script.ts";
-import { signEvent } from "../../../runtime/event/envelope.ts";
-import { advertiseFormat, mayReadComputed } from "../../../runtime/ledger/format-support.ts";
-import { FORMAT_SESSION } from "../../../runtime/format.ts";
-import { MemoryLedger } from "../../../runtime/index.ts";
-import { keysOf, rosterOf } from "../../../runtime/simulator/world/keys.ts";
 import { compute, hear, say } from "../scripts.ts";
 import { found } from "../stage.ts";
 import { agreed, crash, currentScripts, having, ledgerText, play } from "./play.ts";
@@ -150,17 +145,4 @@ it("a value that may depend on a secret has no public hash", async () => {
     { hashes: {}, sealed: { b: expect.anything() } },
   ]);
   expect(ledgerText(played)).not.toContain("1234");
-});
-
-it("a device of an earlier release is sent no commitments until it upgrades", () => {
-  const device = keysOf("a", true);
-  const ledger = new MemoryLedger(rosterOf([device]));
-  const place = { account: ledger.account, session: FORMAT_SESSION, author: "a", iteration: 2 };
-  const first = { version: 1, nonce: 0, parents: [], epoch: 0, payload: {} } as const;
-  const body = { ...place, ...first, step: "SupportFormat", type: "SupportFormat" };
-  const authorization = { kind: "device" } as const;
-  ledger.append(signEvent({ ...body, authorization }, device.signing.secretKey).bytes);
-  expect(mayReadComputed(ledger, "a")).toBe(false);
-  advertiseFormat(device, ledger);
-  expect(mayReadComputed(ledger, "a")).toBe(true);
 });

@@ -322,7 +322,7 @@ it("a receipt shows the decoded values", async () => {
   expect([params, events[1]?.says]).toEqual(["big: 5", "n: 1.5, date: 2031-02-03T04:05:06.789Z"]);
 });
 
-describe("with a participant of format 1", () => {
+describe("under the rules of the built-in protocols", () => {
   const send = (schema: AnySchema, value: unknown) => {
     const stage = stageOf(2);
     const session = sessionOf(stage.roster, { a: "alice", b: "bob" });
@@ -333,31 +333,11 @@ describe("with a participant of format 1", () => {
     });
   };
 
-  it("a value that it cannot decode names the device to upgrade", async () => {
-    expect(errorOf(await send(z.date(), date))).toMatchObject({
-      code: "Outdated",
-      blamed: [],
-      missing: expect.arrayContaining(["bob"]),
-    });
+  it("a value outside the data model is tagged", async () => {
+    expect(outcomeOf(await send(z.date(), date)).result).toEqual(date);
   });
 
-  it("a value that it has already transformed is not transformed again", async () => {
-    const stage = stageOf(2);
-    const session = sessionOf(stage.roster, { a: "alice", b: "bob" });
-    await stage.play({
-      script: scriptOf("a", ...sending(anything(), 500).a),
-      session,
-      device: "alice",
-    });
-    const ending = await stage.play({
-      script: scriptOf("b", ...sending(cents, 5).b),
-      session,
-      device: "bob",
-    });
-    expect(errorOf(ending)).toMatchObject({ code: "Outdated", blamed: [], missing: ["alice"] });
-  });
-
-  it("a form that it can decode is preferred", async () => {
+  it("an untagged form is preferred", async () => {
     expect(outcomeOf(await send(z.coerce.date(), date.toISOString())).result).toEqual(date);
     expect(outcomeOf(await send(anything(), 5n)).result).toBe(5);
   });

@@ -2,7 +2,8 @@
 import { expect, it } from "vitest";
 import { choreography, everyone, type } from "../../../dsl/index.ts";
 import { readRecord } from "../../../runtime/event/record.ts";
-import { childSession, openSession } from "../../../runtime/index.ts";
+import { openSession } from "../../../runtime/index.ts";
+import { childSession } from "../../../runtime/origin/child-session.ts";
 import { SessionMonitor } from "../../../runtime/monitor/monitor.ts";
 import { announce } from "../../../runtime/session/send/write.ts";
 import { found, outcomeOf, sealingKeysOf, stageOf } from "../stage.ts";
@@ -78,7 +79,7 @@ it("lets no third party find fault with the callee's events for lack of params",
   for (const event of events) expect(monitor.judge(event).status).toBe("conforms");
 });
 
-it("joins the call that a format 1 device opened with its params", async () => {
+it("resumes a call that version 0.1 has stored with its params", async () => {
   const stage = stageOf(2);
   const scripts = project(direct);
   const participants = { a: "alice", b: "bob" };
@@ -93,11 +94,11 @@ it("joins the call that a format 1 device opened with its params", async () => {
   const call = { label: "Sub", iteration: 0, roles, params: { text: secret } };
   const child = childSession(session, { ...call, script: found(project(echo)["a"]) });
   const ledger = stage.ledger("bob");
+  announce({ session: child, device: stage.device("bob"), ledger, time: stage.clock });
+  await stage.settle();
   const endings = Object.entries(participants).map(([role, device]) =>
     stage.play({ session, scripts, script: found(scripts[role]), device }),
   );
-  await stage.settle();
-  announce({ session: child, device: stage.device("bob"), ledger, time: stage.clock });
   for (const ending of await Promise.all(endings)) expect(outcomeOf(ending).result).toBe(secret);
   expect(ledger.events({ session: child.id, step: "Hi" })).toHaveLength(1);
 });
@@ -121,7 +122,7 @@ it.each(["a", "b"])("withholds it again when %s restarts inside the call", async
   expect(publishes(played, secret)).toBe(false);
 });
 
-it("withholds it at once in a session that no format 1 device can join", async () => {
+it("withholds it under the rules of an application's scripts", async () => {
   const stage = stageOf(2);
   const current = Object.entries(project(direct)).map(
     ([role, script]) => [role, { ...script, format: 2 as const }] as const,
@@ -134,7 +135,6 @@ it("withholds it at once in a session that no format 1 device can join", async (
     nonce: new Uint8Array(16),
     sealingKeys: sealingKeysOf(stage),
   });
-  // Neither device has advertised its format, and the clock stands still.
   const endings = Object.entries(participants).map(([role, device]) =>
     stage.play({ session, scripts, script: found(scripts[role]), device }),
   );

@@ -15,7 +15,7 @@ import {
   expiryListFor,
 } from "../../../../runtime/ledger/archive/expirable.ts";
 import type { History } from "../../../../runtime/ledger/archive/history.ts";
-import { formatOf } from "../../../../runtime/ledger/format-support.ts";
+import { OLDEST_RELEASE, releaseOf } from "../../../../runtime/ledger/format-support.ts";
 import type { Ledger } from "../../../../runtime/ledger/ledger.ts";
 import { recentEvents } from "../../../../runtime/ledger/live.ts";
 import { MemoryLedger } from "../../../../runtime/ledger/memory.ts";
@@ -96,8 +96,8 @@ class Expiry {
 
   /**
    * Returns this device's next task: to vote on the last day's expiry lists or, if there is none
-   * and it is the first online voter, to propose one. Nothing expires until every member supports
-   * expiry and every voter has chosen a retention.
+   * and it is the first online voter, to propose one. Nothing expires until every member runs
+   * version 0.5 or later and every voter has chosen a retention.
    */
   due(): readonly DueWork[] {
     const { ledger, device, time } = this.#context;
@@ -107,7 +107,8 @@ class Expiry {
       .map(({ id }) => id)
       .filter(
         (id) =>
-          formatOf(ledger, id) < 2 || (ids.includes(id) && publishedRetention(ledger, id) === 0),
+          releaseOf(ledger, id) < OLDEST_RELEASE ||
+          (ids.includes(id) && publishedRetention(ledger, id) === 0),
       );
     if (waitingFor.length > 0) return [{ subject: "choice", waitingFor }];
     const cutoff = time.epoch() - Math.max(...ids.map((id) => publishedRetention(ledger, id)));

@@ -11,7 +11,6 @@ import { protectedParams } from "../../../../protocols/resharing/context.ts";
 import { keyPlan } from "../../../../protocols/key-change/context.ts";
 import type { KeyPlan } from "../../../../protocols/key-change/context.ts";
 import { keyChangeProtocol } from "../../../../protocols/key-change/index.ts";
-import { formatOf } from "../../../../runtime/ledger/format-support.ts";
 import type { AccountContext } from "../context.ts";
 import { includeResharing } from "../nested-resharing.ts";
 import { Packages } from "../packages.ts";
@@ -66,14 +65,6 @@ export function keyContext(context: AccountContext): KeyContext {
     recoveries: new RecoveryLog(context, packages),
     recoverySet: new RecoverySet(context, packages),
   };
-}
-
-/**
- * Returns true if the member has advertised format 2, that is, runs version 0.2 or later. Earlier
- * devices neither answer plans nor reshare keys automatically.
- */
-export function isUpgraded({ ledger }: AccountContext, id: string): boolean {
-  return formatOf(ledger, id) >= 2;
 }
 
 export function generatesKey({ operation }: KeyPlan): boolean {

@@ -14,15 +14,18 @@ import { present } from "../../../../dsl/support/defined-fields.ts";
 import type { KeyChangeDevice, KeyPlan } from "../../../../protocols/key-change/context.ts";
 import { keyChangeProtocol } from "../../../../protocols/key-change/index.ts";
 import { isHeld } from "../../../../runtime/account/locks.ts";
+import { outdatedAmong, outdatedError } from "../../../../runtime/ledger/format-support.ts";
 import { quotedReason } from "../../../../runtime/membership/proposal-notes.ts";
 import { requirePace } from "../../../../runtime/session/open/arguments.ts";
 import { onlineMembers } from "../context.ts";
 import type { KeyChangeOptions } from "../options.ts";
+import { requireCurrent } from "../outdated.ts";
+import type { Need } from "../outdated.ts";
 import { whileMember } from "../refusal.ts";
 import { membershipOf } from "../standing.ts";
 import { idsOf, requireSharing } from "../sharing.ts";
 import { isOutdated } from "../../../../protocols/key-change/checks.ts";
-import { ROUND_TRIP, WEEK, generatesKey, isUpgraded, takesLock } from "./context.ts";
+import { ROUND_TRIP, WEEK, generatesKey, takesLock } from "./context.ts";
 import type { KeyContext, Plan } from "./context.ts";
 import { answersTo, blockers, requiredQuorums, refusersOf, remainingKeys } from "./quorums.ts";
 import { describePlan, planBlockers, readinessTest } from "./progress.ts";
@@ -100,6 +103,7 @@ export class PlanRunner {
 
   async #run(params: KeyPlan, options: ProposalOptions): Promise<boolean> {
     const { agent, device } = this.#context;
+    await requireCurrent(this.#context, describePlan(params), this.#needs(params), options.signal);
     const run = agent.start(keyChangeProtocol, {
       params,
       participants: { proposer: device.id },
@@ -117,6 +121,16 @@ export class PlanRunner {
       if (!this.#hasLeft(params)) throw clockSkewCause(error) ?? error;
     }
     return true;
+  }
+
+  /**
+   * Returns the members that a plan cannot do without. An automatic dealing does not wait for a
+   * guardian's upgrade, since the guardian would meanwhile lack its share.
+   */
+  #needs(plan: KeyPlan): readonly Need[] {
+    const receivers = plan.automatic ? [] : plan.keys.flatMap(({ members }) => members);
+    const devices = [...new Set(receivers)];
+    return [...requiredQuorums(this.#context, plan), { devices, count: devices.length }];
   }
 
   /**
@@ -176,23 +190,18 @@ export class PlanRunner {
 
   /**
    * Throws `Timeout` early if too few devices acknowledge the plan, instead of waiting a week for
-   * users who never saw it. A device on version 0.1 acknowledges nothing, so it only has to be
-   * online.
+   * users who never saw it.
    */
   async #requireReachable(
     plan: Plan,
     signal: AbortSignal,
     callOptions: ProposalOptions,
   ): Promise<void> {
-    const { reconciler, time } = this.#context;
+    const { ledger, reconciler, time, device } = this.#context;
     const silent = (): readonly string[] => {
       const answers = answersTo(this.#context, plan);
-      const isReady = readinessTest(this.#context, plan);
-      return planBlockers(
-        this.#context,
-        plan,
-        (id, duty) => answers.has(id) || (!isUpgraded(this.#context, id) && isReady(id, duty)),
-      );
+      const outdated = outdatedAmong(ledger, [...answers.keys()]);
+      return planBlockers(this.#context, plan, (id) => answers.has(id) && !outdated.includes(id));
     };
     const deadline = time.epoch() + ROUND_TRIP * plan.params.pace;
     const haveEnoughAcknowledged = (): boolean => {
@@ -201,6 +210,9 @@ export class PlanRunner {
     };
     if (await reconciler.until(haveEnoughAcknowledged, { deadline, signal })) return;
     this.#abortIfLeaverNeeded(plan, callOptions, silent());
+    const outdated = outdatedAmong(ledger, silent());
+    if (outdated.length > 0)
+      throw outdatedError(describePlan(plan.params), outdated, { device: device.id });
     throw this.#unavailableError(
       "Timeout",
       `${describePlan(plan.params)} cannot reach ${silent().join(", ")}`,
@@ -242,7 +254,6 @@ export class PlanRunner {
     const { ledger, reconciler, time, device } = this.#context;
     const { state } = ledger;
     const usesLock = takesLock(plan.params);
-    if (usesLock) await this.#awaitFormats(signal);
     for (let attempt = 1; ; attempt++) {
       if (usesLock) await this.#awaitLockFree(signal);
       await this.#awaitReady(plan, signal, callOptions);
@@ -268,17 +279,6 @@ export class PlanRunner {
         await reconciler.until(() => false, { deadline: time.epoch() + attempt, signal });
       }
     }
-  }
-
-  /**
-   * Waits briefly until every online member has advertised format 2 (version 0.2 or later), since
-   * the lock's parameters depend on that. A device that has just joined comes online a moment
-   * before its advertisement arrives.
-   */
-  async #awaitFormats(signal: AbortSignal): Promise<void> {
-    const context = this.#context;
-    const areKnown = (): boolean => onlineMembers(context).every((id) => isUpgraded(context, id));
-    await context.reconciler.until(areKnown, { deadline: context.time.epoch() + 2, signal });
   }
 
   /**

@@ -5,10 +5,11 @@
 import { present } from "../../../../dsl/support/defined-fields.ts";
 import type { KeyPlan, PlannedKey } from "../../../../protocols/key-change/context.ts";
 import { equalBytes } from "../../../../runtime/crypto/hash.ts";
+import { isOutdated } from "../../../../runtime/ledger/format-support.ts";
 import { noteType } from "../../../../runtime/ledger/notes.ts";
 import { boolean, optional, record, text } from "../../../../runtime/schema.ts";
 import { idsOf, isSameSharing } from "../sharing.ts";
-import { generatesKey, isUpgraded } from "./context.ts";
+import { generatesKey } from "./context.ts";
 import type { KeyContext, Plan } from "./context.ts";
 import { dealersFor } from "./targets.ts";
 
@@ -145,15 +146,14 @@ export function blockers(quorums: readonly Quorum[], test: DutyTest): readonly s
 
 /**
  * Returns a test for whether a device has consented to the plan. Receiving a share needs only an
- * acknowledgement. A device on version 0.1 (format 1) counts as consenting, because it asks its
- * user later, in the session itself.
+ * acknowledgement. An outdated device's answer does not count.
  */
 export function hasConsented(context: KeyContext, plan: Plan): DutyTest {
   const answers = answersTo(context, plan);
   return (id, duty) => {
     if (!plan.params.asked.includes(id) || context.ledger.state.member(id) === undefined)
       return false;
-    if (!answers.has(id)) return !isUpgraded(context, id);
+    if (!answers.has(id) || isOutdated(context.ledger, id)) return false;
     return duty === "receives" || answers.get(id)?.[duty] === true;
   };
 }

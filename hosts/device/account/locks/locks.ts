@@ -8,12 +8,11 @@ import { epochsOf } from "../../../../runtime/time/durations.ts";
 import { Call, devicesIn, voterIds } from "../calls.ts";
 import { respondTo } from "../context.ts";
 import type { AccountContext } from "../context.ts";
-import { findOnline } from "../helpers.ts";
 import { AbandonedLocks } from "./abandoned.ts";
 import { OwnLocks } from "./held.ts";
 import { lockRefusal } from "./refusal.ts";
 import type { OwnLock, OwnLockOptions } from "../options.ts";
-import { upgradedVoters } from "../voting.ts";
+import { votersToAsk } from "../voting.ts";
 import { ifDeviceIsLost } from "../advice.ts";
 
 /** The default duration of a lock's lease, in epochs. */
@@ -67,20 +66,10 @@ export class Locks {
     return call.retryIfStale(async () => {
       const { constitution } = context.ledger.state;
       const needed = (options.majority === true ? byMajority : byQuorum)(constitution);
-      const voters = this.#votersIn(devices, needed);
+      const voters = await votersToAsk(context, call, this.#votersIn(devices, needed), needed);
       const params = { operation, ...lockTerms(context, lease), quorum: needed };
-      // A majority lock needs fewer votes than the quorum, which voters on an earlier release do
-      // not support.
-      if (needed < constitution.quorum) {
-        const upgraded = await upgradedVoters(context, call, {
-          feature: "a majority lock",
-          voters,
-          needed,
-        });
-        return this.#take(call, upgraded, { ...params, majority: true });
-      }
-      await findOnline(context, call, voters, needed, "Aborted");
-      return this.#take(call, voters, params);
+      const isByMajority = needed < constitution.quorum;
+      return this.#take(call, voters, isByMajority ? { ...params, majority: true } : params);
     });
   }
 

@@ -10,8 +10,12 @@ import { ProtocolError } from "../../../../dsl/index.ts";
 import { aboutKey, resharingProtocol } from "../../../../protocols/index.ts";
 import { publicPackageOf } from "../../../../protocols/shared-key.ts";
 import { equalBytes } from "../../../../runtime/crypto/hash.ts";
-import { requireFormat } from "../../../../runtime/ledger/format-support.ts";
-import { ROUND_TRIP, WEEK, isUpgraded } from "../key-change/context.ts";
+import {
+  isOutdated,
+  outdatedAmong,
+  outdatedError,
+} from "../../../../runtime/ledger/format-support.ts";
+import { ROUND_TRIP, WEEK } from "../key-change/context.ts";
 import type { KeyContext } from "../key-change/context.ts";
 import { isStranded } from "../key-change/targets.ts";
 import type { Sharing } from "../options.ts";
@@ -53,17 +57,19 @@ export class RecoveryCompletion {
    */
   async completed(signal?: AbortSignal): Promise<void> {
     const { members } = this.#context.recoveries.latest()?.newDevices ?? {};
-    // A device on version 0.1 (format 1) leaves a recovery's follow-up work to its application.
-    if (members?.every((id) => isUpgraded(this.#context, id)) !== true) return;
-    await this.#awaitFollowUp(signal);
+    if (members === undefined) return;
+    await this.#awaitFollowUp(members, signal);
     await this.#rewrap.settle();
   }
 
   /**
    * Waits up to two weeks for the follow-up work, and then throws `Timeout`. Throws after a few
-   * round trips if some work waits only for members that must upgrade.
+   * round trips if a new device is outdated, or some work waits only for outdated members.
    */
-  async #awaitFollowUp(signal: AbortSignal | undefined): Promise<void> {
+  async #awaitFollowUp(
+    newDevices: readonly string[],
+    signal: AbortSignal | undefined,
+  ): Promise<void> {
     const { reconciler, time, ledger } = this.#context;
     const pending = async (): Promise<readonly PendingWork[]> =>
       (await reconciler.pending()).filter(({ kind }) => FOLLOW_UP_KINDS.has(kind));
@@ -72,15 +78,12 @@ export class RecoveryCompletion {
     ];
     const isDone = async (): Promise<boolean> => (await pending()).length === 0;
     if (await reconciler.until(isDone, { deadline: time.epoch() + 4 * ROUND_TRIP, signal })) return;
-    for (const work of await pending()) {
-      if (work.waitingFor.every((id) => !isUpgraded(this.#context, id)))
-        requireFormat(
-          ledger,
-          work.waitingFor,
-          2,
-          "the new device has the account, but completing the recovery",
-        );
-    }
+    const stuck = (await pending())
+      .map((work) => work.waitingFor)
+      .filter((ids) => ids.every((id) => isOutdated(ledger, id)));
+    const outdated = outdatedAmong(ledger, [...newDevices, ...stuck.flat()]);
+    if (outdated.length > 0)
+      throw outdatedError("the new device has the account, but completing the recovery", outdated);
     if (await reconciler.until(isDone, { deadline: time.epoch() + 2 * WEEK, signal })) return;
     const missing = await waitingFor();
     throw new ProtocolError({
@@ -127,16 +130,16 @@ export class RecoveryCompletion {
             equalBytes(params.packageHash, guardianPackage.hash),
         );
       const holders = packages.holdersOf(guardianPackage);
-      const upgradedHolders = holders.filter((id) => isUpgraded(this.#context, id));
-      const hasEnoughDealers = upgradedHolders.length >= guardianPackage.threshold;
+      const dealers = holders.filter((id) => !isOutdated(ledger, id));
+      const hasEnoughDealers = dealers.length >= guardianPackage.threshold;
       // The work waits for the guardians that have not dealt their share yet or, if too few have
       // upgraded, for those that must upgrade.
       const notAwaited = hasEnoughDealers
         ? session && authorsOf(ledger, session, "dealer", "DistributeSubShare")
-        : upgradedHolders;
+        : dealers;
       const run =
         isFirstNewDevice && hasEnoughDealers && session === undefined
-          ? () => this.#fetchKey(guardianPackage, upgradedHolders, newDevices)
+          ? () => this.#fetchKey(guardianPackage, dealers, newDevices)
           : undefined;
       work.push({
         subject: keyset,

@@ -2,7 +2,6 @@
 import type { Duration } from "../../../../dsl/model/duration.ts";
 import { ProtocolError } from "../../../../dsl/index.ts";
 import { present } from "../../../../dsl/support/defined-fields.ts";
-import { floorOf } from "../../../../protocols/ballot/high-marks.ts";
 import { ShowCount, countProtocol } from "../../../../protocols/index.ts";
 import type { CountParams, CountedValues } from "../../../../protocols/index.ts";
 import { labelled, toHex } from "../../../../runtime/crypto/hash.ts";
@@ -12,7 +11,7 @@ import type { CallOptions } from "../calls.ts";
 import { respondTo } from "../context.ts";
 import type { AccountContext } from "../context.ts";
 import { noQuorumError } from "../helpers.ts";
-import { silentVoters, upgradedVoters } from "../voting.ts";
+import { silentVoters, votersToAsk } from "../voting.ts";
 
 /** Options of `Home.count`. @tier everyday */
 export interface CountOptions extends CallOptions {
@@ -87,11 +86,7 @@ export class Counters {
     const context = this.#context;
     const { agent, keeper, device, ledger } = context;
     const { quorum } = ledger.state.constitution;
-    const voter = await upgradedVoters(context, call, {
-      feature: "counting",
-      voters: voterIds(context),
-      needed: quorum,
-    });
+    const voter = await votersToAsk(context, call, voterIds(context), quorum);
     const relationship = PREFIX + toHex(labelled("aura/counter/v1", name).subarray(0, 24));
     const { session, result } = agent.start(countProtocol, {
       participants: { counter: device.id, voter },
@@ -104,18 +99,10 @@ export class Counters {
       const silent = silentVoters(context, session.id, ShowCount.name);
       if (voter.length - silent.length < quorum)
         throw noQuorumError(this.#context, call, "Aborted", silent, quorum);
-      const step = `Counter.${relationship}`;
-      // Voters on version 0.2 do not know that a counter can skip ahead, and refuse such a value.
-      // Advise an upgrade in that case.
-      const others = voter.filter((id) => id !== device.id);
-      const hasSkipped =
-        others.length > 0 && floorOf(ledger, step) > ledger.state.counter(relationship).value;
       throw call.aborted(
-        hasSkipped ? "NoQuorum" : "Conflict",
+        "Conflict",
         `did not get ${quorum} votes from ${voter.join(", ")}`,
-        hasSkipped
-          ? `The counter has skipped ahead after a recovery or a restore: upgrade aura-choreography on ${others.join(", ")}, and try again`
-          : "Try again. If devices count at the same time, reserve ranges with size",
+        "Try again. If devices count at the same time, reserve ranges with size",
       );
     });
   }

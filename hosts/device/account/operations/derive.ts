@@ -10,7 +10,7 @@ import { DeviceAgent, MemoryLedger } from "../../../../runtime/index.ts";
 import { Call, devicesIn, isDeviceList } from "../calls.ts";
 import type { ApprovalOptions } from "../calls.ts";
 import type { AccountContext } from "../context.ts";
-import { helpersFor } from "../helpers.ts";
+import { helpersFor, withoutOutdated } from "../helpers.ts";
 import type { DeviceChoice } from "../options.ts";
 import { askPolicy } from "../policy.ts";
 import { ownShare, termsFor } from "../share-holders.ts";
@@ -53,8 +53,10 @@ export class Derivations {
       );
     return call.retryIfStale(async () => {
       if (devices !== undefined) await context.keys.requireFor("dkd", devices);
-      const helpers =
-        devices ?? (await helpersFor(context, call, await ownShare(context, call, "dkd"), pace));
+      const share = await ownShare(context, call, "dkd");
+      const helpers = await (devices === undefined
+        ? helpersFor(context, call, share, pace)
+        : withoutOutdated(context, call, devices, share.publicPackage.threshold, pace));
       const session = { signal: call.signal, ...present({ pace }) };
       // `termsFor` returns another context only on a read-only restored device whose key has a
       // threshold of 1.

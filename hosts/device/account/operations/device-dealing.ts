@@ -7,8 +7,7 @@ import { present } from "../../../../dsl/support/defined-fields.ts";
 import { aboutKey, protectedResharingProtocol } from "../../../../protocols/index.ts";
 import type { KeyShare, ProtectedParams } from "../../../../protocols/index.ts";
 import { MAX_LEASE } from "../../../../protocols/locking/context.ts";
-import { mayReadComputed } from "../../../../runtime/ledger/format-support.ts";
-import { ROUND_TRIP, isUpgraded } from "../key-change/context.ts";
+import { ROUND_TRIP } from "../key-change/context.ts";
 import type { KeyContext } from "../key-change/context.ts";
 import type { Execution } from "../key-change/plan-runner.ts";
 import { remainingKeys } from "../key-change/quorums.ts";
@@ -100,18 +99,11 @@ export class DeviceDealing {
    * (`uncontended`).
    */
   #lockTerms(pace: number): ProtectedParams["lock"] {
-    const { ledger, plans, lockedResharings, device, time } = this.#context;
+    const { plans, lockedResharings, device, time } = this.#context;
     const terms = lockTerms(this.#context, Math.min(600 * pace, MAX_LEASE));
     const open = [plans, lockedResharings].flatMap((log) => [...log.open(time.epoch())]);
     const hasRival = open.some(({ leader }) => leader !== device.id);
-    // Older releases reject `uncontended`. Support for `SessionComputed` records came in the same
-    // release, so it serves as the test.
-    const allSupportUncontended = ledger.state.constitution.members.every(
-      ({ id }) => isUpgraded(this.#context, id) && mayReadComputed(ledger, id),
-    );
-    return allSupportUncontended && !hasRival
-      ? { ...terms, tries: terms.tries + 1, uncontended: true }
-      : terms;
+    return hasRival ? terms : { ...terms, tries: terms.tries + 1, uncontended: true };
   }
 }
 

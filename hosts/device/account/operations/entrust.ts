@@ -25,7 +25,6 @@ import {
   WEEK,
   dealingExpiry,
   generatesKey,
-  isUpgraded,
   standBy,
 } from "../key-change/context.ts";
 import type { KeyContext, Plan } from "../key-change/context.ts";
@@ -324,16 +323,11 @@ export class Entrusting {
       const online = onlineMembers(this.#context);
       const dealers = this.#absentDealers(keyset);
       const offline = target.members.filter((id) => !online.includes(id));
-      const leaders = source.members.filter(
-        (id) => online.includes(id) && isUpgraded(this.#context, id),
-      );
+      const leaders = source.members.filter((id) => online.includes(id));
       const canRun =
         !this.#isUnderWay(keyset) &&
         dealers.length === 0 &&
         dueSharing(this.#context, keyset) === undefined &&
-        // A guardian on version 0.1 does not wait for offline guardians, so with such a guardian
-        // all must be online.
-        (offline.length === 0 || target.members.every((id) => isUpgraded(this.#context, id))) &&
         leaders.includes(device.id);
       return {
         subject: keyset,

@@ -35,7 +35,6 @@ import { secretNotes, writeRecord } from "../secret-records.ts";
 import type { SecretRecords } from "../secret-records.ts";
 import { helpersFor } from "../helpers.ts";
 import { ownShare } from "../share-holders.ts";
-import { formatOf, requireFormat } from "../../../../runtime/ledger/format-support.ts";
 import type { Encryption } from "./encrypt.ts";
 import type { Signing } from "./sign.ts";
 import { unstored } from "../../../../protocols/shared-key.ts";
@@ -164,14 +163,8 @@ export class Links {
       this.#coordinate(call, { ephemeral, offer, groupKey: offers.publicKey }, options),
     );
     const bound = { ...link, publicKey: Uint8Array.from(offers.publicKey) };
-    // Releases up to 0.4 skip a record with `publicKey`, so they get a second one without it.
-    const ciphertexts = [
-      await this.#encryption.encrypt(encode(bound)),
-      await this.#encryption.encrypt(encode({ ...link })),
-    ];
-    const serial = this.#nextSerial();
-    for (const ciphertext of ciphertexts)
-      writeRecord(this.#context, "StoredLink", { serial, ciphertext });
+    const ciphertext = await this.#encryption.encrypt(encode(bound));
+    writeRecord(this.#context, "StoredLink", { serial: this.#nextSerial(), ciphertext });
     await unguarded(device.erasable).erase(secretName(own));
     return bound;
   }
@@ -231,21 +224,14 @@ export class Links {
     request: Omit<NonNullable<LinkDevice["request"]>, "save">,
     { pace }: ApprovalOptions,
   ): Promise<Link> {
-    const { agent, device, ledger } = this.#context;
+    const { agent, device } = this.#context;
     const key = await ownShare(this.#context, call, "link");
     const helpers = await helpersFor(this.#context, call, key, pace);
-    const upgraded = (): string[] => helpers.filter((id) => formatOf(ledger, id) >= 2);
-    // Wait before failing, since a device that has just joined may not have advertised its format
-    // yet.
-    const areEnough = (): boolean => upgraded().length >= key.publicPackage.threshold;
-    const outdated = (): string[] => helpers.filter((id) => !upgraded().includes(id));
-    if (!(await call.waitFor(areEnough, PEER_WAIT, outdated)))
-      requireFormat(ledger, helpers, 2, "linking");
     const params = { ...aboutKey(key.publicPackage), managed: true };
     let save: (link: Link) => void = () => undefined;
     const made = new Promise<Link>((resolve) => (save = resolve));
     await agent.start(linkProtocol, {
-      participants: { coordinator: device.id, participant: upgraded() },
+      participants: { coordinator: device.id, participant: helpers },
       params,
       inputs: { key: unstored(key), now, approve: () => accepted, request: { ...request, save } },
       signal: call.signal,
@@ -257,9 +243,10 @@ export class Links {
 
 /**
  * Keeps the last link with each signing key. An offer can name any account, so `peer` identifies
- * only the links that have no key.
+ * only the links that have no key. Versions up to 0.4 stored those, and 0.5 stores a keyless copy of
+ * each link, which is skipped.
  *
- * Programs written for version 0.4 take the first link with a `peer`. So the keys that claim one
+ * A program may take the first link with a `peer`. So the keys that claim one
  * account stay in the order of their first claim, and a link without a key, which may be with any of
  * them, precedes the links that are older.
  */

@@ -5,9 +5,10 @@
  * could start it wait for staggered times (`standBy`). The `reconciler` calls `#due` repeatedly,
  * and runs the work that it returns.
  */
+import { isOutdated } from "../../../../runtime/ledger/format-support.ts";
 import { ProtocolError } from "../../../../dsl/index.ts";
 import { onlineMembers } from "../context.ts";
-import { WEEK, isUpgraded, standBy } from "../key-change/context.ts";
+import { WEEK, standBy } from "../key-change/context.ts";
 import type { KeyContext } from "../key-change/context.ts";
 import type { Proposer } from "../key-change/proposer.ts";
 import { blockers } from "../key-change/quorums.ts";
@@ -72,7 +73,7 @@ export class Removals {
         { duty: "receives", devices: target.members, count: target.members.length },
       ];
       // The devices that could propose the resharing, in the order in which they try.
-      const leaders = source.members.filter((id) => isUpgraded(this.#context, id));
+      const leaders = source.members.filter((id) => !isOutdated(ledger, id));
       const waitingFor =
         leaders.length === 0 ? source.members : blockers(quorums, (id) => online.includes(id));
       const isBusy = lockedResharings

@@ -105,8 +105,8 @@ export class Resharings {
         // The constitution already lists the result, as when the session is replayed after a
         // restart.
         if (show(keys.entryOf(next.keyset)) === show(next)) return;
-        // A voter on version 0.1 refuses by staying silent. Expire the proposal with the lock's
-        // lease, so that it does not block later changes.
+        // Expire the proposal with the lock's lease, so that a silent voter does not block later
+        // changes.
         const expires = ledger.state.lock("resharing")?.until;
         await keeper.change(
           { keys: [next], remove },

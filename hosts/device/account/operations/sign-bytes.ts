@@ -12,9 +12,8 @@ import { earlierKeys } from "../../../../protocols/kept-shares.ts";
 import { bytesFault, bytesSigning } from "../../../../protocols/signing/bytes-signing.ts";
 import { edwardsOf } from "../../../../runtime/crypto/edwards.ts";
 import { equalBytes } from "../../../../runtime/crypto/hash.ts";
-import { formatOf, releaseOf, requireRelease } from "../../../../runtime/ledger/format-support.ts";
-import { Call, PEER_WAIT, devicesIn, isDeviceList } from "../calls.ts";
-import { onlineMembers, readOnly } from "../context.ts";
+import { Call, devicesIn, isDeviceList } from "../calls.ts";
+import { readOnly } from "../context.ts";
 import type { AccountContext } from "../context.ts";
 import type { SignedBytes } from "../options.ts";
 import { askPolicy } from "../policy.ts";
@@ -23,11 +22,6 @@ import { ownShare, termsFor } from "../share-holders.ts";
 import { SigningSessions } from "./signing-sessions.ts";
 import type { Encryption } from "./encrypt.ts";
 import type { SignOptions } from "./sign.ts";
-
-/** The first release that signs plain bytes: version 0.5. */
-const FIRST_RELEASE = 5;
-/** Epochs to wait for a holder that may be connecting, or whose upgrade may not be known here yet. */
-const UPGRADE_WAIT = 3;
 
 const NAME = "signing bytes";
 
@@ -88,8 +82,7 @@ export class BytesSigning {
           : await this.#sessions.coordinate(call, {
               key,
               content: { purpose: "", message, until: 0 },
-              visibility: "sealed",
-              signers: await this.#upgradedHolders(call, key, devices, options.pace),
+              signers: await this.#sessions.holdersToAsk(call, key, devices, options.pace),
               approvals: { approve: refuseStatement, approveBytes: () => accepted },
               pace: options.pace,
             });
@@ -144,43 +137,6 @@ export class BytesSigning {
     return [...keys, ...earlierKeys(state)].find(
       (key) => isBuiltInKey(key.keyset) && equalBytes(key.groupKey, groupKey),
     )?.keyset;
-  }
-
-  /**
-   * Returns the holders to ask, without those of an earlier release, which would never answer.
-   * @param pace above 1, offline holders count too, since they have time to come online
-   * @throws ProtocolError `Outdated` if the signature needs such a holder
-   */
-  async #upgradedHolders(
-    call: Call,
-    key: KeyShare,
-    devices: readonly string[] | undefined,
-    pace: number = 1,
-  ): Promise<readonly string[]> {
-    const { ledger, device } = this.#context;
-    const { threshold } = key.publicPackage;
-    const asked = this.#sessions.holdersToAsk(call, key, devices);
-    const isUpgraded = (id: string): boolean => releaseOf(ledger, id) >= FIRST_RELEASE;
-    const canAnswer = (id: string): boolean =>
-      pace > 1 || onlineMembers(this.#context).includes(id);
-    const unable = (): string[] => asked.filter((id) => !isUpgraded(id) || !canAnswer(id));
-    const isReady = (): boolean =>
-      asked.every(isUpgraded) || asked.length - unable().length >= threshold;
-    // A device that has just joined has advertised nothing until it first connects.
-    const wait = asked.some((id) => formatOf(ledger, id) < 2) ? PEER_WAIT : UPGRADE_WAIT;
-    if (await call.waitFor(isReady, wait, unable)) return asked.filter(isUpgraded);
-    const upgraded = asked.filter(isUpgraded);
-    const where = { device: device.id };
-    if (upgraded.length < threshold) requireRelease(ledger, asked, FIRST_RELEASE, NAME, where);
-    const offline = upgraded.filter((id) => !canAnswer(id)).join(", ");
-    requireRelease(
-      ledger,
-      asked.filter(canAnswer),
-      FIRST_RELEASE,
-      `${NAME} without ${offline} online`,
-      where,
-    );
-    return upgraded;
   }
 }
 

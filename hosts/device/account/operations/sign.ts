@@ -10,11 +10,9 @@ import type { KeyShare, NonceVault, Statement } from "../../../../protocols/inde
 import { deadlineOf } from "../../../../runtime/time/durations.ts";
 import { Call, devicesIn, isDeviceList, unixClock } from "../calls.ts";
 import type { ApprovalOptions } from "../calls.ts";
-import { onlineMembers } from "../context.ts";
 import type { AccountContext } from "../context.ts";
 import type { DeviceChoice, NewStatement, SignedStatement } from "../options.ts";
 import { askPolicy } from "../policy.ts";
-import { recipientKeys } from "../secrets/recipients.ts";
 import { ownShare, termsFor } from "../share-holders.ts";
 import { SigningSessions } from "./signing-sessions.ts";
 import type { Encryption } from "./encrypt.ts";
@@ -70,7 +68,6 @@ export class Signing {
     });
   }
 
-  /** Runs the session. The statement is sent in the clear if the signature needs a device that cannot decrypt it. */
   async #coordinate(
     call: Call,
     key: KeyShare,
@@ -78,35 +75,12 @@ export class Signing {
     devices: readonly string[] | undefined,
     pace: number | undefined,
   ): Promise<Uint8Array> {
-    const asked = this.#sessions.holdersToAsk(call, key, devices);
-    const decryptingSigners = await this.#sealableSigners(call, asked, key.publicPackage.threshold);
     return this.#sessions.coordinate(call, {
       key,
       content,
-      visibility: decryptingSigners === undefined ? "public" : "sealed",
-      signers: decryptingSigners ?? asked,
+      signers: await this.#sessions.holdersToAsk(call, key, devices, pace),
       approvals: { approve: () => accepted },
       pace,
     });
-  }
-
-  /**
-   * Returns the signers to ask with an encrypted statement: those that have published an encryption
-   * key. Returns `undefined`, so that the statement is sent in the clear, if the signature needs
-   * another signer because too few of these exist or come online within 3 epochs.
-   */
-  async #sealableSigners(
-    call: Call,
-    asked: readonly string[],
-    threshold: number,
-  ): Promise<readonly string[] | undefined> {
-    const context = this.#context;
-    const recipients = recipientKeys(context);
-    const upgraded = asked.filter((id) => id === context.device.id || recipients.has(id));
-    if (upgraded.length === asked.length) return asked;
-    if (upgraded.length < threshold) return undefined;
-    const offline = (): string[] => upgraded.filter((id) => !onlineMembers(context).includes(id));
-    const areEnough = (): boolean => upgraded.length - offline().length >= threshold;
-    return (await call.waitFor(areEnough, 3, offline)) ? upgraded : undefined;
   }
 }

@@ -23,7 +23,7 @@ import { bytes, fits, integer, record, text } from "../../../../runtime/schema.t
 import type { Call } from "../calls.ts";
 import { declineIfImpersonated, respondTo } from "../context.ts";
 import type { AccountContext } from "../context.ts";
-import { remainingHolders } from "../helpers.ts";
+import { remainingHolders, withoutOutdated } from "../helpers.ts";
 import type { Encryption } from "./encrypt.ts";
 import { unstored } from "../../../../protocols/shared-key.ts";
 
@@ -50,8 +50,6 @@ export type Approvals = Pick<SigningDevice, "approve" | "approveBytes">;
 interface SigningRequest {
   readonly key: KeyShare;
   readonly content: Omit<Statement, "account">;
-  /** Whether the ledger has the content encrypted, or in the clear. */
-  readonly visibility: "sealed" | "public";
   /** The holders to ask. */
   readonly signers: readonly string[];
   /** How this device approves as one of the signers. */
@@ -126,16 +124,21 @@ export class SigningSessions {
     });
   }
 
-  /** Returns the key's remaining holders that `devices` lists, which must be at least the threshold. */
-  holdersToAsk(
+  /**
+   * Returns the key's remaining holders that `devices` lists, which must be at least the threshold,
+   * without the outdated ones.
+   */
+  async holdersToAsk(
     call: Call,
     key: KeyShare,
     devices: readonly string[] | undefined,
-  ): readonly string[] {
+    pace: number | undefined,
+  ): Promise<readonly string[]> {
     const { threshold } = key.publicPackage;
     const holders = remainingHolders(this.#context, call, key);
     const asked = holders.filter((id) => devices?.includes(id) ?? true);
-    if (asked.length >= threshold) return asked;
+    if (asked.length >= threshold)
+      return withoutOutdated(this.#context, call, asked, threshold, pace);
     throw call.error(
       asked.length === 0 ? "InvalidInput" : "Infeasible",
       `needs ${threshold} share holders, and devices lists ${asked.length}`,
@@ -146,7 +149,7 @@ export class SigningSessions {
   /** Runs a signing session as its coordinator, and returns the signature. */
   async coordinate(
     call: Call,
-    { key, content, visibility, signers: signer, approvals, pace }: SigningRequest,
+    { key, content, signers: signer, approvals, pace }: SigningRequest,
   ): Promise<Uint8Array> {
     const { agent, device } = this.#context;
     const { publicPackage } = key;
@@ -156,8 +159,8 @@ export class SigningSessions {
       ...content,
     };
     requireParams(this.#protocol, params);
-    const unsealed = visibility === "sealed" ? { ...content, mask: device.random(32) } : undefined;
-    const sealed = unsealed && {
+    const unsealed = { ...content, mask: device.random(32) };
+    const sealed = {
       ...SEALED_MARKER,
       message: await this.#encryption.encrypt(encode(unsealed)),
     };
@@ -165,7 +168,7 @@ export class SigningSessions {
       key: unstored(key),
       nonces: this.#nonces,
       ...approvals,
-      ...present({ unsealed }),
+      unsealed,
     };
     const run = agent.start(this.#protocol, {
       participants: { coordinator: device.id, signer },
@@ -175,8 +178,7 @@ export class SigningSessions {
       ...present({ pace }),
     });
     forgetNonces(this.#nonces, run);
-    // For an encrypted statement, the ledger has the signature XORed with a pad. Masking it again
-    // removes the pad.
+    // The ledger has the signature XORed with a pad. Masking it again removes the pad.
     return maskSignature({ session: run.session.id, device: inputs }, (await run.result).signature);
   }
 

@@ -17,11 +17,11 @@ import { voterIds } from "../calls.ts";
 import { CATCH_UP, WEEK } from "../key-change/context.ts";
 import type { KeyContext } from "../key-change/context.ts";
 import type { NewRecovery } from "../options.ts";
+import { requireCurrent } from "../outdated.ts";
 import type { Attempt } from "../recovery-log.ts";
 import { beforeAdmission } from "../recovery/admission.ts";
 import { enterCooldown } from "../recovery/cooldown.ts";
 import { awaitedIn, remainingGuardians } from "../recovery/progress.ts";
-import { retiresReplacedKeys } from "../secret-records.ts";
 import { guardiansOf, withoutFormer } from "../sharing.ts";
 import { hasApproved } from "../../../../protocols/recovery/account.ts";
 import type { Recoveries } from "./recover.ts";
@@ -38,8 +38,8 @@ export class Sponsor {
 
   /**
    * Returns this guardian's share of the one key that the recovery session hands over. Throws
-   * unless it has a share of some key that a threshold of guardians still hold. It prefers `dkd`,
-   * the only key that version 0.1 can recover. If the guardians hold only replaced keys, it picks
+   * unless it has a share of some key that a threshold of guardians still hold. It prefers `dkd`.
+   * If the guardians hold only replaced keys, it picks
    * the most recently replaced, which can decrypt the most of the account's data keys.
    */
   async #shareToRecover(): Promise<KeyShare> {
@@ -102,8 +102,8 @@ export class Sponsor {
     ...recovery
   }: NewRecovery): Promise<readonly [SessionRun<unknown>, Attempt]> {
     const { ledger, agent, device, time } = this.#context;
+    await this.requireCurrent(recovery.remove, signal);
     const share = await this.#shareToRecover();
-    if (!this.#context.keys.isOwn(share)) this.#requireUpgradedSurvivors(recovery.remove);
     let id = "";
     const inputs = await this.#recoveries.inputs(share, () => id);
     const plan = planRecovery(device.id, {
@@ -133,20 +133,23 @@ export class Sponsor {
   }
 
   /**
-   * Throws if a surviving device is too old to follow a recovery that uses a replaced key, since
-   * the account would then split.
+   * Requires that enough guardians and all surviving devices run version 0.5 or later. An older
+   * survivor might not follow the recovery, and the account would then split.
+   * @param lost the devices that the recovery removes; by default, all
+   * @throws ProtocolError `Outdated`
    */
-  #requireUpgradedSurvivors(lost: readonly string[]): void {
-    const missing = voterIds(this.#context).filter(
-      (id) => !lost.includes(id) && !retiresReplacedKeys(this.#context, id),
-    );
-    if (missing.length === 0) return;
-    throw new ProtocolError({
-      code: "Outdated",
-      what: `the guardians hold only a replaced key, and ${missing.join(", ")} cannot follow a recovery with it`,
-      todo: "Upgrade aura-choreography on these devices and bring them online once, or name them as lost",
-      missing,
-    });
+  async requireCurrent(
+    lost: readonly string[] | undefined,
+    signal: AbortSignal | undefined,
+  ): Promise<void> {
+    const context = this.#context;
+    const { publicPackage } = await this.#shareToRecover();
+    const { members } = withoutFormer(context.ledger, publicPackage);
+    const guardians = { devices: members, count: publicPackage.threshold };
+    await requireCurrent(context, "the recovery", [guardians], signal);
+    const devices = voterIds(context).filter((id) => lost?.includes(id) === false);
+    const subject = "each device that the recovery does not name as lost";
+    await requireCurrent(context, subject, [{ devices, count: devices.length }], signal);
   }
 
   /**

@@ -14,9 +14,8 @@ import { epochsOf } from "../../../../runtime/time/durations.ts";
 import { Call, PEER_WAIT, otherVoters, requireCallable, voterIds } from "../calls.ts";
 import type { CallOptions } from "../calls.ts";
 import type { AccountContext } from "../context.ts";
-import { noQuorumError } from "../helpers.ts";
+import { findOnline, noQuorumError } from "../helpers.ts";
 import { MEMBER, requireStanding } from "../refusal.ts";
-import { upgradedVoters } from "../voting.ts";
 
 /** Options of `Home.issueTicket`. @tier everyday */
 export interface TicketOptions extends CallOptions {
@@ -132,10 +131,9 @@ export class Tickets {
   async revoke(options: CallOptions = {}): Promise<void> {
     const context = this.#context;
     const { state } = context.ledger;
-    const feature = "revoking tickets";
-    const call = new Call(context, feature, options);
+    const call = new Call(context, "revoking tickets", options);
     const needed = state.constitution.quorum;
-    await upgradedVoters(context, call, { feature, voters: voterIds(context), needed });
+    await findOnline(context, call, voterIds(context), needed, "Aborted");
     const to = state.sessionEpoch + 1;
     await voteToRevoke(context, to);
     const missing = (): readonly string[] => missingVotes(context, to);

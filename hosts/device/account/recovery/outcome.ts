@@ -73,8 +73,7 @@ export class RecoveryOutcomes {
     );
     reconciler.add({
       kind: "record",
-      due: () =>
-        this.#due(async (attempt) => this.#dueOpening(attempt) ?? this.#dueEndorsement(attempt)),
+      due: () => this.#due(async (attempt) => this.#dueEndorsement(attempt)),
     });
     reconciler.add({
       kind: "recovery",
@@ -362,25 +361,6 @@ export class RecoveryOutcomes {
   }
 
   /**
-   * Returns the work of writing the record that opens the attempt's nested resharing session, if no
-   * guardian or existing device has written one. Version 0.3 adopts a recovery only if a member
-   * that it knows has written that record.
-   */
-  #dueOpening(attempt: Attempt): DueWork["run"] {
-    const { recoveries, ledger, device } = this.#context;
-    const known = ["guardian", "owner"].flatMap((role) => membersOf(attempt.participants, role));
-    if (!known.includes(device.id)) return undefined;
-    const session = recoveries
-      .resharingsOf(attempt)
-      .find(
-        (child) =>
-          authorsOf(ledger, child, "proposer", "Propose").length > 0 &&
-          ledger.events({ session: child.id, step: openedStep, authors: known }).length === 0,
-      );
-    return session && (async () => writeOpening({ ...this.#context, session }));
-  }
-
-  /**
    * Writes this guardian's signed endorsement of the recovery. Call it before dealing, since the
    * guardian may close right after that step and stay offline for a long time.
    */
@@ -392,7 +372,7 @@ export class RecoveryOutcomes {
   /**
    * Returns the work of signing a recovery's endorsement (which names its starting constitution)
    * after the fact. This is for a guardian that started the recovery but has not reshared, or that
-   * reshared with an earlier version.
+   * reshared in a stored session without one.
    */
   async #dueEndorsement(attempt: Attempt): Promise<DueWork["run"]> {
     return this.#hasTakenPart(attempt) ? this.#missingEndorsement(attempt) : undefined;

@@ -29,8 +29,7 @@ export interface DataKey {
 
 /**
  * A device that must encrypt before it has the account's data key generates an `interim` key. Other
- * devices store and escrow such a key, but move no documents to it. Earlier releases treat it as a
- * key of a past generation, with the same effect.
+ * devices store and escrow such a key, but move no documents to it.
  */
 export type KeyKind = "regular" | "interim";
 
@@ -124,7 +123,8 @@ export class DataKeys {
 
   /**
    * Returns the devices that must upgrade before the data keys escrowed to a replaced key can be
-   * retired. Until then, they would keep moving the documents back to such a key.
+   * retired. Version 0.5 applies this rule too, and devices that disagreed would keep moving the
+   * documents back and forth.
    */
   rotationBlockers(): readonly string[] {
     if (this.#idsEscrowedToReplacedKey("regular").length === 0) return [];

@@ -19,8 +19,7 @@ export interface Batch {
 /**
  * A special value of `remaining`, which announces an *eviction*: the author is rewriting the log in
  * place to free quota. Other devices post nothing until the author's next batch with `remaining`.
- * If the author runs version 0.3, documents may be missing from the log meanwhile. Version 0.2
- * ignores this value.
+ * A log that version 0.3 left in this state may lack documents.
  */
 export const EVICTING: number = Number.MAX_SAFE_INTEGER;
 
@@ -35,8 +34,7 @@ export function decodeBatch(bytes: Uint8Array | undefined): Batch | undefined {
 }
 
 /**
- * Returns an empty part which announces that a new document follows in a later batch. Version 0.2
- * reads it as a part that adds nothing.
+ * Returns an empty part which announces that a new document follows in a later batch.
  */
 export function announcement(id: string): DocumentPart {
   return { id, part: { heads: [], base: [], isWhole: false, changes: 0, data: new Uint8Array() } };

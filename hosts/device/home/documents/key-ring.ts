@@ -114,8 +114,8 @@ export class KeyRing {
 
   /**
    * Generates a stand-in (*interim*) data key if this device has no key and the account's keys do
-   * not arrive in time, so that edits can be saved. An inviter of version 0.3 hands over no keys,
-   * and the other devices may be offline.
+   * not arrive in time, so that edits can be saved. A join that version 0.3 stored has no keys, and
+   * the other devices may be offline.
    */
   generateInterimIfOverdue(): void {
     const { account, time } = this.#open;

@@ -27,7 +27,7 @@ const OBSTACLES = {
   guardian: ["a guardian has no keys for them", "Use documents on the account's devices"],
   noRelay: ["this account has no relay", "Pass `relay` to Home.open to give it one"],
   noLogs: [
-    "they need a relay of version 0.2 or later, not an Automerge sync server or a `relayAdapter`",
+    "they need an aura relay, not an Automerge sync server or a `relayAdapter`",
     "Start one with `aura relay`, and call moveRelay",
   ],
 } as const;

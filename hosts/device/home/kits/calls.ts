@@ -5,7 +5,7 @@ import type { Duration } from "../../../../dsl/model/duration.ts";
 import { equalBytes, fromHex } from "../../../../runtime/crypto/hash.ts";
 import { sealingKeyOf } from "../../../../runtime/crypto/hpke.ts";
 import type { Member } from "../../../../runtime/index.ts";
-import { requireRelease } from "../../../../runtime/ledger/format-support.ts";
+import { OLDEST_RELEASE } from "../../../../runtime/ledger/format-support.ts";
 import { allKits, kitId } from "../../../../runtime/account/kit.ts";
 import { epochsOf } from "../../../../runtime/time/durations.ts";
 import { waitUntil } from "../../../../runtime/time/wait-until.ts";
@@ -75,8 +75,6 @@ export interface RecoveryKit {
 }
 
 const MAKING = "making a recovery kit";
-/** The release that introduced kits. */
-const FIRST_RELEASE = 5;
 /** The most epochs that a call waits for a kit's records to reach the relay. */
 const UPLOAD_WAIT = 20;
 
@@ -140,12 +138,11 @@ function unsentError(open: OpenDevice, id: string): ProtocolError {
 
 /** Has the account vote for the kit, and returns the hash of the constitution that adds it. */
 async function addKit(open: OpenDevice, kit: Member, signal: AbortSignal): Promise<string> {
-  const { ledger, device, time } = open;
+  const { ledger, time } = open;
   for (let isFirst = true; ; isFirst = false) {
     const { hash } = ledger.state.constitution;
     const members = idsOf(liveMembers(ledger));
-    await open.untilUpgraded(MAKING, members, signal);
-    requireRelease(ledger, members, FIRST_RELEASE, MAKING, { device: device.id });
+    await open.requireRelease(MAKING, members, OLDEST_RELEASE, signal);
     await requireQuorum(open, signal);
     if (isFirst) kitConsents.write(open, { signingKey: kit.signingKey });
     try {

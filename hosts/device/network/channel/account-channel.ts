@@ -17,7 +17,6 @@ import { readMailbox } from "./log-mailbox.ts";
 import { Mailboxes } from "./mailboxes.ts";
 import { Moves } from "./moves.ts";
 import type { Move } from "./moves.ts";
-import { supportsFormat } from "../../../../runtime/ledger/format-support.ts";
 import { PeerDiscovery } from "./peer-discovery.ts";
 import type { ChannelSecret } from "../../transport/place.ts";
 import type { NegotiatedClient } from "../../../wire/log-client.ts";
@@ -341,12 +340,7 @@ export class AccountChannel {
     this.#timer = undefined;
     this.#closeKeyedParts();
     this.#secret = next;
-    const { ledger } = this.#options;
-    const members = ledger.state.constitution.members.map(({ id }) => id);
-    const { usesAutomerge } = this.mailboxes;
     this.#parts = this.#openKeyedParts();
-    // A member of format 1 reads only the Automerge mailbox, so keep filling it under the new key.
-    if (usesAutomerge && !supportsFormat(ledger, members, 2)) this.mailboxes.expectAutomerge();
     this.refresh();
   }
 

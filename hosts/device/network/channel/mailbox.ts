@@ -1,5 +1,6 @@
 /**
- * The mailbox for Automerge sync servers and format 1 devices, which carries events between devices
+ * The mailbox for Automerge sync servers, in which version 0.1 also left its events. It carries
+ * events between devices
  * that are not online together. It is a series of Automerge documents, each holding a limited
  * number of encrypted batches of events.
  *

@@ -1,8 +1,8 @@
 /**
  * Chooses between the two kinds of *mailbox*, the storage at the relay that carries events to
  * offline devices. The log mailbox is used if the relay has logs, and the Automerge mailbox
- * otherwise. Both are used once an Automerge client has opened the channel: a device on an old
- * release (format 1), or one with a `relayAdapter`.
+ * otherwise. Both are used once an Automerge client has opened the channel: a device with a
+ * `relayAdapter`, or one of version 0.1, whose events may still be there.
  */
 import { automergeMarker } from "../../../wire/log-client.ts";
 import type { NegotiatedClient } from "../../../wire/log-client.ts";
@@ -85,18 +85,6 @@ export class Mailboxes {
 
   get usesAutomerge(): boolean {
     return this.#automerge !== undefined;
-  }
-
-  /**
-   * Makes all devices post their events to the relay's Automerge mailbox, for an Automerge client
-   * that will connect later.
-   */
-  expectAutomerge(): void {
-    // Ignore a failure, since the Automerge client's arrival has the same effect.
-    this.#options.relay
-      .logs?.()
-      ?.append(this.#marker, new Uint8Array(), "until-truncated")
-      .catch(() => undefined);
   }
 
   /** Stops using the Automerge mailbox until an Automerge client returns. Other devices stop when they next open. */

@@ -67,8 +67,7 @@ interface TopicMessage {
   readonly message?: Uint8Array | undefined;
   /**
    * A field with two uses. `true` closes the channel between sender and recipient. `false` says
-   * that the relay watches the sender's connection. The second use has no field of its own, because
-   * version 0.2 and earlier drop messages with unknown fields.
+   * that the relay watches the sender's connection. Peers drop a message with an unknown field.
    */
   readonly isOver?: boolean | undefined;
   /**

@@ -32,8 +32,7 @@ export class RelayChannel {
       });
     }
     this.#key = key;
-    // The labels keep the word "room", because released devices derive their keys and ids from
-    // them.
+    // The labels keep the word "room", because stored keys and ids derive from them.
     this.#messageKey = hkdf(key, "", "aura/room/messages/v1", 32);
     this.#random = random;
   }

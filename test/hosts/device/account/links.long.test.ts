@@ -2,13 +2,12 @@
 import { beforeAll, expect, it } from "vitest";
 import { partsOf } from "../../../../hosts/device/account/device.ts";
 import { Encryption } from "../../../../hosts/device/account/operations/encrypt.ts";
-import { secretNotes, writeRecord } from "../../../../hosts/device/account/secret-records.ts";
+import { writeRecord } from "../../../../hosts/device/account/secret-records.ts";
 import { encodeOffer, linkStatement, readOffer } from "../../../../protocols/index.ts";
 import type { Link } from "../../../../protocols/index.ts";
 import { statementBytes } from "../../../../protocols/signing/statement.ts";
 import { signatures } from "../../../../runtime/crypto/signature.ts";
-import { EVENT_LIMITS } from "../../../../runtime/event/envelope.ts";
-import { encode, readCbor } from "../../../../runtime/value/cbor.ts";
+import { encode } from "../../../../runtime/value/cbor.ts";
 import { makeDevice } from "../../../runtime/stage.ts";
 import { World } from "../world/world.ts";
 
@@ -86,13 +85,14 @@ it("lists a key that was linked earlier after the account that it later claims",
   expect(await linksWith(account)).toEqual([genuine, claimed]);
 });
 
-it("stores a link also with exactly the fields that version 0.4 reads", async () => {
-  const { publicKey: _, ...old } = await link("laptop", "eve's key", "33".repeat(32));
+it("lists a link once if version 0.5 has also stored it without its key", async () => {
+  const account = "33".repeat(32);
+  const bound = await link("laptop", "eve's key", account);
+  const { publicKey: _, ...copy } = bound;
   const { context, cipher } = cipherOn("laptop");
-  const stored: unknown[] = [];
-  for (const { payload } of secretNotes.StoredLink.read(context.ledger))
-    stored.push(readCbor(await world.run(cipher.decrypt(payload.ciphertext)), EVENT_LIMITS));
-  expect(stored).toContainEqual({ ok: true, value: old });
+  const ciphertext = await world.run(cipher.encrypt(encode(copy)));
+  writeRecord(context, "StoredLink", { serial: 250, ciphertext });
+  expect(await linksWith(account)).toEqual([bound]);
 });
 
 it("picks the same of two concurrent links on each device", async () => {

@@ -1,8 +1,10 @@
 /**
- * A device that has just joined looks like a format 1 device until its advertisement arrives, so the proposer of a key
- * change does not wait for its answer. The sessions and votes that carry the plan out can then reach it before the plan.
+ * A proposer on version 0.5 does not wait for the answer of a device that has just joined, until its advertisement
+ * arrives. The sessions and votes that carry the plan out can then reach that device before the plan.
  */
-import { expect, it } from "vitest";
+import { expect, it, vi } from "vitest";
+import type { KeyContext, Plan } from "../../../../hosts/device/account/key-change/context.ts";
+import type * as Quorums from "../../../../hosts/device/account/key-change/quorums.ts";
 import { genesisProtocol } from "../../../../protocols/index.ts";
 import { keyChangeProtocol } from "../../../../protocols/key-change/index.ts";
 import { readRecord } from "../../../../runtime/event/record.ts";
@@ -22,6 +24,22 @@ function isPlan(event: SignedEvent): boolean {
 }
 
 /** @param late the epochs that a plan takes to reach the tablet */
+// The laptop proposes as version 0.5 does.
+vi.mock("../../../../hosts/device/account/key-change/quorums.ts", async (original) => {
+  const quorums: typeof Quorums = await original();
+  const skipsTablet = (context: KeyContext, plan: Plan): boolean =>
+    context.device.id === "laptop" && !quorums.answersTo(context, plan).has("tablet");
+  const answersTo: typeof quorums.answersTo = (context, plan) =>
+    new Map([
+      ...quorums.answersTo(context, plan),
+      ...(skipsTablet(context, plan) ? [["tablet", undefined] as const] : []),
+    ]);
+  const hasConsented: typeof quorums.hasConsented = (context, plan) => (id, duty) =>
+    (id === "tablet" && skipsTablet(context, plan)) ||
+    quorums.hasConsented(context, plan)(id, duty);
+  return { ...quorums, answersTo, hasConsented };
+});
+
 async function withNewTablet(late: number, answer = true) {
   const asked: string[] = [];
   const ask = (name: string, verdict: boolean) => () => (asked.push(name), verdict);
@@ -92,7 +110,7 @@ it("does not wait for events that a restore has lost for good", async () => {
   expect(hasRecentGap(ledger, "laptop", Infinity)).toBe(true);
 
   await w.run(w.on("laptop").makeKey("sig", both), 10);
-  // Without a plan, as a format 1 device proposes it.
+  // Without a plan, as an application that runs the protocol itself proposes it.
   const { result } = w.on("laptop").agent.start(genesisProtocol, {
     params: { keyset: "dkd", threshold: 2 },
     participants: { member: both.members },

@@ -161,7 +161,7 @@ it.each<[string, (w: Scene) => Promise<unknown>]>([
   expect(await w.run(home.decrypt(before))).toEqual(DATA);
 });
 
-it("names a device of version 0.2, which keeps the old data key and would not follow", async () => {
+it("keeps the old data key until every device has announced that it retires it", async () => {
   const { w, phone, stolen } = await entrusted(["phone", "laptop"]);
   const notes = secretNotes.RetiresReplacedKeys;
   const [{ read }, { ledger: own }] = [notes, w.on("laptop").agent];
@@ -172,8 +172,6 @@ it("names a device of version 0.2, which keeps the old data key and would not fo
   expect((await phone.status()).pending).toContainEqual(
     expect.objectContaining({ kind: "rewrap", waitingFor: ["laptop"] }),
   );
-  await expect(recover(w)).rejects.toThrow("laptop cannot follow");
-  w.device("bob").errors.splice(0);
   vi.restoreAllMocks();
   await recover(w, ["phone"], "next");
   expect(await isExposed(w, "laptop", stolen)).toBe(false);

@@ -78,7 +78,7 @@ it.each([2, 30])(
   },
 );
 
-it("has a guardian open the resharing, as version 0.3 needs to follow", async () => {
+it("has a guardian open the resharing, since only guardians admit the new device's events", async () => {
   const w = await started(["bob"]);
   await w.pass(3 * DAY);
   await w.visit("bob");

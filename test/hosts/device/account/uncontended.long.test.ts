@@ -1,10 +1,8 @@
 /** When a resharing asks the voters not to wait for rivals. */
 import { expect, it } from "vitest";
 import { protectedParams } from "../../../../protocols/resharing/context.ts";
-import { signEvent } from "../../../../runtime/event/envelope.ts";
 import { openedStep, readRecord } from "../../../../runtime/event/record.ts";
-import { FORMAT_SESSION } from "../../../../runtime/format.ts";
-import type { Device, MemoryLedger, SignedEvent } from "../../../../runtime/index.ts";
+import type { MemoryLedger } from "../../../../runtime/index.ts";
 import { fits } from "../../../../runtime/schema.ts";
 import { found } from "../../../runtime/stage.ts";
 import { teamOf } from "../team.ts";
@@ -24,41 +22,12 @@ function locksIn(ledger: MemoryLedger): readonly object[] {
     .flatMap((params) => (fits(protectedParams, params) ? [params.lock] : []));
 }
 
-/** Writes the advertisement of version 0.2. */
-function advertiseAsReleased({ id, signing }: Device, ledger: MemoryLedger): void {
-  const body = {
-    version: 1,
-    account: ledger.account,
-    session: FORMAT_SESSION,
-    step: "SupportFormat",
-    iteration: 2,
-    author: id,
-    nonce: ledger.nextNonce(id, FORMAT_SESSION),
-    previous: found(ledger.ends(id)[0]),
-    parents: [],
-    epoch: 0,
-    type: "SupportFormat",
-    payload: {},
-    authorization: { kind: "device" },
-  } as const;
-  ledger.append(signEvent(body, signing.secretKey).bytes);
-}
-
-it.each([
-  ["this version", 0, false, uncontended],
-  ["version 0.2", 10_000, true, usual],
-  ["an unknown version", 10_000, false, usual],
-])("with a device of %s", async (_, delay, isReleased, terms) => {
-  const isOwnFormat = ({ author, step }: SignedEvent): boolean =>
-    author === "tablet" && step === "SupportFormat.computed";
-  const { members, until } = await teamOf(names, undefined, {
-    delay: (event) => (isOwnFormat(event) ? delay : 0),
-  });
-  const [laptop, tablet] = [found(members[0]), found(members[2])];
-  if (isReleased) advertiseAsReleased(tablet.device, tablet.ledger);
+it("the voters do not wait if no other device has a plan open", async () => {
+  const { members, until } = await teamOf(names);
+  const laptop = found(members[0]);
   await until(laptop.account.makeKey("dkd", of(2, "laptop", "phone")));
   await until(laptop.account.reshare("dkd", of(2, ...names)));
-  expect(locksIn(laptop.ledger)).toEqual([terms]);
+  expect(locksIn(laptop.ledger)).toEqual([uncontended]);
 });
 
 it("the voters wait while another device has a plan open", async () => {

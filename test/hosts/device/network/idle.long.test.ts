@@ -159,7 +159,7 @@ it("a peer stays online while its connection is replaced", async () => {
   expect([homes.changes, phone.link.counts.connections]).toEqual([[], 3]);
 });
 
-it("a peer that leaves no notices, as version 0.2 does, stays online until it is silent", async () => {
+it("a peer that leaves no notices stays online until it is silent", async () => {
   const { homes, phone, peers } = await pair({ notices: undefined });
   await homes.pass(200);
   expect(homes.changes).toEqual([]);
