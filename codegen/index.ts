@@ -3,4 +3,4 @@
  * them, and writes their scripts.
  */
 export { generate } from "./generate.ts";
-export type { GenerateOptions, GenerateOutcome, GenerateReport } from "./generate.ts";
+export type { GenerateOptions, GenerateReport } from "./generate.ts";

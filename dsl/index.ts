@@ -20,7 +20,6 @@ export type {
   Collected,
   Contribution,
   HeldKey,
-  InputOf,
   Judged,
   PayloadOf,
   PublicPackage,
@@ -31,9 +30,6 @@ export type {
   Verdict,
   View,
 } from "./types.ts";
-
-// For writing a local script by hand.
-export type { LocalScript, Project } from "./types.ts";
 
 // Used by generated files.
 export { passedAction } from "./model/contract.ts";

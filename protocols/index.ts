@@ -1,21 +1,112 @@
 /**
- * The built-in protocols. Each has a choreography, its events, and the local scripts of its roles.
+ * The built-in protocols. A script that calls one imports its `…Protocol`, and the declarations of a caller name its
+ * params, inputs and payloads.
  */
+export type { Asking } from "./approval.ts";
 export type { ShownVote, ShownVotes, VotingDevice } from "./ballot/shown-vote.ts";
 export { Budget } from "./budget.ts";
-export type { BudgetOptions, Spending } from "./budget.ts";
+export type { BudgetOptions } from "./budget.ts";
+export { count, countParams, countProtocol } from "./counters/index.ts";
+export type { CountParams, CountedValues, ProposeCount } from "./counters/index.ts";
 export type { MadeShare } from "./dealing.ts";
-export * from "./counters/index.ts";
-export * from "./dkd/index.ts";
-export * from "./genesis/index.ts";
-export * from "./link/index.ts";
-export * from "./locking/index.ts";
-export * from "./recovery/index.ts";
-export * from "./resharing/index.ts";
-export * from "./rewrap/index.ts";
-export * from "./signing/index.ts";
+export { AbortDkdSession, Deriver, dkd, dkdProtocol, dkdScripts } from "./dkd/index.ts";
+export type {
+  BlindedInput,
+  Derivation,
+  DerivedKey,
+  DeriverOptions,
+  DescribeDkdSession,
+  DkdDevice,
+  DkdRequest,
+  FinalizeDkdSession,
+  RevealDkdPoint,
+} from "./dkd/index.ts";
+export { genesis, genesisProtocol, genesisScripts } from "./genesis/index.ts";
+export type {
+  CommitGenesis,
+  ConfirmGenesis,
+  DealGenesis,
+  GenesisDevice,
+  GenesisParams,
+} from "./genesis/index.ts";
 export { KeptShares } from "./kept-shares.ts";
-export type { KeyHistory } from "./kept-shares.ts";
-export { aboutKey, groupKeyOf, keyShare, packageHash } from "./shared-key.ts";
+export { encodeOffer, link, linkProtocol, linkStatement, readOffer } from "./link/index.ts";
+export type {
+  AskForLink,
+  DescribeLink,
+  EvaluateLink,
+  Link,
+  LinkDevice,
+  Linking,
+  ShowLink,
+} from "./link/index.ts";
+export {
+  giveLock,
+  giveLockProtocol,
+  lockParams,
+  takeLock,
+  takeLockProtocol,
+} from "./locking/index.ts";
+export type {
+  HeldLock,
+  LockParams,
+  RequestOperationLock,
+  ReturnOperationLock,
+  ReturnParams,
+} from "./locking/index.ts";
+export { recovery, recoveryProtocol } from "./recovery/index.ts";
+export type {
+  CompleteRecovery,
+  GuardianApproval,
+  NewDevice,
+  RecoveryDevice,
+  RecoveryParams,
+  RecoveryRequest,
+} from "./recovery/index.ts";
+export {
+  protectedResharing,
+  protectedResharingProtocol,
+  resharing,
+  resharingProtocol,
+} from "./resharing/index.ts";
+export type {
+  AcknowledgeSubShares,
+  BeginResharing,
+  CompleteResharing,
+  DistributeSubShare,
+  FinalizeResharing,
+  JoinResharing,
+  ProposeResharing,
+  ProtectedParams,
+  Resharing,
+  ResharingDevice,
+  ResharingParams,
+} from "./resharing/index.ts";
+export { Keyring, rewrap, rewrapProtocol } from "./rewrap/index.ts";
+export type { HandKeys, NameKey, RewrapDevice, RewrapParams } from "./rewrap/index.ts";
+export { aboutKey, keyShare } from "./shared-key.ts";
 export type { AboutKey, KeyShare, PublicPackage } from "./shared-key.ts";
-export type { Asking } from "./approval.ts";
+export {
+  NonceVault,
+  memoryMarks,
+  signThreshold,
+  signing,
+  signingProtocol,
+  signingSession,
+  statementBytes,
+  verifyStatement,
+} from "./signing/index.ts";
+export type {
+  BytesAsked,
+  CommitNonces,
+  FinalizeSignature,
+  PinSigners,
+  RetrySigning,
+  ShareSignature,
+  SigningDevice,
+  SigningParams,
+  SigningSpec,
+  Statement,
+  StatementAsked,
+  VerifyEd25519,
+} from "./signing/index.ts";

@@ -20,81 +20,61 @@ export type { ExecutedInstruction } from "./session/run/stepper.ts";
 export { deviceOf, drawDeviceSecrets, publicSide } from "./event/device.ts";
 export type { Device, DeviceSecrets } from "./event/device.ts";
 export type { ErasableSecrets } from "./event/erasable.ts";
-export type { SignatureKeyPair } from "./crypto/signature.ts";
-export type { VotingKey } from "./crypto/voting-key.ts";
-export type * from "./interpreter/instruction.ts";
+export type {
+  Instruction,
+  InstructionResult,
+  InterpreterState,
+  LedgerState,
+  ScriptSession,
+  Step,
+} from "./interpreter/instruction.ts";
 export { proceed, start } from "./interpreter/interpreter.ts";
 export { evidenceOn, readEvidence, writeEvidence } from "./monitor/evidence.ts";
 export type { Evidence, EvidenceReading } from "./monitor/evidence.ts";
 export type { ScriptsByRole } from "./monitor/local-types.ts";
-export { SessionMonitor } from "./monitor/monitor.ts";
-export type { MonitorOptions } from "./monitor/monitor.ts";
-export type { Conformance, Rule, Violation } from "./monitor/rules.ts";
 export { verifyEvidence } from "./monitor/verify.ts";
-export type { EvidenceRefusal, EvidenceVerdict, Judging } from "./monitor/verify.ts";
-export type { Notice, NoticePlace, Observer } from "./session/observe/notices.ts";
+export type { EvidenceVerdict, Judging } from "./monitor/verify.ts";
+export type { Notice, Observer } from "./session/observe/notices.ts";
 export { loggingTo } from "./session/observe/log.ts";
 export type { Logger } from "./session/observe/log.ts";
 export { spansTo } from "./session/observe/spans.ts";
 export type { SpanLike, TracerLike, TracingApi } from "./session/observe/spans.ts";
 export type { FactsOf, Outcome, ResultOf } from "./session/run/outcome-type.ts";
-export { SessionCompleted, StartCooldown } from "./event/record.ts";
-export { groupKeyFor } from "./session/send/group.ts";
-export type { Group } from "./session/send/group.ts";
-export type { GroupEvent, GroupSigned } from "./event/group-signed.ts";
+export { SessionCompleted } from "./event/record.ts";
 export { sealingKeysFor } from "./session/sealing/offers.ts";
 export { runScript } from "./session/run/context.ts";
 
 export { openSession } from "./origin/new-session.ts";
 export type { Participants } from "../dsl/model/role.ts";
-export type { Calling } from "./origin/child-session.ts";
-export type { Session, SessionOrigin } from "./event/session.ts";
+export type { Session } from "./event/session.ts";
 export type { SessionSpec } from "./origin/new-session.ts";
-export { sessionOutcome } from "./account/outcome.ts";
-export { outcomeOf } from "./monitor/outcome.ts";
 export type { SessionOutcome } from "./account/outcome.ts";
 export { systemEntropy } from "./crypto/system-entropy.ts";
 export { isReserved } from "./account/counters.ts";
-export { isHeld } from "./account/locks.ts";
-export { factEvent, voteEvent } from "./membership/propose.ts";
 export type { Counter } from "./account/counters.ts";
-export type { AccountPayload } from "./account/events.ts";
-export type { OperationLock } from "./account/locks.ts";
-export type { SessionState } from "./account/sessions.ts";
 export type { AccountView, PresenceTicket } from "./account/state.ts";
-export { closedProof, snapshotOf, verifiesClosed } from "./ledger/snapshot.ts";
-export { signatureOf } from "./event/envelope.ts";
+export { snapshotOf } from "./ledger/snapshot.ts";
 export { accountRoster } from "./account/authority.ts";
 export type { AccountRoster } from "./account/authority.ts";
 export type {
   Constitution,
   ConstitutionChange,
-  FormerMember,
   GroupKey,
   GuardianMember,
   Member,
 } from "./account/constitution.ts";
 export type { DeviceMember } from "./event/device.ts";
-export { accountSays } from "./membership/account-says.ts";
 export { isRecoveryKit } from "./account/kit.ts";
-export { changedBack, changedByHand, codeOf, keyFingerprint } from "./membership/by-hand.ts";
+export { changedByHand, codeOf, keyFingerprint } from "./membership/by-hand.ts";
 export { encodeRoster, readRoster } from "./account/roster-encoding.ts";
 export type { Motion } from "./membership/cast-vote.ts";
 export { AccountKeeper } from "./membership/keeper.ts";
 export type { KeeperOptions } from "./membership/keeper.ts";
 export type { Proposal } from "./membership/proceedings.ts";
-export {
-  makeMember,
-  makeVotingKey,
-  memberAgain,
-  votingKeyMade,
-} from "./membership/voting-memory.ts";
-export type { UnclosedSession } from "./ledger/closing.ts";
+export { makeMember } from "./membership/voting-memory.ts";
 export type { Admission } from "./ledger/admission.ts";
 export type { Ledger } from "./ledger/ledger.ts";
-export type { Quarantined } from "./ledger/quarantine.ts";
 export type { Fork } from "./ledger/session-index.ts";
-export type { ClosedSession } from "./ledger/snapshot.ts";
 export type { SignedEvent } from "./event/envelope.ts";
 export type { EventFilter, Predicate } from "./ledger/filter.ts";
 export { checkReceipt, upgradeReceipt } from "./receipt/check.ts";
@@ -103,8 +83,6 @@ export type { ReceiptFault } from "./receipt/faults.ts";
 export type { AccountChange } from "./receipt/changes.ts";
 export type { Receipt, ReceiptEvent } from "./receipt/receipt.ts";
 export { MemoryLedger } from "./ledger/memory.ts";
-export { documentOf, readDocument } from "./ledger/sync/document.ts";
-export type { DocumentReading } from "./ledger/sync/document.ts";
 export type { TimeSource } from "./time/time-source.ts";
 export { virtualClock } from "./time/virtual-clock.ts";
 export type { VirtualClock } from "./time/virtual-clock.ts";

@@ -2,7 +2,8 @@
 import { resolve } from "node:path";
 import type { AddCommand } from "../../codegen/command.ts";
 import { counted, printable } from "../../runtime/event/show.ts";
-import type { LedgerInspection, SessionInspection } from "../../runtime/node.ts";
+import type { LedgerInspection } from "../../runtime/node.ts";
+import type { SessionInspection } from "../../runtime/ledger/store/inspection.ts";
 import { FORMAT_SESSION } from "../../runtime/format.ts";
 import { inspectWith } from "../../runtime/inspect.ts";
 import { nodeFiles } from "../../runtime/platform/node-files.ts";

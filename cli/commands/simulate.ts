@@ -8,6 +8,8 @@ import { InvalidArgumentError, Option } from "commander";
 import type { Command } from "commander";
 import type { AddCommand, CommandHost } from "../../codegen/command.ts";
 import { hasStream } from "../../runtime/monitor/local-types.ts";
+import { faultKinds } from "../../runtime/simulator/runs/scenario.ts";
+import { strategyNames } from "../../runtime/simulator/world/strategies.ts";
 import * as simulator from "../../runtime/simulator/index.ts";
 import type { BrokenRuns, FaultKind, Report, RunScenario } from "../../runtime/simulator/index.ts";
 import type { Series, SwarmLimits, Trial } from "../../runtime/simulator/index.ts";
@@ -45,7 +47,6 @@ interface SimulateOptions extends SwarmLimits, TrialFlags {
 }
 
 export const addSimulate: AddCommand = (program, host, exit) => {
-  const { faultKinds, strategyNames } = simulator;
   addTrialFlags(program.command("simulate"))
     .argument(
       "<protocol>",
@@ -297,7 +298,6 @@ function asJson(
 }
 
 function parseFaultKinds(text: string): readonly FaultKind[] {
-  const { faultKinds } = simulator;
   const names = text === "none" ? [] : text.split(",").map((name) => name.trim());
   const unknownName = names.find((name) => !faultKinds.some((kind) => kind === name));
   if (unknownName === undefined) return faultKinds.filter((kind) => names.includes(kind));

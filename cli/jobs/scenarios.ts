@@ -1,5 +1,6 @@
 /** Runs the scenarios of `aura simulate` as a batch that worker threads can share. */
-import { runScenario, runTwice, swarm } from "../../runtime/simulator/index.ts";
+import { runScenario, swarm } from "../../runtime/simulator/index.ts";
+import { runTwice } from "../../runtime/simulator/runs/run-scenario.ts";
 import type { Report, RunScenario, Scenario, Series } from "../../runtime/simulator/index.ts";
 import type { SwarmLimits, Trial } from "../../runtime/simulator/index.ts";
 import { SeriesTally, summaryOf } from "../../runtime/simulator/runs/series.ts";

@@ -11,7 +11,6 @@ export type {
   KeySharing,
   OwnLockOptions,
   NewRecovery,
-  NewSharing,
   SlowSharing,
   NewStatement,
   OwnLock,
@@ -46,12 +45,11 @@ export type { KitWords } from "./home/kits/recover-account.ts";
 export type { KitStatus } from "./account/kits/status.ts";
 export type { LostOptions } from "./home/lost.ts";
 export type { OpenHomeOptions } from "./home/options.ts";
-export type { Player, Players } from "./home/players.ts";
+export type { Players } from "./home/players.ts";
 export type { SecretStore } from "./home/secrets.ts";
 export type { HomeChange, HomeStatus } from "./home/status.ts";
 export type { DeviceInvitation } from "./network/invitation.ts";
 export { DeviceNetwork } from "./network/network.ts";
-export type { DeviceNetworkOptions, Way } from "./network/network.ts";
 export {
   deriveFormat0Key,
   evaluateFormat0Share,

@@ -4,10 +4,10 @@ import { participant } from "./generated/link.participant.ts";
 import { link as generatedLink } from "./generated/link.protocol.ts";
 
 export { link } from "./choreography.ts";
-export type { LinkDevice, LinkRequest, Linking } from "./context.ts";
+export type { LinkDevice, Linking } from "./context.ts";
 export * from "./events.ts";
 export { drawEphemeral, encodeOffer, linkStatement, readOffer, sideOf } from "./offer.ts";
-export type { LinkOffer, LinkSide, SignedOffer } from "./offer.ts";
+export type { LinkSide } from "./offer.ts";
 export type { Link } from "./secret.ts";
 
 /** The local scripts of linking, by role. @tier advanced */

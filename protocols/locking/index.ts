@@ -7,7 +7,7 @@ import { giveLock as generatedGiveLock } from "./generated/give-lock.protocol.ts
 import { takeLock as generatedTakeLock } from "./generated/take-lock.protocol.ts";
 
 export { giveLock, takeLock } from "./choreography.ts";
-export { lockParams, lockTerms } from "./context.ts";
+export { lockParams } from "./context.ts";
 export type { HeldLock, LockParams, ReturnParams } from "./context.ts";
 export * from "./events.ts";
 

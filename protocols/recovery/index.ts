@@ -6,18 +6,8 @@ import { sponsor } from "./generated/recovery.sponsor.ts";
 import { recovery as generatedRecovery } from "./generated/recovery.protocol.ts";
 
 export { recovery } from "./choreography.ts";
-export { isRecovering, recoveredRoster, recoveringRoster } from "./account.ts";
-export type {
-  AccountRecovery,
-  NewDevice,
-  RecoveryDevice,
-  RecoveryParams,
-  RecoveryRequest,
-} from "./context.ts";
+export type { NewDevice, RecoveryDevice, RecoveryParams, RecoveryRequest } from "./context.ts";
 export * from "./events.ts";
-export { planRecovery } from "./plan.ts";
-export type { RecoveryPlan } from "./plan.ts";
-export { recoveryRequest } from "./request.ts";
 
 /** The local scripts of recovery, by role. @tier advanced */
 export const recoveryScripts = Object.freeze({ sponsor, guardian, seeker, owner });

@@ -97,7 +97,7 @@ export interface BeginResharing {
 }
 
 /** @tier advanced */
-export const beginResharing = record<BeginResharing>({ token: integer({ min: 1 }) });
+const beginResharing = record<BeginResharing>({ token: integer({ min: 1 }) });
 
 /** @tier advanced */
 export const BeginResharing = event("BeginResharing", beginResharing, "device");

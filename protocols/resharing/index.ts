@@ -8,7 +8,6 @@ import { resharing as generatedResharing } from "./generated/resharing.protocol.
 export { protectedResharing, resharing } from "./choreography.ts";
 export type { ProtectedParams, Resharing, ResharingDevice, ResharingParams } from "./context.ts";
 export {
-  AbortResharing,
   AcknowledgeSubShares,
   BeginResharing,
   CompleteResharing,
@@ -16,7 +15,6 @@ export {
   FinalizeResharing,
   JoinResharing,
   ProposeResharing,
-  beginResharing,
 } from "./events.ts";
 
 /** The local scripts of resharing, by role. @tier advanced */

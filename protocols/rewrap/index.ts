@@ -10,8 +10,6 @@ export { rewrap } from "./choreography.ts";
 export type { RewrapDevice, RewrapParams } from "./context.ts";
 export * from "./events.ts";
 export { Keyring } from "./keyring.ts";
-export type { NamedSecret } from "./keyring.ts";
-export type { MemberKeys } from "./member-keys.ts";
 
 /** The local scripts of rewrapping, by role. @tier advanced */
 export const rewrapScripts = Object.freeze({ keeper, member });

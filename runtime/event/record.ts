@@ -71,7 +71,7 @@ export const SessionOpened = event("SessionOpened", originShape, "device");
  * Announces that the session waits until an epoch. A choreography may write it at any step.
  * @tier advanced
  */
-export const StartCooldown = event(
+const StartCooldown = event(
   "StartCooldown",
   v.strictObject({ until: v.pipe(v.number(), v.safeInteger(), v.minValue(0)) }),
   "device",

@@ -207,7 +207,7 @@ export interface OpenStep extends Pick<FirstEvent, "step" | "iteration">, WaitTi
  * The veto on a sleep: the session aborts if `atLeast` members of the family `by` abort during it.
  * @tier advanced
  */
-export interface Veto {
+interface Veto {
   readonly by: string;
   readonly atLeast: number;
 }

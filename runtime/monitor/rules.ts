@@ -32,7 +32,7 @@ export const rules = Object.freeze({
 export type Rule = keyof typeof rules;
 
 /** @tier advanced */
-export interface Violation {
+interface Violation {
   readonly code: Rule;
   /** The rule that the event breaks, in plain words. */
   readonly rule: string;

@@ -38,7 +38,7 @@ export type EvidenceVerdict =
  * The reasons why evidence can fail to prove anything.
  * @tier advanced
  */
-export type EvidenceRefusal =
+type EvidenceRefusal =
   /** The bytes cannot be decoded as evidence. */
   | CborFault
   /** An event in the evidence does not belong to the account, or is not signed by its author. */

@@ -2,7 +2,8 @@
 import * as Automerge from "@automerge/automerge/slim";
 import * as Y from "yjs";
 
-import { MemoryLedger, documentOf } from "../../runtime/index.ts";
+import { MemoryLedger } from "../../runtime/index.ts";
+import { documentOf } from "../../runtime/ledger/sync/document.ts";
 import type { AccountRoster, SignedEvent } from "../../runtime/index.ts";
 
 /** The events of one session, in the order of writing: no more of each than its bytes. */

@@ -1,5 +1,6 @@
 /** How many runs it takes to find a mistake, with each strategy of the simulator: a table in Markdown. */
-import { runScenario, strategyNames } from "../../runtime/simulator/index.ts";
+import { runScenario } from "../../runtime/simulator/index.ts";
+import { strategyNames } from "../../runtime/simulator/world/strategies.ts";
 import type { StrategyName } from "../../runtime/simulator/index.ts";
 import { bugs, worldFor } from "../runtime/simulator/bugs/index.ts";
 import type { Bug } from "../runtime/simulator/bugs/index.ts";

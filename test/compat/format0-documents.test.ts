@@ -10,10 +10,6 @@ it("loads exactly their events with replicateWith", () => {
   const ledger = new MemoryLedger({ ...ROSTER, account: format0.account });
   for (const { bytes } of format0.documents)
     replicateWith(ledger, new Repo({}).import(Buffer.from(bytes, "base64"))).close();
-  expect(
-    ledger
-      .events({})
-      .map(({ hash }) => hash)
-      .toSorted(),
-  ).toEqual(format0.events.toSorted());
+  const events = ledger.sessions().flatMap((session) => ledger.events({ session }));
+  expect(events.map(({ hash }) => hash).toSorted()).toEqual(format0.events.toSorted());
 });

@@ -14,11 +14,11 @@ import {
   MemoryLedger,
   accountRoster,
   deviceOf,
-  factEvent,
   localAgents,
   publicSide,
   virtualClock,
 } from "../../runtime/index.ts";
+import { factEvent } from "../../runtime/membership/propose.ts";
 import type { Device } from "../../runtime/index.ts";
 import { hasOwnHistory } from "../../runtime/membership/cast-vote.ts";
 import { Simulation } from "../../runtime/simulator/index.ts";

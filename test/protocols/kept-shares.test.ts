@@ -1,7 +1,10 @@
 /** What a device keeps of its shares, as the account goes on. */
 import { expect, it } from "vitest";
-import { KeptShares, groupKeyOf, packageHash } from "../../protocols/index.ts";
-import type { KeyHistory, KeyShare } from "../../protocols/index.ts";
+import { KeptShares } from "../../protocols/index.ts";
+import { groupKeyOf } from "../../protocols/shared-key.ts";
+import { packageHash } from "../../runtime/crypto/key-package.ts";
+import type { KeyShare } from "../../protocols/index.ts";
+import type { KeyHistory } from "../../protocols/kept-shares.ts";
 import { memorySecrets } from "../../runtime/event/erasable.ts";
 import type { ErasableSecrets } from "../../runtime/event/erasable.ts";
 import { found } from "../runtime/stage.ts";

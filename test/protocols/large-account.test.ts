@@ -6,10 +6,10 @@ import {
   aboutKey,
   genesisProtocol,
   memoryMarks,
-  signingPackage,
   signingProtocol,
   statementBytes,
 } from "../../protocols/index.ts";
+import { signingPackage } from "../../protocols/signing/signing-package.ts";
 import type { KeyShare } from "../../protocols/index.ts";
 import { seededEntropy } from "../../runtime/crypto/entropy.ts";
 import { signatures } from "../../runtime/crypto/signature.ts";

@@ -1,5 +1,6 @@
 /** Devices of one simulated account that want the same thing at once, each in a session of its own. */
-import { countScripts, giveLockScripts, takeLockScripts } from "../../protocols/index.ts";
+import { countScripts } from "../../protocols/counters/index.ts";
+import { giveLockScripts, takeLockScripts } from "../../protocols/locking/index.ts";
 import type { CountParams, CountedValues, HeldLock, LockParams } from "../../protocols/index.ts";
 import { quorumOf } from "../../runtime/account/constitution.ts";
 import type { AccountView, ScriptsByRole } from "../../runtime/index.ts";

@@ -1,6 +1,6 @@
 /** What names a key names all of it. */
 import { expect, it } from "vitest";
-import { packageHash } from "../../protocols/index.ts";
+import { packageHash } from "../../runtime/crypto/key-package.ts";
 import { toHex } from "../../runtime/crypto/hash.ts";
 import { baseElement } from "../../runtime/crypto/ristretto.ts";
 import { found } from "../runtime/stage.ts";

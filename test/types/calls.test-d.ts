@@ -1,7 +1,9 @@
 /** Calls of other choreographies, and the locks that they take and give back. */
 import { expectError, expectNotAssignable, expectType } from "tsd";
 import { choreography, everyone, many, one, type } from "../../dsl/index.ts";
-import type { Agreed, LocalScript, Project } from "../../dsl/index.ts";
+import type { Agreed } from "../../dsl/index.ts";
+import type { LocalScript } from "../../dsl/projection/script-type.ts";
+import type { Project } from "../../dsl/projection/project-type.ts";
 import { Abort, Ask, survey } from "./events.ts";
 import type { Answer, SurveyParams } from "./events.ts";
 

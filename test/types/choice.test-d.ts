@@ -1,7 +1,9 @@
 /** Choices: who decides, who is told, and what is known afterwards. */
 import { expectError, expectType } from "tsd";
 import { choreography, everyone, many, one, type } from "../../dsl/index.ts";
-import type { Agreed, LocalScript, Project } from "../../dsl/index.ts";
+import type { Agreed } from "../../dsl/index.ts";
+import type { LocalScript } from "../../dsl/projection/script-type.ts";
+import type { Project } from "../../dsl/projection/project-type.ts";
 import type { Script } from "../../dsl/projection/script.ts";
 import { Abort, Ask, Reply } from "./events.ts";
 import type { Question, SurveyParams } from "./events.ts";

@@ -1,7 +1,9 @@
 /** Projection: what each role does, and which scripts follow it. */
 import { expectAssignable, expectError, expectNotAssignable, expectType } from "tsd";
 import { accepted, choreography, many, one } from "../../dsl/index.ts";
-import type { LocalScript, Pinned, Project } from "../../dsl/index.ts";
+import type { Pinned } from "../../dsl/index.ts";
+import type { LocalScript } from "../../dsl/projection/script-type.ts";
+import type { Project } from "../../dsl/projection/project-type.ts";
 import type { Script } from "../../dsl/projection/script.ts";
 import { Abort, Ask, OtherAbort, Reply } from "./events.ts";
 import type { survey } from "./events.ts";

@@ -2,7 +2,8 @@ import { expectAssignable, expectError, expectNotAssignable, expectType } from "
 import * as v from "valibot";
 import { z } from "zod";
 import { choreography, event, everyone, many, one, type } from "../../dsl/index.ts";
-import type { InputOf, PayloadOf } from "../../dsl/index.ts";
+import type { PayloadOf } from "../../dsl/index.ts";
+import type { InputOf } from "../../dsl/model/event.ts";
 import type { PayloadSchema } from "../../dsl/model/event.ts";
 import { bytes, list, optional, record, secret, table, text } from "../../runtime/schema.ts";
 import type { Schema, Secret } from "../../runtime/schema.ts";

@@ -1,7 +1,9 @@
 /** Sending: from one role to another, who alone are given what is said. */
 import { expectAssignable, expectError, expectNotAssignable, expectType } from "tsd";
 import { accepted, choreography, everyone, many, one, type } from "../../dsl/index.ts";
-import type { Agreed, LocalScript, Project } from "../../dsl/index.ts";
+import type { Agreed } from "../../dsl/index.ts";
+import type { LocalScript } from "../../dsl/projection/script-type.ts";
+import type { Project } from "../../dsl/projection/project-type.ts";
 import { Abort, Ask, Reply } from "./events.ts";
 import type { Question, SurveyParams } from "./events.ts";
 

@@ -4,7 +4,8 @@ import { expectAssignable, expectError, expectNotAssignable, expectType } from "
 import * as v from "valibot";
 import { z } from "zod";
 import { choreography, event, everyone, one, type } from "../../dsl/index.ts";
-import type { ActionContext, InputOf, ProtocolOf } from "../../dsl/index.ts";
+import type { ActionContext, ProtocolOf } from "../../dsl/index.ts";
+import type { InputOf } from "../../dsl/model/event.ts";
 import type { CommonContext, EventType, PayloadSchema } from "../../dsl/types.ts";
 import type { DeviceAgent } from "../../runtime/index.ts";
 import { Abort as abort } from "./events.ts";

@@ -1,7 +1,8 @@
 /** Waiting: who sleeps, and for how long. */
 import { expectError, expectType } from "tsd";
 import { choreography, everyone, many, one, type } from "../../dsl/index.ts";
-import type { LocalScript, Project } from "../../dsl/index.ts";
+import type { LocalScript } from "../../dsl/projection/script-type.ts";
+import type { Project } from "../../dsl/projection/project-type.ts";
 import type { AmountFunction, Duration, Participants } from "../../dsl/types.ts";
 import { Abort, Ask } from "./events.ts";
 import type { SurveyParams } from "./events.ts";

@@ -4,7 +4,8 @@
  */
 import type { Verdict } from "../../../dsl/model/action.ts";
 import type { ProtocolError } from "../../../dsl/errors/errors.ts";
-import { KeptShares, NonceVault, countersigning } from "../../../protocols/index.ts";
+import { KeptShares, NonceVault } from "../../../protocols/index.ts";
+import { countersigning } from "../../../protocols/signing/countersign.ts";
 import type {
   Asking,
   CountedValues,

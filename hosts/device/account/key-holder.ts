@@ -1,6 +1,6 @@
 /** Gives an application's sessions the account's threshold keys, for choreographies with `keys` in their header. */
 import type { PublicPackage } from "../../../dsl/index.ts";
-import { packageHash } from "../../../protocols/index.ts";
+import { packageHash } from "../../../runtime/crypto/key-package.ts";
 import { equalBytes } from "../../../runtime/crypto/hash.ts";
 import { detached } from "../../../runtime/event/detached.ts";
 import type { KeyHolder, SharingStatus } from "../../../runtime/session/role/key-holder.ts";

@@ -5,12 +5,13 @@
  * Resharing keeps the key and makes a new package, which the constitution then lists by its hash.
  */
 import { ProtocolError } from "../../../dsl/index.ts";
-import { groupKeyOf, packageHash } from "../../../protocols/index.ts";
+import { groupKeyOf } from "../../../protocols/shared-key.ts";
+import { packageHash } from "../../../runtime/crypto/key-package.ts";
 import type { AboutKey, KeptShares, KeyShare, PublicPackage } from "../../../protocols/index.ts";
 import { earlierKeys } from "../../../protocols/kept-shares.ts";
 import { equalBytes } from "../../../runtime/crypto/hash.ts";
 import { show } from "../../../runtime/event/show.ts";
-import { accountSays } from "../../../runtime/index.ts";
+import { accountSays } from "../../../runtime/membership/account-says.ts";
 import type { GroupKey, TimeSource } from "../../../runtime/index.ts";
 import { anySignal } from "../../../runtime/time/signals.ts";
 import { kitWithKeysOr } from "./advice.ts";

@@ -7,16 +7,16 @@ import type { Duration } from "../../../dsl/model/duration.ts";
 import type { Verdict } from "../../../dsl/index.ts";
 import type {
   Asking,
-  BurnMarks,
   BytesAsked,
   Derivation,
   Linking,
-  RecoveryPlan,
   RecoveryRequest,
   Resharing,
   Statement,
   StatementAsked,
 } from "../../../protocols/index.ts";
+import type { BurnMarks } from "../../../protocols/signing/nonce-vault.ts";
+import type { RecoveryPlan } from "../../../protocols/recovery/plan.ts";
 import type { AccountRoster, AgentOptions, Proposal } from "../../../runtime/index.ts";
 
 /** The proposed holders and threshold of a key, as passed to `policy.reshare`. @tier advanced */

@@ -13,7 +13,8 @@
  * `keyset` is a key's name, which stays the same when `replaceKey` gives it a new public key
  * (`groupKey`).
  */
-import { packageHash, resharingProtocol } from "../../../protocols/index.ts";
+import { resharingProtocol } from "../../../protocols/index.ts";
+import { packageHash } from "../../../runtime/crypto/key-package.ts";
 import type { PublicPackage, ResharingParams } from "../../../protocols/index.ts";
 import { earlierKeys } from "../../../protocols/kept-shares.ts";
 import {

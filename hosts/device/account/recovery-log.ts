@@ -12,12 +12,12 @@
  */
 import { recoveryProtocol } from "../../../protocols/index.ts";
 import type {
-  AccountRecovery,
   KeyShare,
   RecoveryParams,
   RecoveryRequest,
   ResharingParams,
 } from "../../../protocols/index.ts";
+import type { AccountRecovery } from "../../../protocols/recovery/context.ts";
 import { recoveryParams } from "../../../protocols/recovery/context.ts";
 import { proposeResharing } from "../../../protocols/resharing/events.ts";
 

@@ -29,7 +29,7 @@ export interface SessionInspection {
 }
 
 /** @tier advanced */
-export interface EventInspection {
+interface EventInspection {
   readonly hash: string;
   readonly author: string;
   readonly step: string;

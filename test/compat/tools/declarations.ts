@@ -2,7 +2,7 @@
 import { readFileSync } from "node:fs";
 import { ts } from "ts-morph";
 
-export interface Export {
+interface Export {
   readonly name: string;
   /** The declared symbol, behind any re-export. */
   readonly symbol: ts.Symbol;

@@ -1,28 +1,21 @@
 /**
  * Writes the fixture of the current format: two devices, their relay's folder and a receipt. Run it before a release
- * that has a new format, and never again for that format. Arguments `CHECKOUT FORMAT` use another built checkout.
+ * that has a new format, and never again for that format.
  */
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join, resolve } from "node:path";
+import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { pathToFileURL } from "node:url";
 import { accessToLedger } from "../../../cli/loading/ledger-keys.ts";
 import { accepted } from "../../../dsl/index.ts";
+import * as agent from "../../../hosts/device/index.ts";
+import * as server from "../../../hosts/relay/server.ts";
 import { FORMAT } from "../../../runtime/format.ts";
+import * as runtime from "../../../runtime/index.ts";
+import { factEvent } from "../../../runtime/membership/propose.ts";
+import * as node from "../../../runtime/node.ts";
 import { pack } from "./archive.ts";
 import type { Expected } from "./archive.ts";
-
-const [checkout = ".", format = FORMAT] = process.argv.slice(2);
-const built = (path: string): string => pathToFileURL(resolve(checkout, "dist", path)).href;
-const agent: typeof import("../../../hosts/device/index.ts") = await import(
-  built("hosts/device/index.js")
-);
-const server: typeof import("../../../hosts/relay/server.ts") = await import(
-  built("hosts/relay/server.js")
-);
-const runtime: typeof import("../../../runtime/index.ts") = await import(built("runtime/index.js"));
-const node: typeof import("../../../runtime/node.ts") = await import(built("runtime/node.js"));
 
 const folder = mkdtempSync(join(tmpdir(), "aura-fixture-"));
 const relay = await server.startRelay({
@@ -66,7 +59,7 @@ writeFileSync(
   JSON.stringify(runtime.makeReceipt(ledger, session?.id ?? "")),
 );
 await phone.close();
-const mailed = runtime.factEvent(
+const mailed = factEvent(
   ledger,
   device,
   "ReleaseOperationLock",
@@ -96,7 +89,7 @@ const expected: Expected = {
   mailed: mailed.hash,
 };
 writeFileSync(join(folder, "expected.json"), JSON.stringify(expected));
-pack(folder, `test/compat/fixtures/format-${format}.json.br`);
+pack(folder, `test/compat/fixtures/format-${FORMAT}.json.br`);
 rmSync(folder, { recursive: true });
 // Automerge's timers would keep the process alive.
 process.exit(0);

@@ -5,7 +5,6 @@ import type { RecoveryPolicy } from "../../../hosts/device/index.ts";
 import { memoryMarks } from "../../../protocols/index.ts";
 import {
   MemoryLedger,
-  accountSays,
   deviceOf,
   drawDeviceSecrets,
   inProcessChannel,
@@ -14,6 +13,7 @@ import {
   replicate,
   systemEntropy,
 } from "../../../runtime/index.ts";
+import { accountSays } from "../../../runtime/membership/account-says.ts";
 import type {
   AccountRoster,
   Constitution,

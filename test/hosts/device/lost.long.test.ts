@@ -7,7 +7,7 @@ import { Home, createAccount, joinAccount } from "../../../hosts/device/index.ts
 import type { RecoveryPolicy } from "../../../hosts/device/index.ts";
 import { startRelay } from "../../../hosts/relay/server.ts";
 import { accepted } from "../../../dsl/index.ts";
-import { accountSays } from "../../../runtime/index.ts";
+import { accountSays } from "../../../runtime/membership/account-says.ts";
 import { idleClock } from "../../idle-clock.ts";
 
 const time = idleClock(200);

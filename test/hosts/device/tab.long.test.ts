@@ -8,7 +8,8 @@ import { Home, createAccount, joinAccount } from "../../../hosts/device/index.ts
 import { startRelay } from "../../../hosts/relay/server.ts";
 import type { RelayServer } from "../../../hosts/relay/server.ts";
 import { accepted } from "../../../dsl/index.ts";
-import { accountSays, toHex, wallClock } from "../../../runtime/index.ts";
+import { toHex, wallClock } from "../../../runtime/index.ts";
+import { accountSays } from "../../../runtime/membership/account-says.ts";
 import { serve } from "../../site.ts";
 import type { Site } from "../../site.ts";
 import { browserTest as it, openBrowser } from "../../browser.ts";

@@ -1,10 +1,11 @@
 /** Counting on, for a relationship: alone, among rivals, and with a device that cheats. */
 import { describe, expect, it } from "vitest";
-import { countScripts } from "../../../protocols/index.ts";
+import { countScripts } from "../../../protocols/counters/index.ts";
 import type { CountedValues, ProposeCount } from "../../../protocols/index.ts";
 import { isReserved } from "../../../runtime/index.ts";
 import { trial } from "../../../protocols/counters/trial.ts";
-import { runScenario, strategies } from "../../../runtime/simulator/index.ts";
+import { runScenario } from "../../../runtime/simulator/index.ts";
+import { strategies } from "../../../runtime/simulator/world/strategies.ts";
 import { Chance } from "../../../runtime/simulator/world/chance.ts";
 import { deviceNames } from "../../../runtime/simulator/world/device.ts";
 import { seedOfRun, sized } from "../../seed.ts";

@@ -1,13 +1,8 @@
 /** What can come between devices that derive a key: time, restless members, and events out of place. */
 import { describe, expect, it } from "vitest";
 import { accepted } from "../../../dsl/index.ts";
-import {
-  RecordDkdCommitment,
-  RevealDkdPoint,
-  aboutKey,
-  dkdProtocol,
-  dkdScripts,
-} from "../../../protocols/index.ts";
+import { aboutKey, dkdProtocol, dkdScripts } from "../../../protocols/index.ts";
+import { RecordDkdCommitment, RevealDkdPoint } from "../../../protocols/dkd/events.ts";
 import type { BlindedInput } from "../../../protocols/index.ts";
 import { publicPackageOf } from "../../../protocols/shared-key.ts";
 import { dealTrialKey } from "../../../protocols/trial-dealer.ts";

@@ -1,6 +1,7 @@
 /** Sessions that are not about the key that a device holds: it leaves, and blames nobody. */
 import { expect, it } from "vitest";
-import { aboutKey, packageHash } from "../../../protocols/index.ts";
+import { aboutKey } from "../../../protocols/index.ts";
+import { packageHash } from "../../../runtime/crypto/key-package.ts";
 import type { AboutKey, PublicPackage } from "../../../protocols/index.ts";
 import { errorOf, found, stageOf, untilOver } from "../../runtime/stage.ts";
 import { dealShares, derive, dkdSession, keyOf, referenceKey } from "../fleet.ts";

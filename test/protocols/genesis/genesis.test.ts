@@ -1,7 +1,7 @@
 /** Genesis among honest devices: all hold shares of one key that nobody has. */
 import { ristretto255 } from "@noble/curves/ed25519.js";
 import { beforeAll, describe, expect, it } from "vitest";
-import { packageHash } from "../../../protocols/index.ts";
+import { packageHash } from "../../../runtime/crypto/key-package.ts";
 import type { DealGenesis, KeyShare } from "../../../protocols/index.ts";
 import { networkOf, orderOf, untilOverAll } from "../../runtime/network.ts";
 import { errorOf, found, outcomeOf, stageOf } from "../../runtime/stage.ts";

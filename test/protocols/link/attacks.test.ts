@@ -1,14 +1,10 @@
 /** A link key's shares are used on the keys of accounts that their devices approve of, and on nothing else. */
 import { describe, expect, it } from "vitest";
 import { accepted, rejected } from "../../../dsl/index.ts";
-import { aboutKey, linkScripts } from "../../../protocols/index.ts";
-import type {
-  EvaluateLink,
-  Link,
-  LinkDevice,
-  LinkRequest,
-  Linking,
-} from "../../../protocols/index.ts";
+import { aboutKey } from "../../../protocols/index.ts";
+import { linkScripts } from "../../../protocols/link/index.ts";
+import type { EvaluateLink, Link, LinkDevice, Linking } from "../../../protocols/index.ts";
+import type { LinkRequest } from "../../../protocols/link/context.ts";
 import { ask } from "../../../protocols/link/actions/coordinator.ts";
 import type { LinkContext } from "../../../protocols/link/context.ts";
 import type { Script } from "../../../dsl/projection/script.ts";

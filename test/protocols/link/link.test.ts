@@ -8,11 +8,11 @@ import {
   linkStatement,
   memoryMarks,
   readOffer,
-  signingPackage,
   signingProtocol,
   verifyStatement,
 } from "../../../protocols/index.ts";
-import type { LinkSide } from "../../../protocols/index.ts";
+import { signingPackage } from "../../../protocols/signing/signing-package.ts";
+import type { LinkSide } from "../../../protocols/link/offer.ts";
 import { linkOf } from "../../../protocols/link/secret.ts";
 import { dealTrialKey } from "../../../protocols/trial-dealer.ts";
 import { seededEntropy } from "../../../runtime/crypto/entropy.ts";

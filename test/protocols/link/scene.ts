@@ -1,20 +1,10 @@
 /** Two accounts that are to be linked, each with a link key that its devices share and a group that signs. */
 import { accepted } from "../../../dsl/index.ts";
-import {
-  aboutKey,
-  drawEphemeral,
-  linkProtocol,
-  linkStatement,
-  sideOf,
-  statementBytes,
-} from "../../../protocols/index.ts";
-import type {
-  Link,
-  LinkDevice,
-  LinkOffer,
-  LinkRequest,
-  SignedOffer,
-} from "../../../protocols/index.ts";
+import { aboutKey, linkProtocol, linkStatement, statementBytes } from "../../../protocols/index.ts";
+import { drawEphemeral, sideOf } from "../../../protocols/link/offer.ts";
+import type { Link, LinkDevice } from "../../../protocols/index.ts";
+import type { LinkOffer, SignedOffer } from "../../../protocols/link/offer.ts";
+import type { LinkRequest } from "../../../protocols/link/context.ts";
 import { dealTrialKey } from "../../../protocols/trial-dealer.ts";
 import type { TrialKey } from "../../../protocols/trial-dealer.ts";
 import { seededEntropy } from "../../../runtime/crypto/entropy.ts";

@@ -2,11 +2,11 @@
 import { describe, expect, it } from "vitest";
 import type { Script } from "../../../dsl/projection/script.ts";
 import { tieBreakHash } from "../../../protocols/ballot/rivals.ts";
-import { takeLockScripts } from "../../../protocols/index.ts";
+import { takeLockScripts } from "../../../protocols/locking/index.ts";
 import type { RequestOperationLock } from "../../../protocols/index.ts";
 import type { Requested } from "../../../protocols/locking/context.ts";
 import { requestedGrant } from "../../../protocols/locking/rules.ts";
-import { voteEvent } from "../../../runtime/index.ts";
+import { voteEvent } from "../../../runtime/membership/propose.ts";
 import { votingSecretOf } from "../../../runtime/simulator/world/keys.ts";
 import { lying, taking } from "../lying.ts";
 import { RivalDevices, endOf, lockOf, operation } from "../rivals.ts";

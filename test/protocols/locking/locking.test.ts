@@ -1,6 +1,6 @@
 /** The operation lock between honest devices: alone, among rivals, and when the winner is gone. */
 import { describe, expect, it } from "vitest";
-import { strategies } from "../../../runtime/simulator/index.ts";
+import { strategies } from "../../../runtime/simulator/world/strategies.ts";
 import { Chance } from "../../../runtime/simulator/world/chance.ts";
 import { found } from "../../runtime/stage.ts";
 import { RivalDevices, endOf, lockOf, operation } from "../rivals.ts";

@@ -2,7 +2,7 @@
 import { expect, it } from "vitest";
 import type { HeldLock, LockParams } from "../../../protocols/index.ts";
 import { tieBreakHash } from "../../../protocols/ballot/rivals.ts";
-import { strategies } from "../../../runtime/simulator/index.ts";
+import { strategies } from "../../../runtime/simulator/world/strategies.ts";
 import { Chance } from "../../../runtime/simulator/world/chance.ts";
 import { seedOfRun, sized } from "../../seed.ts";
 import { RivalDevices, lockOf, operation } from "../rivals.ts";

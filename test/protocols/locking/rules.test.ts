@@ -1,7 +1,7 @@
 /** What an honest voter does not vote for, since somebody could still get the lock by an earlier vote of its own. */
 import { expect, it } from "vitest";
 import type { Script } from "../../../dsl/projection/script.ts";
-import { takeLockScripts } from "../../../protocols/index.ts";
+import { takeLockScripts } from "../../../protocols/locking/index.ts";
 import { canGrant } from "../../../protocols/locking/rules.ts";
 import type { Grant } from "../../../protocols/locking/rules.ts";
 import { votingKeyOf } from "../../../runtime/crypto/voting-key.ts";

@@ -3,13 +3,8 @@ import { createPrivateKey, createPublicKey, hkdfSync } from "node:crypto";
 import { beforeAll, describe, expect, it } from "vitest";
 import type { PayloadOf } from "../../../dsl/index.ts";
 import type { AnyEvent } from "../../../dsl/model/event.ts";
-import {
-  CommitGenesis,
-  ConfirmGenesis,
-  InitiateDkdSession,
-  RevealDkdPoint,
-  DealGenesis,
-} from "../../../protocols/index.ts";
+import { CommitGenesis, ConfirmGenesis, DealGenesis } from "../../../protocols/genesis/events.ts";
+import { InitiateDkdSession, RevealDkdPoint } from "../../../protocols/dkd/events.ts";
 import type { DescribeDkdSession, KeyShare } from "../../../protocols/index.ts";
 import type { Session } from "../../../runtime/index.ts";
 import { flipped } from "../../runtime/crypto/refusal.ts";

@@ -4,10 +4,11 @@ import { accepted } from "../../../dsl/index.ts";
 import {
   aboutKey,
   protectedResharingProtocol,
-  recoveredRoster,
   resharingProtocol,
 } from "../../../protocols/index.ts";
-import type { AccountRecovery, KeyShare } from "../../../protocols/index.ts";
+import { recoveredRoster } from "../../../protocols/recovery/account.ts";
+import type { KeyShare } from "../../../protocols/index.ts";
+import type { AccountRecovery } from "../../../protocols/recovery/context.ts";
 import { plainConstitution } from "../../../runtime/account/constitution.ts";
 import { factEvent, voteEvent } from "../../../runtime/membership/propose.ts";
 import {
@@ -16,9 +17,9 @@ import {
   MemoryLedger,
   changedByHand,
   codeOf,
-  makeVotingKey,
   publicSide,
 } from "../../../runtime/index.ts";
+import { makeVotingKey } from "../../../runtime/membership/voting-memory.ts";
 import {
   deviceNames,
   found,

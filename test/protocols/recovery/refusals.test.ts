@@ -1,6 +1,7 @@
 /** Who cannot have an account recovered, and what they are told. */
 import { describe, expect, it } from "vitest";
-import { recoveringRoster, recoveryScripts } from "../../../protocols/index.ts";
+import { recoveringRoster } from "../../../protocols/recovery/account.ts";
+import { recoveryScripts } from "../../../protocols/recovery/index.ts";
 import type { RecoveryDevice, RecoveryParams } from "../../../protocols/index.ts";
 import { signEvent } from "../../../runtime/event/envelope.ts";
 import { MemoryLedger, changedByHand, publicSide } from "../../../runtime/index.ts";

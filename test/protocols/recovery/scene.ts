@@ -1,7 +1,9 @@
 /** Somebody who has lost devices, the guardians, and the new devices: each on the roster that people put it on. */
 import type { Script } from "../../../dsl/projection/script.ts";
 import { accepted } from "../../../dsl/index.ts";
-import { planRecovery, recoveringRoster, recoveryScripts } from "../../../protocols/index.ts";
+import { planRecovery } from "../../../protocols/recovery/plan.ts";
+import { recoveringRoster } from "../../../protocols/recovery/account.ts";
+import { recoveryScripts } from "../../../protocols/recovery/index.ts";
 import type {
   KeyShare,
   RecoveryDevice,

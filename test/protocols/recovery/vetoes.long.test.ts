@@ -2,7 +2,7 @@
 import { describe, expect, it } from "vitest";
 import { allNodes, isEventWrite } from "../../../dsl/projection/script.ts";
 import type { Script, ScriptNode } from "../../../dsl/projection/script.ts";
-import { recoveryScripts } from "../../../protocols/index.ts";
+import { recoveryScripts } from "../../../protocols/recovery/index.ts";
 import { replaceNode } from "../../../runtime/simulator/edit.ts";
 import { MemoryLedger, inProcessChannel, replicate } from "../../../runtime/index.ts";
 import { errorOf, found, outcomeOf, pass, untilOver } from "../../runtime/stage.ts";

@@ -2,7 +2,7 @@
 import { describe, expect, it } from "vitest";
 import type { Script } from "../../../dsl/projection/script.ts";
 import { rejected } from "../../../dsl/index.ts";
-import { resharingScripts } from "../../../protocols/index.ts";
+import { resharingScripts } from "../../../protocols/resharing/index.ts";
 import { secretFor } from "../../../protocols/dealing.ts";
 import type * as events from "../../../protocols/resharing/events.ts";
 import { scalars, sumOfProducts } from "../../../runtime/crypto/ristretto.ts";

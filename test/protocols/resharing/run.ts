@@ -1,7 +1,8 @@
 /** A whole resharing on a perfect ledger. */
 import { accepted } from "../../../dsl/index.ts";
 import type { Script } from "../../../dsl/projection/script.ts";
-import { aboutKey, resharingScripts } from "../../../protocols/index.ts";
+import { aboutKey } from "../../../protocols/index.ts";
+import { resharingScripts } from "../../../protocols/resharing/index.ts";
 import type { KeyShare, ResharingDevice, ResharingParams } from "../../../protocols/index.ts";
 import { openSession } from "../../../runtime/index.ts";
 import type { Session } from "../../../runtime/index.ts";

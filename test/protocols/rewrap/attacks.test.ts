@@ -2,7 +2,8 @@
 import { expect, it } from "vitest";
 import { allNodes, isEventWrite } from "../../../dsl/projection/script.ts";
 import type { Script } from "../../../dsl/projection/script.ts";
-import { Keyring, rewrapScripts } from "../../../protocols/index.ts";
+import { Keyring } from "../../../protocols/index.ts";
+import { rewrapScripts } from "../../../protocols/rewrap/index.ts";
 import type { HandKeys } from "../../../protocols/index.ts";
 import { MAX_EARLIER, nameOfKey } from "../../../protocols/rewrap/member-keys.ts";
 import { accountRoster } from "../../../runtime/account/authority.ts";

@@ -1,7 +1,7 @@
 /** An account whose members come and go: who can open which of its secrets. */
 import { describe, expect, it } from "vitest";
 import { Keyring, rewrapProtocol } from "../../../protocols/index.ts";
-import type { MemberKeys } from "../../../protocols/index.ts";
+import type { MemberKeys } from "../../../protocols/rewrap/member-keys.ts";
 import { mergeKeys } from "../../../protocols/rewrap/member-keys.ts";
 import type { ConstitutionChange } from "../../../runtime/account/constitution.ts";
 import { seededEntropy } from "../../../runtime/crypto/entropy.ts";

@@ -1,22 +1,16 @@
 /** Devices of an account whose group signs: each with its share of the key `sig`, which the constitution names. */
-import {
-  NonceVault,
-  countersigning,
-  groupKeyOf,
-  signingPackage,
-} from "../../../protocols/index.ts";
-import type { CountersigningOptions, KeyShare } from "../../../protocols/index.ts";
+import { NonceVault } from "../../../protocols/index.ts";
+import { countersigning } from "../../../protocols/signing/countersign.ts";
+import { groupKeyOf } from "../../../protocols/shared-key.ts";
+import { signingPackage } from "../../../protocols/signing/signing-package.ts";
+import type { KeyShare } from "../../../protocols/index.ts";
+import type { CountersigningOptions } from "../../../protocols/signing/countersign.ts";
 import { dealTrialKey } from "../../../protocols/trial-dealer.ts";
 import { amendConstitution } from "../../../runtime/account/amendment.ts";
 import { plainConstitution } from "../../../runtime/account/constitution.ts";
 import { seededEntropy } from "../../../runtime/crypto/entropy.ts";
-import {
-  DeviceAgent,
-  inProcessChannel,
-  replicate,
-  virtualClock,
-  voteEvent,
-} from "../../../runtime/index.ts";
+import { DeviceAgent, inProcessChannel, replicate, virtualClock } from "../../../runtime/index.ts";
+import { voteEvent } from "../../../runtime/membership/propose.ts";
 import type { AccountRoster, Ledger } from "../../../runtime/index.ts";
 import type { Group } from "../../../runtime/session/send/group.ts";
 import { payment } from "../../fixtures/protocols/payment/generated/payment.protocol.ts";

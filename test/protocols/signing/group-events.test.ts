@@ -4,18 +4,14 @@ import { AskToPay, OrderPayment } from "../../fixtures/protocols/payment/choreog
 import { payment } from "../../fixtures/protocols/payment/generated/payment.protocol.ts";
 import { accepted } from "../../../dsl/index.ts";
 import { isEventWait } from "../../../dsl/projection/script.ts";
-import { aboutKey, countersigning, memoryMarks } from "../../../protocols/index.ts";
+import { aboutKey, memoryMarks } from "../../../protocols/index.ts";
+import { countersigning } from "../../../protocols/signing/countersign.ts";
 import { eventSigning } from "../../../protocols/signing/event-signing.ts";
 import { seededEntropy } from "../../../runtime/crypto/entropy.ts";
-import {
-  DeviceAgent,
-  accountSays,
-  evidenceOn,
-  openSession,
-  snapshotOf,
-  verifyEvidence,
-  voteEvent,
-} from "../../../runtime/index.ts";
+import { DeviceAgent, openSession, snapshotOf, verifyEvidence } from "../../../runtime/index.ts";
+import { accountSays } from "../../../runtime/membership/account-says.ts";
+import { evidenceOn } from "../../../runtime/monitor/evidence.ts";
+import { voteEvent } from "../../../runtime/membership/propose.ts";
 import type { Session } from "../../../runtime/index.ts";
 import type { Group } from "../../../runtime/session/send/group.ts";
 import { write } from "../../runtime/forge.ts";

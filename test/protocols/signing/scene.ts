@@ -5,11 +5,11 @@ import { accepted } from "../../../dsl/index.ts";
 import {
   NonceVault,
   memoryMarks,
-  signingPackage,
-  signingScripts,
   signingSession,
   statementBytes,
 } from "../../../protocols/index.ts";
+import { signingPackage } from "../../../protocols/signing/signing-package.ts";
+import { signingScripts } from "../../../protocols/signing/sign-threshold.ts";
 import type {
   FinalizeSignature,
   StatementAsked,

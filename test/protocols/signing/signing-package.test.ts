@@ -3,12 +3,8 @@ import { ed25519, ristretto255 } from "@noble/curves/ed25519.js";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { accepted } from "../../../dsl/index.ts";
-import {
-  signThreshold,
-  signingPackage,
-  signingSession,
-  verifyStatement,
-} from "../../../protocols/index.ts";
+import { signThreshold, signingSession, verifyStatement } from "../../../protocols/index.ts";
+import { signingPackage } from "../../../protocols/signing/signing-package.ts";
 import { edwardsOf } from "../../../runtime/crypto/edwards.ts";
 import { checkPublicKey } from "../../../runtime/crypto/signature.ts";
 import {

@@ -1,7 +1,7 @@
 /** Threshold signing between honest devices, and with some that are silent, refuse or cheat. */
 import { describe, expect, it } from "vitest";
 import { rejected } from "../../../dsl/index.ts";
-import { signingScripts } from "../../../protocols/index.ts";
+import { signingScripts } from "../../../protocols/signing/sign-threshold.ts";
 import type { StatementAsked } from "../../../protocols/index.ts";
 import { signatures } from "../../../runtime/crypto/signature.ts";
 import { errorOf, found, outcomeOf, untilOver } from "../../runtime/stage.ts";

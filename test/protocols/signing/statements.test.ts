@@ -4,14 +4,13 @@ import { describe, expect, it } from "vitest";
 import { accepted } from "../../../dsl/index.ts";
 import {
   aboutKey,
-  signByOne,
   signThreshold,
-  signingPackage,
-  signingScripts,
   signingSession,
   statementBytes,
   verifyStatement,
 } from "../../../protocols/index.ts";
+import { signByOne, signingScripts } from "../../../protocols/signing/sign-threshold.ts";
+import { signingPackage } from "../../../protocols/signing/signing-package.ts";
 import type { PublicPackage, Statement, VerifyEd25519 } from "../../../protocols/index.ts";
 import { frostAggregate } from "../../../runtime/crypto/frost.ts";
 import { seededEntropy } from "../../../runtime/crypto/entropy.ts";

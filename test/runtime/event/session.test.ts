@@ -4,8 +4,10 @@ import { describe, expect, it } from "vitest";
 import { decode, encode } from "../../../runtime/value/cbor.ts";
 import type { CborValue } from "../../../runtime/value/cbor.ts";
 import { openedBy, readOrigin } from "../../../runtime/event/session.ts";
-import { accountRoster, childSession, openSession, publicSide } from "../../../runtime/index.ts";
-import type { Calling, Session, SessionSpec } from "../../../runtime/index.ts";
+import { accountRoster, openSession, publicSide } from "../../../runtime/index.ts";
+import { childSession } from "../../../runtime/origin/child-session.ts";
+import type { Session, SessionSpec } from "../../../runtime/index.ts";
+import type { Calling } from "../../../runtime/origin/child-session.ts";
 import { failure } from "../ledger/fixtures.ts";
 import { makeDevice, stageOf } from "../stage.ts";
 

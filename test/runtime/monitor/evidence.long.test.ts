@@ -12,7 +12,7 @@ import type { Evidence } from "../../../runtime/monitor/evidence.ts";
 import { rules } from "../../../runtime/monitor/rules.ts";
 import { verifyEvidence } from "../../../runtime/monitor/verify.ts";
 import type { EvidenceVerdict } from "../../../runtime/monitor/verify.ts";
-import { childSession } from "../../../runtime/index.ts";
+import { childSession } from "../../../runtime/origin/child-session.ts";
 import { seedOfRun } from "../../seed.ts";
 import { forge } from "../forge.ts";
 import { Said, gather, hear, say, scriptOf, sessionOf } from "../scripts.ts";

@@ -3,13 +3,8 @@ import { expect, it, vi } from "vitest";
 import { passedAction } from "../../../dsl/index.ts";
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { Script } from "../../../dsl/projection/script.ts";
-import {
-  ProtocolContext,
-  childSession,
-  proceed,
-  runScript,
-  start,
-} from "../../../runtime/index.ts";
+import { ProtocolContext, proceed, runScript, start } from "../../../runtime/index.ts";
+import { childSession } from "../../../runtime/origin/child-session.ts";
 import { memorySecrets } from "../../../runtime/event/erasable.ts";
 import { roleSecretName } from "../../../runtime/session/journal/secret.ts";
 import { drive } from "../../../runtime/task.ts";

@@ -4,7 +4,8 @@ import { accepted, rejected, uncounted } from "../../../dsl/model/action.ts";
 import type { AnyAccept, Collected } from "../../../dsl/model/action.ts";
 import { Pinned } from "../../../dsl/model/pinned.ts";
 import type { Script, ScriptNode } from "../../../dsl/projection/script.ts";
-import { evidenceOn, verifyEvidence } from "../../../runtime/index.ts";
+import { verifyEvidence } from "../../../runtime/index.ts";
+import { evidenceOn } from "../../../runtime/monitor/evidence.ts";
 import { deliver, forge } from "../forge.ts";
 import { networkOf, orderOf, untilOverAll } from "../network.ts";
 import {

@@ -1,7 +1,8 @@
 /** The simulated world: honest sessions end well in it whatever it does, and one seed is one run. */
 import { describe, expect, it } from "vitest";
 import { toHex } from "../../../runtime/crypto/hash.ts";
-import { ProtocolExecutor, Simulation, strategies } from "../../../runtime/simulator/index.ts";
+import { ProtocolExecutor, Simulation } from "../../../runtime/simulator/index.ts";
+import { strategies } from "../../../runtime/simulator/world/strategies.ts";
 import type { SimulationOptions } from "../../../runtime/simulator/index.ts";
 import { poll } from "./poll.ts";
 

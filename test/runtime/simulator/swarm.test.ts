@@ -1,7 +1,8 @@
 /** The worlds that are drawn, and what each fault does in them. */
 import { describe, expect, it } from "vitest";
 import { lanesOf } from "../../../cli/terminal/table.ts";
-import { faultKinds, healthyIn, runScenario, swarm } from "../../../runtime/simulator/index.ts";
+import { runScenario, swarm } from "../../../runtime/simulator/index.ts";
+import { faultKinds, healthyIn } from "../../../runtime/simulator/runs/scenario.ts";
 import type { DeviceFault, Scenario } from "../../../runtime/simulator/index.ts";
 import { poll } from "./poll.ts";
 

@@ -1,7 +1,8 @@
 /** Optional calls and messages in the simulator: exactly what the agency continued with stays booked. */
 import { expect, it } from "vitest";
 import type { Script } from "../../../dsl/projection/script.ts";
-import { faultKinds, runScenario, swarm } from "../../../runtime/simulator/index.ts";
+import { runScenario, swarm } from "../../../runtime/simulator/index.ts";
+import { faultKinds } from "../../../runtime/simulator/runs/scenario.ts";
 import type { Trial } from "../../../runtime/simulator/index.ts";
 import { Chance } from "../../../runtime/simulator/world/chance.ts";
 import { firstQuote } from "../../fixtures/protocols/saga/generated/first-quote.protocol.ts";

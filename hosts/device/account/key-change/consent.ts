@@ -11,7 +11,7 @@
  */
 import { accepted, rejected } from "../../../../dsl/index.ts";
 import type { Verdict } from "../../../../dsl/index.ts";
-import { groupKeyOf } from "../../../../protocols/index.ts";
+import { groupKeyOf } from "../../../../protocols/shared-key.ts";
 import type { Asking, Resharing } from "../../../../protocols/index.ts";
 import type { KeyPlan } from "../../../../protocols/key-change/context.ts";
 import { isOutdated } from "../../../../protocols/key-change/checks.ts";

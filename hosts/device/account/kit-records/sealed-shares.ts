@@ -2,7 +2,7 @@
  * Selects the shares that devices have sealed to the account's kits. The shares of an earlier
  * sharing open the same key, so they are kept until every holder of the current one has sealed its own.
  */
-import { packageHash } from "../../../../protocols/index.ts";
+import { packageHash } from "../../../../runtime/crypto/key-package.ts";
 import type { PublicPackage } from "../../../../protocols/index.ts";
 import { describedPackage } from "../../../../protocols/resharing/certificate.ts";
 import { equalBytes } from "../../../../runtime/crypto/hash.ts";

@@ -1,6 +1,6 @@
 /** Background work that seals this device's shares to each recovery kit, and asks its user first. */
 import { ProtocolError } from "../../../../dsl/index.ts";
-import { packageHash } from "../../../../protocols/index.ts";
+import { packageHash } from "../../../../runtime/crypto/key-package.ts";
 import type { KeyShare } from "../../../../protocols/index.ts";
 import { equalBytes, toHex } from "../../../../runtime/crypto/hash.ts";
 import type { Constitution } from "../../../../runtime/index.ts";

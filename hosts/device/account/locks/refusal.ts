@@ -6,7 +6,8 @@
  * the account's list of members.
  */
 import { ProtocolError } from "../../../../dsl/index.ts";
-import { ShowGrant, lockParams, takeLockProtocol } from "../../../../protocols/index.ts";
+import { lockParams, takeLockProtocol } from "../../../../protocols/index.ts";
+import { ShowGrant } from "../../../../protocols/locking/events.ts";
 import type { LockParams } from "../../../../protocols/index.ts";
 import { grantsVotedForBy, isVoid, latestGrant } from "../../../../protocols/locking/rules.ts";
 import type { Grant } from "../../../../protocols/locking/rules.ts";

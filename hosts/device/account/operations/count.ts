@@ -2,7 +2,8 @@
 import type { Duration } from "../../../../dsl/model/duration.ts";
 import { ProtocolError } from "../../../../dsl/index.ts";
 import { present } from "../../../../dsl/support/defined-fields.ts";
-import { ShowCount, countProtocol } from "../../../../protocols/index.ts";
+import { countProtocol } from "../../../../protocols/index.ts";
+import { ShowCount } from "../../../../protocols/counters/events.ts";
 import type { CountParams, CountedValues } from "../../../../protocols/index.ts";
 import { labelled, toHex } from "../../../../runtime/crypto/hash.ts";
 import { epochsOf } from "../../../../runtime/time/durations.ts";

@@ -8,7 +8,9 @@
 import { ProtocolError } from "../../../../dsl/index.ts";
 import { KEY_NAME } from "../../../../dsl/model/keys.ts";
 import { present } from "../../../../dsl/support/defined-fields.ts";
-import { genesisProtocol, groupKeyOf, packageHash } from "../../../../protocols/index.ts";
+import { genesisProtocol } from "../../../../protocols/index.ts";
+import { groupKeyOf } from "../../../../protocols/shared-key.ts";
+import { packageHash } from "../../../../runtime/crypto/key-package.ts";
 import type { GenesisDevice, PublicPackage } from "../../../../protocols/index.ts";
 import type { PlannedKey } from "../../../../protocols/key-change/context.ts";
 import { abortedStep, completedStep, openedStep } from "../../../../runtime/event/record.ts";

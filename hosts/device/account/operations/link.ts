@@ -9,14 +9,14 @@ import { ProtocolError, accepted } from "../../../../dsl/index.ts";
 import { present } from "../../../../dsl/support/defined-fields.ts";
 import {
   aboutKey,
-  drawEphemeral,
   encodeOffer,
   linkProtocol,
   linkStatement,
   readOffer,
-  sideOf,
 } from "../../../../protocols/index.ts";
-import type { Link, LinkDevice, LinkSide } from "../../../../protocols/index.ts";
+import { drawEphemeral, sideOf } from "../../../../protocols/link/offer.ts";
+import type { Link, LinkDevice } from "../../../../protocols/index.ts";
+import type { LinkSide } from "../../../../protocols/link/offer.ts";
 import { offerFault } from "../../../../protocols/link/checks.ts";
 import { unguarded } from "../../../../runtime/event/erasable.ts";
 import { equalBytes, toHex } from "../../../../runtime/crypto/hash.ts";

@@ -16,16 +16,13 @@ import { ProtocolError, accepted, rejected } from "../../../../dsl/index.ts";
 import type { Verdict } from "../../../../dsl/index.ts";
 import { present } from "../../../../dsl/support/defined-fields.ts";
 import type { Protocol } from "../../../../dsl/application/protocol.ts";
-import {
-  isRecovering,
-  recoveringRoster,
-  recoveryProtocol,
-  recoveryRequest,
-} from "../../../../protocols/index.ts";
+import { recoveryProtocol } from "../../../../protocols/index.ts";
+import { isRecovering, recoveringRoster } from "../../../../protocols/recovery/account.ts";
+import { recoveryRequest } from "../../../../protocols/recovery/request.ts";
 import type { Asking, KeyShare, RecoveryDevice } from "../../../../protocols/index.ts";
 import { abortReasons } from "../../../../protocols/recovery/account.ts";
 import { abortsShowNoVeto } from "../../../../runtime/session/role/abort-reasons.ts";
-import { votingKeyMade } from "../../../../runtime/index.ts";
+import { votingKeyMade } from "../../../../runtime/membership/voting-memory.ts";
 import type { Invitation, SessionRun } from "../../../../runtime/index.ts";
 import { lossReports } from "../../../../runtime/membership/loss.ts";
 import { quotedReason } from "../../../../runtime/membership/proposal-notes.ts";

@@ -6,7 +6,7 @@ import { accepted, rejected } from "../../../../dsl/index.ts";
 import type { Verdict } from "../../../../dsl/index.ts";
 import { isBuiltInKey } from "../../../../dsl/model/keys.ts";
 import { isBytes } from "../../../../dsl/support/built-ins.ts";
-import { signByOne } from "../../../../protocols/index.ts";
+import { signByOne } from "../../../../protocols/signing/sign-threshold.ts";
 import type { KeyShare, NonceVault } from "../../../../protocols/index.ts";
 import { earlierKeys } from "../../../../protocols/kept-shares.ts";
 import { bytesFault, bytesSigning } from "../../../../protocols/signing/bytes-signing.ts";

@@ -1,11 +1,8 @@
 /** Implements `Home.sign`: threshold signatures (FROST, RFC 9591) on statements. */
 import { accepted } from "../../../../dsl/index.ts";
-import {
-  signByOne,
-  signingPackage,
-  signingProtocol,
-  statementBytes,
-} from "../../../../protocols/index.ts";
+import { signingProtocol, statementBytes } from "../../../../protocols/index.ts";
+import { signByOne } from "../../../../protocols/signing/sign-threshold.ts";
+import { signingPackage } from "../../../../protocols/signing/signing-package.ts";
 import type { KeyShare, NonceVault, Statement } from "../../../../protocols/index.ts";
 import { deadlineOf } from "../../../../runtime/time/durations.ts";
 import { Call, devicesIn, isDeviceList, unixClock } from "../calls.ts";

@@ -5,7 +5,8 @@
  */
 import { ProtocolError } from "../../../../dsl/index.ts";
 import { present } from "../../../../dsl/support/defined-fields.ts";
-import { aboutKey, attemptsOf } from "../../../../protocols/index.ts";
+import { aboutKey } from "../../../../protocols/index.ts";
+import { attemptsOf } from "../../../../protocols/signing/sign-threshold.ts";
 import type {
   KeyShare,
   NonceVault,

@@ -10,7 +10,8 @@
  */
 import { ProtocolError } from "../../../../dsl/index.ts";
 import { present } from "../../../../dsl/support/defined-fields.ts";
-import { planRecovery, recoveryProtocol } from "../../../../protocols/index.ts";
+import { recoveryProtocol } from "../../../../protocols/index.ts";
+import { planRecovery } from "../../../../protocols/recovery/plan.ts";
 import type { KeyShare } from "../../../../protocols/index.ts";
 import type { SessionRun } from "../../../../runtime/index.ts";
 import { voterIds } from "../calls.ts";

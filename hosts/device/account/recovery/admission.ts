@@ -9,7 +9,7 @@
 import { unguarded } from "../../../../runtime/event/erasable.ts";
 import { amendConstitution } from "../../../../runtime/account/amendment.ts";
 import { fromHex, toHex } from "../../../../runtime/crypto/hash.ts";
-import { changedBack } from "../../../../runtime/index.ts";
+import { changedBack } from "../../../../runtime/membership/by-hand.ts";
 import type { AccountRoster, Ledger } from "../../../../runtime/index.ts";
 import { votedConstitutions } from "../../../../runtime/membership/voted.ts";
 import type { KeyContext } from "../key-change/context.ts";

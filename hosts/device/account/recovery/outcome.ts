@@ -17,7 +17,7 @@ import { memberNumber } from "../../../../protocols/shared-key.ts";
 import { unguarded } from "../../../../runtime/event/erasable.ts";
 import { endorse, endorsements } from "../../../../runtime/membership/endorsement.ts";
 import { membersOf, rolesPlayedBy } from "../../../../runtime/event/session.ts";
-import { changedBack } from "../../../../runtime/index.ts";
+import { changedBack } from "../../../../runtime/membership/by-hand.ts";
 import type { AccountRoster, Constitution } from "../../../../runtime/index.ts";
 import { openedStep } from "../../../../runtime/event/record.ts";
 import { writeOpening } from "../../../../runtime/session/send/write.ts";

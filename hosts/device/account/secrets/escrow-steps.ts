@@ -5,7 +5,7 @@
  * open each escrow.
  */
 import type { Awaitable } from "../../../../dsl/model/action.ts";
-import { packageHash } from "../../../../protocols/index.ts";
+import { packageHash } from "../../../../runtime/crypto/key-package.ts";
 import type { KeyShare } from "../../../../protocols/index.ts";
 import { memberNumber } from "../../../../protocols/shared-key.ts";
 import { equalBytes, labelled, toHex } from "../../../../runtime/crypto/hash.ts";

@@ -3,13 +3,15 @@
  * session. The session reshares a key that the seed gives, so the account needs no key of its own.
  */
 import type { Verdict } from "../../../../dsl/index.ts";
-import { planRecovery, recoveryProtocol } from "../../../../protocols/index.ts";
+import { recoveryProtocol } from "../../../../protocols/index.ts";
+import { planRecovery } from "../../../../protocols/recovery/plan.ts";
 import type { KeyShare, RecoveryDevice } from "../../../../protocols/index.ts";
 import { publicPackageOf, unstored } from "../../../../protocols/shared-key.ts";
 import { scalarFrom, scalars } from "../../../../runtime/crypto/ristretto.ts";
 import { commitmentsTo } from "../../../../runtime/crypto/secret-sharing.ts";
 import { openedStep } from "../../../../runtime/event/record.ts";
-import { DeviceAgent, votingKeyMade } from "../../../../runtime/index.ts";
+import { DeviceAgent } from "../../../../runtime/index.ts";
+import { votingKeyMade } from "../../../../runtime/membership/voting-memory.ts";
 import type { Constitution, Device, SessionRun } from "../../../../runtime/index.ts";
 import { endorse, endorsements } from "../../../../runtime/membership/endorsement.ts";
 import { cooldownOfKit } from "../../../../runtime/account/kit.ts";

@@ -21,7 +21,7 @@ import {
 import type { Format0Body, Format0Closed, Format0Origin } from "./schema.ts";
 
 /** @tier advanced */
-export interface Format0Event extends Format0Body {
+interface Format0Event extends Format0Body {
   readonly hash: string;
   readonly bytes: Uint8Array;
 }

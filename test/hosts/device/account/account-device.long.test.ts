@@ -4,15 +4,15 @@ import { accepted, rejected } from "../../../../dsl/index.ts";
 import {
   aboutKey,
   genesisProtocol,
-  groupKeyOf,
   protectedResharingProtocol,
   resharingProtocol,
 } from "../../../../protocols/index.ts";
+import { groupKeyOf } from "../../../../protocols/shared-key.ts";
 import type { KeyShare } from "../../../../protocols/index.ts";
 import { dealTrialKey } from "../../../../protocols/trial-dealer.ts";
 import { seededEntropy } from "../../../../runtime/crypto/entropy.ts";
 import { baseElement } from "../../../../runtime/crypto/ristretto.ts";
-import { accountSays } from "../../../../runtime/index.ts";
+import { accountSays } from "../../../../runtime/membership/account-says.ts";
 import type { GroupKey, Proposal } from "../../../../runtime/index.ts";
 import { found } from "../../../runtime/stage.ts";
 import { teamOf } from "../team.ts";

@@ -1,14 +1,12 @@
 /** Guardians on devices of their own: what they do for nobody, whatever a device asks. */
 import { afterAll, expect, it } from "vitest";
 import { InMemoryDevice } from "../in-memory-device.ts";
-import {
-  aboutKey,
-  packageHash,
-  recoveringRoster,
-  resharingProtocol,
-} from "../../../../protocols/index.ts";
+import { aboutKey, resharingProtocol } from "../../../../protocols/index.ts";
+import { packageHash } from "../../../../runtime/crypto/key-package.ts";
+import { recoveringRoster } from "../../../../protocols/recovery/account.ts";
 import { accepted } from "../../../../dsl/index.ts";
-import { accountRoster, makeVotingKey, publicSide } from "../../../../runtime/index.ts";
+import { accountRoster, publicSide } from "../../../../runtime/index.ts";
+import { makeVotingKey } from "../../../../runtime/membership/voting-memory.ts";
 import { found } from "../../../runtime/stage.ts";
 import { idleClock } from "../../../idle-clock.ts";
 

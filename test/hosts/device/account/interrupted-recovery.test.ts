@@ -2,7 +2,8 @@
 import { expect, it, onTestFinished } from "vitest";
 import { AccountDevice } from "../../../../hosts/device/index.ts";
 import { accepted } from "../../../../dsl/index.ts";
-import { KeptShares, groupKeyOf, memoryMarks } from "../../../../protocols/index.ts";
+import { KeptShares, memoryMarks } from "../../../../protocols/index.ts";
+import { groupKeyOf } from "../../../../protocols/shared-key.ts";
 import { dealTrialKey } from "../../../../protocols/trial-dealer.ts";
 import { votingKeyOf } from "../../../../runtime/crypto/voting-key.ts";
 import { memorySecrets } from "../../../../runtime/event/erasable.ts";

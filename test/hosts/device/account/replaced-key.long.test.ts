@@ -3,7 +3,7 @@ import { expect, it } from "vitest";
 import { accepted } from "../../../../dsl/index.ts";
 import { payment } from "../../../fixtures/protocols/payment/generated/payment.protocol.ts";
 import { aboutKey, resharingProtocol } from "../../../../protocols/index.ts";
-import { accountSays } from "../../../../runtime/index.ts";
+import { accountSays } from "../../../../runtime/membership/account-says.ts";
 import type { Proposal } from "../../../../runtime/index.ts";
 import { found } from "../../../runtime/stage.ts";
 import { teamOf } from "../team.ts";

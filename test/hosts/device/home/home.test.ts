@@ -9,7 +9,8 @@ import { Home, createAccount, hasAccount, joinAccount } from "../../../../hosts/
 import { startRelay } from "../../../../hosts/relay/server.ts";
 import type { RelayServer } from "../../../../hosts/relay/server.ts";
 import { accepted } from "../../../../dsl/index.ts";
-import { accountSays, changedByHand, toHex } from "../../../../runtime/index.ts";
+import { changedByHand, toHex } from "../../../../runtime/index.ts";
+import { accountSays } from "../../../../runtime/membership/account-says.ts";
 import { nodeFiles } from "../../../../runtime/platform/node-files.ts";
 import { found } from "../../../runtime/stage.ts";
 import { idleClock } from "../../../idle-clock.ts";

@@ -8,13 +8,13 @@ import { accepted } from "../../../../dsl/index.ts";
 import {
   NonceVault,
   aboutKey,
-  groupKeyOf,
   linkStatement,
   memoryMarks,
-  signingPackage,
   signingProtocol,
   statementBytes,
 } from "../../../../protocols/index.ts";
+import { groupKeyOf } from "../../../../protocols/shared-key.ts";
+import { signingPackage } from "../../../../protocols/signing/signing-package.ts";
 import type { SigningDevice } from "../../../../protocols/index.ts";
 import { bytesSigning } from "../../../../protocols/signing/bytes-signing.ts";
 import type { SigningProtocol } from "../../../../protocols/signing/statement-signing.ts";

@@ -15,7 +15,9 @@ import { startRelay } from "../../../../../hosts/relay/server.ts";
 import { accepted } from "../../../../../dsl/index.ts";
 import { seededEntropy } from "../../../../../runtime/crypto/entropy.ts";
 import { toHex } from "../../../../../runtime/crypto/hash.ts";
-import { MemoryLedger, accountSays, factEvent } from "../../../../../runtime/index.ts";
+import { MemoryLedger } from "../../../../../runtime/index.ts";
+import { accountSays } from "../../../../../runtime/membership/account-says.ts";
+import { factEvent } from "../../../../../runtime/membership/propose.ts";
 import {
   anything,
   bytes,

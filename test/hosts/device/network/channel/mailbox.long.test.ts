@@ -11,10 +11,10 @@ import {
   accountRoster,
   deviceOf,
   drawDeviceSecrets,
-  factEvent,
   publicSide,
   virtualClock,
 } from "../../../../../runtime/index.ts";
+import { factEvent } from "../../../../../runtime/membership/propose.ts";
 import { RelaySocket } from "../../../../../hosts/device/transport/automerge/relay-socket.ts";
 import { found } from "../../../../runtime/stage.ts";
 

@@ -8,7 +8,7 @@ import { automergeClient } from "../../../../../hosts/device/transport/automerge
 import { AccountChannel } from "../../../../../hosts/device/network/channel/account-channel.ts";
 import type { ChannelSecret } from "../../../../../hosts/device/transport/place.ts";
 import { Board } from "../../../../../hosts/device/network/channel/board.ts";
-import { factEvent } from "../../../../../runtime/index.ts";
+import { factEvent } from "../../../../../runtime/membership/propose.ts";
 import { accountOf, firstSecret } from "./departures.ts";
 
 /** Devices that share it are as if a relay had brought them all of each other's documents. */
