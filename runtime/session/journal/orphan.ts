@@ -111,16 +111,16 @@ export function returnedAnswer(orphan: Marked): unknown {
  */
 export function reportOrphan(orphan: Orphan, handlers: OrphanHandlers): Awaitable<boolean> {
   const { onOrphan } = handlers;
-  const warn = (cause?: unknown): boolean => {
+  const tell = (cause?: unknown): boolean => {
     tellError(orphanError(orphan, onOrphan !== undefined, cause), handlers);
     return onOrphan === undefined;
   };
-  if (onOrphan === undefined) return !orphan.once || warn();
+  if (onOrphan === undefined) return !orphan.once || tell();
   try {
     const handled = onOrphan(loggableOrphan(orphan));
-    return isPromise(handled) ? handled.then(() => true, warn) : true;
+    return isPromise(handled) ? handled.then(() => true, tell) : true;
   } catch (cause) {
-    return warn(cause);
+    return tell(cause);
   }
 }
 

@@ -78,11 +78,12 @@ it("a page paints and takes input while scrypt runs, and a busy page does not st
     port1.addEventListener("message", () => port2.postMessage(0));
     port1.start();
     port2.postMessage(0);
+    const press = Reflect.get(globalThis, "press") as () => Promise<void>;
     const counts = { frames: 0, presses: 0 };
     addEventListener("keydown", () => (counts.presses += 1));
     const paint = (): void => {
       counts.frames += 1;
-      void Reflect.get(globalThis, "press")().catch(() => undefined);
+      void press().catch(() => undefined);
       requestAnimationFrame(paint);
     };
     requestAnimationFrame(paint);
