@@ -426,7 +426,7 @@ function updateFile(file: string, text: string, cwd: string, check: boolean): Ge
 }
 
 /** Returns the paths of the existing generated files that came from `source`. */
-export function generatedFrom(source: string): readonly string[] {
+function generatedFrom(source: string): readonly string[] {
   return generatedIn(dirname(source)).flatMap((each) => (each.source === source ? each.path : []));
 }
 

@@ -44,7 +44,6 @@ it("writes the length into the scripts and the digest", () => {
   expect(new Set(scripts.map(digestIn)).size).toBe(5);
   const lengths = scripts.map((script) => /length: (\d+)/.exec(script)?.[1]);
   expect(lengths).toEqual([undefined, "8", "1000", "64", "1"]);
-  // Version 0.4 lacks that export, and so cannot run a bounded loop as a stream.
   const imports = scripts.map((script) => /^import .*boundedLoop/m.test(script));
   expect(imports).toEqual([false, true, true, false, false]);
 });

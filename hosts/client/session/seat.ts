@@ -14,7 +14,7 @@ import type { ClientSocket } from "../socket.ts";
 import type { StoredSession } from "../folder/session.ts";
 import { Link } from "../../wire/link.ts";
 import { LinkBacklog } from "../../wire/link-backlog.ts";
-import type { Frame, Welcome } from "../../wire/web-frames.ts";
+import type { Welcome } from "../../wire/web-frames.ts";
 import { DIALLING, nextConnection, nextRun } from "./state.ts";
 import type { CloseCause, ConnectionEvent, ConnectionState, RunEvent, RunState } from "./state.ts";
 

@@ -22,7 +22,6 @@ import {
   shopProtocol,
   watched,
 } from "../server/shop.ts";
-import type { CustomerOptions } from "../server/shop.ts";
 import { NO_EVENTS, WELCOME, scriptedServer } from "./scripted-server.ts";
 
 const { key } = WELCOME;
@@ -85,7 +84,7 @@ describe("a client", () => {
 
   async function visit(
     server: ReturnType<typeof scriptedServer>,
-    more: CustomerOptions = {},
+    more: object = {},
     protocol = plainShop,
   ) {
     const { network, time, pass } = server;
