@@ -34,37 +34,18 @@
  */
 import { sameCode } from "../model/code.ts";
 import type { SameCode } from "../model/code.ts";
-import { ProtocolError } from "../errors/errors.ts";
 import type { GlobalStep, GlobalType, Parallel, Rec } from "../model/global.ts";
 import { takesPart, isRace } from "../model/races.ts";
 import { knowledgeIn } from "../model/knowledge.ts";
 import { present } from "../support/defined-fields.ts";
 
 import { projectChoice } from "./choice.ts";
-import { withDelays } from "./delayed.ts";
 import type { ProjectedBody } from "./local.ts";
 import { followedBy, waitsNext } from "./merge.ts";
 import { raceFields } from "./race.ts";
 import { projectStep } from "./step.ts";
 import { enterLoop, jumpsTo, withoutContinuation } from "./unfold.ts";
 import type { Env, Projection } from "./unfold.ts";
-
-/**
- * Projects `global` onto `role`, and returns the role's instructions with their delays.
- * @throws ProtocolError `NotProjectable` if the role cannot tell the branches of a choice apart
- * @tier internal
- */
-export function project<Code>(
-  global: GlobalType<Code>,
-  role: string,
-  same: SameCode = sameCode,
-): ProjectedBody<Code> {
-  const projected = projection(global, role, same);
-  if (projected.conflict === undefined) return withDelays(global, role, projected.body);
-  const { choice, what, todo } = projected.conflict;
-  const where = { protocol: global.name, step: choice.label, role };
-  throw new ProtocolError({ code: "NotProjectable", what, todo, where });
-}
 
 /**
  * Projects `global` onto `role`, without delays. Returns the instructions, or the merge conflict

@@ -1,6 +1,4 @@
 /** The lock protocol: leased locks with fencing tokens. */
-import { holder as giver } from "./generated/give-lock.holder.ts";
-import { voter as listener } from "./generated/give-lock.voter.ts";
 import { holder } from "./generated/take-lock.holder.ts";
 import { voter } from "./generated/take-lock.voter.ts";
 import { giveLock as generatedGiveLock } from "./generated/give-lock.protocol.ts";
@@ -13,12 +11,6 @@ export * from "./events.ts";
 
 /** The local scripts of taking the lock, by role. @tier advanced */
 export const takeLockScripts = Object.freeze({ holder, voter });
-
-/**
- * The local scripts of releasing the lock, by role.
- * @tier advanced
- */
-export const giveLockScripts = Object.freeze({ holder: giver, voter: listener });
 
 /** The generated protocol of the choreography `giveLock`, which a device starts or joins. @tier advanced */
 export const giveLockProtocol: typeof generatedGiveLock = generatedGiveLock;

@@ -1,7 +1,7 @@
 /** One compilation: what a file holds, what each role does, and what is wrong. */
 import { describe, expect, it, vi } from "vitest";
 import { compile, compileScribble, openProject } from "../../codegen/compile.ts";
-import { project } from "../../dsl/projection/project.ts";
+import { project } from "../dsl/project.ts";
 import { edited, rightSource } from "./workbench.ts";
 
 const sources = openProject();

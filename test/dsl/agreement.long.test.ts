@@ -5,7 +5,7 @@ import { Project } from "ts-morph";
 import { describe, expect, it } from "vitest";
 import { readChoreographies } from "../../codegen/read/choreography.ts";
 import { checkGlobal } from "../../dsl/check/check.ts";
-import { project } from "../../dsl/projection/project.ts";
+import { project } from "./project.ts";
 import type { GlobalStep, GlobalType } from "../../dsl/model/global.ts";
 import type { ProtocolError } from "../../dsl/index.ts";
 import { dkd } from "../../protocols/dkd/choreography.ts";

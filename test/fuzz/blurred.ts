@@ -1,7 +1,7 @@
 /** What the generator refuses, and live code does not show: here everyone reads all that it is given. */
 import { allSteps } from "../../dsl/model/global.ts";
 import { agreedBy, knowledgeIn } from "../../dsl/model/knowledge.ts";
-import { project } from "../../dsl/projection/project.ts";
+import { project } from "../dsl/project.ts";
 import { unobservedLoops } from "../../dsl/projection/iterations.ts";
 import { everyone } from "../../dsl/model/role.ts";
 import type { Global } from "./steps.ts";

@@ -6,7 +6,7 @@ import { isRace } from "../../dsl/model/races.ts";
 import type { Global } from "./steps.ts";
 import { Pinned } from "../../dsl/model/pinned.ts";
 import type { ProjectedBody } from "../../dsl/projection/local.ts";
-import { project } from "../../dsl/projection/project.ts";
+import { project } from "../dsl/project.ts";
 import { changedBody } from "../../dsl/projection/script.ts";
 import { recursionsOf } from "../../dsl/projection/iterations.ts";
 import type { Recursion, Script, ScriptBody } from "../../dsl/projection/script.ts";

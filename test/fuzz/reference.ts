@@ -7,7 +7,7 @@ import {
   rolesAt,
 } from "../../dsl/model/global.ts";
 import type { Call, EventStep, GlobalStep } from "../../dsl/model/global.ts";
-import { project } from "../../dsl/projection/project.ts";
+import { project } from "../dsl/project.ts";
 import type { Recursion } from "../../dsl/projection/script.ts";
 import { recursionsOf } from "../../dsl/projection/iterations.ts";
 import { addressedStep } from "../../runtime/event/addressed.ts";

@@ -2,7 +2,15 @@
  * Somebody's project that exports choreographies can emit declarations, and they say as much as the
  * sources. Reads dist/, which `npm run build` makes.
  */
-import { cpSync, mkdtempSync, readFileSync, readdirSync, rmSync, writeFileSync } from "node:fs";
+import {
+  cpSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  readdirSync,
+  rmSync,
+  writeFileSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
 import { basename, join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
@@ -110,6 +118,44 @@ export const inbox = () => service.prompts();
 export const history = () => service.list({ ended: true });
 `;
 
+/** The roles of each built-in protocol, with `*` after a family, and the type of its private inputs. */
+const builtIns = {
+  count: ["counter voter*", "VotingDevice"],
+  dkd: ["coordinator participant*", "DkdDevice"],
+  genesis: ["member*", "GenesisDevice"],
+  giveLock: ["holder voter*", "VotingDevice"],
+  link: ["coordinator participant*", "LinkDevice"],
+  protectedResharing: ["proposer dealer* member* voter*", "ResharingDevice & builtIn.VotingDevice"],
+  recovery: ["sponsor guardian* seeker* owner*", "RecoveryDevice"],
+  resharing: ["proposer dealer* member*", "ResharingDevice"],
+  rewrap: ["keeper member*", "RewrapDevice"],
+  signing: ["coordinator signer*", "SigningDevice"],
+  takeLock: ["holder voter*", "VotingDevice"],
+};
+
+/** Their scripts and declarations name exports that the manual does not show. */
+const callers = `
+import { choreography, many, one, type } from "aura-choreography/dsl";
+import { ${Object.keys(builtIns).join(", ")} } from "aura-choreography/protocols";
+import type * as builtIn from "aura-choreography/protocols";
+${Object.entries(builtIns)
+  .map(
+    ([name, [roles = "", device]]) => `
+export const ${name}Caller = choreography("calls-${name.toLowerCase()}", {
+  roles: { ${roles.replaceAll(/(\w+)(\*?)/g, (_, role, star) => `${role}: ${star ? "many" : "one"},`)} },
+  session: "Inner",
+  device: type<builtIn.${device}>(),
+})
+  .call("Inner", {
+    choreography: ${name},
+    roles: { ${roles.replaceAll(/(\w+)\*?/g, '$1: "$1",')} },
+    params: (): never => JSON.parse("{}") as never,
+  })
+  .returns("nothing");`,
+  )
+  .join("\n")}
+`;
+
 const options = {
   target: "es2022",
   lib: ["es2023"],
@@ -134,6 +180,9 @@ describe("a project that uses the package", () => {
     copyExample(join(root, "examples/18-agent"), sources, ["choreography.ts", "generated"]);
     writeFileSync(join(sources, "runs.ts"), runs);
     writeFileSync(join(sources, "services.ts"), services);
+    mkdirSync(join(sources, "callers"));
+    writeFileSync(join(sources, "callers/choreography.ts"), callers);
+    expect(generate(folder, "sources/callers/choreography.ts")).toMatchObject({ status: 0 });
     generation = generate(folder, join("sources", caller, "choreography.ts"));
   });
 
@@ -163,7 +212,7 @@ describe("a project that uses the package", () => {
       expect(compile(compiler, sources, emitted)).toBe("");
 
       // The generated scripts are sources again, and are checked against the declarations.
-      for (const each of [...folders, "02-checkout", "18-agent"]) {
+      for (const each of [...folders, "02-checkout", "18-agent", "callers"]) {
         const generated = join(basename(each), "generated");
         cpSync(join(sources, generated), join(declarations, generated), { recursive: true });
       }

@@ -1,6 +1,6 @@
 /** Devices of one simulated account that want the same thing at once, each in a session of its own. */
 import { countScripts } from "../../protocols/counters/index.ts";
-import { giveLockScripts, takeLockScripts } from "../../protocols/locking/index.ts";
+import { giveLockProtocol, takeLockScripts } from "../../protocols/locking/index.ts";
 import type { CountParams, CountedValues, HeldLock, LockParams } from "../../protocols/index.ts";
 import { quorumOf } from "../../runtime/account/constitution.ts";
 import type { AccountView, ScriptsByRole } from "../../runtime/index.ts";
@@ -42,7 +42,7 @@ export class RivalDevices {
   give(holder: string, token: number): Promise<Roles> {
     const params = { operation, token };
     const begin = () => ({ ...this.#as("holder", holder), params });
-    return this.#start({ scripts: giveLockScripts, begin });
+    return this.#start({ scripts: giveLockProtocol.scripts, begin });
   }
 
   /** Begins a session in which a device counts on. */

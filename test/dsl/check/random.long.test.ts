@@ -2,7 +2,8 @@
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { checkGlobal } from "../../../dsl/check/check.ts";
-import { project, projection } from "../../../dsl/projection/project.ts";
+import { projection } from "../../../dsl/projection/project.ts";
+import { project } from "../project.ts";
 import type { GlobalStep, GlobalType } from "../../../dsl/model/global.ts";
 import { notationOf } from "../../../codegen/scribble/notation.ts";
 import { globalType } from "../global-type.ts";

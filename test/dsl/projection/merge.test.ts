@@ -1,6 +1,7 @@
 /** Merging: what a role does that is told of a choice in the branches, later, or not at all. */
 import { describe, expect, it } from "vitest";
-import { project, projection } from "../../../dsl/projection/project.ts";
+import { projection } from "../../../dsl/projection/project.ts";
+import { project } from "../project.ts";
 import type { GlobalStep, GlobalType } from "../../../dsl/model/global.ts";
 import type { ProjectedNode } from "../../../dsl/projection/local.ts";
 import { merge } from "../../../dsl/projection/merge.ts";

@@ -1,7 +1,7 @@
 /** Projection by value, verb by verb. */
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { project } from "../../../dsl/projection/project.ts";
+import { project } from "../project.ts";
 import type { Call, Check, Distribute, GlobalStep } from "../../../dsl/model/global.ts";
 import type { ProjectedNode } from "../../../dsl/projection/local.ts";
 import { protocol } from "../arbitrary.ts";

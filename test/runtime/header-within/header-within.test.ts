@@ -1,7 +1,7 @@
 /** The head's `within` counts from when a step's author can act. */
 import { describe, expect, it } from "vitest";
 import { checkGlobal } from "../../../dsl/check/check.ts";
-import { project } from "../../../dsl/projection/project.ts";
+import { project } from "../../dsl/project.ts";
 import { abort, again, call, choice, globalOf, parallel, tell } from "../../fuzz/steps.ts";
 import type { Global, Step } from "../../fuzz/steps.ts";
 import { TimedRun } from "./run.ts";

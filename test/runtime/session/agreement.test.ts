@@ -3,7 +3,7 @@ import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { accepted, rejected } from "../../../dsl/model/action.ts";
 import type { Session } from "../../../runtime/index.ts";
-import { outcomeOf as sessionEnding } from "../../../runtime/monitor/outcome.ts";
+import { outcomeOf as sessionEnding } from "./outcome.ts";
 import { deliver, forge, write } from "../forge.ts";
 import { networkOf, orderOf, untilOverAll } from "../network.ts";
 import { GaveUp, Said, gather, hear, say, scriptOf, sessionOf } from "../scripts.ts";

@@ -4,7 +4,7 @@ import { describe, expect, it } from "vitest";
 import type { Script } from "../../../dsl/projection/script.ts";
 import { MemoryLedger } from "../../../runtime/index.ts";
 import type { Session } from "../../../runtime/index.ts";
-import { outcomeOf as endingOf } from "../../../runtime/monitor/outcome.ts";
+import { outcomeOf as endingOf } from "./outcome.ts";
 import { seedOfRun } from "../../seed.ts";
 import { deliver, write } from "../forge.ts";
 import { courtOf } from "../monitor/court.ts";

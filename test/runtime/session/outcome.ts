@@ -3,16 +3,16 @@
  * record counts only if the monitor, which checks events against the protocol's scripts, accepts
  * it.
  */
-import { sessionOutcome } from "../account/outcome.ts";
-import type { SessionOutcome } from "../account/outcome.ts";
-import type { SignedEvent } from "../event/envelope.ts";
-import { recordStep } from "../event/record.ts";
-import type { Session } from "../event/session.ts";
-import type { Ledger } from "../ledger/ledger.ts";
-import type { ScriptsByRole } from "./local-types.ts";
-import { SessionMonitor } from "./monitor.ts";
+import { sessionOutcome } from "../../../runtime/account/outcome.ts";
+import type { SessionOutcome } from "../../../runtime/account/outcome.ts";
+import type { SignedEvent } from "../../../runtime/event/envelope.ts";
+import { recordStep } from "../../../runtime/event/record.ts";
+import type { Session } from "../../../runtime/event/session.ts";
+import type { Ledger } from "../../../runtime/ledger/ledger.ts";
+import type { ScriptsByRole } from "../../../runtime/monitor/local-types.ts";
+import { SessionMonitor } from "../../../runtime/monitor/monitor.ts";
 
-/** The outcome of a session, as far as this ledger knows. @tier advanced */
+/** The outcome of a session, as far as this ledger knows. */
 export function outcomeOf(
   ledger: Ledger,
   session: Pick<Session, "id" | "participants" | "params" | "groupKey">,
