@@ -85,7 +85,7 @@ function faultsOf(page: string, text: string): readonly string[] {
   });
 }
 
-// The upgrade notes name the entry points of earlier releases.
+// The upgrade page covers the stored data of every host.
 const pages = ["docs/learn", "docs/guides", "docs/operate"]
   .flatMap((folder) =>
     readdirSync(folder, { recursive: true, encoding: "utf8" }).map((name) => `${folder}/${name}`),

@@ -135,7 +135,7 @@ it("every page that an error, a doc comment or a lesson names exists, with its h
     )
     .filter((file) => /\.(?:tsx?|md)$/.test(file) && !file.includes("node_modules"))
     .flatMap((file) => captures(readFileSync(file, "utf8"), /\b(docs\/[\w/-]+\.md(?:#[\w-]+)?)/g));
-  expect(named).toContain("docs/operate/upgrading-early.md");
+  expect(named).toContain("docs/operate/upgrading.md#format-0");
   const broken = named.filter((link) => {
     const [page = "", anchor] = link.split("#");
     return !existsSync(page) || (anchor !== undefined && !anchors(page).includes(anchor));
@@ -144,11 +144,9 @@ it("every page that an error, a doc comment or a lesson names exists, with its h
 });
 
 it("the manual names no release by a commit hash", () => {
-  const hashes = readdirSync("test/compat/released").flatMap((name) =>
-    captures(name, /-([\da-f]{8})\.txt$/g),
-  );
-  expect(hashes).not.toEqual([]);
-  expect(pages.filter((page) => hashes.some((hash) => prose(page).includes(hash)))).toEqual([]);
+  const hash = /\b(?=[a-f]*\d)(?=\d*[a-f])[\da-f]{7,10}\b/;
+  expect("released as 9e6a3fd05").toMatch(hash);
+  expect(pages.flatMap((page) => hash.exec(prose(page)) ?? [])).toEqual([]);
 });
 
 it("CONTRIBUTING.md describes exactly the subfolders of dsl/, codegen/ and cli/", () => {

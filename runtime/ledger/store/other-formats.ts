@@ -24,7 +24,7 @@ export function unknownRecordError(path: string, payload: Uint8Array): ProtocolE
   return new ProtocolError({
     code: "Outdated",
     what: `${path} belongs to a format 0 ledger, which is read-only because its membership rules were insecure`,
-    todo: "Read it with readFormat0Ledger or `aura ledger inspect`, and use a new folder for new sessions. See docs/operate/upgrading-early.md",
+    todo: "Read it with readFormat0Ledger or `aura ledger inspect`, and use a new folder for new sessions. See docs/operate/upgrading.md#format-0",
   });
 }
 

@@ -16,4 +16,7 @@ export interface UpgradeStep {
   readonly removes?: RegExp;
 }
 
-export const upgradeSteps: readonly UpgradeStep[] = [];
+export const upgradeSteps: readonly UpgradeStep[] = [
+  { step: "Pass `retentionSeconds` to `startRelay`", removes: / retentionSeconds$/ },
+  { step: "Pass `present` to a call of `Home`", removes: /^\.\/agent: \w+ present$/ },
+];

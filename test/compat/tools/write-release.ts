@@ -71,11 +71,11 @@ function removeRefused(): void {
   if (errors.size > 0) removeRefused();
 }
 
-/** The words in the code of the lessons and the manual, except for its notes on earlier releases. */
+/** The words in the code of the lessons and the manual. */
 function shownWords(): ReadonlySet<string> {
   const code = shipped
     .filter((path) => /\.(?:md|tsx?)$/.test(path))
-    .filter((path) => !/^docs\/operate\/upgrading|\/(?:generated|frozen)\//.test(path))
+    .filter((path) => !/\/(?:generated|frozen)\//.test(path))
     .flatMap((path) =>
       path.endsWith(".md")
         ? (read(path).match(
