@@ -6,6 +6,7 @@ import type { Session } from "../../event/session.ts";
 import { UPGRADE_WAIT, outdatedError } from "../../ledger/format-support.ts";
 import type { Ledger } from "../../ledger/ledger.ts";
 import { outdatedPlayers } from "../../origin/script-rules.ts";
+import { anySignal } from "../../time/signals.ts";
 import type { TimeSource } from "../../time/time-source.ts";
 import { waitUntil } from "../../time/wait-until.ts";
 import { tellError } from "../journal/orphan.ts";
@@ -15,15 +16,34 @@ interface Host extends OrphanHandlers {
   readonly device: Device;
   readonly ledger: Ledger;
   readonly time: TimeSource;
+  readonly off?: AbortSignal;
 }
 
 /**
  * Waits for the session's outdated participants to advertise an upgrade. A session that is already
  * on the ledger may have been stored before the upgrade, and must not be lost because its devices
- * are upgraded one after another. So it is reported, and waits until it ends or `signal` fires.
+ * are upgraded one after another. So it is reported, and waits until it ends or the run is cancelled.
+ * @param script the script of one of this device's roles, if it has any
+ * @returns `undefined` if there is nothing to wait for
  * @throws ProtocolError `Outdated` for a new session, of which nothing has been written
  */
-export async function awaitUpgrades(
+export function awaitUpgrades(
+  host: Host,
+  session: Session,
+  script: Script | undefined,
+  run: { readonly signal?: AbortSignal; readonly isDeclined?: boolean },
+): Promise<void> | undefined {
+  if (script === undefined || run.isDeclined === true) return undefined;
+  if (outdatedPlayers(host.ledger, script, session, host.device.id).length === 0) return undefined;
+  return waitForPlayers(
+    host,
+    session,
+    script,
+    anySignal([run.signal ?? [], host.off ?? []].flat()),
+  );
+}
+
+async function waitForPlayers(
   host: Host,
   session: Session,
   script: Script,

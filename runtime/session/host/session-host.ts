@@ -19,7 +19,6 @@ import { getOrMake } from "../../get-or-make.ts";
 import type { Ledger } from "../../ledger/ledger.ts";
 import { ownEnd } from "../../ledger/role-records.ts";
 import type { ScriptsByRole } from "../../monitor/local-types.ts";
-import { outdatedPlayers } from "../../origin/script-rules.ts";
 import { drive } from "../../task.ts";
 import type { Pause, Task } from "../../task.ts";
 import { epochsOf } from "../../time/durations.ts";
@@ -169,16 +168,11 @@ export class SessionHost {
     settings: RoleSettings,
     own: readonly Script[],
   ): Promise<OutcomesByRole<Scripts>> {
-    const { off, ledger, device } = this.options;
-    const [first] = own;
-    if (first !== undefined) {
-      if (!settings.isDeclined && outdatedPlayers(ledger, first, session, device.id).length > 0) {
-        const stopped = anySignal([settings.signal ?? [], off ?? []].flat());
-        await awaitUpgrades(this.options, session, first, stopped);
-      }
-      settings.beforeOpening?.();
-      announce({ ...this.options, session });
-    }
+    const { off } = this.options;
+    // Without an outdated peer, the session is opened before this function first yields.
+    const upgrades = awaitUpgrades(this.options, session, own[0], settings);
+    if (upgrades !== undefined) await upgrades;
+    if (own.length > 0) this.#open(session, settings);
     // If the session's group key is not the account's, run the roles only to decline the session.
     const refusal = await groupKeyFault(session, this.options);
     const refused =
@@ -235,6 +229,11 @@ export class SessionHost {
     if (failure !== undefined) throw withSiblingsCause(failure.reason, failures);
     const byRole = open.map(({ role }, index) => [role, outcomes[index]] as const);
     return Object.fromEntries<unknown>(byRole) as OutcomesByRole<Scripts>;
+  }
+
+  #open(session: Session, { beforeOpening }: RoleSettings): void {
+    beforeOpening?.();
+    announce({ ...this.options, session });
   }
 
   /** Like `run`, but registers the session as running, and returns a handle on it. */

@@ -3,13 +3,14 @@
  * arrives. The sessions and votes that carry the plan out can then reach that device before the plan.
  */
 import { expect, it, vi } from "vitest";
-import type { KeyContext, Plan } from "../../../../hosts/device/account/key-change/context.ts";
-import type * as Quorums from "../../../../hosts/device/account/key-change/quorums.ts";
+import { keyChangeProtocol } from "../../../../protocols/key-change/index.ts";
+import { noteType } from "../../../../runtime/ledger/notes.ts";
+import { anything } from "../../../../runtime/schema.ts";
 import { genesisProtocol } from "../../../../protocols/index.ts";
 import { keyChangeProtocol } from "../../../../protocols/key-change/index.ts";
 import { readRecord } from "../../../../runtime/event/record.ts";
 import { FORMAT_SESSION } from "../../../../runtime/format.ts";
-import type { SignedEvent } from "../../../../runtime/index.ts";
+import type { DeviceAgent, SignedEvent } from "../../../../runtime/index.ts";
 import { hasRecentGap } from "../../../../runtime/ledger/gaps.ts";
 import { found } from "../../../runtime/stage.ts";
 import { teamOf } from "../team.ts";
@@ -23,23 +24,26 @@ function isPlan(event: SignedEvent): boolean {
   return record.kind === "opened" && record.session.protocol === keyChangeProtocol.name;
 }
 
-/** @param late the epochs that a plan takes to reach the tablet */
-// The laptop proposes as version 0.5 does.
-vi.mock("../../../../hosts/device/account/key-change/quorums.ts", async (original) => {
-  const quorums: typeof Quorums = await original();
-  const skipsTablet = (context: KeyContext, plan: Plan): boolean =>
-    context.device.id === "laptop" && !quorums.answersTo(context, plan).has("tablet");
-  const answersTo: typeof quorums.answersTo = (context, plan) =>
-    new Map([
-      ...quorums.answersTo(context, plan),
-      ...(skipsTablet(context, plan) ? [["tablet", undefined] as const] : []),
-    ]);
-  const hasConsented: typeof quorums.hasConsented = (context, plan) => (id, duty) =>
-    (id === "tablet" && skipsTablet(context, plan)) ||
-    quorums.hasConsented(context, plan)(id, duty);
-  return { ...quorums, answersTo, hasConsented };
-});
+const answers = noteType("keys", "AnswerKeyChange", anything());
 
+/** Makes the proposer act as version 0.5 does: it takes the silence of the new device for consent. */
+function assumeConsent({ ledger }: DeviceAgent, silent: DeviceAgent): void {
+  const events = ledger.events.bind(ledger);
+  vi.spyOn(ledger, "events").mockImplementation((filter) => {
+    const real = events(filter);
+    if (filter.type !== "AnswerKeyChange") return real;
+    const answered = real.flatMap(({ author, payload }) =>
+      author === silent.device.id ? Reflect.get(Object(payload), "plan") : [],
+    );
+    const assumed = ledger.state
+      .sessions()
+      .filter(({ id, protocol }) => protocol === keyChangeProtocol.name && !answered.includes(id))
+      .map(({ id }) => answers.sign(silent, { plan: id, answer: { deals: true, votes: true } }));
+    return [...real, ...assumed];
+  });
+}
+
+/** @param late the epochs that a plan takes to reach the tablet */
 async function withNewTablet(late: number, answer = true) {
   const asked: string[] = [];
   const ask = (name: string, verdict: boolean) => () => (asked.push(name), verdict);
@@ -54,7 +58,9 @@ async function withNewTablet(late: number, answer = true) {
       return to === "tablet" && isPlan(event) ? late : 0;
     },
   });
-  return { ...team, laptop: found(team.members[0]).account, asked };
+  const laptop = found(team.members[0]).account;
+  assumeConsent(laptop.agent, found(team.members[2]).account.agent);
+  return { ...team, laptop, asked };
 }
 
 it.each([
