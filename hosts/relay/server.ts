@@ -59,8 +59,7 @@ export async function startRelay(options: RelayServerOptions = {}): Promise<Rela
     maxConnections = 256,
     time = wallClock({ epochMs: 1000 }),
   } = options;
-  const onError = (error: unknown): void =>
-    (options.onError ?? warn)(isError(error) ? error : new Error(String(error)));
+  const onError = reporterOf(options);
   const retention = retentionOf(options, time);
   requirePositive("maxConnections", maxConnections);
   const http = httpServer(options);
@@ -122,6 +121,10 @@ export async function startRelay(options: RelayServerOptions = {}): Promise<Rela
     await database.close();
     throw error;
   }
+}
+
+function reporterOf({ onError }: RelayServerOptions): (error: unknown) => void {
+  return (error) => (onError ?? warn)(isError(error) ? error : new Error(String(error)));
 }
 
 /**
