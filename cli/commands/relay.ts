@@ -76,7 +76,10 @@ export const addRelay: AddCommand = (program, host) => {
     .action(async (flags: RelayFlags) => {
       requireFolder(flags.folder, host.cwd);
       const server = await startRelay({
-        ...flags,
+        host: flags.host,
+        port: flags.port,
+        database: flags.database,
+        maxConnections: flags.maxConnections,
         retention: withUnit(flags.retention),
         folder: resolve(host.cwd, flags.folder),
         tls: readTlsFiles(flags, host),
