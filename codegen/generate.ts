@@ -68,7 +68,6 @@ export type OnFile = (done: number, all: number) => void;
 /**
  * The status of one generated file after a run. With `check` nothing changes on disk: a file that
  * would be written is `outdated`, and one that would be removed is `stray`.
- * @tier advanced
  */
 export interface GenerateOutcome {
   /** The file's path, relative to `cwd`. */

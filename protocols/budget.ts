@@ -26,7 +26,6 @@ export interface BudgetOptions {
 /**
  * One use of a key share, as counted by a budget: the application or account to charge (`on`), the
  * session, and the current epoch.
- * @tier advanced
  */
 export interface Spending {
   readonly on: string;

@@ -26,7 +26,7 @@ const damaged = {
 
 type WithKeys = Pick<Constitution, "keys" | "previous">;
 
-/** The account's current and past constitutions, which list its keys. Pass `ledger.state`. @tier advanced */
+/** The account's current and past constitutions, which list its keys. Pass `ledger.state`. */
 export interface KeyHistory {
   readonly constitution: WithKeys;
   past(hash: string): WithKeys | undefined;

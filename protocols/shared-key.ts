@@ -73,7 +73,6 @@ export function aboutKey(shared: PublicPackage): AboutKey {
  * Returns the constitution's entry for a package, to pass to `AccountKeeper.change({ keys })`.
  * @param token the fencing token of the lock under which the package was made; 0 for the first
  * package, which needs no lock
- * @tier advanced
  */
 export function groupKeyOf(shared: PublicPackage, token: number): GroupKey {
   const { keyset, groupKey, threshold } = shared;

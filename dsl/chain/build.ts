@@ -311,7 +311,6 @@ const optionNames: Readonly<Record<Verb, readonly string[]>> = Object.freeze({
 /**
  * Returns the error for an unknown option of `verb` or for options that conflict, or `undefined` if
  * `given` is valid.
- * @tier internal
  */
 export function optionFault(
   verb: string,

@@ -30,7 +30,6 @@ import { countFaults, timeFaults } from "./time.ts";
  * one problem.
  * @param projectRole projects `global` onto a role; a caller that also needs the projections can
  * cache them here
- * @tier internal
  */
 export function checkGlobal<Code>(
   global: GlobalType<Code>,

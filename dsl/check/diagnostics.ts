@@ -18,7 +18,6 @@ import { riskRules } from "./risks.ts";
 import { roleRules } from "./roles.ts";
 import { timeRules } from "./time.ts";
 
-/** @tier internal */
 export interface Diagnostic {
   /** The rule's number in the list of well-formedness conditions, C1 to C17, or its name. */
   readonly rule: string;
@@ -112,7 +111,7 @@ const sourceRules = Object.freeze({
   },
 } as const);
 
-/** All rules, by code. @tier internal */
+/** All rules, by code. */
 export const diagnostics = Object.freeze({
   ...orderRules,
   ...longFormRules,
@@ -132,10 +131,9 @@ export const diagnostics = Object.freeze({
   ...keyRules,
 });
 
-/** The code of a rule: `AURA1001`. @tier internal */
+/** The code of a rule: `AURA1001`. */
 export type DiagnosticCode = keyof typeof diagnostics;
 
-/** @tier internal */
 export function isDiagnosticCode(code: string): code is DiagnosticCode {
   return Object.hasOwn(diagnostics, code);
 }

@@ -11,14 +11,10 @@ import type { DiagnosticCode } from "./diagnostics.ts";
 /**
  * A location in a choreography: a step or a branch (by identity), the header, the session type, or
  * the `returns` at the end.
- * @tier internal
  */
 export type Part<Code> = GlobalStep<Code> | Branch<Code> | "head" | "session" | "end";
 
-/**
- * One rule violation, with its location and advice.
- * @tier internal
- */
+/** One rule violation, with its location and advice. */
 export interface Problem<Code> {
   readonly code: DiagnosticCode;
   /** The location of the violation. */

@@ -61,7 +61,7 @@ export interface HeldKey extends SharedKey {
 
 export const KEY_NAME: RegExp = /^[a-z][a-z0-9-]{0,31}$/;
 
-/** The keys of the built-in protocols, which a choreography cannot name. @tier internal */
+/** The keys of the built-in protocols, which a choreography cannot name. */
 export const BUILT_IN_KEYS = ["sig", "dkd", "link"] as const;
 
 export function isBuiltInKey(name: string): boolean {

@@ -5,10 +5,7 @@
 import type { Branch, Choice } from "../model/global.ts";
 import type { ProjectedNode } from "./local.ts";
 
-/**
- * The reason why a role's behaviours in two branches cannot be merged.
- * @tier internal
- */
+/** The reason why a role's behaviours in two branches cannot be merged. */
 export type ConflictReason =
   /** The same label stands for a different event in each branch. */
   | "payload"
@@ -36,10 +33,7 @@ export interface Clash<Code> {
   readonly nodes: readonly [ProjectedNode<Code> | undefined, ProjectedNode<Code> | undefined];
 }
 
-/**
- * A choice that cannot be projected onto `role`, with the two branches that conflict.
- * @tier internal
- */
+/** A choice that cannot be projected onto `role`, with the two branches that conflict. */
 export interface Conflict<Code> extends Clash<Code> {
   readonly role: string;
   readonly choice: Choice<Code>;

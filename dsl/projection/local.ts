@@ -10,7 +10,6 @@ import type { RaceFields, Timing } from "./script.ts";
 /**
  * A list of instructions. Unless it ends in a jump, an abort or a return, the enclosing list
  * continues after it.
- * @tier internal
  */
 export type ProjectedBody<Code> = readonly ProjectedNode<Code>[];
 
@@ -132,7 +131,6 @@ interface ProjectedSelect<Code> extends SenderSelection<Code> {
 
 /**
  * An external choice: the role takes the branch whose first event it receives from the role `from`.
- * @tier internal
  */
 export interface ProjectedOffer<Code> extends SenderSelection<Code> {
   readonly instruction: "Branch";
@@ -154,7 +152,6 @@ interface ProjectedFork<Code> extends Partial<RaceFields<string, AmountCode<Code
   readonly blocks: Readonly<Record<string, ProjectedBody<Code>>>;
 }
 
-/** @tier internal */
 export interface ProjectedCall<Code> {
   readonly instruction: "RunSubProtocol";
   readonly label: string;
@@ -185,7 +182,7 @@ export interface ProjectedCall<Code> {
   readonly onTimeout?: "absent";
 }
 
-/** One instruction of a role. @tier internal */
+/** One instruction of a role. */
 export type ProjectedNode<Code> =
   | ProjectedWrite<Code>
   | ProjectedAwait<Code>

@@ -50,7 +50,6 @@ import type { Env, Projection } from "./unfold.ts";
 /**
  * Projects `global` onto `role`, without delays. Returns the instructions, or the merge conflict
  * that prevents projection.
- * @tier internal
  */
 export function projection<Code>(
   global: GlobalType<Code>,

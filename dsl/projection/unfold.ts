@@ -11,10 +11,7 @@ import type { Conflict } from "./conflict.ts";
 import type { ProjectedBody, ProjectedNode } from "./local.ts";
 import { bodiesIn } from "./script.ts";
 
-/**
- * The result of a projection: the role's instructions, or a merge conflict.
- * @tier internal
- */
+/** The result of a projection: the role's instructions, or a merge conflict. */
 export type Projection<Code> =
   | { readonly body: ProjectedBody<Code>; readonly conflict?: never }
   | { readonly body?: never; readonly conflict: Conflict<Code> };

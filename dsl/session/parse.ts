@@ -30,7 +30,6 @@ const maxDepth = 64;
  * Parses a session type into a tree.
  * @returns the expected items in order, frozen
  * @throws ProtocolError `InvalidDeclaration` with the sentence that the compiler prints
- * @tier internal
  */
 export function parseSession(notation: string): SessionTree {
   if (notation.length > maxNotationLength) {

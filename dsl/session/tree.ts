@@ -3,7 +3,6 @@
 /**
  * One step of a session type. Its "long form" is the optional annotation after the label, which
  * names roles, as in `Ask{app → server}`, or an event.
- * @tier internal
  */
 export interface SessionStep extends LongForm {
   readonly kind: "step";
@@ -16,7 +15,7 @@ export interface SessionStep extends LongForm {
   readonly event?: string;
 }
 
-/** A branch of a choice or a block of a parallel, named by its first label. @tier internal */
+/** A branch of a choice or a block of a parallel, named by its first label. */
 export interface SessionBranch {
   readonly label: string;
   readonly items: SessionTree;
@@ -29,20 +28,14 @@ interface SessionChoice {
   readonly branches: readonly SessionBranch[];
 }
 
-/**
- * A loop, written `rec Label { … }`.
- * @tier internal
- */
+/** A loop, written `rec Label { … }`. */
 export interface SessionRec {
   readonly kind: "rec";
   readonly label: string;
   readonly items: SessionTree;
 }
 
-/**
- * A jump back to the start of the enclosing loop that is named `label`.
- * @tier internal
- */
+/** A jump back to the start of the enclosing loop that is named `label`. */
 export interface SessionAgain {
   readonly kind: "again";
   readonly label: string;
@@ -57,7 +50,6 @@ interface SessionParallel {
   readonly isRace?: true;
 }
 
-/** @tier internal */
 export interface SessionAbort {
   readonly kind: "abort";
   readonly label: "abort";
@@ -65,7 +57,6 @@ export interface SessionAbort {
   readonly role?: string;
 }
 
-/** @tier internal */
 export type SessionItem =
   | SessionStep
   | SessionChoice
@@ -74,7 +65,7 @@ export type SessionItem =
   | SessionParallel
   | SessionAbort;
 
-/** The items of a session type, or of one of its parts, in order. @tier internal */
+/** The items of a session type, or of one of its parts, in order. */
 export type SessionTree = readonly SessionItem[];
 
 /** The contents of the braces in a step's long form, such as `Ask{app → server}`. */

@@ -22,14 +22,14 @@ export const ProposeCount = event(
   "device",
 );
 
-/** A voter sends a copy of its vote. @tier advanced */
+/** A voter sends a copy of its vote. */
 export const ShowCount = event("ShowCount", shownVote, "device");
 
-/** The requester announces that it has the values, and attaches the deciding votes. @tier advanced */
+/** The requester announces that it has the values, and attaches the deciding votes. */
 export const TakeCount = event("TakeCount", shownVotes, "device");
 
-/** The requester will propose later values, because the vote was split or another device won. @tier advanced */
+/** The requester will propose later values, because the vote was split or another device won. */
 export const RetryCount = event("RetryCount", nothing, "device");
 
-/** A device aborts the session. @tier advanced */
+/** A device aborts the session. */
 export const AbortCount = event("AbortCount", abortPayload, "device");

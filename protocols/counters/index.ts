@@ -8,10 +8,7 @@ export { countParams } from "./context.ts";
 export type { CountParams, CountedValues } from "./context.ts";
 export * from "./events.ts";
 
-/**
- * The local scripts of the counter protocol, by role.
- * @tier advanced
- */
+/** The local scripts of the counter protocol, by role. */
 export const countScripts = Object.freeze({ counter, voter });
 
 /** The generated protocol of the choreography `count`, which a device starts or joins. @tier advanced */

@@ -24,9 +24,8 @@ const blindedInput = record<BlindedInput>({
   proof: bytes(64),
 });
 
-/** Opens the session, with the coordinator's own input. @tier advanced */
+/** Opens the session, with the coordinator's own input. */
 export const InitiateDkdSession = event("InitiateDkdSession", blindedInput, "device");
-/** @tier advanced */
 export type InitiateDkdSession = BlindedInput;
 
 /** The derivation request, which is encrypted to each participant. @tier advanced */
@@ -46,12 +45,8 @@ export const DescribeDkdSession = event(
   "device",
 );
 
-/**
- * A participant publishes its own blinded input, so that it learns the key too.
- * @tier advanced
- */
+/** A participant publishes its own blinded input, so that it learns the key too. */
 export const RecordDkdCommitment = event("RecordDkdCommitment", blindedInput, "device");
-/** @tier advanced */
 export type RecordDkdCommitment = BlindedInput;
 
 /** A participant's evaluations of the blinded inputs with its key share. @tier advanced */

@@ -53,5 +53,5 @@ export const ConfirmGenesis = event(
   "device",
 );
 
-/** A device aborts the session. @tier advanced */
+/** A device aborts the session. */
 export const AbortGenesis = event("AbortGenesis", abortPayload, "device");

@@ -17,7 +17,6 @@ import type { Link } from "./secret.ts";
 /**
  * The coordinator's private request to link with another account. Only the account's devices learn
  * who the peer is.
- * @tier advanced
  */
 export interface LinkRequest {
   /** The secret that `drawEphemeral` returned for this account's own offer. */

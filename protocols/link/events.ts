@@ -73,5 +73,5 @@ export interface ShowLink {
 /** @tier advanced */
 export const ShowLink = event("ShowLink", record<ShowLink>({ confirmation: bytes(16) }), "device");
 
-/** A device aborts the session. @tier advanced */
+/** A device aborts the session. */
 export const AbortLink = event("AbortLink", abortPayload, "device");

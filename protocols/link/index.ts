@@ -10,7 +10,7 @@ export { drawEphemeral, encodeOffer, linkStatement, readOffer, sideOf } from "./
 export type { LinkSide } from "./offer.ts";
 export type { Link } from "./secret.ts";
 
-/** The local scripts of linking, by role. @tier advanced */
+/** The local scripts of linking, by role. */
 export const linkScripts = Object.freeze({ coordinator, participant });
 
 /** The generated protocol of the choreography `link`, which a device starts or joins. @tier advanced */

@@ -14,10 +14,7 @@ import type { PublicPackage } from "../shared-key.ts";
 import type { Statement } from "../signing/statement.ts";
 import { refuseNewerMessage } from "../../runtime/value/newer-message.ts";
 
-/**
- * One account's public keys for a link, a secret that it shares with another account.
- * @tier advanced
- */
+/** One account's public keys for a link, a secret that it shares with another account. */
 export interface LinkSide {
   /** Hex id of the account. */
   readonly account: string;
@@ -27,13 +24,11 @@ export interface LinkSide {
   readonly ephemeral: Uint8Array;
 }
 
-/** @tier advanced */
 export interface LinkOffer extends LinkSide {
   /** The Unix time in seconds from which the offer is no longer valid. */
   readonly until: number;
 }
 
-/** @tier advanced */
 export interface SignedOffer extends LinkOffer {
   /** The account's group signature of the {@link linkStatement}. */
   readonly signature: Uint8Array;
@@ -51,13 +46,12 @@ export const signedOffer: Schema<SignedOffer> = record<SignedOffer>({
  * Generates the ephemeral secret for one link. Store it, for example in a key store's `erasable`,
  * and erase it once the link is made. The link's secret then cannot be recomputed, even with both
  * accounts' link keys.
- * @tier advanced
  */
 export function drawEphemeral(random: RandomBytes): Uint8Array {
   return scalars.toBytes(scalarFrom(random(64)));
 }
 
-/** Returns this account's public keys for a link, given its link key and the ephemeral secret. @tier advanced */
+/** Returns this account's public keys for a link, given its link key and the ephemeral secret. */
 export function sideOf(key: PublicPackage, ephemeral: Uint8Array): LinkSide {
   const { account, groupKey } = key;
   const own = times(baseElement, scalars.fromBytes(ephemeral));

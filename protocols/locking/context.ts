@@ -45,7 +45,6 @@ const terms = {
 
 /**
  * The schema of the lock parameters without the name, for a protocol that fixes the name itself.
- * @tier advanced
  */
 export const lockTerms = record<Omit<LockParams, "operation" | "majority">>(terms);
 

@@ -14,7 +14,6 @@ export interface RequestOperationLock {
   readonly from: number;
 }
 
-/** @tier advanced */
 export const lockRequest = record<RequestOperationLock>({
   token,
   from: integer({ min: 0, max: 2 ** 48 - 1 }),
@@ -23,16 +22,13 @@ export const lockRequest = record<RequestOperationLock>({
 /** @tier advanced */
 export const RequestOperationLock = event("RequestOperationLock", lockRequest, "device");
 
-/** A voter sends a copy of its vote. @tier advanced */
+/** A voter sends a copy of its vote. */
 export const ShowGrant = event("ShowGrant", shownVote, "device");
 
-/** The holder announces that it has the lock, and attaches the deciding votes. @tier advanced */
+/** The holder announces that it has the lock, and attaches the deciding votes. */
 export const HoldOperationLock = event("HoldOperationLock", shownVotes, "device");
 
-/**
- * The role `holder` announces that it was not granted the lock, and asks the voters again.
- * @tier advanced
- */
+/** The role `holder` announces that it was not granted the lock, and asks the voters again. */
 export const RetryOperationLock = event("RetryOperationLock", nothing, "device");
 
 /** The holder announces that it has released the lock with this token. @tier advanced */
@@ -47,5 +43,5 @@ export const ReturnOperationLock = event(
   "device",
 );
 
-/** A device aborts the session. @tier advanced */
+/** A device aborts the session. */
 export const AbortLocking = event("AbortLocking", abortPayload, "device");

@@ -9,7 +9,7 @@ export { lockParams } from "./context.ts";
 export type { HeldLock, LockParams, ReturnParams } from "./context.ts";
 export * from "./events.ts";
 
-/** The local scripts of taking the lock, by role. @tier advanced */
+/** The local scripts of taking the lock, by role. */
 export const takeLockScripts = Object.freeze({ holder, voter });
 
 /** The generated protocol of the choreography `giveLock`, which a device starts or joins. @tier advanced */

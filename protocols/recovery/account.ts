@@ -29,7 +29,6 @@ import { abortsShowNoVeto } from "../../runtime/session/role/abort-reasons.ts";
  * vote. Each guardian must compute it from its own ledger and adopt it, because a roster from
  * another guardian could omit devices that can veto.
  * @throws ProtocolError `InvalidInput` if a new device is a current or former member
- * @tier advanced
  */
 export function recoveringRoster(
   ledger: Ledger,
@@ -47,7 +46,6 @@ export function recoveringRoster(
  * @param ledger the ledger as it was during or before the session
  * @throws ProtocolError `InvalidInput` if only some of the new devices are members, or if their
  * keys differ
- * @tier advanced
  */
 export function recoveredRoster(ledger: Ledger, recovery: AccountRecovery): AccountRoster {
   const newDevices = recovery.add.map(({ device: id, signingKey }) => ({ id, signingKey }));
@@ -70,7 +68,6 @@ export function recoveredRoster(ledger: Ledger, recovery: AccountRecovery): Acco
 /**
  * Whether all new devices are members on this ledger. On a guardian, that is so once it has adopted
  * `recoveringRoster`.
- * @tier advanced
  */
 export function isRecovering({ state }: Ledger, { add }: AccountRecovery): boolean {
   return add.every(({ device }) => state.member(device) !== undefined);

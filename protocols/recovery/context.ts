@@ -23,7 +23,7 @@ export interface NewDevice {
   readonly votingKey: VotingKey;
 }
 
-/** The membership change that a recovery makes. @tier advanced */
+/** The membership change that a recovery makes. */
 export interface AccountRecovery {
   /**
    * The new devices and their voting keys. They are members without a vote until the recovery

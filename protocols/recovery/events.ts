@@ -5,7 +5,6 @@ import { abortPayload, boolean, bytes, nothing, record } from "../../runtime/sch
 /**
  * The sponsor asks the other guardians to recover the account. The details are in the session's
  * parameters, which the session id binds, so it cannot equivocate.
- * @tier advanced
  */
 export const InitiateRecovery = event("InitiateRecovery", nothing, "device");
 
@@ -14,7 +13,6 @@ export interface GuardianApproval {
   readonly approves: boolean;
 }
 
-/** @tier advanced */
 export const approval = record<GuardianApproval>({ approves: boolean() });
 
 /** @tier advanced */
@@ -38,6 +36,5 @@ export const CompleteRecovery = event(
 /**
  * A device aborts the session. From one of the owner's devices, this is a veto until the cooldown
  * ends.
- * @tier advanced
  */
 export const AbortRecovery = event("AbortRecovery", abortPayload, "device");

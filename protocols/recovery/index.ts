@@ -9,7 +9,7 @@ export { recovery } from "./choreography.ts";
 export type { NewDevice, RecoveryDevice, RecoveryParams, RecoveryRequest } from "./context.ts";
 export * from "./events.ts";
 
-/** The local scripts of recovery, by role. @tier advanced */
+/** The local scripts of recovery, by role. */
 export const recoveryScripts = Object.freeze({ sponsor, guardian, seeker, owner });
 
 /** The generated protocol of the choreography `recovery`, which a device starts or joins. @tier advanced */

@@ -10,7 +10,6 @@ import type { PublicPackage } from "../shared-key.ts";
 import { rosterError, vetoTerms } from "./account.ts";
 import type { RecoveryParams } from "./context.ts";
 
-/** @tier advanced */
 export interface RecoveryPlan {
   readonly ledger: Ledger;
   /**
@@ -32,7 +31,6 @@ export interface RecoveryPlan {
 /**
  * Returns the parameters and participants with which the sponsoring guardian starts a recovery.
  * @throws ProtocolError `InvalidInput` for a new device that does not belong to the account yet
- * @tier advanced
  */
 export function planRecovery(
   sponsor: string,

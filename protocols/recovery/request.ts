@@ -9,7 +9,6 @@ import type { RecoveryContext, RecoveryRequest } from "./context.ts";
  * @param ledger the ledger of a guardian or new device. Without it the request has no `code`
  * @throws ProtocolError `InvalidInput` if the ledger has only some of the new devices, or other
  * keys for them
- * @tier advanced
  */
 export function recoveryRequest(
   { params, participants }: Pick<RecoveryContext, "params" | "participants">,

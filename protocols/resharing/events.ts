@@ -96,7 +96,6 @@ export interface BeginResharing {
   readonly token: number;
 }
 
-/** @tier advanced */
 const beginResharing = record<BeginResharing>({ token: integer({ min: 1 }) });
 
 /** @tier advanced */
@@ -115,5 +114,5 @@ export const CompleteResharing = event(
   "device",
 );
 
-/** A device aborts the session. The old shares stay valid. @tier advanced */
+/** A device aborts the session. The old shares stay valid. */
 export const AbortResharing = event("AbortResharing", abortPayload, "device");

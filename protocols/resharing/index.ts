@@ -17,7 +17,7 @@ export {
   ProposeResharing,
 } from "./events.ts";
 
-/** The local scripts of resharing, by role. @tier advanced */
+/** The local scripts of resharing, by role. */
 export const resharingScripts = Object.freeze({ proposer, dealer, member });
 
 /** The generated protocol of the choreography `protectedResharing`, which a device starts or joins. @tier advanced */

@@ -27,8 +27,8 @@ export const HandKeys = event(
   "device",
 );
 
-/** A member confirms that it has stored the keys durably. @tier advanced */
+/** A member confirms that it has stored the keys durably. */
 export const KeepKeys = event("KeepKeys", nothing, "device");
 
-/** A device aborts the session. @tier advanced */
+/** A device aborts the session. */
 export const AbortRewrap = event("AbortRewrap", abortPayload, "device");

@@ -11,7 +11,7 @@ export type { RewrapDevice, RewrapParams } from "./context.ts";
 export * from "./events.ts";
 export { Keyring } from "./keyring.ts";
 
-/** The local scripts of rewrapping, by role. @tier advanced */
+/** The local scripts of rewrapping, by role. */
 export const rewrapScripts = Object.freeze({ keeper, member });
 
 /** The generated protocol of the choreography `rewrap`, which a device starts or joins. @tier advanced */

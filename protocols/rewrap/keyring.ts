@@ -18,7 +18,6 @@ import type { MemberKeys } from "./member-keys.ts";
 /**
  * A secret to encrypt, and a name that is bound to the ciphertext, such as the id of the account
  * that it is shared with.
- * @tier advanced
  */
 export interface NamedSecret {
   readonly name: string;

@@ -10,7 +10,6 @@ import type { Schema } from "../../runtime/schema.ts";
 /**
  * The current and earlier data keys, all secret. A device always receives the earlier keys too, so
  * nothing is re-encrypted when it joins.
- * @tier advanced
  */
 export interface MemberKeys {
   /**

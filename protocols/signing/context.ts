@@ -14,7 +14,6 @@ import type { Asking } from "../approval.ts";
  * The group event that the coordinator asks the signers to sign. A group event is a ledger event
  * that needs the account's threshold signature. The omitted account is the key's, and the author is
  * the coordinator.
- * @tier advanced
  */
 export type EventAsked = Omit<GroupEvent, "account" | "author">;
 

@@ -49,7 +49,6 @@ const MAX_AGREED_SLOTS = 1000;
  */
 const AVOID_EPOCHS = 100;
 
-/** @tier advanced */
 export interface CountersigningOptions {
   /** Returns this device's share of the account's current `sig` key. */
   readonly key: () => Awaitable<KeyShare | undefined>;
@@ -69,7 +68,6 @@ export interface CountersigningOptions {
 /**
  * Lets a device sign group events for its account: `new DeviceAgent({ …, group: countersigning({ …
  * }) })`.
- * @tier advanced
  */
 export function countersigning(options: CountersigningOptions): (agent: DeviceAgent) => Group {
   return (agent) => {

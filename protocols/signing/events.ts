@@ -54,7 +54,6 @@ export interface FinalizeSignature {
   readonly signature: Uint8Array;
 }
 
-/** @tier advanced */
 export const finalizeSignature: Schema<FinalizeSignature> = record<FinalizeSignature>({
   signature: bytes(64),
 });
@@ -67,7 +66,6 @@ export interface RetrySigning {
   readonly without: readonly string[];
 }
 
-/** @tier advanced */
 export const retrySigning: Schema<RetrySigning> = record<RetrySigning>({
   without: list(deviceId, { max: 64 }),
 });
@@ -75,5 +73,5 @@ export const retrySigning: Schema<RetrySigning> = record<RetrySigning>({
 /** @tier advanced */
 export const RetrySigning = event("RetrySigning", retrySigning, "device");
 
-/** A device aborts the session. @tier advanced */
+/** A device aborts the session. */
 export const AbortSigning = event("AbortSigning", abortPayload, "device");

@@ -12,7 +12,7 @@ import { frostCommit } from "../../runtime/crypto/frost.ts";
 import type { FrostSecret } from "../../runtime/crypto/frost-keys.ts";
 import { equalBytes, toHex } from "../../runtime/crypto/hash.ts";
 
-/** A durable record of spent nonces. @tier advanced */
+/** A durable record of spent nonces. */
 export interface BurnMarks {
   /**
    * Marks signing nonces as spent, and stores the mark durably before it returns.
@@ -21,7 +21,6 @@ export interface BurnMarks {
   readonly burn: (mark: string) => Awaitable<boolean>;
 }
 
-/** @tier advanced */
 export interface NonceVaultOptions {
   readonly marks: BurnMarks;
   /** A source of fresh randomness. It must never be a reproducible stream. */

@@ -21,7 +21,7 @@ import { signingPackage } from "./signing-package.ts";
 import type { NonceVault } from "./nonce-vault.ts";
 import type { Statement } from "./statement.ts";
 
-/** The local scripts of signing, by role. @tier advanced */
+/** The local scripts of signing, by role. */
 export const signingScripts = Object.freeze({ coordinator, signer });
 
 /** @tier advanced */
@@ -65,7 +65,6 @@ export function signingSession(spec: SigningSpec): Session {
 
 /**
  * Signs bytes locally with a key of threshold 1. To sign a statement, pass its `statementBytes`.
- * @tier advanced
  */
 export function signByOne(bytes: Uint8Array, key: KeyShare, random: RandomBytes): Uint8Array {
   return signAlone(key.secret, signingPackage(key.publicPackage).groupKey, bytes, random);
@@ -74,7 +73,6 @@ export function signByOne(bytes: Uint8Array, key: KeyShare, random: RandomBytes)
 /**
  * Returns the maximum number of signing attempts, given that each failed attempt excludes at least
  * one signer.
- * @tier advanced
  */
 export function attemptsOf({ threshold }: PublicPackage, signers: readonly string[]): number {
   return Math.max(1, signers.length - threshold + 1);

@@ -13,7 +13,6 @@ const converted = new WeakMap<PublicPackage, FrostPublic>();
  * Converts a public package from ristretto255 to Ed25519 points. The secret shares need no
  * conversion, because both groups have the same scalars.
  * @throws ProtocolError `InvalidInput` if the package contains an invalid element
- * @tier advanced
  */
 export function signingPackage(shared: PublicPackage): FrostPublic {
   const known = converted.get(shared);

@@ -27,10 +27,7 @@ export type Member = DeviceMember | GuardianMember;
 
 type Voter = DeviceMember & { readonly votingKey: VotingKey };
 
-/**
- * A member that was removed from the account.
- * @tier advanced
- */
+/** A member that was removed from the account. */
 export interface FormerMember {
   readonly id: string;
   readonly kind: Member["kind"];

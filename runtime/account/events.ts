@@ -122,7 +122,6 @@ interface AccountPayloads {
 }
 
 export type AccountEventName = keyof AccountPayloads;
-/** @tier advanced */
 export type AccountPayload<Name extends AccountEventName> = AccountPayloads[Name];
 
 /**

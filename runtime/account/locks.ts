@@ -9,7 +9,6 @@ import type { AccountFact, AccountPayload } from "./events.ts";
 import { OrderedFold } from "./ordered-fold.ts";
 import type { Ordered } from "./ordered-fold.ts";
 
-/** @tier advanced */
 export interface OperationLock {
   /**
    * The fencing token. A protected resource rejects a token lower than one it has seen (Kleppmann,
@@ -91,7 +90,6 @@ export class LockBook {
   }
 }
 
-/** @tier advanced */
 export function isHeld(lock: OperationLock | undefined, epoch: number): boolean {
   return lock !== undefined && !lock.isReleased && lock.from <= epoch && epoch < lock.until;
 }

@@ -43,7 +43,6 @@ const withReason = v.object({ reason: v.string() });
 /**
  * Returns a session's outcome, given its events in any order.
  * @param isValid whether a record counts
- * @tier advanced
  */
 export function sessionOutcome(
   events: readonly SignedEvent[],

@@ -37,7 +37,7 @@ export function isConsistent(shared: PublicPackage): boolean {
   );
 }
 
-/** Returns the 32-byte hash that identifies a public package. It covers every field. @tier advanced */
+/** Returns the 32-byte hash that identifies a public package. It covers every field. */
 export function packageHash(shared: PublicPackage): Uint8Array {
   const { account, keyset, threshold, members, groupKey } = shared;
   const { commitments, verifyingShares } = shared;

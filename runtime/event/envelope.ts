@@ -221,7 +221,7 @@ function withSortedParents(body: EventBody): EventBody {
   return body.parents.length < 2 ? body : { ...body, parents: [...new Set(body.parents)].sort() };
 }
 
-/** The signature, cut out of the event's bytes: 64 bytes, over a hash of {@link unsignedBytes}. @tier advanced */
+/** The signature, cut out of the event's bytes: 64 bytes, over a hash of {@link unsignedBytes}. */
 export function signatureOf(event: SignedEvent): Uint8Array {
   const end = signatureEnd(event);
   return event.bytes.slice(end - SIGNATURE_BYTES, end);

@@ -19,7 +19,6 @@ import type { Parser } from "../value/parse.ts";
 /**
  * The fields of an event that the group signature covers. `payload` is the author's payload,
  * without the signature.
- * @tier advanced
  */
 export type GroupEvent = Pick<
   SignedEvent,
@@ -29,7 +28,6 @@ export type GroupEvent = Pick<
 /**
  * The ledger payload of a group-signed event: the author's payload (`says`) and the group signature
  * (`group`).
- * @tier advanced
  */
 export interface GroupSigned {
   readonly says: unknown;

@@ -8,7 +8,7 @@ import { present } from "../../dsl/support/defined-fields.ts";
 import { bytes, deviceId, fits, optional, publicPackage, record, table } from "../schema.ts";
 import { encode, readCbor } from "../value/cbor.ts";
 
-/** The fields of a session that describe its threshold keys. @tier internal */
+/** The fields of a session that describe its threshold keys. */
 export interface PinnedKeys {
   /** The public package of each key in the choreography's header, by the key's name. */
   readonly keys?: Readonly<Record<string, PublicPackage>> | undefined;

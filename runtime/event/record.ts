@@ -67,10 +67,7 @@ export const SessionConfirmed = event("SessionConfirmed", confirmedShape, "devic
  */
 export const SessionOpened = event("SessionOpened", originShape, "device");
 
-/**
- * Announces that the session waits until an epoch. A choreography may write it at any step.
- * @tier advanced
- */
+/** Announces that the session waits until an epoch. A choreography may write it at any step. */
 const StartCooldown = event(
   "StartCooldown",
   v.strictObject({ until: v.pipe(v.number(), v.safeInteger(), v.minValue(0)) }),

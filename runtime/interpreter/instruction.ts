@@ -14,20 +14,16 @@ import type { Retry } from "../../dsl/model/retry.ts";
 import type { Participants } from "../../dsl/model/role.ts";
 import type { PinnedKeys } from "../event/pinned-keys.ts";
 
-/** The values that a role knows, by label. @tier advanced */
+/** The values that a role knows, by label. */
 export type Facts = Readonly<Record<string, unknown>>;
 
 /**
  * A function of the protocol's author, for any kind of step. At run time it receives the context
  * that its step declares.
- * @tier advanced
  */
 export type Action = (context: never) => unknown;
 
-/**
- * Calls one of the protocol author's functions with untyped arguments.
- * @tier advanced
- */
+/** Calls one of the protocol author's functions with untyped arguments. */
 export function callAuthor<Answer>(
   action: (...given: never) => Answer,
   ...given: unknown[]
@@ -37,10 +33,7 @@ export function callAuthor<Answer>(
   return action(...(given as never));
 }
 
-/**
- * The current iteration of one loop of the choreography.
- * @tier advanced
- */
+/** The current iteration of one loop of the choreography. */
 export interface Turn {
   readonly loop: string;
   /** The iteration number, from 0. */
@@ -62,7 +55,6 @@ export interface Turn {
 /**
  * A role's values and loop iterations when it reaches a step. The context of the step's actions is
  * built from them.
- * @tier advanced
  */
 export interface Knowledge {
   readonly facts: Facts;
@@ -73,13 +65,11 @@ export interface Knowledge {
 /**
  * How often a role has performed each step, keyed by the kind (`write`, `wait`, `call` or `race`)
  * and the label.
- * @tier advanced
  */
 export type Performed = Readonly<Record<string, number>>;
 
 /**
  * Describes the event that a wait expects, with the role's values and loop iterations at that wait.
- * @tier advanced
  */
 export interface Wanted extends Knowledge {
   readonly label: string;
@@ -107,10 +97,7 @@ export interface Wanted extends Knowledge {
   readonly performed: Performed;
 }
 
-/**
- * The collect whose events a pin lists, and the number of events that the pin must list.
- * @tier advanced
- */
+/** The collect whose events a pin lists, and the number of events that the pin must list. */
 export interface Pinnable {
   readonly collect: Wanted;
   /**
@@ -126,17 +113,14 @@ export interface Pinnable {
   readonly quorum: number;
 }
 
-/** The event that a branch begins with. @tier advanced */
+/** The event that a branch begins with. */
 export interface FirstEvent {
   readonly branch: string;
   readonly step: string;
   readonly iteration: number;
 }
 
-/**
- * One branch of a choice that another role decides, with the event that announces it.
- * @tier advanced
- */
+/** One branch of a choice that another role decides, with the event that announces it. */
 export interface Alternative {
   readonly branch: string;
   readonly wanted: Wanted;
@@ -144,13 +128,12 @@ export interface Alternative {
   readonly later: ReadonlySet<string>;
 }
 
-/** Epochs, by the names in a script's `dates`. @tier advanced */
+/** Epochs, by the names in a script's `dates`. */
 export type DatesByName = Readonly<Record<string, number>>;
 
 /**
  * The limits of a wait, in epochs. Dates are computed on demand, because the monitor, which checks
  * other devices' events against their scripts, lacks the values that the dates read.
- * @tier advanced
  */
 export interface WaitTimes {
   /**
@@ -191,7 +174,6 @@ interface AwaitThreshold extends Absence {
 /**
  * A step that can end before this device has written its event, such as a quorum collect or an
  * optional step.
- * @tier advanced
  */
 export interface OpenStep extends Pick<FirstEvent, "step" | "iteration">, WaitTimes {
   /** The collect that the event contributes to. Absent if the others wait for this device alone. */
@@ -205,17 +187,13 @@ export interface OpenStep extends Pick<FirstEvent, "step" | "iteration">, WaitTi
 
 /**
  * The veto on a sleep: the session aborts if `atLeast` members of the family `by` abort during it.
- * @tier advanced
  */
 interface Veto {
   readonly by: string;
   readonly atLeast: number;
 }
 
-/**
- * One run of a race, in which blocks of steps run concurrently and the first to end wins.
- * @tier advanced
- */
+/** One run of a race, in which blocks of steps run concurrently and the first to end wins. */
 export interface RaceRun {
   readonly node: RaceNode;
   /** The wait for the record in which the race's arbiter names the winning block. */
@@ -393,7 +371,6 @@ export interface ScriptSession extends PinnedKeys {
 /**
  * One level of the interpreter's stack: a position in the nodes of the script, or of a branch, loop
  * or block.
- * @tier advanced
  */
 export interface StackFrame {
   readonly body: ScriptBody;
@@ -500,5 +477,5 @@ export type InstructionResult =
   /** Answers any instruction with a failure. It is the only answer to `AwaitAbort`. */
   | { readonly kind: "Failed"; readonly error: ProtocolError };
 
-/** The instructions that a script ends with. @tier advanced */
+/** The instructions that a script ends with. */
 export type Ending = Extract<Instruction, { readonly kind: "Return" | "Abort" | "EndOfBlock" }>;

@@ -96,10 +96,7 @@ function resumeWith(state: Draft, result: InstructionResult): Step {
   return runToInstruction(applyResult(state, node, result));
 }
 
-/**
- * The kind of result that each kind of instruction expects, apart from `Failed`.
- * @tier internal
- */
+/** The kind of result that each kind of instruction expects, apart from `Failed`. */
 export const answers = Object.freeze({
   Compute: "Computed",
   WriteToLedger: "Written",
@@ -422,7 +419,6 @@ function yieldsNoValue(node: ScriptNode): boolean {
   return node.toEach !== undefined || node.within === undefined;
 }
 
-/** @tier internal */
 export function isEnding(instruction: Instruction): instruction is Ending {
   const { kind } = instruction;
   return kind === "Return" || kind === "Abort" || kind === "EndOfBlock";

@@ -14,10 +14,7 @@ import type { Constitution } from "../account/constitution.ts";
 import { voteFault } from "./admission.ts";
 import type { Ledger } from "./ledger.ts";
 
-/**
- * The record that remains of a closed session after its events are dropped.
- * @tier advanced
- */
+/** The record that remains of a closed session after its events are dropped. */
 export interface ClosedSession {
   /** The session id, in hex. */
   readonly session: string;
@@ -110,10 +107,7 @@ function isLater(a: SignedEvent, b: SignedEvent): boolean {
   return a.nonce > b.nonce || (a.nonce === b.nonce && a.hash < b.hash);
 }
 
-/**
- * Proves that an event was in a closed session. Returns `undefined` if it was not.
- * @tier advanced
- */
+/** Proves that an event was in a closed session. Returns `undefined` if it was not. */
 export function closedProof(closed: ClosedSession, event: SignedEvent): ClosedProof | undefined {
   const index = closed.leaves.indexOf(leafOf(event));
   if (index < 0) return undefined;
@@ -126,7 +120,6 @@ export function closedProof(closed: ClosedSession, event: SignedEvent): ClosedPr
  * the event.
  * @param votes the account's `CommitSnapshot` events
  * @param constitution the constitution under which they were cast
- * @tier advanced
  */
 export function verifiesClosed(
   { event, session, inclusion }: ClosedProof,

@@ -6,7 +6,6 @@ import { waitUntil } from "../time/wait-until.ts";
  * Waits until the condition holds. It is checked after each account event that this device admits, and must not throw.
  *
  * @param signal ends the wait early
- * @tier advanced
  */
 export async function accountSays(
   ledger: Pick<Ledger, "account" | "subscribe">,

@@ -30,7 +30,6 @@ export function changedByHand(
 /**
  * Undoes the last manual override of a roster. Returns `undefined` if the roster has no earlier
  * constitution.
- * @tier advanced
  */
 export function changedBack({ account, earlier }: AccountRoster): AccountRoster | undefined {
   const constitution = earlier.at(-1);

@@ -30,7 +30,6 @@ export function factsIn<Name extends AccountEventName>(ledger: Ledger, type: Nam
  * Builds and signs an account event that needs no vote.
  * @param epoch the device's current time, in epochs
  * @throws ProtocolError `InvalidInput` for an invalid payload, or a type that is voted on
- * @tier advanced
  */
 export function factEvent<Name extends AccountEventName>(
   ledger: Ledger,
@@ -56,7 +55,6 @@ export function factEvent<Name extends AccountEventName>(
  * @param epoch the device's current time, in epochs
  * @throws ProtocolError `InvalidInput` for an invalid payload, or a type that is not voted on; `InvalidState` if the
  *   device has erased its voting key for this height
- * @tier advanced
  */
 export function voteEvent<Name extends AccountEventName>(
   ledger: Ledger,

@@ -70,7 +70,6 @@ const DAMAGED = {
 /**
  * Generates and stores the device's voting key, replacing any existing one.
  * @param from the height of the constitution that will list the key
- * @tier advanced
  */
 export async function makeVotingKey(
   { erasable, random }: Pick<Device, "erasable" | "random">,
@@ -98,7 +97,6 @@ export async function makeMember(device: Device, from: number): Promise<DeviceMe
  * Like {@link makeMember}, but keeps an existing voting key unless that key starts at a height
  * after `from`. Use it to retry a join that may already have succeeded.
  * @throws ProtocolError `Storage` if the stored key is damaged
- * @tier advanced
  */
 export async function memberAgain(device: Device, from: number): Promise<Required<DeviceMember>> {
   const before = await votingKeyMade(device);
@@ -109,10 +107,7 @@ export async function memberAgain(device: Device, from: number): Promise<Require
   };
 }
 
-/**
- * Returns the device's public voting key, or `undefined` if it has not generated one.
- * @tier advanced
- */
+/** Returns the device's public voting key, or `undefined` if it has not generated one. */
 export async function votingKeyMade({
   erasable,
 }: Pick<Device, "erasable">): Promise<VotingKey | undefined> {

@@ -60,7 +60,6 @@ import type { Parser } from "../value/parse.ts";
 import { prematureWinBreach, raceOf, rulingBreach } from "./rulings.ts";
 import type { SeenWorld } from "./seen-world.ts";
 
-/** @tier advanced */
 export interface MonitorOptions {
   readonly session: Pick<
     Session,
@@ -126,7 +125,6 @@ interface Judged {
 const conforms: Conformance = Object.freeze({ status: "conforms" });
 const waiting: Conformance = Object.freeze({ status: "waiting" });
 
-/** @tier advanced */
 export class SessionMonitor {
   readonly #options: MonitorOptions;
   readonly #types: LocalTypes;

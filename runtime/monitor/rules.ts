@@ -28,10 +28,8 @@ export const rules = Object.freeze({
   TooManyTurns: "a loop does not exceed its iteration limit",
 } as const);
 
-/** @tier advanced */
 export type Rule = keyof typeof rules;
 
-/** @tier advanced */
 interface Violation {
   readonly code: Rule;
   /** The rule that the event breaks, in plain words. */
@@ -52,7 +50,6 @@ interface Violation {
 /**
  * The monitor's verdict on an event. Apart from `waiting`, a verdict changes only if an event is
  * retracted.
- * @tier advanced
  */
 export type Conformance =
   | {

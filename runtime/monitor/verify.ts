@@ -34,10 +34,7 @@ export type EvidenceVerdict =
     }
   | { readonly status: "refused"; readonly reason: EvidenceRefusal; readonly detail: string };
 
-/**
- * The reasons why evidence can fail to prove anything.
- * @tier advanced
- */
+/** The reasons why evidence can fail to prove anything. */
 type EvidenceRefusal =
   /** The bytes cannot be decoded as evidence. */
   | CborFault

@@ -14,7 +14,7 @@ import { paramsToWire, parsedParams } from "./params.ts";
 import type { ScriptHeader } from "./params.ts";
 import type { Parser } from "../value/parse.ts";
 
-/** A call of a nested choreography. @tier advanced */
+/** A call of a nested choreography. */
 export interface Calling {
   /** The calling step and its iteration. */
   readonly label: string;

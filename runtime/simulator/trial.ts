@@ -205,7 +205,6 @@ export function withActions(scripts: ScriptsByRole, actions: unknown): ScriptsBy
  * Returns the default assignment of devices to roles. Each single-device role gets its own device
  * while there are enough. Every family (a role played by several devices) gets the remaining
  * devices, or all devices if none remain.
- * @tier advanced
  */
 export function participantsOf(
   scripts: ScriptsByRole,

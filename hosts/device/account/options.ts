@@ -116,7 +116,7 @@ export interface Sharing {
   readonly threshold: number;
 }
 
-/** New holders or a new threshold for an existing key. Omitted fields stay as they are. @tier advanced */
+/** New holders or a new threshold for an existing key. Omitted fields stay as they are. */
 export interface NewSharing extends Partial<Sharing> {
   /** Ids of members to remove from the account in the same change. */
   readonly remove?: readonly string[];

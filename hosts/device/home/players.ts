@@ -6,7 +6,6 @@ import type { Contact } from "../contacts/card.ts";
  * The device that plays a role: this device (`self`), another `device` or a `guardian` of its
  * account, a `contact`, or a name that this device does not know as a member (`unknown`). `id` is
  * its name in `session.participants`.
- * @tier advanced
  */
 export type Player =
   | {

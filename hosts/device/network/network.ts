@@ -30,7 +30,7 @@ import type { WatchedChannel, Way } from "./device-connection.ts";
 
 export type { Way };
 
-/** Options of the `DeviceNetwork` constructor. @tier advanced */
+/** Options of the `DeviceNetwork` constructor. */
 export interface DeviceNetworkOptions {
   /** This device's id and keys, with which it authenticates itself. */
   readonly device: Device;

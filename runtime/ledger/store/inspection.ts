@@ -5,7 +5,7 @@ import type { Quarantined } from "../quarantine.ts";
 import type { Fork } from "../session-index.ts";
 import type { FileProblem } from "./contents.ts";
 
-/** Two different events of one author for the same step and iteration. @tier advanced */
+/** Two different events of one author for the same step and iteration. */
 export interface Equivocation {
   readonly author: string;
   readonly step: string;
@@ -13,7 +13,6 @@ export interface Equivocation {
   readonly hashes: readonly string[];
 }
 
-/** @tier advanced */
 export interface SessionInspection {
   readonly session: string;
   /** Whether this is the account's own session, and not a protocol's. */
@@ -28,7 +27,6 @@ export interface SessionInspection {
   readonly forks: readonly Fork[];
 }
 
-/** @tier advanced */
 interface EventInspection {
   readonly hash: string;
   readonly author: string;

@@ -35,10 +35,7 @@ export interface OpenLedgerOptions {
   readonly device: string;
 }
 
-/**
- * A summary of the events and problems found when the ledger was opened.
- * @tier advanced
- */
+/** A summary of the events and problems found when the ledger was opened. */
 export interface OpenReport {
   /** The number of times that the device has opened this ledger, including this one. */
   readonly incarnation: number;

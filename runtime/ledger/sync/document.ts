@@ -40,16 +40,12 @@ const BYTES_TYPE_CODE = 7;
 /**
  * Encodes events as an Automerge document. Concatenating two such documents gives one with the
  * events of both.
- * @tier advanced
  */
 export function documentOf(events: readonly { readonly bytes: Uint8Array }[]): Uint8Array {
   return joinBytes(events.map(({ bytes }) => encodeChange(bytes)));
 }
 
-/**
- * The result of reading an Automerge document of events.
- * @tier advanced
- */
+/** The result of reading an Automerge document of events. */
 export interface DocumentReading {
   /** The bytes of the document's events, not yet decoded or verified. */
   readonly events: readonly Uint8Array[];
@@ -63,7 +59,6 @@ export interface DocumentReading {
  * For a saved document in a browser, use `replicateWith(ledger, repo.import(saved))`.
  *
  * On Node, pass only bytes that you would give to `Automerge.load`: a stranger's may be a compression bomb.
- * @tier advanced
  */
 export function readDocument(document: Uint8Array): DocumentReading {
   return readChunks(document, eventsInChunk);

@@ -53,10 +53,7 @@ export type Notice = NoticePlace &
     | { readonly kind: "aborted"; readonly reason: string }
   );
 
-/**
- * The session, role, step and time of a notice.
- * @tier advanced
- */
+/** The session, role, step and time of a notice. */
 export interface NoticePlace {
   readonly session: string;
   readonly protocol: string;

@@ -17,7 +17,7 @@ import type { TimeSource } from "../../time/time-source.ts";
 import { waitUntil } from "../../time/wait-until.ts";
 import type { SessionWait } from "../../wait/aborts.ts";
 
-/** Makes threshold signatures with the devices of an account. @tier advanced */
+/** Makes threshold signatures with the devices of an account. */
 export interface Group {
   /**
    * Signs {@link groupEventBytes} with the key that the session names. If this device earlier asked for a different
@@ -65,7 +65,6 @@ export function hasGroupSteps(scripts: readonly Script[]): boolean {
  * Returns the group key for a new session of these scripts, or `undefined` if the group signs no
  * step.
  * @throws ProtocolError `InvalidState` if the account has no signing key
- * @tier advanced
  */
 export function groupKeyFor(
   scripts: readonly Script[],

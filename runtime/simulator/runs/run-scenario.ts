@@ -101,7 +101,6 @@ export interface Onlooker {
 /**
  * Returns a runner that runs each scenario twice, and reports a violation of `determinism` if the
  * traces differ.
- * @tier advanced
  */
 export function runTwice(trial: Trial): RunScenario {
   return async (scenario) => {

@@ -2,7 +2,7 @@
 import type { NetworkOptions } from "../world/network.ts";
 import type { StrategyName } from "../world/strategies.ts";
 
-/** The kinds of fault that the simulator can inject. @tier advanced */
+/** The kinds of fault that the simulator can inject. */
 export const faultKinds = [
   /** The device loses power, and with it all data that was not synced to disk. */
   "crash",
@@ -31,7 +31,7 @@ export const faultKinds = [
 /** @tier advanced */
 export type FaultKind = (typeof faultKinds)[number];
 
-/** Makes a fault begin at a step, instead of at an epoch. @tier advanced */
+/** Makes a fault begin at a step, instead of at an epoch. */
 export interface Aim {
   /**
    * The label of a step that sends an event, or an index into the sorted labels, modulo their
@@ -98,7 +98,7 @@ export function byzantineIn({ faults }: Scenario): ReadonlySet<string> {
   return new Set(faults.flatMap(({ kind, devices }) => (kind === "corrupt" ? devices : [])));
 }
 
-/** Returns the devices that are honest and have no permanent fault. All their roles must end. @tier advanced */
+/** Returns the devices that are honest and have no permanent fault. All their roles must end. */
 export function healthyIn(scenario: Scenario): readonly string[] {
   const lasting = scenario.faults.filter(
     ({ kind, until, aim }) =>

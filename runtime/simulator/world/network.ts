@@ -22,7 +22,6 @@ export interface NetworkOptions {
   readonly capacity?: number;
 }
 
-/** @tier advanced */
 export interface NetworkStats {
   readonly sent: number;
   readonly delivered: number;

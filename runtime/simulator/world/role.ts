@@ -10,7 +10,7 @@ export interface RolePlace {
   readonly role: string;
 }
 
-/** A waiting role, with the condition that it waits for. @tier advanced */
+/** A waiting role, with the condition that it waits for. */
 export type Waiter = RolePlace & WakeCondition;
 
 /** The services that a simulated role needs from its simulation. */

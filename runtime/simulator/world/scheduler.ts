@@ -4,7 +4,7 @@
  */
 import type { DueOrder, TimeSource } from "../../time/time-source.ts";
 
-/** A piece of work that the scheduler can run next. @tier advanced */
+/** A piece of work that the scheduler can run next. */
 export interface Happening {
   /**
    * What the work does: continue a role, deliver a message, fire a timer, or start or end a fault.
@@ -17,7 +17,6 @@ export interface Happening {
 /**
  * A scheduling strategy. `pick` gets at least two choices, oldest first, and returns the index of
  * the one to run.
- * @tier advanced
  */
 export interface Strategy {
   pick(choices: readonly Happening[]): number;

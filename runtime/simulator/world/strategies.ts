@@ -62,7 +62,6 @@ function byPriority(seed: number | string, depth: number): Strategy {
   };
 }
 
-/** @tier advanced */
 export const strategyNames = [
   "in-order",
   "random",
@@ -74,7 +73,7 @@ export const strategyNames = [
 /** @tier advanced */
 export type StrategyName = (typeof strategyNames)[number];
 
-/** The built-in scheduling strategies by name, each as a function of a seed. @tier advanced */
+/** The built-in scheduling strategies by name, each as a function of a seed. */
 export const strategies: Readonly<Record<StrategyName, (seed: number | string) => Strategy>> =
   Object.freeze({
     "in-order": () => inOrder,

@@ -20,7 +20,6 @@ import {
 } from "./schema.ts";
 import type { Format0Body, Format0Closed, Format0Origin } from "./schema.ts";
 
-/** @tier advanced */
 interface Format0Event extends Format0Body {
   readonly hash: string;
   readonly bytes: Uint8Array;
