@@ -61,9 +61,9 @@ export function toWire(value: unknown, options: WireOptions, path: Path = []): C
  * Checks whether a bigint can be sent as a CBOR integer, which decodes as a bigint only outside the
  * safe range.
  */
-function fitsCborInteger(value: bigint, { untagged = false }: Partial<WireOptions>): boolean {
+function fitsCborInteger(value: bigint, options: Partial<WireOptions>): boolean {
   const isLarge = value > MAX_SAFE || value < -MAX_SAFE;
-  return (isLarge || untagged) && value <= MAX_UINT64 && value >= -MAX_UINT64 - 1n;
+  return (isLarge || options.untagged === true) && value <= MAX_UINT64 && value >= -MAX_UINT64 - 1n;
 }
 
 function wellFormed(text: string, path: Path): string {

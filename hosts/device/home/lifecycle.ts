@@ -17,7 +17,7 @@ import { drive } from "../../../runtime/task.ts";
 import { Notifier } from "../../../runtime/time/notifier.ts";
 import { waitUntil } from "../../../runtime/time/wait-until.ts";
 import type { NegotiatedClient } from "../../wire/log-client.ts";
-import { PEER_WAIT, otherVoters, voterIds } from "../account/calls.ts";
+import { otherVoters, voterIds } from "../account/calls.ts";
 import type { AccountContext } from "../account/context.ts";
 import { AccountDevice, partsOf } from "../account/device.ts";
 import { kitsOf } from "../account/kit-records/notes.ts";

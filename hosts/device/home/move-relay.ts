@@ -31,7 +31,7 @@ export async function moveRelay(
   const url = readAddress(address, open.options);
   await open.ready(signal);
   open.require(NAME);
-  const { ledger, device, relay } = open;
+  const { ledger, relay } = open;
   if (relay === undefined)
     throw open.error(
       "InvalidState",

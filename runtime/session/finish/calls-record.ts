@@ -24,7 +24,7 @@ interface Caller {
  * record as a fault.
  */
 export function recordCalls({ env, writer, callees }: Caller): void {
-  const { ledger, session, script, rules } = env;
+  const { script, rules } = env;
   const counts = new Map<string, number>();
   for (const callee of callees) {
     const { origin, segment } = callee.env.session;

@@ -16,7 +16,7 @@ import { canonicalText } from "../../../runtime/value/canonical.ts";
 import { outgoing } from "../../../runtime/value/outgoing.ts";
 import { fromWire, toWire } from "../../../runtime/value/wire.ts";
 import { hear, protocolOf, say, scriptOf, sessionOf } from "../scripts.ts";
-import { errorOf, found, outcomeOf, stageOf } from "../stage.ts";
+import { found, outcomeOf, stageOf } from "../stage.ts";
 import { agreed, currentScripts, having, ledgerText, play } from "./play.ts";
 
 type AnySchema = PayloadSchema<unknown>;

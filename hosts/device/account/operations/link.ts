@@ -25,7 +25,7 @@ import { EVENT_LIMITS } from "../../../../runtime/event/envelope.ts";
 import type { Note } from "../../../../runtime/ledger/notes.ts";
 import { bytes, fits, optional, record, text } from "../../../../runtime/schema.ts";
 import { deadlineOf } from "../../../../runtime/time/durations.ts";
-import { Call, PEER_WAIT, requireCallable, unixClock, voterIds, warnOfUnit } from "../calls.ts";
+import { Call, requireCallable, unixClock, voterIds, warnOfUnit } from "../calls.ts";
 import type { ApprovalOptions, CallOptions } from "../calls.ts";
 import { readOnly, respondTo } from "../context.ts";
 import type { KeyContext } from "../key-change/context.ts";

@@ -7,7 +7,7 @@ import type { Verdict } from "../../../../dsl/index.ts";
 import { isBuiltInKey } from "../../../../dsl/model/keys.ts";
 import { isBytes } from "../../../../dsl/support/built-ins.ts";
 import { signByOne } from "../../../../protocols/signing/sign-threshold.ts";
-import type { KeyShare, NonceVault } from "../../../../protocols/index.ts";
+import type { NonceVault } from "../../../../protocols/index.ts";
 import { earlierKeys } from "../../../../protocols/kept-shares.ts";
 import { bytesFault, bytesSigning } from "../../../../protocols/signing/bytes-signing.ts";
 import { edwardsOf } from "../../../../runtime/crypto/edwards.ts";

@@ -19,15 +19,13 @@ import { endorse, endorsements } from "../../../../runtime/membership/endorsemen
 import { membersOf, rolesPlayedBy } from "../../../../runtime/event/session.ts";
 import { changedBack } from "../../../../runtime/membership/by-hand.ts";
 import type { AccountRoster, Constitution } from "../../../../runtime/index.ts";
-import { openedStep } from "../../../../runtime/event/record.ts";
-import { writeOpening } from "../../../../runtime/session/send/write.ts";
 import { onClose } from "../context.ts";
 import type { KeyContext } from "../key-change/context.ts";
 import type { DueWork } from "../reconcile.ts";
 import { beforeAdopting } from "../recovery-set/lost-history.ts";
 import { WORDS_STOLEN } from "../advice.ts";
 import { REJOIN } from "../refusal.ts";
-import { abortedBy, authorsOf } from "../session-log.ts";
+import { abortedBy } from "../session-log.ts";
 import { guardiansOf, idsOf, isSameSet } from "../sharing.ts";
 import { membershipOf } from "../standing.ts";
 import { keepSealedShares } from "../kit-records/sealed-shares.ts";

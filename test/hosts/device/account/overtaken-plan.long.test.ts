@@ -3,15 +3,14 @@
  * arrives. The sessions and votes that carry the plan out can then reach that device before the plan.
  */
 import { expect, it, vi } from "vitest";
-import { keyChangeProtocol } from "../../../../protocols/key-change/index.ts";
-import { noteType } from "../../../../runtime/ledger/notes.ts";
-import { anything } from "../../../../runtime/schema.ts";
 import { genesisProtocol } from "../../../../protocols/index.ts";
 import { keyChangeProtocol } from "../../../../protocols/key-change/index.ts";
 import { readRecord } from "../../../../runtime/event/record.ts";
 import { FORMAT_SESSION } from "../../../../runtime/format.ts";
 import type { DeviceAgent, SignedEvent } from "../../../../runtime/index.ts";
 import { hasRecentGap } from "../../../../runtime/ledger/gaps.ts";
+import { noteType } from "../../../../runtime/ledger/notes.ts";
+import { anything } from "../../../../runtime/schema.ts";
 import { found } from "../../../runtime/stage.ts";
 import { teamOf } from "../team.ts";
 import { DAY } from "../world/world.ts";
@@ -32,12 +31,14 @@ function assumeConsent({ ledger }: DeviceAgent, silent: DeviceAgent): void {
   vi.spyOn(ledger, "events").mockImplementation((filter) => {
     const real = events(filter);
     if (filter.type !== "AnswerKeyChange") return real;
-    const answered = real.flatMap(({ author, payload }) =>
-      author === silent.device.id ? Reflect.get(Object(payload), "plan") : [],
+    const answered = new Set(
+      real
+        .filter(({ author }) => author === silent.device.id)
+        .map(({ payload }) => (payload as { readonly plan: string }).plan),
     );
     const assumed = ledger.state
       .sessions()
-      .filter(({ id, protocol }) => protocol === keyChangeProtocol.name && !answered.includes(id))
+      .filter(({ id, protocol }) => protocol === keyChangeProtocol.name && !answered.has(id))
       .map(({ id }) => answers.sign(silent, { plan: id, answer: { deals: true, votes: true } }));
     return [...real, ...assumed];
   });
