@@ -16,9 +16,8 @@ it.each([
 
 it("fails a life in which the verdict on a recovery depends on who opened its resharing", async () => {
   const script = ["addDevice", "addGuardian", "makeKey", "entrust", "recoverByVisits"] as const;
-  // As in version 0.3, only the new device writes the opening record.
+  // As in a session that version 0.3 stored, only the new device writes the opening record.
   vi.spyOn(write, "announceCall").mockImplementation(write.announce);
-  vi.spyOn(write, "writeOpening").mockReturnValue();
   await scriptedLife(1, script);
   vi.spyOn(nested, "includeResharing").mockReturnValue();
   await expect(scriptedLife(1, script)).rejects.toThrow(/^.*the recovery does not end/);
