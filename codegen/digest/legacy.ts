@@ -136,7 +136,7 @@ function computeLegacyOutput(choreography: SourceChoreography): LegacyDigestOutp
  * - The current digest is unchanged: keep the recorded legacy digest.
  * - There are no scripts, or they are format 1 scripts of this source: use `legacy`.
  * - The scripts have no legacy digest: write none.
- * - Only the current digest changed: write none, since format 1 devices may run different code
+ * - Only the current digest changed: write none, since a stored session may have run different code
  *   under the same legacy digest.
  * - Both digests changed: use `legacy`.
  */

@@ -15,9 +15,8 @@ const proposalReference = record<{ readonly event: string }>({ event: text() });
 /** A voter's note that it refuses a proposal. */
 export const refusals = noteType("proposals", "ProposalRefused", proposalReference);
 /**
- * The reason for a refusal. It is a separate note, written first, because earlier releases allow no
- * extra field in a refusal. `event` is the hash of a proposal, or of a report that a device is
- * lost.
+ * The reason for a refusal. It is a separate note, written first, because the schema of a refusal
+ * allows no other field. `event` is the hash of a proposal, or of a report that a device is lost.
  */
 export const refusalReasons = noteType(
   "proposals",

@@ -3,6 +3,7 @@ import { Repo } from "@automerge/automerge-repo";
 import { expect, it } from "vitest";
 import { replicateWith } from "../../hosts/automerge/index.ts";
 import { MemoryLedger } from "../../runtime/index.ts";
+import { HashTree } from "../../runtime/ledger/hash-tree.ts";
 import { ROSTER } from "../runtime/ledger/fixtures.ts";
 import format0 from "./fixtures/format-0-documents.json" with { type: "json" };
 
@@ -11,5 +12,7 @@ it("loads exactly their events with replicateWith", () => {
   for (const { bytes } of format0.documents)
     replicateWith(ledger, new Repo({}).import(Buffer.from(bytes, "base64"))).close();
   const events = ledger.sessions().flatMap((session) => ledger.events({ session }));
-  expect(events.map(({ hash }) => hash).toSorted()).toEqual(format0.events.toSorted());
+  const hashes = events.map(({ hash }) => hash);
+  expect(hashes.toSorted()).toEqual(format0.events.toSorted());
+  expect(Buffer.from(new HashTree(hashes).digest()).toString("base64")).toBe(format0.digest);
 });

@@ -103,8 +103,8 @@ export class RecoveryLog {
       return endorsements
         .read(ledger)
         .some(({ author, payload }) => author === attempt.leader && payload.session === attempt.id);
-    // A sponsor (the guardian that starts a recovery) on version 0.1, which sets no expiry, can
-    // still roll back after the commit point, so its session must have completed.
+    // An attempt that version 0.1 stored has no expiry, and may have been rolled back after its commit
+    // point, so its session must have completed.
     if (attempt.expires === undefined && ledger.state.session(attempt.id)?.status !== "Completed")
       return false;
     return (

@@ -41,8 +41,8 @@ export async function importDocuments(
         .flatMap((file) => messagesIn(file, onError))
         .filter(({ length }) => length <= MAX_MESSAGE_BYTES)
         .map((body) => newMessage(DEFAULT_ACCOUNT, prefix + rest, body, "permanent"));
-      // An empty message in a side channel marks the document as used by Automerge clients. Newer
-      // devices watch for it, and then also use Automerge to reach the older ones.
+      // An empty message in a side channel marks the document as used by Automerge clients. Devices
+      // watch for it, and then also read the Automerge mailbox.
       const marker = newMessage(
         DEFAULT_ACCOUNT,
         automergeMarker(prefix + rest),

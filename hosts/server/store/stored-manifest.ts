@@ -256,10 +256,7 @@ export function encodeManifest(value: Manifest): Uint8Array {
   return utf8ToBytes(JSON.stringify({ version: VERSION, ...value, inbox: stored }));
 }
 
-/**
- * Misdirected answers have a field of their own. Version 0.4 stores the same format, so it cannot
- * be kept out of a store, and it would take them for early answers.
- */
+/** Misdirected answers are stored in a field of their own, which is where version 0.5 reads them. */
 function storedInbox({ refusesFurtherAnswers: _derived, ...given }: Inbox): object {
   const misdirected = given.answers.filter((each) => each.isMisdirected);
   if (misdirected.length === 0) return given;

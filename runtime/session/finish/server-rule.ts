@@ -74,8 +74,8 @@ export function serverEnd(env: ServedEnv): "completed" | ProtocolError | undefin
 }
 
 /**
- * Builds a client's error for a failed server. `cause` may be absent, because a server of an
- * earlier release writes no record if `save` throws.
+ * Builds a client's error for a failed server. `cause` is absent if the ledger has no abort record
+ * of the server.
  */
 export function serverFailure(cause?: AbortCause): ProtocolError {
   return new ProtocolError({

@@ -391,8 +391,7 @@ export class Uploader {
     this.#failedEvictions = isDone ? 0 : this.#failedEvictions + 1;
     if (isDone || this.#failedEvictions % EVICTION_ATTEMPTS === 0) this.#sizeAtEviction = size;
     this.#stopAwaitingReconnect?.();
-    // After a failed eviction, allow another on the next connection, which may be steadier or lead
-    // to an upgraded relay.
+    // After a failed eviction, allow another on the next connection, which may be steadier.
     if (!isDone)
       this.#stopAwaitingReconnect = log.logs.onConnect(() => (this.#sizeAtEviction = Infinity));
     return true;

@@ -109,7 +109,7 @@ interface Parts {
   /** The announcements that the account has moved to another relay. */
   readonly moves: Moves;
   /**
-   * The channel's mailbox, as a relay log, as Automerge documents for older clients, or as both.
+   * The channel's mailbox, as a relay log, as Automerge documents for Automerge clients, or as both.
    */
   readonly mailboxes: Mailboxes;
 }
