@@ -72,8 +72,8 @@ expectAssignable<EventType<"Zod", { n: number; unit: string }>>(Zod);
 export const declared = <T>(schema: PayloadSchema<T>): EventType<"E", T> =>
   event("E", schema, "device");
 
-// Contexts that tests for format 1 build by hand.
-const common = { params: {}, session: "00", participants: {} };
+// A test can build a context by hand.
+const common = { params: {}, session: "00", participants: {}, idempotencyKey: "key" };
 declare const own: Pick<ActionContext<object, null>, "entropy" | "signal" | "account">;
 expectAssignable<CommonContext<object>>(common);
 expectAssignable<ActionContext<object, null>>({

@@ -57,7 +57,7 @@ describe("what everyone computes", () => {
 
   it("is given what all agree on, and the session", async () => {
     const report = await everyone((context: Given) => Object.keys(context).toSorted(), ["All"]);
-    const names = ["All", "cast", "idempotencyKey", "params", "participants", "session"];
+    const names = ["All", "idempotencyKey", "params", "participants", "session"];
     expect(resultsOf(report)).toEqual([names, names, names]);
   });
 
