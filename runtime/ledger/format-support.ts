@@ -84,6 +84,11 @@ export function isOutdated(ledger: Ledger, device: string): boolean {
   return formatOf(ledger, device) > 1 || ledger.hasWholeChain?.(device) === true;
 }
 
+/** Whether the device reads `SessionComputed` records. One that does not would blame their author. */
+export function readsComputed(ledger: Ledger, device: string): boolean {
+  return advertisementsOf(ledger, device).some(({ step }) => step === WITH_COMPUTED);
+}
+
 /** Returns those of the devices that are {@link isOutdated outdated}, each once. */
 export function outdatedAmong(ledger: Ledger, devices: readonly string[]): readonly string[] {
   return [...new Set(devices)].filter((device) => isOutdated(ledger, device));
@@ -121,7 +126,7 @@ export function outdatedError(
   return new ProtocolError({
     code: "Outdated",
     what: `${feature} needs version 0.${release} or later, which ${names} ${has} not advertised`,
-    todo: `Upgrade aura-choreography on ${names}, bring ${it} online once, and try again. Remove a member that cannot be upgraded from the account, with Home.lost if it is a device`,
+    todo: `Upgrade aura-choreography on ${names}, bring ${it} online once, and try again. If that is impossible, see docs/operate/upgrading.md#a-member-that-cannot-be-upgraded`,
     where,
     missing,
   });
@@ -148,7 +153,7 @@ function tryToAdvertise({ id, signing }: Device, ledger: Ledger): boolean {
   if (member === undefined) return false;
   if (formatOf(ledger, id) >= FORMAT && releaseOf(ledger, id) >= RELEASE) return true;
   // A second payload under one step would be an equivocation.
-  const isFilled = advertisementsOf(ledger, id).some(({ step }) => step === WITH_COMPUTED);
+  const isFilled = readsComputed(ledger, id);
   const [previous] = ledger.ends(id);
   const body: EventBody = {
     version: 1,

@@ -153,24 +153,16 @@ it("does what needs only the upgraded devices, and removes one that is lost", as
   expect(w.errors).toEqual([]);
 });
 
-it("reports an old device that connects once, and keeps its session until it upgrades", async () => {
+it("reports an old device that connects once, and finishes the session that it opens", async () => {
   const w = loadWorld(fixture);
-  const upgrade = hideUpgrade("tablet");
+  hideUpgrade("tablet");
   const laptop = await w.open("laptop");
   const tablet = await w.open("tablet");
   await w.pass(10 * UPGRADE_WAIT);
   expect(w.device("laptop").errors.splice(0)).toMatchObject([outdated("tablet")]);
 
   laptop.handle(bookseller, () => ({ inputs }));
-  const { ledger } = tablet.account.agent;
-  const { session, result } = tablet.start(bookseller, order("tablet", "laptop"));
-  await w.pass(2 * UPGRADE_WAIT);
-  expect(w.device("laptop").errors.splice(0)).toMatchObject([outdated("tablet")]);
-  expect(ledger.events({ session: session.id, authors: ["laptop"] })).toEqual([]);
-
-  upgrade();
-  await w.run(tablet.issueTicket());
-  await w.run(result);
+  await w.run(tablet.start(bookseller, order("tablet", "laptop")).result, 5);
   expect(w.errors).toEqual([]);
 });
 

@@ -15,12 +15,17 @@ import {
   accountRoster,
   deviceOf,
   localAgents,
+  openSession,
   publicSide,
   virtualClock,
 } from "../../runtime/index.ts";
 import { factEvent } from "../../runtime/membership/propose.ts";
 import type { Device } from "../../runtime/index.ts";
 import { hasOwnHistory } from "../../runtime/membership/cast-vote.ts";
+import { awaitedUpgrades } from "../../runtime/session/host/outdated-peers.ts";
+import { announce } from "../../runtime/session/send/write.ts";
+import { cooldown } from "../../examples/10-cooldown/generated/cooldown.protocol.ts";
+import { bookseller } from "../fixtures/protocols/bookseller/generated/bookseller.protocol.ts";
 import { Simulation } from "../../runtime/simulator/index.ts";
 
 const laptop = deviceOf("laptop", { signing: new Uint8Array(32).fill(1) });
@@ -30,6 +35,17 @@ const both = ["laptop", "phone"];
 
 function startOn(ledger: MemoryLedger, device: Device): DeviceAgent {
   return new DeviceAgent({ device, ledger, time: virtualClock() });
+}
+
+/** A ledger with the advertisement that an earlier release of the phone has stored. */
+function withPhone(step: string, payload: object): MemoryLedger {
+  const ledger = new MemoryLedger(roster);
+  const slot = { session: FORMAT_SESSION, step, iteration: 2 };
+  const first = { version: 1, nonce: 0, parents: [], epoch: 0, payload } as const;
+  const body = { ...slot, ...first, account: ledger.account, type: "SupportFormat" };
+  const author = { author: "phone", authorization: { kind: "device" } } as const;
+  ledger.append(signEvent({ ...body, ...author }, phone.signing.secretKey).bytes);
+  return ledger;
 }
 
 it("names the devices to upgrade until they have advertised", () => {
@@ -55,12 +71,7 @@ it.each([
   ["0.4", "SupportFormat.computed", {}, ["phone"]],
   ["0.5", "SupportFormat.computed", { release: 5 }, []],
 ])("knows a device of %s, whose upgrade is no equivocation", (_, step, payload, outdated) => {
-  const ledger = new MemoryLedger(roster);
-  const slot = { session: FORMAT_SESSION, step, iteration: 2 };
-  const first = { version: 1, nonce: 0, parents: [], epoch: 0, payload } as const;
-  const body = { ...slot, ...first, account: ledger.account, type: "SupportFormat" };
-  const author = { author: "phone", authorization: { kind: "device" } } as const;
-  ledger.append(signEvent({ ...body, ...author }, phone.signing.secretKey).bytes);
+  const ledger = withPhone(step, payload);
   startOn(ledger, laptop);
   expect(outdatedAmong(ledger, both)).toEqual(outdated);
   expect(() => requireRelease(ledger, both, 6, "this")).toThrow(
@@ -80,6 +91,29 @@ it.each([
   // Version 0.5 waits for this step.
   const computed = events.filter((event) => event.step === "SupportFormat.computed");
   expect(computed.map((event) => event.author).toSorted()).toEqual(both);
+});
+
+const order = { protocol: bookseller, participants: { buyer: "phone", seller: "laptop" } };
+const vetoed = { protocol: cooldown, participants: { helper: "phone", owner: ["laptop"] } };
+
+it.each([
+  ["with 0.4 runs", "SupportFormat.computed", order, []],
+  ["with 0.2 waits", "SupportFormat", order, ["phone"]],
+  ["with 0.2 and a veto runs", "SupportFormat", vetoed, []],
+])("refuses a new session, and an open one %s", (_, step, { protocol, participants }, awaited) => {
+  const ledger = withPhone(step, {});
+  const scripts = Object.values(protocol.scripts);
+  const script = { ...scripts[0], params: undefined };
+  const session = openSession({
+    script,
+    roster,
+    participants,
+    params: {},
+    nonce: Uint8Array.of(1),
+  });
+  expect(awaitedUpgrades(ledger, session, scripts, "laptop")).toEqual(["phone"]);
+  announce({ ledger, device: phone, time: virtualClock(), session });
+  expect(awaitedUpgrades(ledger, session, scripts, "laptop")).toEqual(awaited);
 });
 
 const release = (ledger: MemoryLedger) =>

@@ -170,7 +170,8 @@ export class SessionHost {
   ): Promise<OutcomesByRole<Scripts>> {
     const { off } = this.options;
     // Without an outdated peer, the session is opened before this function first yields.
-    const upgrades = awaitUpgrades(this.options, session, own[0], settings);
+    const upgrades =
+      own[0] && awaitUpgrades(this.options, session, Object.values(scripts), settings);
     if (upgrades !== undefined) await upgrades;
     if (own.length > 0) this.#open(session, settings);
     // If the session's group key is not the account's, run the roles only to decline the session.
