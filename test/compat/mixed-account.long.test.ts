@@ -129,6 +129,12 @@ it("refuses each call that needs the old device, writes nothing of it, and goes 
   expect(w.errors).toEqual([]);
 });
 
+it("makes no link that an old device could not read", async () => {
+  const { w, laptop } = await withoutTablet();
+  const linked = laptop.link({ own: MESSAGE, offer: MESSAGE, publicKey: MESSAGE });
+  await expect(w.run(linked, PROMPTLY)).rejects.toMatchObject(outdated("tablet"));
+});
+
 it("does not refuse a device whose upgrade arrives after the call", async () => {
   const { w, laptop } = await withoutTablet();
   const counted = laptop.count("invoices");

@@ -29,7 +29,7 @@ import { RelayChannel } from "./channel/relay-channel.ts";
 import { peerText } from "../../../runtime/event/peer-text.ts";
 import { anySignal } from "../../../runtime/time/signals.ts";
 import { refuseNewerMessage } from "../../../runtime/value/newer-message.ts";
-import { allKits, isRecoveryKit } from "../../../runtime/account/kit.ts";
+import { isRecoveryKit } from "../../../runtime/account/kit.ts";
 
 /** The inviter's first message, sent to any device that has the code. */
 interface Welcome {
@@ -37,7 +37,7 @@ interface Welcome {
   readonly height: number;
   /** The inviter's one-time public key, to which the request is sealed. */
   readonly key: Uint8Array;
-  /** Set if the account has had a recovery kit. A joining device older than 0.5, which would mistake a kit for a guardian, refuses the field. */
+  /** Makes a joining device older than 0.5 stop as `Outdated`, before the account votes on it. Version 0.5 can leave it out. */
   readonly version?: 2 | undefined;
 }
 
@@ -281,8 +281,7 @@ async function serveJoinRequest(channel: Channel, receiving: JoinRequestContext)
   const { device, relay, roster, time, key, opening: oneTimeSecret, take } = receiving;
   const inbox = Inbox.of(channel);
   const { constitution } = roster();
-  const hasHadKit = allKits(constitution).length > 0;
-  const hello = encode({ height: constitution.height + 1, key, ...(hasHadKit && { version: 2 }) });
+  const hello = encode({ height: constitution.height + 1, key, version: 2 });
   const sealed = {
     info: INFO,
     aad: key,

@@ -28,6 +28,7 @@ import { deadlineOf } from "../../../../runtime/time/durations.ts";
 import { Call, requireCallable, unixClock, voterIds, warnOfUnit } from "../calls.ts";
 import type { ApprovalOptions, CallOptions } from "../calls.ts";
 import { readOnly, respondTo } from "../context.ts";
+import { requireCurrent } from "../outdated.ts";
 import type { KeyContext } from "../key-change/context.ts";
 import { askPolicy } from "../policy.ts";
 import { WITH_DATA_KEYS } from "../refusal.ts";
@@ -142,6 +143,14 @@ export class Links {
         "takes own, offer and publicKey as bytes",
         "Pass { own: mine.offer, ...theirs }",
       );
+    // An outdated device cannot read the new link, and would go on using the one that it replaces.
+    const devices = voterIds(this.#context);
+    await requireCurrent(
+      this.#context,
+      "linking",
+      [{ devices, count: devices.length }],
+      options.signal,
+    );
     const own = readOffer(offers.own);
     const offer = readOffer(offers.offer);
     const refuse = (fault: string): never => {

@@ -182,6 +182,19 @@ it("whoever answers in the place of the device that invites is found out", async
   await expect(joining).rejects.toThrow(/the inviter's key does not match the code/);
 });
 
+it("greets with a version that a device older than 0.5 refuses", async () => {
+  const { code, withdraw } = await laptop.invite();
+  const heard: unknown[] = [];
+  const found = (channel: Channel): void =>
+    void channel.onMessage((message) =>
+      heard.push(decode(message, { maxBytes: 4096, maxDepth: 2 })),
+    );
+  const leave = await meetAtRelay(placeOf(code), { time, random, found, onError });
+  await expect.poll(() => heard[0]).toMatchObject({ version: 2 });
+  await leave();
+  await withdraw();
+});
+
 it("what was lost on the way is said again", async () => {
   const { code, withdraw } = await laptop.invite();
   const heard: string[] = [];
