@@ -24,6 +24,10 @@ interface DeviceFlags {
   readonly cooldown?: number;
 }
 
+interface RecoverFlags extends Omit<KitWords, "words"> {
+  readonly keepAll?: boolean;
+}
+
 const PASSPHRASE_HELP = "ask for a passphrase to encrypt the keys (or set AURA_PASSPHRASE)";
 
 export const addDevice: AddCommand = (program, host) => {
@@ -88,10 +92,10 @@ function addRecover(
   command("recover <name>", "ask for a recovery kit's words, and run the account's new device")
     .requiredOption("--relay <address>", "the URL of the account's relay")
     .option("--lost <devices...>", "the devices to remove (default: all)")
-    .addOption(new Option("--keep-all", "remove no device").conflicts("lost").implies({ lost: [] }))
+    .addOption(new Option("--keep-all", "remove no device").conflicts("lost"))
     .option("--passphrase", PASSPHRASE_HELP)
     .allowExcessArguments()
-    .action((name: string, kit: Omit<KitWords, "words">, invokedCommand: Command) => {
+    .action((name: string, { relay, lost, keepAll }: RecoverFlags, invokedCommand: Command) => {
       if (invokedCommand.args.length > 1)
         throw new ProtocolError({
           code: "InvalidInput",
@@ -100,6 +104,7 @@ function addRecover(
         });
       return runDevice(name, invokedCommand, host, async (home, keyboard) => {
         const { recoverFromKit } = await import("../device/kits.ts");
+        const kit = { relay, lost: keepAll === true ? [] : lost };
         await recoverFromKit(home, name, kit, keyboard, (line) => host.out(line));
       });
     });

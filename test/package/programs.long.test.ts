@@ -1,5 +1,5 @@
 /** `aura device` as people start it: processes that speak with each other, lose their power, and end when told to. */
-import { execFile, spawn } from "node:child_process";
+import { execFile, spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -45,3 +45,21 @@ it("aura device --log says what the device does, and the process ends when it is
   device.kill("SIGTERM");
   expect(await ended).toEqual([0, null]);
 }, 60_000);
+
+it.each([
+  [[], true],
+  [["--keep-all"], false],
+  [["--lost", "phone"], false],
+])(
+  "aura device recover %j asks for the words, and warns only if it removes all",
+  (flags, warns) => {
+    const command = ["device", "recover", "new", "--relay", "ws://relay.invalid", ...flags];
+    const { stdout, stderr } = spawnSync(process.execPath, [built("cli/main.js"), ...command], {
+      cwd: folder,
+      input: "zoo\n",
+      encoding: "utf8",
+    });
+    expect(stderr).toContain("24 words, not 1");
+    expect(stdout.includes("This removes all other devices")).toBe(warns);
+  },
+);
