@@ -23,7 +23,8 @@ export class Keyboard {
   async line(): Promise<string | undefined> {
     this.#lines ??= createInterface({ input: decodedInput(this.#input) })[Symbol.asyncIterator]();
     const next = await this.#lines.next();
-    return next.done === true ? undefined : next.value;
+    // Each of several concatenated files can begin with a byte order mark.
+    return next.done === true ? undefined : next.value.replace(/^\uFEFF/, "");
   }
 
   /** Prints the prompt, and keeps the terminal from echoing for as long as `read` takes lines. */

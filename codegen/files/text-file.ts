@@ -5,6 +5,7 @@
 import { isUtf8 } from "node:buffer";
 import { accessSync, constants, lstatSync, mkdirSync, readFileSync, statSync } from "node:fs";
 import { relative, resolve } from "node:path";
+import { getBOMEncoding } from "@exodus/bytes/encoding-browser.js";
 import { isError } from "../../dsl/support/built-ins.ts";
 import { decodeText } from "./decode-text.ts";
 import { asInput } from "./inputs.ts";
@@ -66,7 +67,8 @@ export function readText(path: string): string | Fault {
       todo: "Name a text file, saved as UTF-8",
     };
   // Decoding replaces each malformed sequence, but a file can also contain that character itself.
-  if (text.includes("\uFFFD") && !isUtf8(bytes))
+  const isUtf16 = getBOMEncoding(bytes)?.startsWith("utf-16") === true;
+  if (text.includes("\uFFFD") && !isUtf16 && !isUtf8(bytes))
     return { what: "the file has bytes that are not valid text", todo: "Save it as UTF-8" };
   return text;
 }

@@ -57,6 +57,17 @@ describe.each<[string, (text: string) => string | Uint8Array]>([
     expect(lines).toEqual(["1. café", "2. zoo", undefined]);
   });
 
+  it("a passphrase's file can be piped twice, to repeat it", async () => {
+    const bytes = Buffer.from(saved("correct horse\n"));
+    const keyboard = new Keyboard(Readable.from([bytes, bytes]), () => {});
+    expect(await keyboard.newPassphrase()).toBe("correct horse");
+  });
+
+  it("a replacement character is read as text", () => {
+    bench.write("s.toml", saved(scenario.replace("é", "\uFFFD")));
+    expect(readScenario("s.toml", bench.folder).name).toBe("caf\uFFFD");
+  });
+
   it("a scenario and a package.json are read", async () => {
     bench.write("s.toml", saved(scenario));
     expect(readScenario("s.toml", bench.folder).name).toBe("café");
@@ -77,11 +88,6 @@ it("refuses UTF-16 without a byte order mark by name, and keeps the scripts", as
   expect(await bench.aura("generate", "poll.ts")).toMatchObject(refusal(`poll.ts: ${cause}`));
   expect(await bench.aura("import", "p.scr")).toMatchObject(refusal(`p.scr: ${cause}`));
   expect(bench.list("generated")).toEqual(scripts);
-});
-
-it("reads a replacement character that a file contains", () => {
-  bench.write("s.toml", scenario.replace("é", "\uFFFD"));
-  expect(readScenario("s.toml", bench.folder).name).toBe("caf\uFFFD");
 });
 
 it("names the cause for a file that cannot be used", async () => {
