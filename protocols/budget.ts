@@ -11,7 +11,6 @@ import type { ErasableSecrets } from "../runtime/event/erasable.ts";
 import { oneByOne } from "../runtime/event/one-by-one.ts";
 import { integer, list, record, text } from "../runtime/schema.ts";
 
-/** @tier advanced */
 export interface BudgetOptions {
   /** The maximum number of sessions that may use the key share in each sliding window. */
   readonly times: number;

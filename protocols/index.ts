@@ -5,7 +5,6 @@
 export type { Asking } from "./approval.ts";
 export type { ShownVote, ShownVotes, VotingDevice } from "./ballot/shown-vote.ts";
 export { Budget } from "./budget.ts";
-export type { BudgetOptions } from "./budget.ts";
 export { count, countParams, countProtocol } from "./counters/index.ts";
 export type { CountParams, CountedValues, ProposeCount } from "./counters/index.ts";
 export type { MadeShare } from "./dealing.ts";
@@ -14,7 +13,6 @@ export type {
   BlindedInput,
   Derivation,
   DerivedKey,
-  DeriverOptions,
   DescribeDkdSession,
   DkdDevice,
   DkdRequest,
@@ -30,7 +28,14 @@ export type {
   GenesisParams,
 } from "./genesis/index.ts";
 export { KeptShares } from "./kept-shares.ts";
-export { encodeOffer, link, linkProtocol, linkStatement, readOffer } from "./link/index.ts";
+export {
+  drawEphemeral,
+  encodeOffer,
+  link,
+  linkProtocol,
+  linkStatement,
+  readOffer,
+} from "./link/index.ts";
 export type {
   AskForLink,
   DescribeLink,
@@ -54,6 +59,7 @@ export type {
   ReturnOperationLock,
   ReturnParams,
 } from "./locking/index.ts";
+export { recoveringRoster } from "./recovery/account.ts";
 export { recovery, recoveryProtocol } from "./recovery/index.ts";
 export type {
   CompleteRecovery,
@@ -86,6 +92,8 @@ export { Keyring, rewrap, rewrapProtocol } from "./rewrap/index.ts";
 export type { HandKeys, NameKey, RewrapDevice, RewrapParams } from "./rewrap/index.ts";
 export { aboutKey, keyShare } from "./shared-key.ts";
 export type { AboutKey, KeyShare, PublicPackage } from "./shared-key.ts";
+export { countersigning } from "./signing/countersign.ts";
+export { signByOne } from "./signing/sign-threshold.ts";
 export {
   NonceVault,
   memoryMarks,
@@ -105,8 +113,6 @@ export type {
   ShareSignature,
   SigningDevice,
   SigningParams,
-  SigningSpec,
   Statement,
   StatementAsked,
-  VerifyEd25519,
 } from "./signing/index.ts";

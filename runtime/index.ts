@@ -33,7 +33,7 @@ export { evidenceOn, readEvidence, writeEvidence } from "./monitor/evidence.ts";
 export type { Evidence, EvidenceReading } from "./monitor/evidence.ts";
 export type { ScriptsByRole } from "./monitor/local-types.ts";
 export { verifyEvidence } from "./monitor/verify.ts";
-export type { EvidenceVerdict, Judging } from "./monitor/verify.ts";
+export type { EvidenceVerdict } from "./monitor/verify.ts";
 export type { Notice, Observer } from "./session/observe/notices.ts";
 export { loggingTo } from "./session/observe/log.ts";
 export type { Logger } from "./session/observe/log.ts";
@@ -46,7 +46,7 @@ export { runScript } from "./session/run/context.ts";
 
 export { openSession } from "./origin/new-session.ts";
 export type { Participants } from "../dsl/model/role.ts";
-export type { Session } from "./event/session.ts";
+export type { Session, SessionOrigin } from "./event/session.ts";
 export type { SessionSpec } from "./origin/new-session.ts";
 export type { SessionOutcome } from "./account/outcome.ts";
 export { systemEntropy } from "./crypto/system-entropy.ts";
@@ -59,6 +59,7 @@ export type { AccountRoster } from "./account/authority.ts";
 export type {
   Constitution,
   ConstitutionChange,
+  FormerMember,
   GroupKey,
   GuardianMember,
   Member,
@@ -67,11 +68,10 @@ export type { DeviceMember } from "./event/device.ts";
 export { isRecoveryKit } from "./account/kit.ts";
 export { changedByHand, codeOf, keyFingerprint } from "./membership/by-hand.ts";
 export { encodeRoster, readRoster } from "./account/roster-encoding.ts";
-export type { Motion } from "./membership/cast-vote.ts";
 export { AccountKeeper } from "./membership/keeper.ts";
-export type { KeeperOptions } from "./membership/keeper.ts";
 export type { Proposal } from "./membership/proceedings.ts";
-export { makeMember } from "./membership/voting-memory.ts";
+export { makeMember, makeVotingKey } from "./membership/voting-memory.ts";
+export type { VotingKey } from "./crypto/voting-key.ts";
 export type { Admission } from "./ledger/admission.ts";
 export type { Ledger } from "./ledger/ledger.ts";
 export type { Fork } from "./ledger/session-index.ts";
@@ -91,7 +91,7 @@ export { toHex } from "./crypto/hash.ts";
 export { replicate } from "./ledger/sync/replicator.ts";
 export type { Replicator, ReplicatorOptions } from "./ledger/sync/replicator.ts";
 export { inProcessChannel } from "./ledger/sync/channel.ts";
-export type { Channel, InProcessOptions } from "./ledger/sync/channel.ts";
+export type { Channel } from "./ledger/sync/channel.ts";
 
 export { doubtOf } from "./session/journal/doubt.ts";
 export type { Doubt } from "./session/journal/doubt.ts";

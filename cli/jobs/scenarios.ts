@@ -1,7 +1,8 @@
 /** Runs the scenarios of `aura simulate` as a batch that worker threads can share. */
 import { runScenario, swarm } from "../../runtime/simulator/index.ts";
 import { runTwice } from "../../runtime/simulator/runs/run-scenario.ts";
-import type { Report, RunScenario, Scenario, Series } from "../../runtime/simulator/index.ts";
+import type { Report, Scenario, Series } from "../../runtime/simulator/index.ts";
+import type { RunScenario } from "../../runtime/simulator/runs/run-scenario.ts";
 import type { SwarmLimits, Trial } from "../../runtime/simulator/index.ts";
 import { SeriesTally, summaryOf } from "../../runtime/simulator/runs/series.ts";
 import type { RunSummary } from "../../runtime/simulator/runs/series.ts";

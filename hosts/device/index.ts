@@ -50,12 +50,13 @@ export type { SecretStore } from "./home/secrets.ts";
 export type { HomeChange, HomeStatus } from "./home/status.ts";
 export type { DeviceInvitation } from "./network/invitation.ts";
 export { DeviceNetwork } from "./network/network.ts";
+export type { Way } from "./network/network.ts";
 export {
   deriveFormat0Key,
   evaluateFormat0Share,
   format0Account,
 } from "./disk/format0-derivation.ts";
-export type { Format0Evaluation, Format0Request } from "./disk/format0-derivation.ts";
+export type { Format0Evaluation } from "./disk/format0-derivation.ts";
 export { keptDevice } from "./disk/kept-device.ts";
 export { KeyStore } from "./disk/key-store.ts";
 export type { KeyStoreOptions } from "./disk/key-store.ts";

@@ -22,7 +22,6 @@ import type { AboutKey, KeyShare } from "../shared-key.ts";
 import type { DerivedKey, DkdDevice, DkdRequest } from "./context.ts";
 import { dkd } from "./generated/dkd.protocol.ts";
 
-/** @tier advanced */
 export interface DeriverOptions {
   readonly agent: DeviceAgent;
   /** Decides whether this device helps with another device's derivation. */

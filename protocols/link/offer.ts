@@ -46,6 +46,7 @@ export const signedOffer: Schema<SignedOffer> = record<SignedOffer>({
  * Generates the ephemeral secret for one link. Store it, for example in a key store's `erasable`,
  * and erase it once the link is made. The link's secret then cannot be recomputed, even with both
  * accounts' link keys.
+ * @tier advanced
  */
 export function drawEphemeral(random: RandomBytes): Uint8Array {
   return scalars.toBytes(scalarFrom(random(64)));

@@ -29,6 +29,7 @@ import { abortsShowNoVeto } from "../../runtime/session/role/abort-reasons.ts";
  * vote. Each guardian must compute it from its own ledger and adopt it, because a roster from
  * another guardian could omit devices that can veto.
  * @throws ProtocolError `InvalidInput` if a new device is a current or former member
+ * @tier advanced
  */
 export function recoveringRoster(
   ledger: Ledger,

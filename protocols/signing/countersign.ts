@@ -68,6 +68,7 @@ export interface CountersigningOptions {
 /**
  * Lets a device sign group events for its account: `new DeviceAgent({ …, group: countersigning({ …
  * }) })`.
+ * @tier advanced
  */
 export function countersigning(options: CountersigningOptions): (agent: DeviceAgent) => Group {
   return (agent) => {

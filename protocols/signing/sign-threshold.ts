@@ -24,7 +24,6 @@ import type { Statement } from "./statement.ts";
 /** The local scripts of signing, by role. */
 export const signingScripts = Object.freeze({ coordinator, signer });
 
-/** @tier advanced */
 export interface SigningSpec extends Omit<Statement, "account"> {
   readonly roster: AccountRoster;
   /** The key to sign with. */
@@ -65,6 +64,7 @@ export function signingSession(spec: SigningSpec): Session {
 
 /**
  * Signs bytes locally with a key of threshold 1. To sign a statement, pass its `statementBytes`.
+ * @tier advanced
  */
 export function signByOne(bytes: Uint8Array, key: KeyShare, random: RandomBytes): Uint8Array {
   return signAlone(key.secret, signingPackage(key.publicPackage).groupKey, bytes, random);

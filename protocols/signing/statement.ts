@@ -17,7 +17,7 @@ export interface Statement {
   readonly until: number;
 }
 
-/** Checks an Ed25519 signature. @tier advanced */
+/** Checks an Ed25519 signature. */
 export type VerifyEd25519 = (
   publicKey: Uint8Array,
   message: Uint8Array,

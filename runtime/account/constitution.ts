@@ -27,7 +27,7 @@ export type Member = DeviceMember | GuardianMember;
 
 type Voter = DeviceMember & { readonly votingKey: VotingKey };
 
-/** A member that was removed from the account. */
+/** A member that was removed from the account. @tier advanced */
 export interface FormerMember {
   readonly id: string;
   readonly kind: Member["kind"];

@@ -14,7 +14,7 @@ import { inclusionProof, isIncluded, merkleRoot } from "./merkle.ts";
 import { signatures } from "./signature.ts";
 import { CERTIFICATE, DEPTH, MAX_RENEWALS, MAX_TREE_PATH } from "./voting-path.ts";
 
-/** A device's public voting key, as the constitution lists it. */
+/** A device's public voting key, as the constitution lists it. @tier advanced */
 export interface VotingKey {
   /** The Merkle root of the per-height public keys, 32 bytes. */
   readonly root: Uint8Array;

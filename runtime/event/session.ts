@@ -106,6 +106,7 @@ export function castOf(
 /**
  * The canonical encoding of the values that define a session. Its hash is the session id. `kind` is
  * `opened` for a top-level session, and `called` for a nested one.
+ * @tier advanced
  */
 export interface SessionOrigin {
   readonly kind: "opened" | "called";

@@ -16,7 +16,6 @@ import { FORMAT_SESSION } from "../format.ts";
 /**
  * A decision on which devices vote without asking their users: a lock, a counter, a snapshot or a
  * session epoch.
- * @tier advanced
  */
 export type Motion = Extract<
   AccountFact,

@@ -44,7 +44,6 @@ import { successorPayload } from "../account/successor.ts";
 import { anySignal } from "../time/signals.ts";
 import { waitUntil } from "../time/wait-until.ts";
 
-/** @tier advanced */
 export interface KeeperOptions {
   /** This device, which needs a voting key; see `makeMember`. */
   readonly device: Device;

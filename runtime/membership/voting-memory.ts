@@ -70,6 +70,7 @@ const DAMAGED = {
 /**
  * Generates and stores the device's voting key, replacing any existing one.
  * @param from the height of the constitution that will list the key
+ * @tier advanced
  */
 export async function makeVotingKey(
   { erasable, random }: Pick<Device, "erasable" | "random">,

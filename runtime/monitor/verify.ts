@@ -13,10 +13,7 @@ import type { ScriptsByRole } from "./local-types.ts";
 import { SessionMonitor } from "./monitor.ts";
 import { rules } from "./rules.ts";
 
-/**
- * The data that a verifier of evidence must already trust.
- * @tier advanced
- */
+/** The data that a verifier of evidence must already trust. */
 export interface Judging {
   readonly roster: AccountRoster;
   /** The scripts of all the protocol's roles. Needed only for evidence about the order of steps. */

@@ -33,7 +33,7 @@ export interface SessionSpec extends PinnedKeys {
   readonly epochMs?: number | undefined;
   /** The participants' encryption keys, from `sealingKeysFor`. Required if a step is sealed. */
   readonly sealingKeys?: Readonly<Record<string, string>> | undefined;
-  /** The account's group key, from `groupKeyFor`. Required if the group signs a step. */
+  /** The `groupKey` of the account's `sig` key, from its constitution. Required if the group signs a step. */
   readonly groupKey?: Uint8Array | undefined;
 }
 

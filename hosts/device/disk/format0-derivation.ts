@@ -23,7 +23,7 @@ import { systemEntropy } from "../../../runtime/crypto/system-entropy.ts";
 import { bytes, fits, integer, list, record, text } from "../../../runtime/schema.ts";
 import type { KeyStore } from "./key-store.ts";
 
-/** Identifies a key that was derived with format 0. @tier advanced */
+/** Identifies a key that was derived with format 0. */
 export interface Format0Request {
   /** The format 0 account id: from {@link format0Account}, or the `account` of one of its ledgers. */
   readonly account: string;

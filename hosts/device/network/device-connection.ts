@@ -7,7 +7,7 @@ import type { Channel } from "../../../runtime/ledger/sync/channel.ts";
 import type { TimeSource } from "../../../runtime/time/time-source.ts";
 import { Assembler, piecesOf } from "../../wire/pieces.ts";
 
-/** The transport of a connection. A direct connection is preferred to one through the relay. */
+/** The transport of a connection. A direct connection is preferred to one through the relay. @tier advanced */
 export type Way = "direct" | "relayed";
 
 /**

@@ -18,7 +18,6 @@ export interface Channel {
   onClose(handler: () => void): void;
 }
 
-/** @tier advanced */
 export interface InProcessOptions {
   /**
    * Schedules the delivery of a message to the channel's other end. By default it runs after the

@@ -71,10 +71,7 @@ export interface Report {
   };
 }
 
-/**
- * Runs one scenario of a fixed trial.
- * @tier advanced
- */
+/** Runs one scenario of a fixed trial. */
 export type RunScenario = (scenario: Scenario) => Promise<Report>;
 
 /** Callbacks that observe a run while it is in progress. @tier advanced */

@@ -31,7 +31,7 @@ export const faultKinds = [
 /** @tier advanced */
 export type FaultKind = (typeof faultKinds)[number];
 
-/** Makes a fault begin at a step, instead of at an epoch. */
+/** Makes a fault begin at a step, instead of at an epoch. @tier advanced */
 export interface Aim {
   /**
    * The label of a step that sends an event, or an index into the sorted labels, modulo their

@@ -11,7 +11,8 @@ import {
 } from "../../../protocols/index.ts";
 import { signByOne, signingScripts } from "../../../protocols/signing/sign-threshold.ts";
 import { signingPackage } from "../../../protocols/signing/signing-package.ts";
-import type { PublicPackage, Statement, VerifyEd25519 } from "../../../protocols/index.ts";
+import type { PublicPackage, Statement } from "../../../protocols/index.ts";
+import type { VerifyEd25519 } from "../../../protocols/signing/statement.ts";
 import { frostAggregate } from "../../../runtime/crypto/frost.ts";
 import { seededEntropy } from "../../../runtime/crypto/entropy.ts";
 import { sha256 } from "../../../runtime/crypto/hash.ts";
