@@ -15,7 +15,6 @@ export { localAgents } from "./session/open/local.ts";
 export { withVersions } from "./session/open/versions.ts";
 export type { Invitation, Invitations } from "./session/open/invitations.ts";
 export { ProtocolContext } from "./session/run/context.ts";
-export type { ContextOptions } from "./session/run/context.ts";
 export type { ExecutedInstruction } from "./session/run/stepper.ts";
 export { deviceOf, drawDeviceSecrets, publicSide } from "./event/device.ts";
 export type { Device, DeviceSecrets } from "./event/device.ts";
@@ -25,7 +24,6 @@ export type {
   InstructionResult,
   InterpreterState,
   LedgerState,
-  ScriptSession,
   Step,
 } from "./interpreter/instruction.ts";
 export { proceed, start } from "./interpreter/interpreter.ts";
@@ -38,7 +36,7 @@ export type { Notice, Observer } from "./session/observe/notices.ts";
 export { loggingTo } from "./session/observe/log.ts";
 export type { Logger } from "./session/observe/log.ts";
 export { spansTo } from "./session/observe/spans.ts";
-export type { SpanLike, TracerLike, TracingApi } from "./session/observe/spans.ts";
+export type { TracerLike, TracingApi } from "./session/observe/spans.ts";
 export type { FactsOf, Outcome, ResultOf } from "./session/run/outcome-type.ts";
 export { SessionCompleted } from "./event/record.ts";
 export { sealingKeysFor } from "./session/sealing/offers.ts";
@@ -89,9 +87,17 @@ export type { VirtualClock } from "./time/virtual-clock.ts";
 export { wallClock } from "./time/wall-clock.ts";
 export { toHex } from "./crypto/hash.ts";
 export { replicate } from "./ledger/sync/replicator.ts";
-export type { Replicator, ReplicatorOptions } from "./ledger/sync/replicator.ts";
+export type { Replicator } from "./ledger/sync/replicator.ts";
 export { inProcessChannel } from "./ledger/sync/channel.ts";
 export type { Channel } from "./ledger/sync/channel.ts";
 
 export { doubtOf } from "./session/journal/doubt.ts";
 export type { Doubt } from "./session/journal/doubt.ts";
+
+// For the declarations of programs that read a ledger.
+export type { SignatureKeyPair } from "./crypto/signature.ts";
+export type { SessionState } from "./account/sessions.ts";
+export type { ClosedSession } from "./ledger/snapshot.ts";
+export type { Quarantined } from "./ledger/quarantine.ts";
+export type { UnclosedSession } from "./ledger/closing.ts";
+export type { OperationLock } from "./account/locks.ts";

@@ -9,6 +9,7 @@ import type { AccountFact, AccountPayload } from "./events.ts";
 import { OrderedFold } from "./ordered-fold.ts";
 import type { Ordered } from "./ordered-fold.ts";
 
+/** @tier advanced */
 export interface OperationLock {
   /**
    * The fencing token. A protected resource rejects a token lower than one it has seen (Kleppmann,

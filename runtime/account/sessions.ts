@@ -31,6 +31,7 @@ export function isOver({ status }: Pick<SessionState, "status">): boolean {
   return status === "Completed" || status === "Aborted" || status === "TimedOut";
 }
 
+/** @tier advanced */
 export interface SessionState {
   /** The session id, in hex. */
   readonly id: string;

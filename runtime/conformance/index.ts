@@ -10,8 +10,6 @@ import { readingLaws } from "./laws/reading.ts";
 import { subscriptionLaws } from "./laws/subscriptions.ts";
 import { type LedgerConformanceOptions, LawTrial } from "./trial.ts";
 
-export type { LedgerConformanceOptions };
-
 /**
  * One conformance test, bound to the ledger implementation under test.
  * @tier advanced

@@ -11,7 +11,6 @@ import type { AccountRoster } from "../account/authority.ts";
 import { ROSTER } from "./fixtures.ts";
 import { type Random, randomOf } from "./random.ts";
 
-/** @tier advanced */
 export interface LedgerConformanceOptions {
   /** Creates an empty ledger for the account of this roster. */
   readonly open: (roster: AccountRoster) => Ledger | Promise<Ledger>;

@@ -78,6 +78,7 @@ export function nativeSignatures(): SignatureScheme | undefined {
   });
 }
 
+/** @tier advanced */
 export interface SignatureKeyPair {
   /** The public key: an encoded point of 32 bytes (RFC 8032, section 5.1.5). */
   readonly publicKey: Uint8Array;

@@ -355,10 +355,7 @@ export type Instruction =
   /** The script has aborted. */
   | { readonly kind: "Abort"; readonly error: ProtocolError };
 
-/**
- * The session data that the interpreter needs to run a script.
- * @tier advanced
- */
+/** The session data that the interpreter needs to run a script. */
 export interface ScriptSession extends PinnedKeys {
   /** Id of the device that runs the script, which identifies it within its family. */
   readonly self?: string;

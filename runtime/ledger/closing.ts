@@ -16,6 +16,7 @@ import { unknown } from "./author-chains.ts";
 /**
  * A session that a snapshot has closed, but whose events on this replica do not match the
  * snapshot's root.
+ * @tier advanced
  */
 export interface UnclosedSession {
   /** The session id, in hex. */

@@ -47,6 +47,7 @@ export const QUARANTINE_REASONS = [
 
 export type QuarantineReason = (typeof QUARANTINE_REASONS)[number];
 
+/** @tier advanced */
 export interface Quarantined {
   readonly reason: QuarantineReason;
   readonly detail: string;

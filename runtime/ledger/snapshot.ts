@@ -14,7 +14,7 @@ import type { Constitution } from "../account/constitution.ts";
 import { voteFault } from "./admission.ts";
 import type { Ledger } from "./ledger.ts";
 
-/** The record that remains of a closed session after its events are dropped. */
+/** The record that remains of a closed session after its events are dropped. @tier advanced */
 export interface ClosedSession {
   /** The session id, in hex. */
   readonly session: string;

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { Readable } from "node:stream";
 import { afterEach, describe, expect, it, vi } from "vitest";
 import { inspectLedger, readLedger } from "../../runtime/node.ts";
-import type { ReadLedgerOptions } from "../../runtime/node.ts";
+import type { ReadLedgerOptions } from "../../hosts/device/disk/ledger-readers.ts";
 import { aura } from "../codegen/workbench.ts";
 import { unpacked } from "./fixture.ts";
 

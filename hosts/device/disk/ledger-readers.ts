@@ -14,7 +14,7 @@ import { hasLedgerKeys, ledgerKeys } from "./ledger-keys.ts";
 import { withStorageErrors } from "./storage.ts";
 import { isPassphraseProtected } from "./vault-key.ts";
 
-/** Options of `inspectLedger` and `readLedger`. @tier advanced */
+/** Options of `inspectLedger` and `readLedger`. */
 export interface ReadLedgerOptions {
   /** The device's passphrase; by default `AURA_PASSPHRASE`. It is ignored if the ledger is not encrypted. */
   readonly passphrase?: string | undefined;

@@ -25,6 +25,7 @@ import { unknownRecordError } from "./other-formats.ts";
  */
 type FileFault = "Torn" | "Damaged" | "Misplaced" | "Foreign" | "Missing" | "Unreadable" | "Stray";
 
+/** @tier advanced */
 export interface FileProblem {
   readonly file: string;
   readonly fault: FileFault;

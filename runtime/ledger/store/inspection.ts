@@ -5,7 +5,7 @@ import type { Quarantined } from "../quarantine.ts";
 import type { Fork } from "../session-index.ts";
 import type { FileProblem } from "./contents.ts";
 
-/** Two different events of one author for the same step and iteration. */
+/** Two different events of one author for the same step and iteration. @tier advanced */
 export interface Equivocation {
   readonly author: string;
   readonly step: string;
@@ -27,7 +27,8 @@ export interface SessionInspection {
   readonly forks: readonly Fork[];
 }
 
-interface EventInspection {
+/** @tier advanced */
+export interface EventInspection {
   readonly hash: string;
   readonly author: string;
   readonly step: string;

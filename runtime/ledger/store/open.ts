@@ -28,7 +28,6 @@ import { type FileLength, encodeState, storedRefusal } from "./schema.ts";
 import { refuseDowngrade } from "./other-formats.ts";
 import { archiveFinished } from "../archive/retire.ts";
 
-/** @tier advanced */
 export interface OpenLedgerOptions {
   readonly roster: AccountRoster;
   /** Id of this device. */

@@ -36,7 +36,6 @@ import { newerMessage } from "../../value/newer-message.ts";
 import { getOrMake } from "../../get-or-make.ts";
 import { batches } from "./batches.ts";
 
-/** @tier advanced */
 export interface ReplicatorOptions {
   /**
    * Repeats the comparison of event sets every `epochs`, to find events that were lost in transit.

@@ -5,10 +5,7 @@ import type { Channel } from "./channel.ts";
 import { MAX_FRAME_BYTES } from "./sync-frames.ts";
 import { Inbox } from "./inbox.ts";
 
-/**
- * The part of a `node:net` or `node:tls` socket that the channel uses.
- * @tier advanced
- */
+/** The part of a `node:net` or `node:tls` socket that the channel uses. */
 export interface ByteSocket {
   write(bytes: Uint8Array): unknown;
   on(event: "data", listener: (bytes: Uint8Array) => void): unknown;

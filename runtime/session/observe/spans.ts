@@ -3,10 +3,7 @@ import { getOrMake } from "../../get-or-make.ts";
 import { runEnds } from "./notice-runs.ts";
 import type { Notice, Observer } from "./notices.ts";
 
-/**
- * The methods that `spansTo` needs from an `@opentelemetry/api` span.
- * @tier advanced
- */
+/** The methods that `spansTo` needs from an `@opentelemetry/api` span. */
 export interface SpanLike {
   updateName(name: string): unknown;
   addEvent(name: string, attributes?: Attributes): unknown;

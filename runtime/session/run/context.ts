@@ -28,10 +28,7 @@ import type { Stages } from "./stages.ts";
 import { Stepper } from "./stepper.ts";
 import type { ExecutedInstruction } from "./stepper.ts";
 
-/**
- * The options of `runScript` and `ProtocolContext.open`.
- * @tier advanced
- */
+/** The options of `runScript` and `ProtocolContext.open`. */
 export interface ContextOptions extends RoleOptions {
   /** The context of the calling session. Its abort also ends this one. */
   readonly around?: ProtocolContext;
