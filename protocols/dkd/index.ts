@@ -9,7 +9,6 @@ import { dkd as generatedDkd } from "./generated/dkd.protocol.ts";
 export { dkd } from "./choreography.ts";
 export type { Derivation, DerivedKey, DkdDevice, DkdRequest } from "./context.ts";
 export { Deriver } from "./deriver.ts";
-export type { DeriverOptions } from "./deriver.ts";
 export * from "./events.ts";
 
 /** The local scripts of DKD, by role. @tier advanced */

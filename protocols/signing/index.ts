@@ -4,7 +4,6 @@ export type { BytesAsked, StatementAsked, SigningDevice, SigningParams } from ".
 export * from "./events.ts";
 export { NonceVault, memoryMarks } from "./nonce-vault.ts";
 export { signThreshold, signingScripts, signingSession } from "./sign-threshold.ts";
-export type { SigningSpec } from "./sign-threshold.ts";
 export { statementBytes, verifyStatement } from "./statement.ts";
 export { statementSigning as signingProtocol } from "./statement-signing.ts";
-export type { Statement, VerifyEd25519 } from "./statement.ts";
+export type { Statement } from "./statement.ts";

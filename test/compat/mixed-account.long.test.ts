@@ -133,6 +133,7 @@ it("makes no link that an old device could not read", async () => {
   const { w, laptop } = await withoutTablet();
   const linked = laptop.link({ own: MESSAGE, offer: MESSAGE, publicKey: MESSAGE });
   await expect(w.run(linked, PROMPTLY)).rejects.toMatchObject(outdated("tablet"));
+  await expect(w.run(laptop.offerLink(), PROMPTLY)).rejects.toMatchObject(outdated("tablet"));
 });
 
 it("does not refuse a device whose upgrade arrives after the call", async () => {

@@ -122,11 +122,9 @@ export class Links {
     warnOfUnit("offerLink", given);
     const until = deadlineOf("until", given, unixClock());
     const { device } = this.#context;
-    const key = await ownShare(
-      this.#context,
-      new Call(this.#context, "offering a link", options),
-      "link",
-    );
+    const call = new Call(this.#context, "offering a link", options);
+    await this.#requireReaders(options);
+    const key = await ownShare(this.#context, call, "link");
     const ephemeral = drawEphemeral(device.random);
     const offer = { ...sideOf(key.publicPackage, ephemeral), until };
     const { signature, publicKey } = await this.#signing.sign(linkStatement(offer), options);
@@ -143,14 +141,7 @@ export class Links {
         "takes own, offer and publicKey as bytes",
         "Pass { own: mine.offer, ...theirs }",
       );
-    // An outdated device cannot read the new link, and would go on using the one that it replaces.
-    const devices = voterIds(this.#context);
-    await requireCurrent(
-      this.#context,
-      "linking",
-      [{ devices, count: devices.length }],
-      options.signal,
-    );
+    await this.#requireReaders(options);
     const own = readOffer(offers.own);
     const offer = readOffer(offers.offer);
     const refuse = (fault: string): never => {
@@ -176,6 +167,12 @@ export class Links {
     writeRecord(this.#context, "StoredLink", { serial: this.#nextSerial(), ciphertext });
     await unguarded(device.erasable).erase(secretName(own));
     return bound;
+  }
+
+  /** An outdated device cannot read a new link, and would go on using the one that it replaces. */
+  #requireReaders({ signal }: CallOptions): Promise<void> {
+    const devices = voterIds(this.#context);
+    return requireCurrent(this.#context, "linking", [{ devices, count: devices.length }], signal);
   }
 
   /** Returns the latest link (shared secret) with each other account's signing key. */
