@@ -17,7 +17,7 @@ const runs: readonly ProgramRun[] = JSON.parse(read("runs.json"));
 
 beforeAll(async () => {
   for (const { file, from, to } of upgradeSteps.flatMap(({ edits = [] }) => edits)) {
-    expect(read(file), file).toContain(from);
+    if (!read(file).includes(from)) throw new Error(`${file} does not contain ${from}`);
     writeFileSync(join(programs, file), read(file).replaceAll(from, to));
     if (read(file).includes("= choreography("))
       await project.aura("generate", join(programs, file));

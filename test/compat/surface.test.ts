@@ -12,7 +12,7 @@ const has = (line: string): boolean => commands.includes(line) || hasName(api, l
 
 it("has every released name, except for exactly those that an upgrade step removes", () => {
   const removed = released.filter((line) =>
-    upgradeSteps.some(({ removes }) => removes?.test(line)),
+    upgradeSteps.some(({ removes }) => removes?.test(line) === true),
   );
   expect(released.filter((line) => !has(line))).toEqual(removed);
 });

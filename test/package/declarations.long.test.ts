@@ -142,7 +142,7 @@ ${Object.entries(builtIns)
   .map(
     ([name, [roles = "", device]]) => `
 export const ${name}Caller = choreography("calls-${name.toLowerCase()}", {
-  roles: { ${roles.replaceAll(/(\w+)(\*?)/g, (_, role, star) => `${role}: ${star ? "many" : "one"},`)} },
+  roles: { ${roles.replaceAll(/(\w+)(\*?)/g, (_, role, star) => `${role}: ${star === "*" ? "many" : "one"},`)} },
   session: "Inner",
   device: type<builtIn.${device}>(),
 })
@@ -182,7 +182,8 @@ describe("a project that uses the package", () => {
     writeFileSync(join(sources, "services.ts"), services);
     mkdirSync(join(sources, "callers"));
     writeFileSync(join(sources, "callers/choreography.ts"), callers);
-    expect(generate(folder, "sources/callers/choreography.ts")).toMatchObject({ status: 0 });
+    const { status, stderr } = generate(folder, "sources/callers/choreography.ts");
+    if (status !== 0) throw new Error(stderr);
     generation = generate(folder, join("sources", caller, "choreography.ts"));
   });
 

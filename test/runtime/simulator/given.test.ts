@@ -66,7 +66,7 @@ function factsFor(global: GlobalType<unknown>, step: GlobalStep<unknown>, call: 
   return [...agreedBy(roles, known), ...combined];
 }
 
-const common = ["cast", "idempotencyKey", "params", "participants", "session"];
+const common = ["idempotencyKey", "params", "participants", "session"];
 const own = ["account", "device", "entropy", "epoch", "self", "signal"];
 const beside: Readonly<Record<string, readonly string[]>> = { accept: ["author", "earlier"] };
 

@@ -119,8 +119,8 @@ describe.each(KINDS)("between devices of %s", (kind) => {
     const { world, start, actions } = await scene(kind);
     const seen = new Set<string>();
     Object.assign(actions.holder, {
-      Own: ({ keys, cast }) =>
-        void seen.add([cast.reader, ...cast.holder].map(keys.vault.isHolder).join()),
+      Own: ({ keys, participants: { reader, holder } }) =>
+        void seen.add([reader, ...holder].map(keys.vault.isHolder).join()),
     } satisfies Partial<typeof actions.holder>);
     await world.run(start().result);
     expect([...seen]).toEqual(["false,true,true,true"]);
