@@ -105,9 +105,7 @@ describe("the built package", () => {
           "examples",
           "package.json",
         ],
-        ...[...publishedFolders, "cli", "node", "index.js", "index.d.ts"].map(
-          (folder) => `dist/${folder}`,
-        ),
+        ...[...publishedFolders, "cli", "index.js", "index.d.ts"].map((folder) => `dist/${folder}`),
       ]),
     );
   });
