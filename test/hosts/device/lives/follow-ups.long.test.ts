@@ -5,6 +5,7 @@ import type { FollowUp } from "../../../../hosts/device/account/reconcile.ts";
 
 import { RecoverySet } from "../../../../hosts/device/account/recovery-set/recovery-set.ts";
 import { RecoveryOutcomes } from "../../../../hosts/device/account/recovery/outcome.ts";
+import { loadWorld } from "../../../compat/tools/stored-world.ts";
 import { World } from "../world/world.ts";
 import { scriptedLife } from "./run.ts";
 import type { OperationName } from "./run.ts";
@@ -41,7 +42,7 @@ it("has a life for every follow-up", async () => {
   const add = vi.spyOn(Reconciler.prototype, "add");
   await scriptedLife(1, []);
   expect(new Set(add.mock.calls.map(([{ kind }]) => kind))).toEqual(
-    new Set([...Object.keys(scripts), "membership"]),
+    new Set([...Object.keys(scripts), "membership", "upgrade"]),
   );
 });
 
@@ -85,6 +86,20 @@ it("leaves a backup behind two recoveries without membership", async () => {
   expect(await standingAfterRestoring()).toBe("voter");
   switchOff("membership");
   expect(await standingAfterRestoring()).toBe("left-behind");
+});
+
+// All devices of a life run this release, so this takes an account that version 0.4 stored.
+it("names no outdated member without upgrade", async () => {
+  const awaited = async () => {
+    const w = loadWorld(new URL("../../../compat/fixtures/mixed-account.json.br", import.meta.url));
+    const laptop = await w.open("laptop");
+    await w.settle();
+    const { pending } = await laptop.status();
+    return pending.flatMap(({ kind, waitingFor }) => (kind === "upgrade" ? waitingFor : []));
+  };
+  expect(await awaited()).toEqual(["phone", "tablet"]);
+  switchOff("upgrade");
+  expect(await awaited()).toEqual([]);
 });
 
 it("fails a life in which a guardian deals without having endorsed", async () => {
