@@ -32,11 +32,7 @@ export const addSessions: AddCommand = (program, host, exit) => {
     .command("sessions")
     .argument("<store>", "the store option of serve: a folder, or a postgres:// URL")
     .argument("[id]", "open this session in the explorer")
-    .addOption(
-      new Option("--state <state>", "list only these sessions; stalled includes blocked").choices(
-        STATES,
-      ),
-    )
+    .addOption(new Option("--state <state>", "list only these sessions").choices(STATES))
     .option("--protocol <name>", "only sessions of this protocol")
     .option("--user <user>", "list only sessions with this user, by id or name")
     .option("--limit <number>", "the most sessions to list of each state", between(1, 100_000), 20)

@@ -14,7 +14,7 @@ import { withoutPasswords } from "../../runtime/session/journal/cause.ts";
 import { fieldOf } from "../../runtime/value/schema-node.ts";
 import { restore } from "../../runtime/value/snapshot.ts";
 
-export type State = "stalled" | "open" | "ended";
+export type State = "stalled" | "blocked" | "open" | "ended";
 
 /** A role of the session, and the user who plays it. */
 export interface Player {
@@ -68,12 +68,10 @@ export interface Entry extends Omit<OpenSession, "clients" | "waiting"> {
 const ID_FIELDS = ["id", "sub", "_id", "userId", "user_id", "uid"];
 const NAME_FIELDS = ["name", "username", "email"];
 
-/**
- * Returns a session's state for `--state` and `--json`. Scripts read these, so `stalled` also
- * covers a blocked session, even one that has ended.
- */
+/** Returns a session's state. One that has ended is `blocked` while it cannot be undone. */
 export function stateOf(manifest: Manifest): State {
-  if (storedStall(manifest) !== undefined) return "stalled";
+  const stall = storedStall(manifest);
+  if (stall !== undefined) return stall.step === undefined ? "blocked" : "stalled";
   return isOpen(manifest) ? "open" : "ended";
 }
 
@@ -83,6 +81,7 @@ export function entryOf(id: string, manifest: Manifest, protocol: string | undef
     clients: _,
     waiting,
     stalled,
+    blocked,
     running,
     ...rest
   } = toListEntry(id, { ...manifest, stall: storedStall(manifest) }, new Map());
@@ -98,6 +97,7 @@ export function entryOf(id: string, manifest: Manifest, protocol: string | undef
     users,
     waiting: mergeWaits(waiting.map((wait) => waitingOf(wait, manifest, users))),
     ...(stalled && { stalled: { ...stalled, cause: withoutPasswords(stalled.cause) } }),
+    ...(blocked && { blocked: { ...blocked, cause: withoutPasswords(blocked.cause) } }),
     ...(running && {
       running: running.map((each) =>
         each.cause === undefined ? each : { ...each, cause: withoutPasswords(each.cause) },

@@ -10,11 +10,8 @@ import { getOrMake } from "../../runtime/get-or-make.ts";
 import { entryOf, playersOf, stateOf } from "./entry.ts";
 import type { Entry, State } from "./entry.ts";
 
-/**
- * The states of a session, in the order of the listing. A session is stalled while it waits for a
- * retry after a failure.
- */
-export const STATES: readonly State[] = ["stalled", "open", "ended"];
+/** The states of a session, in the order of the listing. */
+export const STATES: readonly State[] = ["stalled", "blocked", "open", "ended"];
 
 export interface Filter {
   readonly state?: State;
@@ -116,8 +113,8 @@ async function* matching(
 }
 
 /**
- * Returns a session's sort rank, lowest first: ended sessions by most recent end, and open or
- * stalled ones by earliest start.
+ * Returns a session's sort rank, lowest first: ended sessions by most recent end, and all
+ * others by earliest start.
  */
 function rankOf(manifest: Manifest): number {
   // `order` is the creation time in microseconds. Version 0.2 stored only `since`, in seconds.

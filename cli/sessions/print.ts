@@ -12,25 +12,18 @@ const STALL_ADVICE =
 export function tableOf({ sessions, counts }: Listing, now: number): readonly string[] {
   if (sessions.length === 0) return ["No sessions found."];
   const rows = sessions.map((entry) => [
-    isBlocked(entry) ? "blocked" : entry.state,
+    entry.state,
     shortened(entry.protocol ?? "?", MAX_CELL),
     idText(entry),
     ageText(entry.since, now),
     abbreviatedList([...new Set(entry.users.flatMap((user) => userText(user) ?? []))]) || "-",
     statusOf(entry, now).join("; "),
   ]);
-  const totals = Object.entries(counts).map(
-    ([state, count]) => `${count} ${state === "stalled" ? "stalled or blocked" : state}`,
-  );
+  const totals = Object.entries(counts).map(([state, count]) => `${count} ${state}`);
   const hidden = Object.values(counts).reduce((sum, count) => sum + count, -sessions.length);
   const more = hidden > 0 ? ` ${hidden} not shown: raise --limit, or filter.` : "";
-  const advice = sessions.some(({ state }) => state === "stalled") ? [STALL_ADVICE] : [];
+  const advice = sessions.some(({ stalled, blocked }) => stalled ?? blocked) ? [STALL_ADVICE] : [];
   return [...aligned([COLUMNS, ...rows]), ...advice, `${totals.join(", ")}.${more}`];
-}
-
-/** Returns true if the server cannot run the session. A stalled one has a failed step instead. */
-function isBlocked({ stalled }: Entry): boolean {
-  return stalled !== undefined && stalled.step === undefined;
 }
 
 /**

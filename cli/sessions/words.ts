@@ -11,14 +11,15 @@ const MAX_NAME_LENGTH = 40;
 
 /** Returns one clause for each thing that the session is doing or waiting for. */
 export function statusOf(entry: Entry, now: number): readonly string[] {
-  const { state, stalled, waiting, running = [], endedAt } = entry;
+  const { state, stalled, blocked, waiting, running = [], endedAt } = entry;
   const retry = (at: Date | undefined): string =>
     at === undefined ? "" : ` (next attempt ${dueText(at, now)})`;
   if (state === "ended") return [endText(entry, now)];
   // A session that has ended can still be blocked. If an action has `retryAt`, its `attempt` is the
   // number of the attempt to come.
   const clauses = [
-    ...(stalled === undefined ? [] : [stallText(stalled) + retry(stalled.retryAt)]),
+    ...(stalled === undefined ? [] : [stallText(stalled)]),
+    ...(blocked === undefined ? [] : [`cannot run: ${blocked.cause}${retry(blocked.retryAt)}`]),
     ...(endedAt === undefined ? [] : [endText(entry, now)]),
     ...running.map(({ step, attempt, retryAt, cause }) =>
       retryAt === undefined
@@ -50,9 +51,7 @@ export function abbreviatedList(names: readonly string[]): string {
   return names.slice(0, MAX_LISTED_NAMES).join(", ") + (more > 0 ? ` and ${more} more` : "");
 }
 
-/** Describes the failure after which a session is stalled or blocked. */
 function stallText({ step, attempts, cause }: NonNullable<Entry["stalled"]>): string {
-  if (step === undefined) return `cannot run: ${cause}`;
   return `${step} failed after ${attempts} ${attempts === 1 ? "attempt" : "attempts"}: ${cause}`;
 }
 

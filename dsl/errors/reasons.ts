@@ -41,6 +41,7 @@ export const REASONS = [
   "Unverified",
   "Unreadable",
   "Stalled",
+  "Blocked",
   "UnknownSession",
   "TooLate",
   "AfterCommit",

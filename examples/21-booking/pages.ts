@@ -119,13 +119,13 @@ const STATES: Readonly<Record<string, string>> = {
   Refund: "In review",
 };
 
-function stateOf({ result, error, stalled, waiting }: Session): string {
+function stateOf({ result, error, stalled, blocked, waiting }: Session): string {
   if (result) return "Settled";
   if (error?.reason === "AbortStep") return error.detail === "declined" ? "Declined" : "Cancelled";
   if (error) return error.code === "Timeout" ? "Expired" : "Failed";
   const [, state = "Processing"] =
     Object.entries(STATES).find(([step]) => waiting.some((wait) => wait.step === step)) ?? [];
-  return stalled ? "Delayed" : state;
+  return (stalled ?? blocked) ? "Delayed" : state;
 }
 
 /** The form for each step: its button's caption, and the name and caption of its field. */

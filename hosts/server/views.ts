@@ -112,7 +112,8 @@ export function toListEntry(
   });
   return {
     id: manifest.start?.id ?? id,
-    ...present({ session, room: room?.name, stalled: stall && toStallSummary(stall) }),
+    ...present({ session, room: room?.name }),
+    ...(stall && stalledOrBlocked(stall)),
     ...(running.length > 0 && {
       running: running.map(({ step, attempt, retryAt, cause }) => ({
         step,
@@ -253,8 +254,11 @@ function paramsIn([first]: readonly SignedEvent[]): unknown {
   return record?.kind === "opened" ? record.session.params : undefined;
 }
 
-function toStallSummary({ step, cause, attempts, retryAt }: Stall): OpenSession["stalled"] {
-  return { ...present({ step }), cause, attempts, ...retryAtField(retryAt) };
+function stalledOrBlocked(stall: Stall): Pick<OpenSession, "stalled" | "blocked"> {
+  const { step, cause, attempts, retryAt } = stall;
+  return step === undefined
+    ? { blocked: { cause, attempts, ...retryAtField(retryAt) } }
+    : { stalled: { step, cause, attempts } };
 }
 
 function retryAtField(retryAt: number | undefined): { readonly retryAt?: Date } {

@@ -83,7 +83,7 @@ it("lists and filters the sessions of all services while they run", async () => 
     "open expense taxi T Mia waits for Mia as manager to answer Approve (due in T)",
     "open expense hotel T Mia waits for provider to answer Settled (due in T)",
     "open review taxi T ann, ben, cy and 1 more waits for ann, ben, cy and 1 more as reviewer to answer Vote (due in T)",
-    "0 stalled or blocked, 3 open, 2 ended.",
+    "0 stalled, 0 blocked, 3 open, 2 ended.",
     "ended expense lunch T max aborted T ago: Cancelled",
     "ended expense train T Mia completed T ago",
   ]);
@@ -95,10 +95,10 @@ it("lists and filters the sessions of all services while they run", async () => 
   ]);
   expect(await filtered("--protocol review")).toEqual([
     lines[2],
-    "0 stalled or blocked, 1 open, 0 ended.",
+    "0 stalled, 0 blocked, 1 open, 0 ended.",
   ]);
   for (const user of ["u7", "Mia"])
-    expect(await filtered(`--user ${user}`)).toContain("0 stalled or blocked, 2 open, 1 ended.");
+    expect(await filtered(`--user ${user}`)).toContain("0 stalled, 0 blocked, 2 open, 1 ended.");
   expect(await sessions(store, "taxi")).toMatchObject({
     code: 2,
     text: expect.stringMatching(/^several sessions/),
@@ -126,13 +126,13 @@ it("shows why a session is blocked", async () => {
   const { service } = await office(store, { failure });
   await service.answer("taxi", "Approve", { note: "" }, { user: mia });
   await expect
-    .poll(async () => (await sessions(store, "--state", "stalled")).lines[0], patiently)
+    .poll(async () => (await sessions(store, "--state", "blocked")).lines[0], patiently)
     .toBe(
       "blocked expense taxi T Mia cannot run: the actions function threw: no postgres://app:…@db/app?password=… (next attempt due in T)",
     );
-  expect(JSON.parse((await sessions(store, "--state", "stalled", "--json")).text)).toMatchObject({
-    sessions: [{ state: "stalled" }],
-    counts: { stalled: 1 },
+  expect(JSON.parse((await sessions(store, "--state", "blocked", "--json")).text)).toMatchObject({
+    sessions: [{ state: "blocked" }],
+    counts: { blocked: 1 },
   });
 });
 
@@ -198,7 +198,7 @@ it.each([
   cpSync(store, copy, { recursive: true, filter: (path) => !path.endsWith(".lock") });
   for (const end of absent) rmSync(join(copy, `sessions.db-${end}`), { force: true });
   const before = filesOf(copy);
-  expect((await sessions(copy)).lines).toContain("0 stalled or blocked, 1 open, 0 ended.");
+  expect((await sessions(copy)).lines).toContain("0 stalled, 0 blocked, 1 open, 0 ended.");
   expect(filesOf(copy)).toEqual(before);
 });
 

@@ -49,7 +49,7 @@ export async function entryForUser(
     { ...manifest, start: start && { ...start, users } },
     () => storedEvents(sessions, row.id),
   );
-  const { id, session, room, since, clients, waiting, running, stalled } = entry;
+  const { id, session, room, since, clients, waiting, running } = entry;
   const { endedAt, error } = details;
   return {
     id,
@@ -75,9 +75,9 @@ export async function entryForUser(
         attempt,
         ...present({ retryAt }),
       })),
-      stalled: stalled && stallForUser(stalled, known),
       error: error && errorForUser(error, manifest, known),
     }),
+    ...delayForUser(entry, known),
   };
 }
 
@@ -93,14 +93,22 @@ function withKnownSteps(manifest: Manifest, known: UserKnowledge): Manifest {
   };
 }
 
-/** Replaces a stall's cause, which can quote the application's error or name any step. */
-function stallForUser(
-  { step, attempts, retryAt }: NonNullable<OpenSession["stalled"]>,
+/**
+ * Replaces the cause of a stalled or blocked session, which can quote the application's error or
+ * name any step. A stall at a step that the user does not know looks like a blocked session.
+ */
+function delayForUser(
+  { stalled, blocked }: OpenSession,
   known: UserKnowledge,
-): OpenSession["stalled"] {
-  return step !== undefined && known.hasAction(step)
-    ? { step, cause: "the step has failed", attempts }
-    : { cause: "the server cannot run the session for now", attempts, ...present({ retryAt }) };
+): Pick<OpenSession, "stalled" | "blocked"> {
+  if (stalled !== undefined && known.hasAction(stalled.step)) {
+    const { step, attempts } = stalled;
+    return { stalled: { step, cause: "the step has failed", attempts } };
+  }
+  const attempts = (stalled ?? blocked)?.attempts;
+  if (attempts === undefined) return {};
+  const cause = "the server cannot run the session for now";
+  return { blocked: { cause, attempts, ...present({ retryAt: blocked?.retryAt }) } };
 }
 
 /**

@@ -97,7 +97,8 @@ function withSessionInMessage(failure: unknown, client: Client | undefined): unk
   if (!(failure instanceof ProtocolError))
     return new Error(withoutPasswords(`${session}: ${causeOf(failure)}`), { cause: failure });
   const cause = failure.cause === undefined ? undefined : thrownCause(failure);
-  const appendsCause = cause !== undefined && failure.reason !== "Stalled";
+  const quotesCause = failure.reason === "Stalled" || failure.reason === "Blocked";
+  const appendsCause = cause !== undefined && !quotesCause;
   const message = withoutPasswords(
     `${session}: ${failure.message}${appendsCause ? ` Cause: ${cause}` : ""}`,
   );

@@ -111,16 +111,21 @@ export interface OpenSession {
     readonly cause?: string;
   }[];
   /**
-   * Present if the session is stalled or blocked. With `step` it is stalled: that step has failed,
-   * and the session's time stands still. Without `step` it is blocked: the server cannot run it for
-   * now, and deadlines keep running. A blocked session may have ended, and have steps left to undo.
+   * Present if a step has failed, and the session waits for `retry` or `cancel`. Its time stands
+   * still meanwhile.
    */
   readonly stalled?: {
-    /**
-     * With `onFailure: "stall"`, the label of the failed step, or `"save"`. The session then waits
-     * for `retry` or `cancel`.
-     */
-    readonly step?: string;
+    /** The label of the failed step, or `"save"`. */
+    readonly step: string;
+    readonly cause: string;
+    /** The number of failed attempts. */
+    readonly attempts: number;
+  };
+  /**
+   * Present, in place of `stalled`, if the server cannot run the session for now. Deadlines keep
+   * running. A blocked session may have ended, and have steps left to undo.
+   */
+  readonly blocked?: {
     readonly cause: string;
     /**
      * The number of consecutive failed attempts. No attempt is made while the server lacks the
@@ -128,8 +133,8 @@ export interface OpenSession {
      */
     readonly attempts: number;
     /**
-     * The time of the next automatic attempt. Absent during an attempt, if `step` is set, and if
-     * the server lacks the session's version.
+     * The time of the next automatic attempt. Absent during an attempt, and if the server lacks the
+     * session's version.
      */
     readonly retryAt?: Date;
   };

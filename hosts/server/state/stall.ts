@@ -8,7 +8,7 @@
  * The operator sees more cases as a `Stall`, since they too need attention:
  * - A hang: a running attempt is stuck (`withHang`).
  * - A failed step: under `onFailure: "stall"`, it waits in `manifest.failures` for `service.retry`.
- *   This is the only case that the manual calls *stalled*. It calls all others blocked.
+ *   This is the only case that is listed as `stalled`. All others are listed as `blocked`.
  * - A failing `undo` or `onOrphan` for an answer that no prompt took (`failedReport`).
  * - A protocol version that this process does not serve. This is never stored (`stallOf`).
  *

@@ -160,7 +160,7 @@ function handleOverrun({ env, replay, label, use }: Rerun, attempt: number, hold
   hold.reportHang(cause);
   const error = new ProtocolError({
     code: "InvalidState",
-    reason: "Stalled",
+    reason: "Blocked",
     what: `session ${env.session.id} is blocked after attempt ${attempt}: ${cause}`,
     todo: "Correct the function, which is called again. If later steps need no state on device, write rerun: false in the choreography's header",
     where: placeOf(env, label),

@@ -79,7 +79,7 @@ export function stalledError({
 }: StallReport): ProtocolError {
   return new ProtocolError({
     code: "InvalidState",
-    reason: "Stalled",
+    reason: step === undefined ? "Blocked" : "Stalled",
     what: `session ${session} is ${step === undefined ? "blocked" : "stalled"} after attempt ${attempts}: ${why}`,
     todo,
     where: { protocol, ...present({ step }) },

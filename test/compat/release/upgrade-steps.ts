@@ -19,4 +19,5 @@ export interface UpgradeStep {
 export const upgradeSteps: readonly UpgradeStep[] = [
   { step: "Pass `retentionSeconds` to `startRelay`", removes: / retentionSeconds$/ },
   { step: "Pass `present` to a call of `Home`", removes: /^\.\/agent: \w+ present$/ },
+  { step: "Also handle `Blocked` and `blocked`", removes: / stalled\.retryAt$/ },
 ];

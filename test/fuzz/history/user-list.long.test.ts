@@ -23,7 +23,7 @@ it("a user's list has only what its roles know", { timeout: count * 40_000 }, as
       "Timeout",
       "ActionFailed",
       "stalled",
-      "stalled at a step",
+      "blocked",
     ]),
   );
   expect([...found.unfiltered], "without the filter").toEqual(

@@ -103,8 +103,9 @@ function castOf({ roles }: Global) {
   return { players, users };
 }
 
-function stateOf({ stalled, error, endedAt }: Partial<ListedSession> = {}): string {
-  if (stalled !== undefined) return stalled.step === undefined ? "stalled" : "stalled at a step";
+function stateOf({ stalled, blocked, error, endedAt }: Partial<ListedSession> = {}): string {
+  if (stalled !== undefined) return "stalled";
+  if (blocked !== undefined) return "blocked";
   return error?.reason ?? (endedAt === undefined ? "open" : "completed");
 }
 

@@ -96,10 +96,10 @@ describe.each(STORES)("a role that cannot resume on %s", (name, it) => {
       const [entry] = await service().list();
       expect(entry).toMatchObject({
         session,
-        stalled: { cause: expect.stringContaining(cause), attempts: cluster.errors.length },
+        blocked: { cause: expect.stringContaining(cause), attempts: cluster.errors.length },
       });
       expect(cluster.errors[0]).toMatchObject({
-        reason: "Stalled",
+        reason: "Blocked",
         what: expect.stringContaining(session),
         todo: expect.stringContaining(`service.retry("${entry?.id}")`),
       });
@@ -132,7 +132,7 @@ describe.each(STORES)("a role that cannot resume on %s", (name, it) => {
       else await order.run.close();
       if (who === "the service") await service().cancel(session);
       await cluster.pass(700);
-      expect(await service().list()).toMatchObject([{ session, stalled: {} }]);
+      expect(await service().list()).toMatchObject([{ session, blocked: {} }]);
       await deploy();
       await cluster.pass(610, () => cluster.outcomes.length > 0);
       expect([hold.undo.mock.calls.length, cluster.orphans, cluster.outcomes]).toEqual([
@@ -223,7 +223,7 @@ describe.each(STORES)("a role that cannot resume on %s", (name, it) => {
     await cluster.pass(10);
     expect([manager.value, cluster.errors]).toMatchObject([
       PAID,
-      [{ reason: "Stalled", cause: DOWN }],
+      [{ reason: "Blocked", cause: DOWN }],
     ]);
   });
 });
@@ -240,9 +240,9 @@ describe.each(STORES)("a session that has ended on %s", (name, it) => {
   it("is stalled while its undo fails, beyond the retention, and is tried by retry", async () => {
     const { cluster, session, hold, service } = await owing();
     const cause = `an undo has failed: ${DOWN.message}`;
-    expect(await service().list()).toMatchObject([{ session, stalled: { cause, attempts: 1 } }]);
+    expect(await service().list()).toMatchObject([{ session, blocked: { cause, attempts: 1 } }]);
     await cluster.pass(4000);
-    expect((await service().list())[0]?.stalled?.attempts).toBeGreaterThan(5);
+    expect((await service().list())[0]?.blocked?.attempts).toBeGreaterThan(5);
     hold.undo.mockReset();
     expect(await service().retry(session)).toBe(true);
     await cluster.pass();
@@ -261,9 +261,9 @@ describe.each(STORES)("a session that has ended on %s", (name, it) => {
     );
     order.run.cancel();
     await cluster.pass(40);
-    expect(await service().list()).toMatchObject([{ stalled: { attempts: 0 } }]);
+    expect(await service().list()).toMatchObject([{ blocked: { attempts: 0 } }]);
     await cluster.pass(100);
-    expect(await service().list()).toMatchObject([{ stalled: { attempts: 1 } }]);
+    expect(await service().list()).toMatchObject([{ blocked: { attempts: 1 } }]);
     expect(hold.undo).toHaveBeenCalledTimes(3);
     hold.undo.mockReset();
     await cluster.pass(100);
@@ -287,7 +287,7 @@ describe.each(STORES)("a session that has ended on %s", (name, it) => {
     expect(await service().cancel(session)).toBe(true);
     await cluster.pass(20);
     const cause = `onOrphan has failed: ${DOWN.message}`;
-    expect(await service().list()).toMatchObject([{ stalled: { cause } }]);
+    expect(await service().list()).toMatchObject([{ blocked: { cause } }]);
     onOrphan.mockReset().mockResolvedValue();
     await service().retry(session);
     await cluster.pass();
@@ -298,7 +298,7 @@ describe.each(STORES)("a session that has ended on %s", (name, it) => {
 
 describe.each(STORES)("a session that ends its process on %s", (name, it) => {
   it.each(["action", "actions", "save", "onReceipt", "undo"])(
-    "in %s is stalled, and finishes once that is corrected",
+    "in %s is blocked, and finishes once that is corrected",
     async (place) => {
       const callbacks = { save: vi.fn<() => unknown>(), onReceipt: vi.fn<() => unknown>() };
       const sale = await held(name, {}, { ...callbacks, lease: 2 });
@@ -315,10 +315,10 @@ describe.each(STORES)("a session that ends its process on %s", (name, it) => {
       else sale.think.resolve(TEA);
       expect(await sale.supervise(60)).toBe(3);
       expect(cluster.errors.at(-1)).toMatchObject({
-        reason: "Stalled",
+        reason: "Blocked",
         what: expect.stringContaining(session),
       });
-      expect(await service().list()).toMatchObject([{ stalled: { attempts: 3 } }]);
+      expect(await service().list()).toMatchObject([{ blocked: { attempts: 3 } }]);
       expect(await sale.supervise(200)).toBe(1);
       culprit?.mockReset();
       await service().retry(session);
@@ -333,7 +333,7 @@ describe.each(STORES)("a session that ends its process on %s", (name, it) => {
     charge.run.mockImplementation(crash);
     think.resolve(TEA);
     await supervise(80);
-    expect((await service().list())[0]?.stalled?.cause).toContain("in Paid");
+    expect((await service().list())[0]?.blocked?.cause).toContain("in Paid");
     await service().cancel(session);
     expect(await supervise(30)).toBe(0);
     expect(cluster.orphans).toMatchObject([{ step: "Paid", status: "unknown", resumes: false }]);
@@ -381,7 +381,7 @@ describe.each(STORES)("a deployment that lacks a version on %s", (name, it) => {
       await cluster.pass(20);
       expectFailure(visit, { code: "Outdated", todo: expect.stringContaining("to resume") });
       const [entry] = await service().list();
-      expect(entry?.stalled).toEqual({
+      expect(entry?.blocked).toEqual({
         cause: expect.stringContaining(protocol.digest),
         attempts: 0,
       });
@@ -404,7 +404,7 @@ describe.each(STORES)("a deployment that lacks a version on %s", (name, it) => {
       if (how === "cancels") order.run.cancel();
       else await cluster.pass(610).then(() => cluster.connect({ folder }, edited(protocol)));
       await cluster.pass(20);
-      expect([readdirSync(folder), await service().list()]).toMatchObject([[], [{ stalled: {} }]]);
+      expect([readdirSync(folder), await service().list()]).toMatchObject([[], [{ blocked: {} }]]);
       await deploy();
       await cluster.pass(10);
       expect([hold.undo.mock.calls.length, cluster.orphans, await service().list()]).toEqual([

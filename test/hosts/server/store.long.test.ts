@@ -523,7 +523,7 @@ describe.each(STORES)("a process that is killed on %s", (name, it) => {
     await cluster.pass(5);
     expect([undo.mock.calls, cluster.orphans]).toEqual([[], []]);
     expect(cluster.errors).toMatchObject([
-      ...Array.from({ length: stuck[0]?.stalled?.attempts ?? 1 }, () => ({})),
+      ...Array.from({ length: stuck[0]?.blocked?.attempts ?? 1 }, () => ({})),
       ...stuck.map(() => ({
         reason: "OutcomeUnknown",
         what: expect.stringContaining("has ended"),

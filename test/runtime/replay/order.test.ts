@@ -142,6 +142,6 @@ describe.each<[string, (lookUp: Lookup) => readonly ScriptNode[]]>([
     const { office } = await restarted();
     await office.cluster.pass(30);
     expect(await office.service.result("sale")).toEqual({ text: "tea" });
-    expect(office.cluster.errors).toMatchObject([{ reason: "Stalled" }]);
+    expect(office.cluster.errors).toMatchObject([{ reason: "Blocked" }]);
   });
 });

@@ -292,8 +292,8 @@ class Play {
     if (app.books.violations().some((text) => text.endsWith("refunded"))) {
       const [entry] = await stage.request((service) => service.list());
       assert.ok(
-        entry?.stalled?.cause.includes(BROKEN) === true,
-        "a refund is due, and no stall shows it",
+        entry?.blocked?.cause.includes(BROKEN) === true,
+        "a refund is due, and the session is not listed as blocked",
       );
       this.#states.add("refund fails");
       await this.#cannotForget();

@@ -171,6 +171,6 @@ export class ServedStage implements Stage {
 
 function isStall(error: unknown): boolean {
   return (
-    error instanceof ProtocolError && (error.reason === "Stalled" || error.code === "Outdated")
+    error instanceof ProtocolError && (error.reason === "Blocked" || error.code === "Outdated")
   );
 }

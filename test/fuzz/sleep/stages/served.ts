@@ -124,7 +124,7 @@ export class ServiceStage implements Stage {
     await this.#serve();
     for (const repeat of this.#requests) repeat();
     // The process may have died between storing a stall and reporting it.
-    for (const { stalled } of await this.service.list()) this.#alertOperator(stalled?.cause ?? "");
+    for (const { blocked } of await this.service.list()) this.#alertOperator(blocked?.cause ?? "");
     await this.pass(end - this.now(), until);
   }
 

@@ -11,9 +11,9 @@ export function retryOrReport(service: Pick<SessionService, "retry">, text: stri
   else service.retry(id).catch((failure: unknown) => report({ error: String(failure) }));
 }
 
-/** Call at the start. A process that is killed just after it has stalled a session has not stored its retry. */
+/** Call at the start. A process that is killed just after it has blocked a session has not stored its retry. */
 export async function retryStalled(service: Pick<SessionService, "list" | "retry">): Promise<void> {
-  for (const { id, stalled } of await service.list())
-    if (stalled?.retryAt !== undefined && stalled.attempts >= CRASH_LOOP_THRESHOLD)
+  for (const { id, blocked } of await service.list())
+    if (blocked?.retryAt !== undefined && blocked.attempts >= CRASH_LOOP_THRESHOLD)
       await service.retry(id);
 }

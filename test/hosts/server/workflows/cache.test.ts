@@ -547,7 +547,7 @@ describe("a cached session that wakes calls the actions function again", () => {
     });
     await answer("Approve");
     expect(await service.list()).toMatchObject([
-      { stalled: { cause: expect.stringContaining("no rates") } },
+      { blocked: { cause: expect.stringContaining("no rates") } },
     ]);
     expect(Payout).not.toHaveBeenCalled();
     raise();

@@ -78,7 +78,7 @@ describe.each(STORES)("a session on %s", (store, test) => {
     await office.service.start(taxi);
     await office.restart({ actions: () => Promise.reject(new Error("a bad deployment")) });
     await office.service.answer("taxi", "Approve", FINE, { user: mia });
-    expect(await office.service.list()).toMatchObject([{ stalled: { attempts: 1 } }]);
+    expect(await office.service.list()).toMatchObject([{ blocked: { attempts: 1 } }]);
     await office.restart({}, expense, 8 * DAY);
     await office.cluster.pass(5);
     expect(await office.steps()).toEqual(["Settled"]);
@@ -96,7 +96,7 @@ describe.each(STORES)("a wake-up on %s", (store, test) => {
     });
     await office.service.answer("taxi", "Approve", { note: "unused" }, { user: mia });
     await office.cluster.pass();
-    expect(await office.service.list()).toMatchObject([{ id: "taxi", stalled: { attempts: 1 } }]);
+    expect(await office.service.list()).toMatchObject([{ id: "taxi", blocked: { attempts: 1 } }]);
     expect(await office.service.retry("taxi")).toBe(true);
     await office.cluster.pass(15);
     expect([await office.service.list(), onOrphan.mock.calls.length]).toEqual([[], 2]);

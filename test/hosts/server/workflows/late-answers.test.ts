@@ -260,7 +260,7 @@ describe.each(["memory", "SQLite"] as const)("a payment on %s", (store) => {
     undo.mockImplementationOnce(down);
     await pay("a");
     const [entry] = await office.service.list();
-    expect(entry?.stalled?.cause).toMatch(/^undo has failed .*'Paid': the bank is down/);
+    expect(entry?.blocked?.cause).toMatch(/^undo has failed .*'Paid': the bank is down/);
     expect(cluster.errors.at(-1)).toMatchObject({
       reason: "Orphaned",
       what: expect.stringContaining('session "s" (key "a")'),
@@ -296,7 +296,7 @@ it("keeps a late payment past its session's retention while the actions cannot b
   expect(settled()).toEqual({ undone: ["a"], reported: [] });
 });
 
-it("counts a session as stalled in `aura sessions` while a late payment's undo fails", async () => {
+it("counts a session as blocked in `aura sessions` while a late payment's undo fails", async () => {
   const { undo, pay, cancel } = await shop("SQLite");
   await cancel();
   undo.mockImplementation(down);
@@ -304,7 +304,7 @@ it("counts a session as stalled in `aura sessions` while a late payment's undo f
   await pay("a");
   const states = encoding.mock.calls.map(([manifest]) => stateOf(manifest));
   encoding.mockRestore();
-  expect(states.at(-1)).toBe("stalled");
+  expect(states.at(-1)).toBe("blocked");
 });
 
 it("reports a further payment at once while another undo stalls the session", async () => {

@@ -59,7 +59,7 @@ test("has the reason for a cancellation, and nothing that an undo threw", async 
   await office.cluster.pass(60);
   const entry = await entryOf(office, "fay");
   expect(entry).toMatchObject({
-    stalled: {},
+    blocked: {},
     error: { reason: "Cancelled", detail: "a duplicate" },
   });
   expect(inspect(entry, { depth: 9 })).not.toContain("IBAN");
@@ -124,9 +124,9 @@ test.each(["stall", "abort"] as const)(
     const office = await officeOf("SQLite", audited, { actions, onFailure });
     await office.service.start({ id: "s", users: { buyer: "ann", risk: "rita" } });
     const entry = await entryOf(office, "ann");
-    expect(entry?.stalled ?? entry?.error).toBeDefined();
-    expect(inspect([entry?.stalled, entry?.running, entry?.error], { depth: 9 })).not.toMatch(
-      /Review/,
-    );
+    expect(entry?.blocked ?? entry?.error).toBeDefined();
+    expect(
+      inspect([entry?.stalled, entry?.blocked, entry?.running, entry?.error], { depth: 9 }),
+    ).not.toMatch(/Review/);
   },
 );
