@@ -107,7 +107,7 @@ export class SymbolicScripts {
           : { ...wait, atLeast: symbolicAmount(wait.atLeast) };
       }
       case "Compute": {
-        const { undo, retry: _, ...compute } = node;
+        const { schema: _schema, undo, retry: _, ...compute } = node;
         return { ...compute, ...(undo && { undo: notRun }), action: notRun };
       }
       case "WaitEpochs":

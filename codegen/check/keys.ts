@@ -22,7 +22,7 @@ interface WrongRead extends Pick<SourceProblem, "code" | "what" | "todo"> {
 }
 
 /** The options that hold code, but not a function of a context. */
-const withoutContext: ReadonlySet<string> = new Set(["event", "choreography", "retry"]);
+const withoutContext: ReadonlySet<string> = new Set(["event", "schema", "choreography", "retry"]);
 
 /** The options whose function is a role's own action, unless the step is at `everyone`. */
 const actionOptions: ReadonlySet<string> = new Set([

@@ -1,6 +1,6 @@
 /**
  * Rejects a `schema` option that is evidently not a schema, and a `result` option that is evidently
- * not a `type<T>()`.
+ * neither a schema nor a `type<T>()`.
  */
 import { ts } from "ts-morph";
 import type { Expression } from "ts-morph";
@@ -22,12 +22,15 @@ export function requireSchema(option: Expression): void {
   throw refuse(option, "the option 'schema' is a plain value, not a schema", todo, "AURA1020");
 }
 
-export function requireResultType(option: Expression): void {
+/** Returns true if a `result` option is a schema, and false if it is a `type<T>()`. */
+export function isResultSchema(option: Expression): boolean {
   const value = constantValue(option);
-  const isCall = ts.isCallExpression(value) && value.typeArguments === undefined;
-  if (isTypeMarker(value) || !(isCall || isLiteral(value))) return;
-  const what = "the option 'result' takes a type, not a schema or a value";
-  const todo = 'Write it as in result: type<number>(), with type from "aura-choreography/dsl"';
+  // A call that takes only types, such as a wrapper of `type`, has nothing to check with.
+  const takesOnlyTypes =
+    ts.isCallExpression(value) && value.typeArguments !== undefined && value.arguments.length === 0;
+  if (!isLiteral(value)) return !takesOnlyTypes && !isTypeMarker(value);
+  const what = "the option 'result' is a plain value, not a schema or a type";
+  const todo = "Write a schema, as in result: z.boolean(), or result: type<number>()";
   throw refuse(option, what, todo, "AURA1020");
 }
 

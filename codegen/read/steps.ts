@@ -27,7 +27,7 @@ import {
 import { passedActionCode, stepEvent } from "./contract.ts";
 import type { Defaults } from "./contract.ts";
 import { headerDefaults } from "./header.ts";
-import { requireResultType } from "./mistaken-values.ts";
+import { isResultSchema } from "./mistaken-values.ts";
 import type { Language } from "./modules.ts";
 import { readRetry } from "./retry.ts";
 import { placeOfNode, refuse } from "./source.ts";
@@ -179,7 +179,7 @@ function readArbiter(
 
 function readLocal(call: CallExpression, context: ReadContext): GlobalStep<SourceCode> {
   const options = stepOptions(call);
-  if (options.has("result")) requireResultType(options.value("result"));
+  const hasSchema = options.has("result") && isResultSchema(options.value("result"));
   const combines = options.has("combines") ? options.text("combines") : undefined;
   const at = readRoleOrEveryone(options, "at", context);
   const action = readFunction(call, options, "action", at, context);
@@ -187,7 +187,16 @@ function readLocal(call: CallExpression, context: ReadContext): GlobalStep<Sourc
   const once = readFlag(options, "once");
   if (options.has("undo") && at === everyone)
     throw refuse(options.key("undo"), sharedUndo.what, sharedUndo.todo, "AURA1020");
+  // A schema is outside the digest, so devices with different ones would compute different values.
+  if (hasSchema && at === everyone)
+    throw refuse(
+      options.key("result"),
+      "a step at everyone takes its type from its action",
+      "Leave result out",
+      "AURA1020",
+    );
   const more = {
+    ...(hasSchema && { schema: options.code("result") }),
     ...present({ combines, unblinds, once }),
     ...readUndo(options),
     ...readRetry(options),

@@ -134,8 +134,8 @@ function outlineOf(
     const removed = Object.keys(original).filter((field) => functionFields.has(field));
     const placeholders = Object.fromEntries(removed.map((field) => [field, placeholder]));
     const node = { ...original, ...placeholders };
-    // `retry` only applies to an action, which an outline does not have.
-    Reflect.deleteProperty(node, "retry");
+    // These only apply to an action, which an outline does not have.
+    for (const field of ["retry", "schema"]) Reflect.deleteProperty(node, field);
     if (node.instruction === "Branch") return { ...node, branches: each(node.branches) };
     if (node.instruction === "Fork") return { ...node, blocks: each(node.blocks) };
     return node.instruction === "Loop" ? { ...node, steps: inner(node.steps) } : node;

@@ -413,6 +413,7 @@ export interface Chain<
     const Combines extends KnownTo<Facts, At> = never,
     const Unblinds extends boolean = false,
     const L = Rest["label"],
+    Input = unknown,
   >(
     label: "at" | "action" extends Given
       ? [At] extends [Everyone]
@@ -431,7 +432,8 @@ export interface Chain<
         Unblinds,
         T,
         LocalContext<H, Facts, Views, At, Combines, Unblinds>,
-        Rest["label"]
+        Rest["label"],
+        Input
       >,
   ): L extends Rest["step"]
     ? Chain<

@@ -129,7 +129,7 @@ export function choreography<
 
 /**
  * Declares a type without a schema, for `params`, `device`, a step's `result` or a loop's `last`: `params: type<Release>()`. Nothing is
- * validated at run time.
+ * validated at run time, so use it only for values that your own program makes.
  * @tier everyday
  */
 export function type<T>(): TypeWitness<T> {

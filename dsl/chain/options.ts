@@ -11,7 +11,7 @@
  */
 import type { Accept, Awaitable, Collected, View } from "../model/action.ts";
 import type { DeadlineFaultOr, Lacking } from "../check/required-options.ts";
-import type { AnyEvent, InputOf, PayloadOf } from "../model/event.ts";
+import type { AnyEvent, InputOf, PayloadOf, PayloadSchema } from "../model/event.ts";
 import type { AnyFacts, HeadType, OfPin, UnsharedIn } from "../model/global-type.ts";
 import type { UnknownOption, WrittenAs, ViewSentence } from "../model/hints.ts";
 import type { NoView } from "./facts.ts";
@@ -495,16 +495,27 @@ type Undo<Label, Answer, Context> = (
 type OnlyOfQuorum = "unblinds requires combines: name the collect in combines";
 
 /**
- * The options of `local`. `Result` is the type of the step's value, and `Context` that of its
- * action's argument.
+ * The options of `local`. `Result` is the type of the step's value, `Context` that of its action's
+ * argument, and `Input` the type that a `result` schema accepts.
  */
-export interface LocalOptions<At, Combines, Unblinds, Result, Context, Label = never> {
+export interface LocalOptions<
+  At,
+  Combines,
+  Unblinds,
+  Result,
+  Context,
+  Label = never,
+  Input = unknown,
+> {
   /** The role or family that runs the action, or `everyone`. */
   readonly at?: At;
   /** Computes the step's value from the values known at `at`. A role can pass it in `actions` instead. */
   readonly action?: (context: Context) => Awaitable<Result>;
-  /** The type of the step's value, as `type<T>()`, if the role passes the action in `actions`. */
-  readonly result?: WrittenAs<"type<T>()", Result>;
+  /**
+   * If the role passes the action in `actions`: a schema that checks the action's answer, or a `type<T>()`, which
+   * checks nothing. `ask` on a server needs a schema. Neither is part of the digest.
+   */
+  readonly result?: WrittenAs<"type<T>()", Result> | ResultSchema<At, Result, Input>;
   /** After a restart, the journalled answer is used and the function is not called again. */
   readonly once?: true;
   /** Calls the function again if it throws. */
@@ -526,6 +537,14 @@ export interface LocalOptions<At, Combines, Unblinds, Result, Context, Label = n
    */
   readonly unblinds?: [Combines] extends [never] ? OnlyOfQuorum : Unblinds;
 }
+
+/** An action returns the step's type, so its schema must accept values of that type. */
+type ResultSchema<At, Result, Input> = PayloadSchema<Result, Input> &
+  (At extends Everyone
+    ? "a step at everyone takes its type from its action: leave result out"
+    : [Result] extends [Input]
+      ? unknown
+      : "a result's schema must accept its own output: convert the value in the action");
 
 /** The options of `wait`, except `until`. */
 export interface WaitOptions<At, Span, By, Count> {

@@ -101,6 +101,8 @@ export interface Local<Code> {
    */
   readonly unblinds?: true;
   readonly action: Code;
+  /** Checks the action's answer, if the option `result` is a schema. */
+  readonly schema?: Code;
   /** Set if the action is not called again after a restart. */
   readonly once?: true;
   /** Compensates the step if the session fails. It implies `once`. */

@@ -97,6 +97,7 @@ interface ProjectedCompute<Code> {
   readonly instruction: "Compute";
   readonly label: string;
   readonly action: Code;
+  readonly schema?: Code;
   /** Set if the action is not called again after a restart. */
   readonly once?: true;
   readonly undo?: Code;

@@ -151,6 +151,8 @@ export interface ComputeNode<L extends string, Result, Context> {
   readonly instruction: "Compute";
   readonly label: L;
   readonly action: (context: Context) => Awaitable<Result>;
+  /** Checks the action's answer. Its output is the step's value. */
+  readonly schema?: PayloadSchema<unknown>;
   readonly undo?: (context: Context & Readonly<Record<L, Result>>) => unknown;
   /** Set if the action is not called again after a restart. */
   readonly once?: true;

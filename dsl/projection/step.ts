@@ -84,9 +84,9 @@ function instructionsFor<Code>(step: PlainStep<Code>, env: Env<Code>): Projected
       return [...(role === from ? [given] : []), ...(role === to ? [receive] : [])];
     }
     case "local": {
-      const { label, at, action, combines, unblinds } = step;
+      const { label, at, action, schema, combines, unblinds } = step;
       const compute = { instruction: "Compute", label, action, ...effectFields(step) } as const;
-      if (at !== everyone) return role === at ? [compute] : [];
+      if (at !== everyone) return role === at ? [{ ...compute, ...present({ schema }) }] : [];
       return [{ ...compute, ...agreedAt(step, env), ...present({ combines, unblinds }) }];
     }
     case "wait": {

@@ -7,7 +7,7 @@
  */
 import type { AnyAccept, Contribution } from "../../dsl/model/action.ts";
 import type { AnyAmount } from "../../dsl/model/amount.ts";
-import type { AnyEvent } from "../../dsl/model/event.ts";
+import type { AnyEvent, PayloadSchema } from "../../dsl/model/event.ts";
 import type { ProtocolError } from "../../dsl/errors/errors.ts";
 import type { RaceNode, Script, ScriptBody } from "../../dsl/projection/script.ts";
 import type { Retry } from "../../dsl/model/retry.ts";
@@ -226,6 +226,8 @@ export type Instruction =
       /** Set if the function's result is stored, so that it is not called again after a restart. */
       readonly once?: true;
       readonly retry?: Retry;
+      /** The `result` schema of a `local` step. */
+      readonly schema?: PayloadSchema<unknown>;
       /**
        * Set if the value is the payload of a commit point, a message after which earlier side
        * effects are never undone.

@@ -240,7 +240,8 @@ function compute(
     unblinds,
     once,
     retry,
-  }: Pick<ComputeNode, "given" | "combines" | "unblinds" | "once" | "retry">,
+    schema,
+  }: Pick<ComputeNode, "given" | "combines" | "unblinds" | "once" | "retry" | "schema">,
 ) {
   const kind = "Compute" as const;
   const { facts, turns } = state;
@@ -254,6 +255,7 @@ function compute(
       turns,
       ...(once && { once }),
       ...(retry && { retry }),
+      ...(schema && { schema }),
     };
   const quorum = combines === undefined ? {} : { [combines]: firstQuorum(combines, state) };
   return {

@@ -44,7 +44,7 @@ const inContract: readonly Edit[] = [
     '.broadcast("Quote"',
   ],
   ["by-for-at", 'at: "bank"', 'by: "bank"', "'by' is not an option of local: write at"],
-  ["schema-as-result", "type<string>()", "z.string()", 'WrittenAs<"type<T>()"'],
+  ["value-as-result", "type<string>()", '"string"', 'WrittenAs<"type<T>()"'],
   [
     "roles-as-list",
     "{ customer: one, shop: one, bank: one }",

@@ -100,6 +100,7 @@ function stepsIn(script: Script, prefix = ""): readonly FoundStep[] {
 
 function expectedAt(node: ScriptNode): Expected {
   if (node.instruction === "Branch") return { branches: Object.keys(node.branches) };
+  if (node.instruction === "Compute") return { schema: node.schema };
   if (!isEventWrite(node)) return {};
   return { writes: { event: node.event, isSealed: node.sealedTo !== undefined } };
 }

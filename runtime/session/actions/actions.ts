@@ -62,6 +62,7 @@ import { withActionDeadline } from "./action-deadline.ts";
 import { isAsk } from "./asking.ts";
 import type { PromptHost, PromptRequest } from "./asking.ts";
 import { Attempts, OVERDUE } from "./attempts.ts";
+import { parseResult } from "./check-answer.ts";
 import { recordAttempt, wasCutOff } from "./cut-off.ts";
 import { DeviceUse } from "./device-use.ts";
 import { isForEmptyMessage } from "./empty-message.ts";
@@ -355,7 +356,9 @@ export class Actions {
     }
     const answer = yield* this.#unlessSkipped(step, call, this.#callWithRetries(pending));
     if (answer === undefined) return undefined;
-    const value = isForEmptyMessage(action) ? {} : answer.value;
+    const value = isForEmptyMessage(action)
+      ? {}
+      : yield* parseResult(step.schema, answer.value, placeOf(this.#env, label));
     // The earlier answer was journalled only as a hash, so the action had to be called again.
     if (entry?.startsWith(OPAQUE) === true) warnOfRepeat(this.#env, step, "opaque");
     // An agreed value with `retry` or `commits` is journalled too, to spare a replay the call.
@@ -436,8 +439,9 @@ export class Actions {
     const { effects } = this.#env;
     if (isForEmptyMessage(action)) return;
     try {
+      const result = yield* parseResult(step.schema, value, placeOf(this.#env, label));
       if (writes !== undefined) yield* encodePayload({ ...writes, label }, value, this.#env);
-      else if (once === true) this.#requirePlain(label, snapshotOf(value));
+      else if (once === true) this.#requirePlain(label, snapshotOf(result));
     } catch (error) {
       attempts.stall(error);
       const row = effects.all.get(this.#journalKey(call));

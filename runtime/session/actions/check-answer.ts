@@ -5,10 +5,12 @@ import type { Awaitable } from "../../../dsl/model/action.ts";
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { AnswerIssue, ErrorPlace } from "../../../dsl/errors/errors.ts";
 import type { AnyEvent, PayloadSchema, SchemaIssue } from "../../../dsl/model/event.ts";
+import type { Script } from "../../../dsl/projection/script.ts";
 import { addressedStep } from "../../event/addressed.ts";
 import { isInTime } from "../../interpreter/dates.ts";
 import { nodeOf } from "../../interpreter/frames.ts";
 import { branchClosesAt, openBranches } from "../../interpreter/open-branches.ts";
+import { scriptFacts } from "../../interpreter/script-facts.ts";
 import { settled } from "../../task.ts";
 import type { Task } from "../../task.ts";
 import { parseTask } from "../../value/parse.ts";
@@ -24,7 +26,7 @@ import type { PromptRequest } from "./asking.ts";
 import { isEmptyEvent } from "./empty-message.ts";
 
 export interface ValidAnswer {
-  /** The answer exactly as the person gave it. */
+  /** The answer as the person gave it, or a `local` step's value. */
   readonly answer: unknown;
   /** The form that is journalled: a payload's wire form, or else the answer itself. */
   readonly stored: unknown;
@@ -33,9 +35,11 @@ export interface ValidAnswer {
 }
 
 /**
- * The kind of answer that a step takes: a payload, the name of a branch, or else any plain data.
+ * The kind of answer that a step takes: a payload, the name of a branch, or else plain data.
  */
 export interface Expected {
+  /** The `result` schema of a `local` step. */
+  readonly schema?: PayloadSchema<unknown> | undefined;
   readonly writes?: { readonly event: AnyEvent; readonly isSealed: boolean };
   readonly branches?: readonly string[];
   /**
@@ -47,7 +51,7 @@ export interface Expected {
 
 /**
  * The maximum length of a stored answer, in characters. Payload limits do not suffice: a schema may
- * drop most of a webhook's body, and a `local` step has no schema.
+ * drop most of a webhook's body, and a `local` step may have none.
  */
 const MAX_SNAPSHOT = 1024 * 1024;
 
@@ -107,7 +111,32 @@ export function* checkAnswer(request: PromptRequest, answer: unknown): Task<Vali
       answer,
       where,
     );
+  return plainAnswer(yield* parseResult(step.schema, answer, where), where);
+}
+
+function plainAnswer(answer: unknown, where: ErrorPlace): ValidAnswer {
   return { answer, stored: answer, value: restore(requireSnapshot(answer, where)) };
+}
+
+/**
+ * Returns the value of a `local` step for an answer of its action or its prompt.
+ * @throws ProtocolError `InvalidInput` with `issues`
+ */
+export function* parseResult(
+  schema: PayloadSchema<unknown> | undefined,
+  answer: unknown,
+  where: ErrorPlace,
+): Task<unknown> {
+  if (schema === undefined) return answer;
+  const parsed = yield* parseTask(schema, mutableCopy(answer));
+  if ("value" in parsed) return parsed.value;
+  throw invalidAnswerError(
+    where,
+    `invalid result: ${parsed.issue}`,
+    parsed.todo ?? "Answer with a value that matches the step's result schema",
+    yield* settled(issuesOf(schema, answer)),
+    parsed.cause,
+  );
 }
 
 /**
@@ -135,6 +164,10 @@ function* takeAccepted(
     step: { label, writes, to },
   } = request;
   const answer = restore(value);
+  // An accepted result stands, even if its step has been given a schema since. The exception is a
+  // label that several steps share, since an early answer may have passed another one's schema.
+  if (request.step.schema !== undefined && !hasSeveralSchemas(env.script, label))
+    return plainAnswer(answer, placeOf(env, label));
   const read = reading === undefined ? undefined : v.parse(readingShape, restore(reading));
   if (writes === undefined || read === undefined || !env.rules.comparesResults)
     return yield* checkAnswer(request, answer);
@@ -147,6 +180,13 @@ function* takeAccepted(
   );
   noteNormalized(label, answer, wire, env);
   return { answer, stored: wire, value: new EncodedPayload(wire) };
+}
+
+function hasSeveralSchemas(script: Script, label: string): boolean {
+  const schemas = scriptFacts(script).nodes.flatMap((node) =>
+    node.instruction === "Compute" && node.label === label ? [node.schema] : [],
+  );
+  return new Set(schemas).size > 1;
 }
 
 /** Validates an answer like `checkAnswer`, for a server that stores it until its role runs. */
@@ -164,7 +204,8 @@ export function* acceptAnswer(
       "Store it elsewhere, and answer with its name",
     );
   if (branches !== undefined) requireBranch(expected, answer, where);
-  if (writes === undefined) return { value: snapshot };
+  if (writes === undefined)
+    return { value: requireSnapshot(yield* parseResult(expected.schema, answer, where), where) };
   const payload = payloadOf(writes.event, answer, where);
   const wire = yield* withIssues(encodeAlone(writes, payload, where), writes.event, answer, where);
   const { schema } = writes.event;

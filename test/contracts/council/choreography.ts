@@ -9,7 +9,7 @@ export const council = choreography("council", {
   within: 20,
 })
   .send("Brief", { by: "chair", to: "member", schema: z.string(), sealed: true })
-  .local("Mind", { at: "member", result: type<boolean>() })
+  .local("Mind", { at: "member", result: z.boolean() })
   .collect("Vote", { by: "member", event: Voted, atLeast: "all" })
   .distribute("Remark", { by: "member", to: "chair", schema: z.string(), atLeast: "all" })
   .broadcast("Minutes", {

@@ -60,7 +60,7 @@ export const memo = choreography("memo", {
   within: "1d",
 })
   .broadcast("Memo", { by: "lead", schema: z.string() })
-  .local("Read", { at: "member", result: type<boolean>() })
+  .local("Read", { at: "member", result: z.boolean() })
   .returns("Memo");
 
 export const standup = choreography("standup", {

@@ -12,7 +12,7 @@ timed.send("Say", { by: "a", to: "b", payload: () => "hello" }); // mistake
 timed.send("Say", { by: "a", to: "b", schema: z.string(), payload: () => 1 }); // mistake
 timed.send("Say", { by: "a", to: "b", schema: type<string>() }); // mistake
 timed.local("Say", { at: "a" }); // mistake
-timed.local("Say", { at: "a", result: z.string() }); // mistake
+timed.local("Say", { at: "a", result: z.string().transform(Number) }); // mistake
 timed.local("Say", { at: everyone, result: type<string>() }); // mistake
 forked.choice(
   "Yes | No", // mistake

@@ -4,6 +4,7 @@
 import { passedAction } from "../../../../dsl/index.ts";
 import { Voted } from "../events.ts";
 import { stepEvents } from "./council.events.ts";
+import { z } from "zod";
 import type { ActionsOf, ChangeIn, ScriptOf, Unchanged } from "../../../../dsl/index.ts";
 import type { council } from "../choreography.ts";
 
@@ -28,7 +29,7 @@ export const member = {
       addressed: true,
     },
     // Mind: compute locally.
-    { instruction: "Compute", label: "Mind", action: passedAction },
+    { instruction: "Compute", label: "Mind", action: passedAction, schema: z.boolean() },
     // Vote: send to everyone.
     { instruction: "WriteToLedger", label: "Vote", event: Voted, payload: passedAction },
     // Vote: wait for all of member.

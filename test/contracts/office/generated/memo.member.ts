@@ -3,6 +3,7 @@
 
 import { passedAction } from "../../../../dsl/index.ts";
 import { stepEvents } from "./memo.events.ts";
+import { z } from "zod";
 import type { ActionsOf, ChangeIn, ScriptOf, Unchanged } from "../../../../dsl/index.ts";
 import type { memo } from "../choreography.ts";
 
@@ -25,7 +26,7 @@ export const member = {
       within: "1d",
     },
     // Read: compute locally.
-    { instruction: "Compute", label: "Read", action: passedAction },
+    { instruction: "Compute", label: "Read", action: passedAction, schema: z.boolean() },
     // The result is Memo.
     { instruction: "Return", label: "Memo" },
   ],
