@@ -29,7 +29,7 @@ export const riskRules = /* @__PURE__ */ Object.freeze({
     rule: "warning",
     title: "No step can time out between a commit point and a later side effect.",
     explanation:
-      'A timeout ends the session, also with onFailure: "stall". A payment before the commit ' +
+      "A timeout ends the session without a stall. A payment before the commit " +
       "point is then neither undone nor reported, and a later refund or payout never runs. Make " +
       "another role's step optional, or race it with a wait, and let the side effect check whether " +
       "that step's value is missing. Give the paying role's own steps no until. If nothing is owed after such a timeout, write // @allow AURA1432 in the " +

@@ -12,7 +12,6 @@ export function serveClaims(store: string, bank: Bank) {
   return serve(expense, {
     store,
     // A payout that keeps failing waits for `claims.retry(id)` or `claims.cancel(id)`.
-    onFailure: "stall",
     role: ["employee", "manager", "director", "finance", "provider"],
     user: type<string>(),
     actions: ({ users }) => ({

@@ -29,7 +29,6 @@ async function submit() {
   const devices = fleet("app");
   const { runs } = await devices.start(expense, {
     server: "app",
-    onFailure: "stall",
     params,
     participants: {
       employee: "app",

@@ -15,7 +15,6 @@ export function serveBookings(store: string, bank: Bank, time: TimeSource) {
     store,
     time,
     // A transfer that keeps failing waits for `bookings.retry(id)`.
-    onFailure: "stall",
     role: ["guest", "host", "platform", "provider", "agent"],
     user: type<string>(),
     actions: ({ users }) => ({

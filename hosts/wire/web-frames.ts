@@ -94,7 +94,7 @@ const frame = v.union([
     /** Sent by the server of a room: true once every party has ended its roles. */
     isOver: flag,
     /**
-     * Sent by a server with `onFailure: "stall"`, where a failed or overdue step *stalls* (waits
+     * Sent for a session in which a failed or overdue step *stalls* (waits
      * for an operator's retry) instead of aborting. It keeps the client from timing out because of
      * a stall. The value is the seconds since the last stall ended, or `"now"` during one. It is
      * also `"now"` while an action is running or due, since a hang is detected only at a deadline,
@@ -102,12 +102,12 @@ const frame = v.union([
      */
     stall: v.optional(v.union([v.literal("now"), have])),
     /**
-     * Sent by a server with `onFailure: "stall"`: true while a step is stalled, so that the
+     * True while a step is stalled, so that the
      * session's timeouts are paused.
      */
     isPaused: flag,
     /**
-     * Sent by a server with `onFailure: "stall"`: the recorded stall periods, by which the client
+     * The recorded stall periods, by which the client
      * extends its deadlines. Each has the step's first attempt, the start of the stall and the
      * period's end, in seconds before now, since the two clocks may differ. A stall that is still
      * going on is signalled by `isPaused`.

@@ -95,8 +95,9 @@ interface Ending<Result> extends Pick<Joining<unknown, Result>, "confirmWithin">
   /** Stores the result: on the `server`, or else on each device. A `server` without a role saves nothing. */
   readonly save?: (result: Result, device: string) => Awaitable<void>;
   /**
-   * The server's response to a failed action, as in `serve`. `"stall"` needs a `server`, whose run
-   * then has `stalled`, `retry` and `cancel`.
+   * The server's response to a failed action, as in `serve`. It needs a `server`, whose run has
+   * `stalled`, `retry` and `cancel`. By default, a session stalls after a commit point, or if the
+   * server plays every role. Pass `"stall"` for one that `service.start` begins for clients.
    */
   readonly onFailure?: "abort" | "stall" | undefined;
 }

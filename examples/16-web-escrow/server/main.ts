@@ -19,7 +19,6 @@ const service = serve(escrow, {
   role: "agent",
   actions: { agent },
   store: process.env.STORE ?? ".aura/sessions",
-  onFailure: "stall",
   // Anyone with a deal's link can take a free role. A real server checks a login against `role` and
   // `room`.
   authenticate: ({ credential, room }) => room !== undefined && credential,

@@ -282,8 +282,9 @@ interface ServerSettings<Params, Who, Result, User> {
   readonly store?: string | undefined;
   /**
    * The reaction when an action fails permanently or runs out of time, or when `save` throws.
-   * `"abort"`, the default, ends the session and undoes its steps. `"stall"` needs a `store`, and
-   * keeps the session until `retry` or `cancel`.
+   * `"abort"` ends the session and undoes its steps. `"stall"` needs a `store`, and keeps the
+   * session until `retry` or `cancel`. By default, a stored session stalls if `service.start` began
+   * it or it has passed a commit point, and any other aborts.
    */
   readonly onFailure?: "abort" | "stall" | undefined;
   /**

@@ -4,6 +4,7 @@
  * version. An `id` here is a session's row id in the store, to which `lookUp` translates the ids
  * that the application uses.
  */
+import { defaultFailureRule } from "../../../runtime/session/journal/stalls.ts";
 import { isError } from "../../../dsl/support/built-ins.ts";
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { toHex } from "../../../runtime/crypto/hash.ts";
@@ -230,6 +231,7 @@ export class ServedSessions {
     const since = time.epoch();
     // A server without roles writes no events, so its part is done from the start.
     const isDone = roles.length === 0;
+    const begunBy = own.start === undefined ? "client" : "server";
     const manifest = {
       digest,
       since,
@@ -238,6 +240,7 @@ export class ServedSessions {
       sealingKey,
       isDone,
       stepCounts: [],
+      defaultRule: this.store.isDurable ? defaultFailureRule(protocol.scripts, begunBy) : undefined,
       ...own,
     };
     const session = this.#add(record, manifest);

@@ -24,6 +24,7 @@ import { withSaveBegun, withSaveFailed } from "../state/progress.ts";
 import type { Client } from "../views.ts";
 import { ResumeFailure } from "./failures.ts";
 import { ForwardedActions } from "./forwarded-actions.ts";
+import { stallsOnFailure } from "../state/stall.ts";
 import type { RunScope } from "./run-scope.ts";
 
 /** The server party on whose behalf an application function is called. */
@@ -155,10 +156,10 @@ export class ApplicationCalls {
       cancelling.abort(new Cancellation(ending.reason, ending.why));
     if (cancelling.signal.aborted) throw this.#cancellation(caller);
     this.save = "running";
-    // With `onFailure: "stall"`, a failed `save` waits for `service.retry`, unless it threw
+    // Where steps stall, a failed `save` waits for `service.retry`, unless it threw
     // deliberately to end the session (`isRefusal`) or the server has stopped waiting for it.
     const shouldStall = (error: unknown): boolean =>
-      settings.onFailure === "stall" && !isRefusal(error) && !abandoned.aborted;
+      stallsOnFailure(replica.draft, settings.onFailure) && !isRefusal(error) && !abandoned.aborted;
     const onError = (error: unknown): void => void (shouldStall(error) || caller.onError(error));
     try {
       // Track the call itself, because it can outlast this method, which is all that the host

@@ -122,6 +122,9 @@ export class RoleRunner {
     const bookkeeper = (this.#bookkeeper = new SessionBookkeeper(scope));
     this.#shared = { ...sharedRun(lease.time), positionOf: this.#prompts.positions.of, bookkeeper };
     const { stalls } = this.#shared.timeline;
+    stalls.onFailure = context.settings.onFailure;
+    stalls.defaultRule = before.defaultRule ?? "abort";
+    stalls.onDefaultRule = (defaultRule) => replica.update((each) => ({ ...each, defaultRule }));
     stalls.retries = replica.manifest.retries ?? 0;
     stalls.periods = before.stallPeriods ?? [];
     stalls.onStall = ({ step }, thrown) => void this.thrownAt.set(step, thrown);
@@ -521,7 +524,7 @@ export class RoleRunner {
     return {
       rule,
       shared,
-      settings: { ...PRESETS.store, distrustsCutOff, onFailure: context.settings.onFailure },
+      settings: { ...PRESETS.store, distrustsCutOff },
       flush: () => this.#flush(),
       drive: callerContext.drive,
     };

@@ -249,7 +249,7 @@ export class SessionClients {
           ? undefined
           : { type: "roster", parties: partiesOf(manifest, publicKey), params: fromHex(params) },
       isDone,
-      stalls: stallStatusOf(manifest, this.#options.context.settings.onFailure === "stall"),
+      stalls: stallStatusOf(manifest, this.#options.context.settings.onFailure),
       dropped: manifest.dropped,
       isOver: isDone && room !== undefined && seats.every(hasFinished),
     };

@@ -11,7 +11,7 @@ import type { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { StepCount } from "../../../runtime/session/history/step-counts.ts";
 import type { UnusedAnswer } from "../../../runtime/session/undo/unused-answer.ts";
 import type { Silence } from "../../../runtime/session/role/duration.ts";
-import type { StepFailure } from "../../../runtime/session/journal/stalls.ts";
+import type { FailureRule, StepFailure } from "../../../runtime/session/journal/stalls.ts";
 import type { Attempt } from "../../../runtime/task.ts";
 import type { Outage } from "../../../runtime/wait/outages.ts";
 import type { StallPeriod } from "../../../runtime/wait/stall-periods.ts";
@@ -158,6 +158,11 @@ export interface Manifest {
    * whereas here they can, but their timers are paused.
    */
   readonly failures?: readonly StepFailure[] | undefined;
+  /**
+   * What a failed step does unless `onFailure` says otherwise. Absent without a store, and in a
+   * session that version 0.5 began, which both abort.
+   */
+  readonly defaultRule?: FailureRule | undefined;
   /** The number of times that `service.retry` has released failed steps. */
   readonly retries?: number | undefined;
   /**

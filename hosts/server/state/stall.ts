@@ -7,7 +7,7 @@
  *
  * The operator sees more cases as a `Stall`, since they too need attention:
  * - A hang: a running attempt is stuck (`withHang`).
- * - A failed step: under `onFailure: "stall"`, it waits in `manifest.failures` for `service.retry`.
+ * - A failed step: if `stallsOnFailure`, it waits in `manifest.failures` for `service.retry`.
  *   This is the only case that is listed as `stalled`. All others are listed as `blocked`.
  * - A failing `undo` or `onOrphan` for an answer that no prompt took (`failedReport`).
  * - A protocol version that this process does not serve. This is never stored (`stallOf`).
@@ -19,7 +19,7 @@ import {
   crashPause,
   stallPause,
 } from "../../../runtime/session/host/stall.ts";
-import type { StepFailure } from "../../../runtime/session/journal/stalls.ts";
+import type { OnFailure, StepFailure } from "../../../runtime/session/journal/stalls.ts";
 import { versionFor } from "../../../runtime/session/open/versions.ts";
 import type { AnyProtocol } from "../../../runtime/session/parties/requirements.ts";
 import { sameValue } from "../../../runtime/value/canonical.ts";
@@ -98,15 +98,24 @@ export interface StallStatus {
 }
 
 /**
- * Returns the stall status for clients. With `onFailure: "stall"`, it says `"now"` as a precaution
+ * Returns true if a step that fails now stalls the session.
+ * @param onFailure the option of `serve`
+ */
+export function stallsOnFailure(manifest: Manifest, onFailure: OnFailure | undefined): boolean {
+  return (onFailure ?? manifest.defaultRule) === "stall";
+}
+
+/**
+ * Returns the stall status for clients. If a failed step would stall, it says `"now"` as a precaution
  * whenever the server has work: an action is running, the roles are due (`wake` is 0), or they
  * cannot be resumed. A hanging action becomes a failed step only when a deadline passes, and the
  * client must not time out first.
- * @param stallsOnFailure true if the option `onFailure` is `"stall"`
  */
-export function stallStatusOf(manifest: Manifest, stallsOnFailure: boolean): StallStatus {
+export function stallStatusOf(manifest: Manifest, onFailure: OnFailure | undefined): StallStatus {
   const { failures, stall, wake, running = [], stallPeriods = [] } = manifest;
-  const mayStall = stallsOnFailure && (stall !== undefined || running.length > 0 || wake === 0);
+  const mayStall =
+    stallsOnFailure(manifest, onFailure) &&
+    (stall !== undefined || running.length > 0 || wake === 0);
   // A period is `[from, stalledAt, to]`, so index 2 is its end.
   const last = failures !== undefined || mayStall ? "now" : stallPeriods.at(-1)?.[2];
   return {

@@ -245,6 +245,7 @@ const manifest = v.object({
   failures: v.optional(
     v.array(v.object({ step: v.string(), attempts: v.number(), cause: v.string() })),
   ),
+  defaultRule: v.optional(v.picklist(["abort", "stall", "stallAfterCommit"])),
   retries: v.optional(v.number()),
   isPaused: mark,
   stallPeriods: v.optional(v.array(v.tuple([v.number(), v.number(), v.number()]))),

@@ -19,7 +19,7 @@ import { checkBeforeRepeat } from "../../wait/aborts.ts";
 import type { Watch } from "../../wait/watch.ts";
 import { nodesOf } from "../role/computed.ts";
 import { deadlineFor } from "../role/deadline.ts";
-import { mayStall, requiredOnServer } from "../role/overdue.ts";
+import { stallsNow, requiredOnServer } from "../role/overdue.ts";
 import type { RoleEnv } from "../role/role-env.ts";
 import { isAsk } from "./asking.ts";
 import { nextDate, nextWrites } from "./next-writes.ts";
@@ -56,7 +56,7 @@ export function withActionDeadline(
   // Only a single-device role stalls its own slow action. A quorum may not need a family's member,
   // so that is left to a role that waits for the member.
   const isSingleDeviceRole = typeof env.session.participants[env.script.role] === "string";
-  const canStall = isSingleDeviceRole && isRequiredOwnStep && !isAsk(step.action) && mayStall(env);
+  const canStall = isSingleDeviceRole && isRequiredOwnStep && !isAsk(step.action) && stallsNow(env);
   const within = isArbiter || canStall ? nextWithin(env, state) : undefined;
   if (within === undefined) return watch;
   const proposed = Math.max(nowOf(env.time) + within, env.minDeadline ?? 0);

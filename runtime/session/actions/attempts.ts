@@ -19,7 +19,7 @@ import { keepError, keptError } from "../journal/answers.ts";
 import { causeOf } from "../journal/cause.ts";
 import { tellError } from "../journal/orphan.ts";
 import type { Notices } from "../observe/notices.ts";
-import { mayStall } from "../role/overdue.ts";
+import { mayStall, stallsNow } from "../role/overdue.ts";
 import { placeOf } from "../role/role-env.ts";
 import type { RoleEnv } from "../role/role-env.ts";
 import { StepStall, hasStalled, isRefusal } from "./step-stall.ts";
@@ -61,7 +61,7 @@ export class Attempts {
   #state: RetryState = { failures: 0, retryAt: 0 };
   #error: unknown;
   readonly #since: number;
-  /** Set if a failure stalls the session instead of aborting it. */
+  /** Set if a failure may stall the session instead of aborting it. */
   readonly #stall: StepStall | undefined;
 
   /**
@@ -90,8 +90,10 @@ export class Attempts {
     stall?.watchDeadlines();
   }
 
+  /** True if a failure at this moment stalls the session. */
   get canStall(): boolean {
-    return this.#stall !== undefined;
+    const env = this.#env;
+    return this.#stall !== undefined && (stallsNow(env) || hasStalled(env, this.#call.key));
   }
 
   /** The running or next attempt, as it is shown to the operator. */

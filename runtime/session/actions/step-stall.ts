@@ -29,7 +29,7 @@ type Entry = v.InferOutput<typeof entryShape>;
 
 /**
  * Checks whether the call stalled in an earlier run. It then waits for its retry even if
- * `onFailure` has been removed since.
+ * `onFailure` has changed since.
  */
 export function hasStalled({ secret }: RoleEnv, key: string): boolean {
   return secret.journal.recovered(PREFIX + key) !== undefined;

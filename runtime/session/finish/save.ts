@@ -9,7 +9,7 @@ import type { Task } from "../../task.ts";
 import { abortWatch, checkBeforeRepeat } from "../../wait/aborts.ts";
 import { StepStall, isRefusal } from "../actions/step-stall.ts";
 import { causeOf, Reported } from "../journal/cause.ts";
-import { mayStall } from "../role/overdue.ts";
+import { stallsNow } from "../role/overdue.ts";
 import { placeOf } from "../role/role-env.ts";
 import type { RoleAbort } from "./abort.ts";
 import { isServer } from "./server-rule.ts";
@@ -35,7 +35,7 @@ export function* save(abort: RoleAbort, label: string, run: () => Awaitable<void
       const isPaused = error instanceof ProtocolError && error.reason === "Paused";
       if (!isServer(env) || isPaused) throw error;
       if (
-        !mayStall(env) ||
+        !stallsNow(env) ||
         isRefusal(error instanceof Reported ? error.cause : error) ||
         abort.failure !== undefined
       ) {

@@ -82,12 +82,6 @@ export interface HostSettings {
    * `undo`, because it may have caused the crash.
    */
   readonly distrustsCutOff?: boolean;
-  /**
-   * With `"stall"`, a failed action or `save` waits for an operator's retry instead of aborting the
-   * session. The host must then set `Hosting.shared`, and pass the retries to its timeline's
-   * `Stalls`.
-   */
-  readonly onFailure?: "abort" | "stall" | undefined;
 }
 
 export const PRESETS = {

@@ -1,15 +1,37 @@
 /**
- * Tracks the stalls of one session on a server with `onFailure: "stall"`. There, an action or
- * `save` that fails or runs out of time stalls: it waits for an operator's retry instead of failing
- * the session. During a stall, no timer of the session fires. Messages, answers and aborts still
+ * Tracks the stalls of one session on a server. If its `FailureRule` allows, an action or `save`
+ * that fails or runs out of time stalls: it waits for an operator's retry instead of failing the
+ * session. During a stall, no timer of the session fires. Messages, answers and aborts still
  * take effect.
  */
 import type { Script } from "../../../dsl/projection/script.ts";
+import { hasCommitPoint } from "../../monitor/local-types.ts";
 import { Notifier } from "../../time/notifier.ts";
 import { withStallPeriod } from "../../wait/stall-periods.ts";
 import type { StallPeriod } from "../../wait/stall-periods.ts";
 import { areRivals } from "./lost-blocks.ts";
 import type { BlockId } from "./lost-blocks.ts";
+
+/** The values of a server's option `onFailure`. */
+export type OnFailure = "abort" | "stall";
+
+/**
+ * What a failed step does to its session. `stallAfterCommit` aborts for now, and becomes `stall` at
+ * the first commit point.
+ */
+export type FailureRule = OnFailure | "stallAfterCommit";
+
+/**
+ * Returns the rule with which a stored session begins, unless `onFailure` overrides it. A client's
+ * session aborts while it can be undone whole, so that the client does not wait for an operator.
+ */
+export function defaultFailureRule(
+  scripts: Readonly<Record<string, Script>>,
+  begunBy: "server" | "client",
+): FailureRule {
+  if (begunBy === "server") return "stall";
+  return Object.values(scripts).some(hasCommitPoint) ? "stallAfterCommit" : "abort";
+}
 
 export interface StepFailure {
   /** The step's label, or `"save"`. */
@@ -55,6 +77,15 @@ export class Stalls {
    * stalled.
    */
   onStall: ((failure: StepFailure, thrown: unknown) => void) | undefined;
+  /** Set by the host: its option `onFailure`. */
+  onFailure: OnFailure | undefined;
+  /**
+   * The rule without that option. The host stores it, because a replay may not see a commit point
+   * in an earlier segment of a stream.
+   */
+  defaultRule: FailureRule = "abort";
+  /** Set by the host, and called when a commit point has changed `defaultRule`. */
+  onDefaultRule: ((rule: FailureRule) => void) | undefined;
   /** The stalls that have ended. The host stores them. */
   periods: readonly StallPeriod[] = [];
   readonly #states = new Map<Work, WorkState>();
@@ -73,6 +104,17 @@ export class Stalls {
     if (count <= this.#retries) return;
     this.#retries = count;
     this.#changes.notify();
+  }
+
+  get rule(): FailureRule {
+    return this.onFailure ?? this.defaultRule;
+  }
+
+  /** Called, perhaps again, once the ledger has a commit point of any role. */
+  noteCommitPoint(): void {
+    if (this.defaultRule !== "stallAfterCommit") return;
+    this.defaultRule = "stall";
+    this.onDefaultRule?.(this.defaultRule);
   }
 
   /** True if any call is stalled, or overdue and about to stall. */

@@ -1,5 +1,5 @@
 /**
- * With `onFailure: "stall"`, an `accept` that throws does not fail the session. The session stalls:
+ * Where steps stall, an `accept` that throws does not fail the session. The session stalls:
  * it waits for an operator's retry, which checks the message again.
  */
 import type { Awaitable, Verdict } from "../../../dsl/model/action.ts";
@@ -10,7 +10,7 @@ import type { SessionWait } from "../../wait/aborts.ts";
 import { isUserError, originalError, withAuthor } from "../actions/own-error.ts";
 import { StepStall, hasStalled, isRefusal } from "../actions/step-stall.ts";
 import { causeOf } from "../journal/cause.ts";
-import { mayStall } from "../role/overdue.ts";
+import { mayStall, stallsNow } from "../role/overdue.ts";
 import type { RoleEnv } from "../role/role-env.ts";
 
 interface Check {
@@ -44,7 +44,8 @@ export function* judgeOrStall(env: RoleEnv, { label, hash, judge, waitAt }: Chec
     } catch (error) {
       const { signals, aborts } = waitAt(label);
       const isOver = signals.some(({ aborted }) => aborted) || aborts().decided;
-      if (isOver || !isUserError(error) || isRefusal(error)) throw error;
+      const canStall = stallsNow(env) || hasStalled(env, key);
+      if (isOver || !canStall || !isUserError(error) || isRefusal(error)) throw error;
       const thrown = originalError(error);
       const cause = withAuthor(causeOf(thrown), error);
       stall.begin({ attempts: stall.attempts + 1, cause, since }, thrown);

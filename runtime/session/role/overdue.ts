@@ -1,6 +1,6 @@
 /**
- * Turns a timeout between two of a server's roles into a stall, on a server with
- * `onFailure: "stall"`. A stalled session is paused until an operator retries the failed action. If
+ * Turns a timeout between two of a server's roles into a stall, in a session that
+ * can stall. A stalled session is paused until an operator retries the failed action. If
  * role B waits for A's message and A's action hangs, B's timeout would fail the session. Instead,
  * B's wait gets a `stallAuthor` hook, which runs at its deadline: it finds A's running action and
  * marks it as overdue, so that the action stalls and B keeps waiting.
@@ -14,11 +14,19 @@ import { nodesOf } from "./computed.ts";
 import type { RoleEnv } from "./role-env.ts";
 
 /**
- * Checks whether a failure of this role stalls the session instead of aborting it. In an optional
- * call it does not, because the choreography handles the failure itself.
+ * Checks whether a failure of this role, at this moment, stalls the session instead of aborting it.
+ * Ask when the step fails, since another role or block can pass a commit point while it runs.
  */
-export function mayStall({ hosting, call }: RoleEnv): boolean {
-  if (hosting.settings.onFailure !== "stall") return false;
+export function stallsNow(env: RoleEnv): boolean {
+  return env.timeline.stalls.rule === "stall" && mayStall(env);
+}
+
+/**
+ * Checks whether a failure of this role can stall the session, now or after a commit point. In an
+ * optional call it cannot, because the choreography handles the failure itself.
+ */
+export function mayStall({ timeline, call }: RoleEnv): boolean {
+  if (timeline.stalls.rule === "abort") return false;
   if (call?.from === undefined) return true;
   const { env, label } = call.from;
   const callsWithEach = Object.values(env.scripts)
@@ -55,6 +63,7 @@ export function requiredOnServer(
   const awaited = awaitedOnServer(env, [from], since, labels);
   if (awaited === undefined || awaited.ignoresLateness || !mayStall(env)) return awaited;
   const stallAuthor = (): boolean => {
+    if (!stallsNow(env)) return false;
     const { stalls } = env.timeline;
     const overdueActions = stalls.all.filter((work) =>
       labels.some((label) => blocksStep(work, env, from, label)),

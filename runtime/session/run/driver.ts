@@ -487,9 +487,9 @@ function* runCallee(
   }
 }
 
-/** With `onFailure: "stall"`, reports that this role's own code has failed an optional call. A peer reports its own failure. */
+/** Where other failures stall, reports that this role's own code has failed an optional call. A peer reports its own failure. */
 function reportOwnFailure({ env }: Stages, error: ProtocolError): void {
-  if (env.hosting.settings.onFailure !== "stall" || isRefusal(error)) return;
+  if (env.timeline.stalls.rule !== "stall" || isRefusal(error)) return;
   const { code, cause, detail } = error;
   // A timeout between two attempts has the action's last error as its cause. A cancellation's cause
   // only repeats its reason.

@@ -254,9 +254,13 @@ export class Commits {
       !this.#config.points.some(({ label, device }) => device === author && label === labelOf(step))
     )
       return;
-    const [commit, record] = [step, clockStep("commit", step)].map(
+    const [commit, record, past] = [step, clockStep("commit", step), clockStep("past", step)].map(
       (each) => this.#owner.ledger.events({ session, step: each, iteration, authors: [author] })[0],
     );
+    // A commit point that follows no `once` step has no record. A `past` record shows an ordinary
+    // message with the same label.
+    if (commit !== undefined && past === undefined)
+      this.#effects.host.hosting.shared?.timeline.stalls.noteCommitPoint();
     if (commit !== undefined && record !== undefined)
       this.#pending.set(commit, { ...clockIn(record), ...this.#pending.get(commit) });
   }

@@ -1,7 +1,7 @@
 /**
  * One device's run of a session that a test started with `fleet.start`. The run survives the
- * device's restarts, like an application that joins again. On a server with `onFailure: "stall"`, a
- * failed step stalls the session: it waits for the test to retry or cancel it.
+ * device's restarts, like an application that joins again. On a server, a
+ * failed step can stall the session: it waits for the test to retry or cancel it.
  */
 import type { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { HistoryEntry } from "../../../dsl/application/history.ts";
@@ -20,7 +20,7 @@ import { isOverFor } from "../../session/undo/erase.ts";
 import type { Orphan } from "../../session/journal/orphan.ts";
 import { sharedRun } from "../../session/journal/shared-run.ts";
 import type { SharedRun } from "../../session/journal/shared-run.ts";
-import type { Stalls, StepFailure } from "../../session/journal/stalls.ts";
+import type { FailureRule, OnFailure, Stalls, StepFailure } from "../../session/journal/stalls.ts";
 import { firstTimer } from "../../session/observe/activity.ts";
 import { Progress } from "../../session/observe/progress.ts";
 import { Cancellation, cancelled } from "../../session/run/cancel.ts";
@@ -50,7 +50,7 @@ export interface FleetRun<
 > extends PromptingRun<Result, Asked, Known, Entry> {
   readonly orphans: readonly Orphan[];
   readonly errors: readonly ProtocolError[];
-  /** On a server with `onFailure: "stall"`, the step that waits for `retry` or `cancel`. */
+  /** On a server, the step that waits for `retry` or `cancel`. */
   readonly stalled: StepFailure | undefined;
   /**
    * Retries the stalled step, like `service.retry`. Resolves with false if the run is not stalled.
@@ -74,7 +74,9 @@ export interface DeviceRunOptions {
   /** Runs the roles' tasks, and lets virtual time wait for their real-time work. */
   readonly drive: typeof drive;
   readonly isOffline: (device: string) => boolean;
-  readonly onFailure: HostSettings["onFailure"];
+  readonly onFailure: OnFailure | undefined;
+  /** The rule for failed steps with which the session begins. Only a server has one that stalls. */
+  readonly defaultRule: FailureRule;
   /** Runs a call from the test once the simulation is idle, and waits until it is idle again. */
   readonly command: (work: () => boolean) => Promise<boolean>;
   /** Called when the test begins to await this run, which may let virtual time advance. */
@@ -110,11 +112,7 @@ export class DeviceRun {
    * The session's stalls (failed steps that wait for a retry) in the running process, or their
    * stored copy while the server is stopped.
    */
-  #stalls: Pick<Stalls, "failures" | "retries" | "periods"> = {
-    failures: [],
-    retries: 0,
-    periods: [],
-  };
+  #stalls: Pick<Stalls, "failures" | "retries" | "periods" | "defaultRule">;
   /**
    * True on a server while a step is stalled, including while the server is stopped or replaying.
    */
@@ -130,6 +128,7 @@ export class DeviceRun {
   constructor(device: SimulatedDevice, options: DeviceRunOptions) {
     this.device = device;
     this.#options = options;
+    this.#stalls = { failures: [], retries: 0, periods: [], defaultRule: options.defaultRule };
     const result = new Promise((resolve) => (this.#finish = resolve));
     result.finally(this.#progress.end).catch(() => undefined);
     const { followed } = this.#progress;
@@ -174,13 +173,13 @@ export class DeviceRun {
   get lastStall(): number {
     const stalls = this.#host?.hosting.shared?.timeline.stalls;
     const { failures, periods } = this.#stalls;
-    const isOngoing = failures.length > 0 || (stalls?.all.length ?? 0) > 0;
+    const isOngoing = failures.length > 0 || (stalls?.rule === "stall" && stalls.all.length > 0);
     return isOngoing ? this.device.time.epoch() : (periods.at(-1)?.[2] ?? -Infinity);
   }
 
   /** Starts or resumes the device's roles. Call it each time that the device starts. */
   open(): void {
-    const { begun, group, drive: driver, isOffline, onFailure } = this.#options;
+    const { begun, group, drive: driver, isOffline, onFailure, defaultRule } = this.#options;
     const { signal: off } = (this.#off = new AbortController());
     const { rule, settings } = hostingIn(this.device, begun);
     const host = new SessionHost(
@@ -194,8 +193,8 @@ export class DeviceRun {
       },
       {
         rule: rule.server === this.device.id ? { ...rule, isOffline } : rule,
-        settings: { ...settings, onFailure },
-        shared: onFailure === "stall" ? this.#stallingRun() : undefined,
+        settings,
+        shared: (onFailure ?? defaultRule) === "abort" ? undefined : this.#stallingRun(),
         drive: driver,
       },
       { drafts: group.draftsOf(this.device.id), renewKey },
@@ -225,8 +224,8 @@ export class DeviceRun {
       const due = activity === "idle" ? firstTimer(pauses) : this.device.time.epoch();
       this.#whileStopped = { outages: lateness.outages, due };
     }
-    const { failures, retries, periods } = this.#stalls;
-    this.#stalls = { failures, retries, periods };
+    const { failures, retries, periods, defaultRule } = this.#stalls;
+    this.#stalls = { failures, retries, periods, defaultRule };
     this.#off.abort();
   }
 
@@ -244,6 +243,8 @@ export class DeviceRun {
     const { id: session, protocol } = this.#options.begun.session;
     const shared = sharedRun(this.device.time);
     const { stalls } = shared.timeline;
+    stalls.onFailure = this.#options.onFailure;
+    stalls.defaultRule = this.#stalls.defaultRule;
     stalls.retries = this.#stalls.retries;
     stalls.periods = this.#stalls.periods;
     stalls.onStall = ({ step, attempts, cause: why }, cause) => {

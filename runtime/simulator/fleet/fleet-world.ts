@@ -22,6 +22,7 @@ import { virtualClock } from "../../time/virtual-clock.ts";
 import type { Backlog } from "../../wait/backlog.ts";
 import type { Trial } from "../trial.ts";
 import type { Dealer } from "../world/dealer.ts";
+import { defaultFailureRule } from "../../session/journal/stalls.ts";
 import { SimulatedGroup } from "../world/group.ts";
 import { patienceOf } from "../world/real-work.ts";
 import { Simulation } from "../world/simulation.ts";
@@ -141,6 +142,8 @@ export class FleetWorld {
         onStallChange: () => stallChanges.notify(),
         command: (work: () => boolean) => this.#time.command(work),
       };
+      // A session without clients can only be one of `service.start`.
+      const begunBy = devices.length === 1 ? "server" : "client";
       const serverRun = (): DeviceRun | undefined => runs.find((run) => run.device.id === server);
       const runs: readonly DeviceRun[] = devices.map((device) => {
         const { id } = device;
@@ -150,6 +153,7 @@ export class FleetWorld {
         return new DeviceRun(device, {
           ...common,
           onFailure: isClient ? undefined : options.onFailure,
+          defaultRule: id === server ? defaultFailureRule(protocol.scripts, begunBy) : "abort",
           backlog: isClient
             ? withStalls(this.#backlogOf(id, session.id), serverRun, stallChanges)
             : undefined,

@@ -106,6 +106,8 @@ export class Cluster {
       server,
       role: "shop",
       store: this.store,
+      // A test of the default passes `onFailure: undefined`.
+      onFailure: "abort",
       time: machine.time,
       authenticate: ({ credential = "ann" }) => ({ id: credential }),
       onError: (error) => void (machine.isDead || this.errors.push(error)),

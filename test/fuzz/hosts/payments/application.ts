@@ -44,7 +44,7 @@ export class Application {
     const actions = this.#actions(life);
     return {
       role: ["shop", "provider", ...(hasClient ? [] : ["guest"])],
-      ...(processes !== "memory" && { onFailure: "stall" }),
+      onFailure: undefined,
       actions: seed % 2 === 0 ? actions : () => actions,
       save: alive(life, () => {
         this.#failAt("save");

@@ -47,7 +47,9 @@ class FleetStage implements Stage {
       participants: participantsOf(story),
       actions: this.#app.actions(story.contract.roles, (self) => this.#process(self)),
       save: (result, device) => this.#process(device).save(result),
-      ...(this.#rule === "server" ? { server: SERVER } : { confirmWithin: CONFIRM_WITHIN }),
+      ...(this.#rule === "server"
+        ? { server: SERVER, onFailure: "abort" as const }
+        : { confirmWithin: CONFIRM_WITHIN }),
     });
     this.#runs = new Map(Object.entries(runs));
     // A run outlasts the processes of its device.
