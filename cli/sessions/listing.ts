@@ -4,7 +4,9 @@
  * stored state is its *manifest*.
  */
 import { ProtocolError } from "../../dsl/errors/errors.ts";
+import { NEVER } from "../../hosts/server/state/manifest.ts";
 import type { Manifest } from "../../hosts/server/state/manifest.ts";
+import { hasOrphans } from "../../hosts/server/state/orphans.ts";
 import type { ServiceReader } from "../../hosts/server/store/store-reader.ts";
 import { getOrMake } from "../../runtime/get-or-make.ts";
 import { entryOf, playersOf, stateOf } from "./entry.ts";
@@ -114,10 +116,11 @@ async function* matching(
 
 /**
  * Returns a session's sort rank, lowest first: ended sessions by most recent end, and all
- * others by earliest start.
+ * others by earliest start. Ended ones that keep orphans come first, so that no limit hides them.
  */
 function rankOf(manifest: Manifest): number {
   // `order` is the creation time in microseconds. Version 0.2 stored only `since`, in seconds.
   const { since, order = since * 1e6, overAt = since } = manifest;
-  return stateOf(manifest) === "ended" ? -overAt : order;
+  if (stateOf(manifest) !== "ended") return order;
+  return hasOrphans(manifest) ? -overAt - NEVER : -overAt;
 }

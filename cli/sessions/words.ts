@@ -14,7 +14,7 @@ export function statusOf(entry: Entry, now: number): readonly string[] {
   const { state, stalled, blocked, waiting, running = [], endedAt } = entry;
   const retry = (at: Date | undefined): string =>
     at === undefined ? "" : ` (next attempt ${dueText(at, now)})`;
-  if (state === "ended") return [endText(entry, now)];
+  if (state === "ended") return [endText(entry, now), ...orphanText(entry)];
   // A session that has ended can still be blocked. If an action has `retryAt`, its `attempt` is the
   // number of the attempt to come.
   const clauses = [
@@ -30,7 +30,13 @@ export function statusOf(entry: Entry, now: number): readonly string[] {
       (wait) => waitText(wait) + (wait.deadline ? ` (${dueText(wait.deadline, now)})` : ""),
     ),
   ];
-  return clauses.length === 0 ? ["waits for the server"] : clauses.map(printable);
+  const status = clauses.length === 0 ? ["waits for the server"] : clauses.map(printable);
+  return [...status, ...orphanText(entry)];
+}
+
+function orphanText({ orphans = [] }: Entry): readonly string[] {
+  const names = orphans.map(({ step, idempotencyKey }) => `${step} (key ${idempotencyKey})`);
+  return names.length === 0 ? [] : [printable(`keeps for onOrphan: ${abbreviatedList(names)}`)];
 }
 
 /** Formats the time between `then` and `now`, in either direction. */

@@ -68,7 +68,8 @@ interface ClientSettings<Who> {
   readonly handshakeTimeout?: number | Duration;
   /**
    * Called for each orphan: an action of this client whose side effect may have happened, but which
-   * no session result accounts for. By default, orphans of `once` steps are logged.
+   * no session result accounts for. Without it, a `folder` keeps the orphans of `once` steps for
+   * the next run of the protocol that has one, and `onError` gets the reason `Orphaned`.
    */
   readonly onOrphan?: (orphan: Orphan) => Awaitable<void>;
   /**

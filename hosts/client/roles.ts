@@ -154,6 +154,7 @@ export class ClientRoles {
       ledger: party.ledger,
       time: options.time,
       onError: options.onError,
+      keepOrphan: options.keepOrphan,
       off,
       backlog: {
         watch: (wake) => {

@@ -14,6 +14,7 @@ import { openedStep, readRecord } from "../../runtime/event/record.ts";
 import { isInTime } from "../../runtime/interpreter/dates.ts";
 import type { Ledger } from "../../runtime/ledger/ledger.ts";
 import { joinedParams, parsedParams, withParsedParams } from "../../runtime/origin/params.ts";
+import { summaryOf } from "../../runtime/session/journal/kept-orphan.ts";
 import { versionFor } from "../../runtime/session/open/versions.ts";
 import { loggable } from "../../runtime/value/loggable.ts";
 import { restore } from "../../runtime/value/snapshot.ts";
@@ -55,10 +56,12 @@ type Users = ReadonlyMap<string, unknown>;
  * by `service.start`) are parsed with `joinedParams`, which never refuses them.
  */
 export function clientOf(
-  { served, protocol, users: liveUsers }: SessionContext,
-  { session: id = "", seats, room, wasJoined, start }: Manifest,
+  context: SessionContext,
+  manifest: Manifest,
   ledger: Ledger,
 ): Client | undefined {
+  const { served, protocol } = context;
+  const { session: id = "", room, wasJoined, start } = manifest;
   const [record] = ledger.events({ session: id, step: openedStep }).map(readRecord);
   if (record?.kind !== "opened") return undefined;
   const { origin } = record;
@@ -76,6 +79,23 @@ export function clientOf(
   // defaults.
   const versions = protocol === undefined || digest === served.digest ? undefined : served.versions;
   const params = versions === undefined ? own : versions.paramsFor(own, record.session.params);
+  return withUsers({ params, session: id, participants }, manifest, context.users);
+}
+
+/**
+ * Builds the `client` argument for a session that never began. It has no participants, and its id
+ * in the store stands in for that on the ledger.
+ */
+export function unopenedClient({ served, id, users }: SessionContext, manifest: Manifest): Client {
+  const params = shownParams(served, manifest, storedParams(manifest));
+  return withUsers({ params, session: id, participants: {} }, manifest, users);
+}
+
+function withUsers(
+  fields: Pick<Client, "params" | "session" | "participants">,
+  { seats, room, start }: Manifest,
+  liveUsers: Users,
+): Client {
   const namedUsers = (start?.users ?? []).flatMap(({ role, isMember, party, user }) => {
     const name = isMember ? party : role;
     return name === undefined ? [] : [[name, restore(user)] as const];
@@ -86,7 +106,7 @@ export function clientOf(
   ];
   const all = (room ?? start) && Object.fromEntries(users);
   const groupFields = present({ id: start?.id, room: room?.name, users: all });
-  return loggable({ user: users[0]?.[1], params, session: id, participants, ...groupFields });
+  return loggable({ user: users[0]?.[1], ...fields, ...groupFields });
 }
 
 /**
@@ -122,6 +142,7 @@ export function toListEntry(
         ...retryAtField(retryAt),
       })),
     }),
+    ...present({ orphans: manifest.orphans?.map(summaryOf) }),
     since: dateOf(since),
     clients: seats.map((seat) => ({
       id: seat.id,
@@ -215,15 +236,9 @@ export async function detailsOf(
   manifest: Manifest,
   events: () => Promise<readonly SignedEvent[]>,
 ): Promise<SessionDetails<unknown, Participants, unknown, unknown>> {
-  const { start, room, digest, overAt, reports = [] } = manifest;
-  const hex = (start ?? room)?.params;
-  const sent = hex === undefined ? paramsIn(await events()) : fromWire(decodeParams(fromHex(hex)));
-  const version = sent === undefined ? undefined : versionFor(served, digest);
-  const own =
-    version === undefined ? sent : parsedParams(scriptHeaderOf(version), sent, joinedParams);
-  // The params of a session that began under an older protocol version get the current version's
-  // defaults.
-  const versions = version === undefined || version === served ? undefined : served.versions;
+  const { start, room, overAt, reports = [] } = manifest;
+  const hasParams = (start ?? room)?.params !== undefined;
+  const sent = hasParams ? storedParams(manifest) : paramsIn(await events());
   const namedUsers = start?.users ?? [];
   const users = [...new Map(namedUsers.map((each) => [each.role, each]))].map(
     ([role, { isMember }]) => {
@@ -232,7 +247,7 @@ export async function detailsOf(
     },
   );
   return {
-    params: versions === undefined ? own : versions.paramsFor(own, sent),
+    params: shownParams(served, manifest, sent),
     users: Object.fromEntries(users),
     ...(reports.length > 0 && {
       reports: reports.map(({ notice: _pending, at, ...report }) => ({
@@ -246,6 +261,25 @@ export async function detailsOf(
       ...present({ cause: failureCause(manifest) }),
     }),
   };
+}
+
+/** Returns the params, as sent, of a room or a session from `service.start`. */
+function storedParams({ start, room }: Manifest): unknown {
+  const hex = (start ?? room)?.params;
+  return hex === undefined ? undefined : fromWire(decodeParams(fromHex(hex)));
+}
+
+/** Parses sent params. Those of an older protocol version get the current version's defaults. */
+function shownParams(
+  served: ServiceContext["served"],
+  { digest }: Manifest,
+  sent: unknown,
+): unknown {
+  const version = sent === undefined ? undefined : versionFor(served, digest);
+  if (version === undefined) return sent;
+  const own = parsedParams(scriptHeaderOf(version), sent, joinedParams);
+  const versions = version === served ? undefined : served.versions;
+  return versions === undefined ? own : versions.paramsFor(own, sent);
 }
 
 /** Returns the params, as sent, from a session's opening event. */

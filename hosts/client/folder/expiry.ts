@@ -15,6 +15,9 @@ export const WAIT_DAYS = "wait days";
 /** The days that this record has for a session without a last deadline. */
 export const ENDLESS_DAYS = 1_000_000_000;
 
+/** The name of the record that holds a kept orphan, which never expires. */
+export const ORPHAN = "orphan";
+
 export const recordShape: v.GenericSchema<{ name: string; value: Uint8Array }> = v.object({
   name: v.string(),
   value: binary(),
@@ -31,6 +34,7 @@ export function isAbandoned(unusedMs: number, records: () => readonly Uint8Array
       .flatMap((record) => read(recordShape, record) ?? [])
       .map(({ name, value }) => [name, value]),
   );
+  if (values.has(ORPHAN)) return false;
   const stored = values.get(WAIT_DAYS);
   const days = stored && read(v.object({ days: v.number() }), stored)?.days;
   // Version 0.4 stored no deadline. Its session can have one only if a server has admitted it.

@@ -13,7 +13,7 @@ import { alreadyOpen, damaged } from "./log.ts";
 import type { SessionLog, Storage } from "./log.ts";
 
 const LOG = "log";
-const KEY = /^session-[0-9a-f]{32}(-\d+)?(\.[0-9a-f]{32})?$/;
+const KEY = /^(session-[0-9a-f]{32}(-\d+)?(\.[0-9a-f]{32})?|orphan(-[0-9a-f]{32}){2})$/;
 
 export const onDisk: Storage = {
   open: openDiskLog,

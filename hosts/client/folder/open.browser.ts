@@ -4,7 +4,12 @@ import { watchingAbsence } from "./absence.ts";
 import { inTab } from "./in-tab.ts";
 import { chooseStored } from "./choice.ts";
 import type { FolderOptions } from "./choice.ts";
+import type { Storage } from "./log.ts";
 import type { StoredSession } from "./session.ts";
+
+export function folderStorage(): Storage {
+  return inTab;
+}
 
 export async function openFolder(options: FolderOptions): Promise<StoredSession> {
   const choose = (): Promise<StoredSession> => chooseStored(inTab, options);

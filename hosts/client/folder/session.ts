@@ -313,7 +313,7 @@ export class StoredSession {
    */
   async decline(
     { device, version }: { readonly device: Omit<Device, "id">; readonly version: AnyProtocol },
-    { time, onOrphan, onError }: ClientOptions,
+    { time, onOrphan, keepOrphan, onError }: ClientOptions,
   ): Promise<readonly SignedEvent[]> {
     const { roster, welcome } = this;
     if (roster === undefined || welcome === undefined) return [];
@@ -328,7 +328,7 @@ export class StoredSession {
     const session = sessionOn(ledger, party.session?.id ?? "");
     if (session === undefined || script === undefined) return [];
     const host = new SessionHost(
-      { device: { ...device, id: welcome.client }, ledger, time, onOrphan, onError },
+      { device: { ...device, id: welcome.client }, ledger, time, onOrphan, keepOrphan, onError },
       { rule: { decider: "server", server: SERVER }, settings: PRESETS.folder },
     );
     // The roles cannot run again to undo their steps, so those steps go to `onOrphan`.

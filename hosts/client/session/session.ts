@@ -12,6 +12,7 @@ import type { RunConnection } from "../../../runtime/session/observe/progress.ts
 import { Notifier } from "../../../runtime/time/notifier.ts";
 import { waitUntil } from "../../../runtime/time/wait-until.ts";
 import { cancelled, noStore, paused } from "../errors.ts";
+import { FolderOrphans } from "../folder/orphans.ts";
 import type { ClientOptions } from "../options.ts";
 import {
   ABORT_SECONDS,
@@ -46,10 +47,15 @@ export class ClientSession {
   #seat: ClientSeat;
   /** Notified of the changes of each seat in turn. */
   readonly #changes = new Notifier();
+  /** Present if the client has a folder. */
+  readonly #orphans: FolderOrphans | undefined;
   #phase: "running" | "closing" | "over" = "running";
 
   constructor(protocol: AnyProtocol, options: ClientOptions) {
-    this.#seat = new ClientSeat(protocol, options);
+    const { folder } = options;
+    this.#orphans =
+      folder === undefined ? undefined : new FolderOrphans(folder, protocol.name, options);
+    this.#seat = new ClientSeat(protocol, { ...options, keepOrphan: this.#orphans?.keep });
     const update = (): void => options.progress.connect(connectionFlags(this.#seat));
     this.#changes.watch(update);
     options.progress.watch(update);
@@ -60,6 +66,7 @@ export class ClientSession {
    * discards its outcome, and starts again from the folder as a reloaded page would.
    */
   async run(): Promise<unknown> {
+    void this.#orphans?.handOver();
     for (;;) {
       const seat = this.#seat;
       const { protocol, options } = seat;
@@ -107,6 +114,7 @@ export class ClientSession {
       if (seat.stored !== undefined) {
         // The last writes may show that the seat is superseded, which pauses it.
         await seat.stored.written();
+        await this.#orphans?.written;
         await seat.stored.close(
           !seat.pausing.signal.aborted && !isStoredUnused,
           seat.roles?.host.settlement,

@@ -39,7 +39,9 @@ export interface ContactsContext {
   /** Reports reconnections to contacts' relays, after which messages may have been lost. */
   readonly watches: RelayWatches;
   readonly observe: Observer | undefined;
-  readonly onOrphan: (orphan: Orphan & FromContact) => Awaitable<void>;
+  readonly onOrphan: ((orphan: Orphan & FromContact) => Awaitable<void>) | undefined;
+  /** Stores an orphan that no `onOrphan` has taken. */
+  readonly keepOrphan: (orphan: Orphan, parties: FromContact) => Awaitable<void>;
   readonly onError: (error: unknown) => void;
 }
 

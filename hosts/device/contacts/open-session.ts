@@ -52,7 +52,7 @@ export class OpenSession {
   #wasJoined = false;
 
   constructor(context: ContactsContext, stored: StoredPartyLedger, onArchived: () => void) {
-    const { device, time, observe, keyHolder, onOrphan, onError } = context;
+    const { device, time, observe, keyHolder, onOrphan, keepOrphan, onError } = context;
     const { ledger, events } = stored.party;
     this.#context = context;
     this.stored = stored;
@@ -63,7 +63,8 @@ export class OpenSession {
       time,
       backlog: backlogOf(context, stored),
       keyHolder,
-      onOrphan: (orphan) => onOrphan(loggableOrphan(orphan, stored.parties)),
+      onOrphan: onOrphan && ((orphan) => onOrphan(loggableOrphan(orphan, stored.parties))),
+      keepOrphan: (orphan) => keepOrphan(orphan, stored.parties),
       onError,
       off: this.signal,
       ...present({ observe }),

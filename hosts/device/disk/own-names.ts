@@ -18,7 +18,7 @@ const HASH = "[0-9a-f]{64}";
  */
 const OWN_NAMES: readonly string[] = [
   "account|device|ledger-keys|key-shares|data-keys|data-keys-handed",
-  "voting-key|last-vote|abandoned-ends|missed-change|home-last-restore",
+  "voting-key|last-vote|abandoned-ends|missed-change|home-last-restore|kept-orphans",
   "mailbox|channel-notice|membership-position|recovery-set-position|superseded-sets",
   "former-relays|relay-switches|inboxes|recovery-joined|sponsor-admission|kit-seed|kit-position",
   `(sealing|returning|link-offer|admitted|compared|home-secret)-${HASH}`,

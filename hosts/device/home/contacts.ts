@@ -22,7 +22,6 @@ import type {
   Starting,
 } from "../../../runtime/index.ts";
 import type { Settlement } from "../../../runtime/session/host/settlement.ts";
-import { reportOrphan } from "../../../runtime/session/journal/orphan.ts";
 import { requireRoles } from "../../../runtime/session/open/arguments.ts";
 import { fieldOf, requireActions } from "../../../runtime/session/host/passed-actions.ts";
 import { Notifier } from "../../../runtime/time/notifier.ts";
@@ -113,7 +112,8 @@ export class Contacts {
       connections,
       watches: new RelayWatches({ connections, time, onError: options.onError }),
       observe: options.observe,
-      onOrphan: options.onOrphan ?? ((orphan) => void reportOrphan(orphan, options)),
+      onOrphan: options.onOrphan,
+      keepOrphan: open.orphans.keep,
       onError: options.onError,
     };
     this.#sessions = new Sessions({

@@ -174,12 +174,14 @@ export class Home {
       open.reporting(() => opened.#contacts.resume());
       await open.untilRestored();
       await resumeKitRecovery(open);
+      await open.orphans.load().catch(options.onError);
       await opened.#status.refresh().catch(() => undefined);
       throwIfCancelled(signal);
       if (folderLoss !== undefined) throw folderLoss;
       if (takeOverError !== undefined) throw takeOverError;
       onTakeOverRequest = () => void handOver(open, () => opened.close()).catch(options.onError);
       folderLock.setInUse(true);
+      open.orphans.handOver().catch(options.onError);
       return opened;
     } catch (thrown) {
       // Once the folder is lost, any other failure is a consequence of that.

@@ -11,7 +11,6 @@ import { UPGRADE_WAIT, releaseOf, requireRelease } from "../../../runtime/ledger
 import { endorsements } from "../../../runtime/membership/endorsement.ts";
 import { VotingMemory } from "../../../runtime/membership/voting-memory.ts";
 import { whenWritten } from "../../../runtime/platform/files.ts";
-import { reportOrphan } from "../../../runtime/session/journal/orphan.ts";
 import { offerNext } from "../../../runtime/session/sealing/one-time-keys.ts";
 import { drive } from "../../../runtime/task.ts";
 import { Notifier } from "../../../runtime/time/notifier.ts";
@@ -40,6 +39,7 @@ import { CatchUp } from "./catch-up.ts";
 import { downloadRelayClient } from "./downloads.ts";
 import { throwIfCancelled } from "./folder-mutex.ts";
 import type { HomeOptions } from "./options.ts";
+import { KeptOrphans } from "./orphans.ts";
 import { closeAll, openNetwork, openRelay, openStorage, unrecordedSwitch } from "./parts.ts";
 import type { Closers, DiskListener, Storage } from "./parts.ts";
 import { platformOf, relayAccess } from "./platform.ts";
@@ -107,6 +107,7 @@ export class OpenDevice {
   readonly activity: Notifier = new Notifier();
   /** Notifies of each ledger event, and each step of a session on this device. */
   readonly steps: Notifier = new Notifier();
+  readonly orphans: KeptOrphans = new KeptOrphans(this);
   readonly #closing = new AbortController();
   readonly #backlog: AccountBacklog;
   readonly #closers: Closers;
@@ -546,7 +547,10 @@ export class OpenDevice {
   #startAccount(): AccountDevice {
     const { options, device, ledger, storage } = this;
     const onError = (error: unknown): void => {
-      if (this.catchUp === undefined && !this.isClosed) options.onError(error);
+      // An action can answer after `close`, and its orphan must still be reported.
+      const isOrphan =
+        error instanceof ProtocolError && error.reason === "Orphaned" && "orphan" in error;
+      if (isOrphan || (this.catchUp === undefined && !this.isClosed)) options.onError(error);
       // `NotAdmitted` can mean that this device will not adopt a recovery. Document sync waits to
       // learn that, and no ledger event marks it, so notify the watchers.
       if (error instanceof ProtocolError && error.code === "NotAdmitted") this.notify();
@@ -556,8 +560,7 @@ export class OpenDevice {
       device,
       ledger,
       onError,
-      // Bypass the `onError` wrapper above, so that an orphan is reported even after `close`.
-      onOrphan: options.onOrphan ?? ((orphan) => void reportOrphan(orphan, options)),
+      keepOrphan: this.orphans.keep,
       observe: (notice) => {
         this.steps.notify();
         options.observe?.(notice);

@@ -25,7 +25,8 @@ export interface OpenHomeOptions extends HomeFolder {
   /**
    * Receives each action whose answer no session's result accounts for, so that you can undo or
    * record its side effect. That includes sessions that ended while the device was closed. Without
-   * it, `onError` gets the reason `Orphaned` for a `once` action.
+   * it, the device keeps the orphan of a `once` action until it is opened with one, and `onError`
+   * gets the reason `Orphaned`.
    */
   readonly onOrphan?: ((orphan: Orphan & FromContact) => Awaitable<void>) | undefined;
   /**

@@ -9,6 +9,7 @@ import { forksIn } from "./forks.ts";
 import type { AccountFork } from "./forks.ts";
 import type { OpenDevice } from "./lifecycle.ts";
 import type { LossStatus, Losses } from "./lost.ts";
+import type { OrphanStatus } from "./orphans.ts";
 import { pendingMembership } from "./left-behind.ts";
 import { liveMembers } from "../account/sharing.ts";
 
@@ -38,6 +39,8 @@ export interface HomeStatus extends AccountStatus {
   readonly losses: readonly LossStatus[];
   /** Conflicting membership votes, as after a copy of a device has changed the account. */
   readonly forks: readonly AccountFork[];
+  /** The orphans that the device keeps until it is opened with `onOrphan`. Absent if there are none. */
+  readonly orphans?: readonly OrphanStatus[];
   /** The condition that a restored device is waiting for. Present only while it is read-only. */
   readonly restoring?: RestoreNeed;
   /**
@@ -72,6 +75,7 @@ export function statusOf(open: OpenDevice, losses: Losses, status: AccountStatus
   const knowsLatestMembership =
     membership.length === 0 && losses.status().every(({ confirmed }) => !confirmed);
   const { standing } = open;
+  const orphans = open.orphans.status;
   const isSafe = knowsLatestMembership && !documents.isAtRisk;
   const more = [...losses.pending(), ...membership, ...documents.pending];
   return {
@@ -94,6 +98,7 @@ export function statusOf(open: OpenDevice, losses: Losses, status: AccountStatus
     relay: relay === undefined ? "none" : relay.client.isConnected() ? "connected" : "disconnected",
     losses: losses.status(),
     forks: forksIn(ledger),
+    ...(orphans.length > 0 && { orphans }),
     ...present({ restoring: catchUp?.need, restoreId: open.storage.lastRestore.id }),
   };
 }

@@ -12,6 +12,10 @@ const REFUSALS: Readonly<
     state: "is stalled or blocked",
     todo: "Correct the cause that service.list shows and call service.retry, or end it with service.cancel",
   },
+  orphans: {
+    state: "keeps orphans that no onOrphan has taken",
+    todo: "Pass onOrphan to serve, which then gets them, and call forget again. service.list shows them",
+  },
   client: {
     state: "waits for a client to fetch the outcome",
     todo: "Call forget again after that time",

@@ -66,7 +66,7 @@ export async function listPrompts(
   return row === undefined ? [] : promptsOf(row).slice(0, limit);
 }
 
-/** Lists the open, stalled and blocked sessions, oldest first. */
+/** Lists the sessions that are open, stalled or blocked, or keep orphans, oldest first. */
 export async function listActive(sessions: ServedSessions): Promise<readonly OpenSession[]> {
   const byPlace = new Map<string, OpenSession>();
   for await (const row of sessions.store.active())

@@ -62,7 +62,7 @@ export interface ServedSession<Params, User> extends ServedClient<Params, User> 
   readonly users?: Readonly<Record<string, User>>;
 }
 
-/** A session that is open, stalled or blocked, as `service.list()` shows it. @tier everyday */
+/** A session that is open, stalled or blocked, or keeps orphans, as `service.list()` shows it. @tier everyday */
 export interface OpenSession {
   /**
    * The id to pass to the service's other methods. It is the one given to `service.start`, or one
@@ -96,6 +96,11 @@ export interface OpenSession {
      */
     readonly deadline: Date;
   }[];
+  /**
+   * The orphans that the store keeps until an `onOrphan` takes them, if any. A user's list omits
+   * them.
+   */
+  readonly orphans?: readonly Pick<Orphan, "role" | "step" | "idempotencyKey" | "status">[];
   /**
    * The server's actions that are running or waiting for their next attempt, if any. The entries
    * from another process can be a few seconds old.
@@ -305,8 +310,8 @@ interface ServerSettings<Params, Who, Result, User> {
   readonly onReceipt?: (receipt: Receipt, client: ServedSession<Params, NoInfer<User>>) => unknown;
   /**
    * Called for each action that no session result accounts for, such as a charge in a session that
-   * the client cancelled. By default, orphans of `once` steps go to `onError`, with the reason
-   * `Orphaned`.
+   * the client cancelled. Without it, a store keeps the orphans of `once` steps for the next process
+   * that has one, and `onError` gets the reason `Orphaned`.
    */
   readonly onOrphan?: (
     orphan: Orphan & { readonly user: NoInfer<User> },
@@ -442,7 +447,7 @@ export interface SessionService extends Service {
    * keeps trying.
    */
   readonly ready: Promise<void>;
-  /** Lists the open, stalled and blocked sessions of all processes on the store, oldest first. */
+  /** Lists the sessions of all processes on the store that are open, stalled or blocked, or keep orphans, oldest first. */
   list(): Promise<readonly OpenSession[]>;
   /**
    * Aborts a session. Its clients can read the reason.
@@ -468,8 +473,8 @@ export interface SessionService extends Service {
    * Deletes an ended session before its retention has passed. It waits a few seconds for the
    * session's last callbacks.
    * @param id the session's `id` or `session`, as in `list`
-   * @throws ProtocolError `InvalidState` if the session is open, stalled or blocked, or an action,
-   * `undo` or report is still due
+   * @throws ProtocolError `InvalidState` if the session is open, stalled or blocked, keeps
+   * orphans, or an action, `undo` or report is still due
    * @returns false if there is no such session
    */
   forget(id: string): Promise<boolean>;
@@ -524,6 +529,6 @@ export interface WorkflowService<
    * session in either state.
    */
   list(filter: SessionFilter): Promise<readonly ListedSession<Params, Who, Result, User>[]>;
-  /** Lists the open, stalled and blocked sessions of all processes on the store, oldest first. */
+  /** Lists the sessions of all processes on the store that are open, stalled or blocked, or keep orphans, oldest first. */
   list(): Promise<readonly OpenSession[]>;
 }

@@ -104,6 +104,7 @@ export class ServedSessions {
             watched: () =>
               new Set([...this.resident.keys(), ...this.cache.ids, ...this.watchers.ids]),
             onDue: (id) => this.#wake(id),
+            onOrphans: (id) => this.use(id, (session) => session.offerOrphans()),
             onError: (error) => this.#onStoreError(error),
           });
   }

@@ -20,6 +20,7 @@ import { SessionHost } from "../../../runtime/session/host/session-host.ts";
 import type { HostOptions } from "../../../runtime/session/host/session-host.ts";
 import { causeOf, Reported } from "../../../runtime/session/journal/cause.ts";
 import type { Hosting } from "../../../runtime/session/journal/hosting.ts";
+import { keptForm } from "../../../runtime/session/journal/kept-orphan.ts";
 import { loggableOrphan, reportOrphan } from "../../../runtime/session/journal/orphan.ts";
 import type { Activity } from "../../../runtime/session/observe/activity.ts";
 import type { Notice } from "../../../runtime/session/observe/notices.ts";
@@ -37,6 +38,7 @@ import { SERVER } from "../../wire/roles.ts";
 import { Reporter } from "../options/reporter.ts";
 import { ownParties } from "../state/manifest.ts";
 import type { Ending } from "../state/manifest.ts";
+import { withOrphan } from "../state/orphans.ts";
 import {
   errorForAbort,
   errorForEnding,
@@ -122,6 +124,7 @@ export class ServerParty {
       backlog,
       onError: (error) => reporter.error((this.#lastError = error), client),
       onOrphan: this.#orphanHandler(),
+      keepOrphan: this.#orphanKeeper(),
       ...present({
         off: context.store.isDurable ? off : undefined,
         observe: observe && ((notice: Notice) => void reporter.call(() => observe(notice), client)),
@@ -469,6 +472,17 @@ export class ServerParty {
     });
   }
 
+  /** Returns the function that keeps an orphan in the manifest, if the session is stored. */
+  #orphanKeeper(): HostOptions["keepOrphan"] {
+    const { context, replica, off } = this.#scope;
+    if (!context.store.isDurable) return undefined;
+    return (orphan) => {
+      // The process that resumes the session reports the orphan again.
+      off.throwIfAborted();
+      replica.update(withOrphan({ ...keptForm(orphan), id: orphan.idempotencyKey }));
+    };
+  }
+
   /**
    * Returns the host's `onOrphan`. While an interrupted `save` may have succeeded, orphans that its
    * result could include go to `onError` instead, so that the application does not undo them.
@@ -483,13 +497,16 @@ export class ServerParty {
         this.reporter.track(() => onOrphan(loggableOrphan(orphan, { user: client.user }), client)));
     if (!application.isSaveInDoubt) return handler;
     const onError = (error: unknown): void => this.reporter.error(error, client);
+    const keepOrphan = this.#orphanKeeper();
     return (orphan) => {
       // The saved result may rely on this action if its role was only interrupted (`resumes`), or
       // has ended or failed. So do not undo it, but report an error if it has a side effect
       // (`once`).
       if (application.isSaveInDoubt && (orphan.resumes || !this.#isRunningWithoutFailure()))
         return void (orphan.once && onError(saveInDoubtError(orphan)));
-      return handler === undefined ? void reportOrphan(orphan, { onError }) : handler(orphan);
+      return handler === undefined
+        ? void reportOrphan(orphan, { onError, keepOrphan })
+        : handler(orphan);
     };
   }
 }

@@ -1,7 +1,7 @@
 /**
  * Runs the callbacks of a session's inbox, in the process that holds its lease: `onPrompt` for each
- * open prompt, `undo` or `onOrphan` for each answer that no prompt took, and `onError` for each
- * report. A pending callback is stored as the item's `notice`, and is retried until it succeeds.
+ * open prompt, `undo` or `onOrphan` for each answer that no prompt took, `onOrphan` for each kept
+ * orphan, and `onError` for each report. A pending callback is stored as the item's `notice`, and is retried until it succeeds.
  */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { stallPause } from "../../../runtime/session/host/stall.ts";
@@ -16,6 +16,7 @@ import type {
   Notice,
   Slot,
   StoredAnswer,
+  StoredOrphan,
   StoredPrompt,
   StoredReport,
 } from "../state/manifest.ts";
@@ -26,6 +27,7 @@ import {
   promptIdOf,
   withoutAnswer,
 } from "../state/inbox.ts";
+import { withOrphanNotice, withoutOrphan } from "../state/orphans.ts";
 import { reportId, withReportDelivered } from "../state/session-reports.ts";
 import type { SessionCopy } from "../roles/run-scope.ts";
 import { toServedPrompt } from "../views.ts";
@@ -76,10 +78,11 @@ export class InboxNotices {
     this.#begun = begun;
     for (const item of noticeItems(manifest)) {
       if (item.notice === undefined || item.notice.at > now) continue;
-      const attempt = "reason" in item ? reportId(item) : `${itemId(item)} ${item.notice.failures}`;
+      const attempt = attemptId(item, item.notice);
       begun.add(attempt);
       if (before.has(attempt)) continue;
       if ("reason" in item) this.#report(item);
+      else if ("status" in item) void this.#handOver(item, item.notice);
       else void this.#attempt(item, item.notice);
     }
   }
@@ -132,6 +135,25 @@ export class InboxNotices {
     onChange();
   }
 
+  /** Passes a kept orphan to `onOrphan` once. Without that handler, it stays and is not due again. */
+  async #handOver(orphan: StoredOrphan, { failures }: Notice): Promise<void> {
+    const { replica, context, onChange } = this.#copy;
+    const call: Call = (...given) => this.#callWithTimeout(orphan, ...given);
+    this.#runningCount += 1;
+    const change = await this.#unused.handOver(orphan, call).then(
+      (isTaken) => (isTaken ? withoutOrphan(orphan) : withOrphanNotice(orphan, undefined)),
+      (error: unknown) => {
+        context.reporter.error(error, this.#unused.client);
+        const at = secondAfter(context.time, stallPause(orphan.id, failures));
+        const cause = `onOrphan has failed: ${causeOf(error)}`;
+        return withOrphanNotice(orphan, { at, failures: failures + 1, cause });
+      },
+    );
+    this.#runningCount -= 1;
+    replica.update(change);
+    onChange();
+  }
+
   #report(report: StoredReport): void {
     const { replica, context, onChange } = this.#copy;
     const id = replica.manifest.start?.id ?? context.id;
@@ -142,7 +164,7 @@ export class InboxNotices {
 
   /** Calls an application function, and rejects if it exceeds its time limit. */
   async #callWithTimeout(
-    { role, step }: Slot,
+    { role, step }: Pick<Slot, "role" | "step">,
     ...[name, callback]: Parameters<Call>
   ): Promise<unknown> {
     const { id, time, served } = this.#copy.context;
@@ -176,6 +198,12 @@ export class InboxNotices {
     const shown = toServedPrompt(context, context.id, replica.manifest, prompt);
     return context.settings.onPrompt?.(loggable(shown, ["user", "context"]));
   }
+}
+
+/** Identifies one attempt at a callback. An orphan can be offered many times without a failure. */
+function attemptId(item: Item | StoredOrphan | StoredReport, { at, failures }: Notice): string {
+  if ("reason" in item) return reportId(item);
+  return "status" in item ? `orphan ${item.id} ${at} ${failures}` : `${itemId(item)} ${failures}`;
 }
 
 function itemId(item: Item): string {

@@ -20,6 +20,8 @@ import { applyAnswer } from "../state/answers.ts";
 import type { Answered, CheckedReply } from "../state/answers.ts";
 import { deliveredTime, obstacleOf } from "../state/deletion.ts";
 import type { Obstacle } from "../state/deletion.ts";
+import { withoutSpentLease } from "../state/lease.ts";
+import { hasUnofferedOrphans, withOrphansOffered } from "../state/orphans.ts";
 import { nextWorkTime } from "../state/due-times.ts";
 import { withClientSeated, advanceGathering, withSeatReclaimed } from "../state/gathering.ts";
 import type { Entrant } from "../state/gathering.ts";
@@ -404,6 +406,15 @@ export class ServerSession {
     return (await this.attend()) ? storedStall(draft) !== undefined : undefined;
   }
 
+  /** Makes the kept orphans due for this process's `onOrphan`, if it has one. */
+  offerOrphans(): Promise<boolean> {
+    if (this.context.settings.onOrphan !== undefined && hasUnofferedOrphans(this.#replica.draft))
+      this.#replica.update((manifest) =>
+        withOrphansOffered(withoutSpentLease(manifest, this.context), this.#now()),
+      );
+    return this.attend();
+  }
+
   /**
    * Deletes the session, unless it is open, stalled or has callbacks pending. Connected clients
    * first get their last events.
@@ -412,6 +423,7 @@ export class ServerSession {
     const { context } = this;
     const driver = this.#driver;
     const deadline = secondAfter(context.time, CALLBACK_WAIT_SECONDS);
+    if (hasUnofferedOrphans(this.manifest)) await this.offerOrphans();
     for (;;) {
       driver.onChange();
       await driver.until((report) => {
@@ -420,7 +432,7 @@ export class ServerSession {
         // Keep waiting if the next attempt is due soon, since a retry or a cancellation may be
         // about to end the stall.
         if (obstacle.kind === "stalled") return nextWorkTime(report.stored, context) > deadline;
-        return obstacle.kind === "open";
+        return obstacle.kind === "open" || obstacle.kind === "orphans";
       }, deadline);
       // Give clients that are connected to other processes time to learn of the session's end.
       const deliveredAt = Math.min(

@@ -10,8 +10,13 @@ import { printable } from "../../../runtime/event/show.ts";
 import { callAuthor } from "../../../runtime/interpreter/instruction.ts";
 import type { Facts } from "../../../runtime/interpreter/instruction.ts";
 import { bindRoles, actionsForVersion } from "../../../runtime/session/host/passed-actions.ts";
+import { fromKept, keptForm } from "../../../runtime/session/journal/kept-orphan.ts";
 import { sessionOn } from "../../../runtime/session/journal/opened-session.ts";
-import { loggableOrphan, withSecrets } from "../../../runtime/session/journal/orphan.ts";
+import {
+  KEPT_ADVICE,
+  loggableOrphan,
+  withSecrets,
+} from "../../../runtime/session/journal/orphan.ts";
 import type { Orphan } from "../../../runtime/session/journal/orphan.ts";
 import {
   MissingValue,
@@ -23,11 +28,13 @@ import type { AnsweredStep } from "../../../runtime/session/undo/unused-answer.t
 import { restore } from "../../../runtime/value/snapshot.ts";
 import { askedSecrets } from "../options/asked-steps.ts";
 import type { SessionCopy } from "../roles/run-scope.ts";
-import type { Slot, StoredAnswer } from "../state/manifest.ts";
+import type { Slot, StoredAnswer, StoredOrphan } from "../state/manifest.ts";
 import { askedAt, isRefused, labelOf } from "../state/inbox.ts";
+import { withOrphan } from "../state/orphans.ts";
 import { senderOf } from "../state/reassignments.ts";
 import { clientOf } from "../views.ts";
 import type { Client } from "../views.ts";
+import { orphanArguments } from "./orphan-arguments.ts";
 
 export type CallbackName = "actions" | "inputs" | "undo" | "onOrphan" | "onPrompt";
 
@@ -182,29 +189,39 @@ export class UnusedAnswers {
     };
   }
 
+  /** Passes a kept orphan to `onOrphan`. Returns false if this process has none. */
+  async handOver(orphan: StoredOrphan, call: Call): Promise<boolean> {
+    const { onOrphan } = this.#copy.context.settings;
+    if (onOrphan === undefined) return false;
+    const given = orphanArguments(this.#copy, fromKept(orphan), orphan.sender);
+    await call("onOrphan", () => onOrphan(...given));
+    return true;
+  }
+
   /**
-   * Passes the answer to `onOrphan`, or to `onError` if there is no such handler or the session
-   * never began.
+   * Passes the answer to `onOrphan`. Without one, `onError` is told, and a store keeps an answer that
+   * may stand for a side effect, because its step is `once` or it has a key.
    */
   #report(answer: StoredAnswer, once: boolean): unknown {
-    const { replica, context, events } = this.#copy;
-    const { client } = this;
+    const { replica, context } = this.#copy;
     const { onOrphan } = context.settings;
-    const session = client && sessionOn(events.ledger, client.session);
     const sender = senderOf(replica.manifest, answer);
-    const user = sender === undefined ? client?.user : restore(sender);
-    const orphan = this.#orphan(answer, once);
-    if (onOrphan !== undefined && client !== undefined && session !== undefined)
-      return onOrphan(loggableOrphan(orphan, { user, session }), client);
+    const unused = this.#orphan(answer, once);
+    const [orphan, client] = orphanArguments(this.#copy, unused, sender);
+    if (onOrphan !== undefined) return onOrphan(orphan, client);
+    const isKept = context.store.isDurable && (once || answer.key !== undefined);
+    if (isKept) replica.update(withOrphan({ ...keptForm(unused), id: answer.ticket, sender }));
     const error = new ProtocolError({
       code: "Aborted",
       reason: "Orphaned",
       what: `${this.#describeSession(answer)} has stored an answer that no prompt took`,
-      todo: "Settle it with its sender. This error's field orphan has the answer, and onOrphan gets those of sessions that have begun",
+      todo: isKept
+        ? KEPT_ADVICE
+        : "Settle it with its sender. This error's field orphan has the answer",
       where: { protocol: context.served.name, role: answer.role, step: answer.step },
     });
-    Object.defineProperty(error, "orphan", { value: loggableOrphan(orphan, { user, session }) });
-    return context.reporter.error(error, client);
+    Object.defineProperty(error, "orphan", { value: orphan });
+    return context.reporter.error(error, this.client);
   }
 
   #orphan(answer: StoredAnswer, once: boolean): Omit<Orphan & { status: "answered" }, "session"> {

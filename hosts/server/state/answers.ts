@@ -58,7 +58,8 @@ export function applyAnswer(given: Manifest, reply: CheckedReply, terms: Terms):
     return { manifest: given, objection };
   const inbox = withoutCorrected(given.inbox ?? EMPTY_INBOX, reply);
   const isTaken = prompt !== undefined && objection === undefined;
-  if (!isTaken && !hasCapacity(inbox)) return { manifest: given, objection: "full" };
+  if ((!isTaken && !hasCapacity(inbox)) || (objection !== undefined && !mayKeepMore(given)))
+    return { manifest: given, objection: "full" };
   const answer = { ...slot, turn, ticket, key, value, reading, at, isReportOnly };
   const recorded = (next: Inbox): Manifest =>
     withKeyCompared({ ...withoutSpentLease(given, terms), inbox: next }, answer, reply.otherUses);
@@ -115,6 +116,11 @@ function withoutCorrected(inbox: Inbox, { ticket, value, otherUses }: CheckedRep
 function withCallbacksDue(manifest: Manifest, now: number): Manifest {
   const { crashes, stall } = manifest;
   return crashes === undefined ? withRetryBy(stall?.earliest ?? now)(manifest) : manifest;
+}
+
+/** Bounds the refused answers that a server without `onOrphan` keeps as orphans. */
+function mayKeepMore({ orphans = [] }: Manifest): boolean {
+  return JSON.stringify(orphans).length < MAX_WAITING_LENGTH;
 }
 
 function hasCapacity({ answers }: Inbox): boolean {

@@ -10,6 +10,7 @@ import { silenceTimeoutTime, conclusionTime } from "./due-times.ts";
 import { hasFinished, isOpen } from "./manifest.ts";
 import type { Manifest } from "./manifest.ts";
 import { isSettled } from "./lease.ts";
+import { hasUnofferedOrphans } from "./orphans.ts";
 import { isDecided } from "./outcome.ts";
 import type { Report } from "./report.ts";
 import { storedStall } from "./stall.ts";
@@ -18,10 +19,10 @@ import type { Terms } from "./terms.ts";
 /**
  * The reason why a session cannot be deleted yet. It is still `open`, or `stalled` (waiting for a
  * retry after a failure), or `unsettled` (a callback, an `undo` or a write is outstanding), or it
- * waits for a `client` to finish, at most `until` that time.
+ * keeps `orphans` for a handler, or it waits for a `client` to finish, at most `until` that time.
  */
 export type Obstacle =
-  | { readonly kind: "open" | "stalled" | "unsettled" }
+  | { readonly kind: "open" | "stalled" | "unsettled" | "orphans" }
   | { readonly kind: "client"; readonly until: number };
 
 /** The time after which other processes have seen a write, even if they only poll. */
@@ -33,6 +34,7 @@ export function obstacleOf(report: Report, terms: Terms): Obstacle | undefined {
   if (storedStall(manifest) !== undefined) return { kind: "stalled" };
   if (isOpen(manifest) && !isDecided(manifest)) return { kind: "open" };
   if (isNotifying || roles?.isActing === true) return { kind: "unsettled" };
+  if (hasUnofferedOrphans(manifest)) return { kind: "orphans" };
   if (awaitsClient(manifest)) {
     const until = Math.min(
       conclusionTime(manifest, terms),

@@ -19,6 +19,7 @@ import type {
   Slot,
   Stall,
   StoredAnswer,
+  StoredOrphan,
   StoredPrompt,
   StoredReport,
 } from "./manifest.ts";
@@ -120,12 +121,12 @@ export function askedAt({ inbox }: Pick<Manifest, "inbox">, slot: Slot): AskedSl
   return inbox?.asked.find(isAt(slot));
 }
 
-/** Lists the prompts, answers and reports, each of which can have a callback pending. */
+/** Lists the prompts, answers, orphans and reports, each of which can have a callback pending. */
 export function noticeItems(
   manifest: Manifest,
-): readonly (StoredPrompt | StoredAnswer | StoredReport)[] {
-  const { inbox = EMPTY_INBOX, reports = [] } = manifest;
-  return [...openPrompts(manifest), ...inbox.answers, ...reports];
+): readonly (StoredPrompt | StoredAnswer | StoredOrphan | StoredReport)[] {
+  const { inbox = EMPTY_INBOX, orphans = [], reports = [] } = manifest;
+  return [...openPrompts(manifest), ...inbox.answers, ...orphans, ...reports];
 }
 
 /** Returns when the next of those callbacks is due, or the date of a choice's branch passes. */
@@ -137,23 +138,29 @@ export function noticeTime(manifest: Manifest): number {
 }
 
 /**
- * Returns the stall that `service.list` shows for an unused answer whose `undo` or report keeps
+ * Returns the stall that `service.list` shows for an unused answer or a kept orphan whose `undo` or report keeps
  * failing.
  */
-export function failedReport({ inbox = EMPTY_INBOX }: Manifest): Stall | undefined {
-  const { notice } = inbox.answers.find((answer) => (answer.notice?.failures ?? 0) > 0) ?? {};
+export function failedReport({ inbox = EMPTY_INBOX, orphans = [] }: Manifest): Stall | undefined {
+  const { notice } =
+    [...inbox.answers, ...orphans].find((each) => (each.notice?.failures ?? 0) > 0) ?? {};
   const cause = notice?.cause ?? "onOrphan has failed for an answer that no prompt took";
   return notice && { cause, attempts: notice.failures, retryAt: notice.at };
 }
 
-/** Makes the failed `undo` or report of unused answers due at once, for `service.retry`. */
+/** Makes the failed `undo` or report of unused answers and orphans due at once, for `service.retry`. */
 export function withReportsDue(manifest: Manifest): Manifest {
-  if (manifest.inbox === undefined || failedReport(manifest) === undefined) return manifest;
-  const answers = manifest.inbox.answers.map((each) => ({
-    ...each,
-    notice: each.notice && { ...each.notice, at: 0 },
-  }));
-  return { ...manifest, inbox: { ...manifest.inbox, answers } };
+  if (failedReport(manifest) === undefined) return manifest;
+  const { inbox, orphans } = manifest;
+  return {
+    ...manifest,
+    inbox: inbox && { ...inbox, answers: inbox.answers.map(dueNow) },
+    orphans: orphans?.map(dueNow),
+  };
+}
+
+function dueNow<Item extends Pick<StoredAnswer, "notice">>(item: Item): Item {
+  return { ...item, notice: item.notice && { ...item.notice, at: 0 } };
 }
 
 /**

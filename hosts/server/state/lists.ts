@@ -12,6 +12,10 @@ import type { TimeSource } from "../../../runtime/time/time-source.ts";
 import { assigneeAt, isOpen } from "./manifest.ts";
 import type { Manifest } from "./manifest.ts";
 import { openPrompts } from "./inbox.ts";
+import { hasOrphans } from "./orphans.ts";
+
+/** The name of the list of the sessions that keep orphans. */
+export const ORPHAN_LIST = "orphans :";
 
 /** Returns a clock that gives strictly increasing times in microseconds. */
 export function orderClock(time: TimeSource): () => number {
@@ -68,5 +72,5 @@ export function indexKeys(id: string, manifest: Manifest): readonly string[] {
     const lists = [promptList(undefined), promptList(undefined, prompt.role), promptList(owner)];
     return [...new Set(lists)].map((list) => list + prompt.id);
   });
-  return [...sessions, ...prompts];
+  return [...sessions, ...prompts, ...(hasOrphans(manifest) ? [ORPHAN_LIST + place] : [])];
 }

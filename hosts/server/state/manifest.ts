@@ -8,6 +8,7 @@
  * exists.
  */
 import type { ProtocolError } from "../../../dsl/errors/errors.ts";
+import type { KeptOrphan } from "../../../runtime/session/journal/kept-orphan.ts";
 import type { StepCount } from "../../../runtime/session/history/step-counts.ts";
 import type { UnusedAnswer } from "../../../runtime/session/undo/unused-answer.ts";
 import type { Silence } from "../../../runtime/session/role/duration.ts";
@@ -55,6 +56,8 @@ export interface Manifest {
   readonly expired?: readonly string[] | undefined;
   /** Absent until this release has run the roles. */
   readonly reports?: readonly StoredReport[] | undefined;
+  /** The orphans that no `onOrphan` has taken yet. Absent if there are none. */
+  readonly orphans?: readonly StoredOrphan[] | undefined;
   /** The serialized result of the server's roles, if it is kept. */
   readonly result?: string | undefined;
   /** In place of `result`, a private one. It has its own field so that no release lists it. */
@@ -264,6 +267,15 @@ export interface StoredReport {
   readonly unfinished: readonly string[];
   readonly expired: readonly string[];
   /** The pending call of `onError`. */
+  readonly notice?: Notice | undefined;
+}
+
+export interface StoredOrphan extends KeptOrphan {
+  /** The action's idempotency key, or the ticket of an answer that no prompt took. */
+  readonly id: string;
+  /** For such an answer: the serialized user who gave it. */
+  readonly sender?: string | undefined;
+  /** The pending call of `onOrphan`. Absent until a process with that handler finds the orphan. */
   readonly notice?: Notice | undefined;
 }
 

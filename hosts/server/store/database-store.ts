@@ -7,7 +7,9 @@ import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { getOrMake } from "../../../runtime/get-or-make.ts";
 import { versionsOf } from "../../../runtime/session/open/versions.ts";
 import type { ServiceContext } from "../options/context.ts";
+import { ORPHAN_LIST } from "../state/lists.ts";
 import { isOpen } from "../state/manifest.ts";
+import { hasOrphans } from "../state/orphans.ts";
 import { versionGone } from "../state/refusals.ts";
 import { stallOf } from "../state/stall.ts";
 import type { DatabaseLocation } from "./database-location.ts";
@@ -15,6 +17,7 @@ import { detached } from "./detached.ts";
 import { indexEarlierSessions } from "./migrations/list-index.ts";
 import { indexPagesOf, pagesOf } from "./manifest-pages.ts";
 import { MissingKeys } from "./missing-keys.ts";
+import { OrphanSearch } from "./orphan-search.ts";
 import { RetentionPeriod } from "./retention-period.ts";
 import { Retention } from "./retention.ts";
 import type { ServerKey } from "./server-keys.ts";
@@ -28,6 +31,8 @@ import { Sweeper } from "./sweeper.ts";
 export interface StoreListener extends Required<Omit<TablesListener, "onWarning">> {
   /** Called for a session that is due. Resolves when its work has begun. */
   readonly onDue: (id: string) => Promise<unknown>;
+  /** Called for a session whose orphans this process can take. Resolves like `onDue`. */
+  readonly onOrphans: (id: string) => Promise<unknown>;
   readonly onError: (error: unknown) => void;
 }
 
@@ -85,6 +90,11 @@ export class DatabaseStore implements SessionStore {
       endOf: (tables, row) =>
         location.keyOf(row.kind) && this.#tryDecrypt(tables, row)?.manifest.reportedAt,
     });
+    const orphans = new OrphanSearch({
+      context,
+      sessions: () => this.#withOrphans(),
+      offer: (id) => listener.onOrphans(id).catch(listener.onError),
+    });
     this.#sweeper = new Sweeper({
       time,
       rate: limits.wakesPerSecond,
@@ -92,7 +102,8 @@ export class DatabaseStore implements SessionStore {
       kinds: () => this.#runnableKinds(),
       wake: listener.onDue,
       reportStranded: (tables) => this.#reportStranded(tables, time.epoch() - STRANDED_SECONDS),
-      cleanUp: (tables) => retention.run(tables),
+      cleanUp: async (tables) =>
+        Math.min(await retention.run(tables), await orphans.run(tables.isShared)),
       onError: listener.onError,
     });
   }
@@ -175,6 +186,7 @@ export class DatabaseStore implements SessionStore {
     const tables = await this.open();
     yield* this.#openOrStalled(tables, "list");
     yield* this.#openOrStalled(tables, "unsettled");
+    yield* this.#withOrphans();
   }
 
   /**
@@ -287,6 +299,16 @@ export class DatabaseStore implements SessionStore {
         const row = this.#tryDecrypt(tables, stored);
         if (row && (isOpen(row.manifest) || stallOf(row.manifest, served) !== undefined)) yield row;
       }
+  }
+
+  async *#withOrphans(): AsyncIterable<ManifestRow> {
+    const range = {
+      above: ORPHAN_LIST,
+      below: `${ORPHAN_LIST}~`,
+      isReversed: false,
+      limit: Infinity,
+    };
+    for await (const { row } of this.indexed(range)) if (row && hasOrphans(row.manifest)) yield row;
   }
 
   /**

@@ -17,6 +17,7 @@ import { readEvents } from "../../wire/ledger.ts";
 import { isOpen, tokensOf } from "../state/manifest.ts";
 import type { Manifest } from "../state/manifest.ts";
 import { indexKeys } from "../state/lists.ts";
+import { hasOrphans } from "../state/orphans.ts";
 import { endMark } from "./retention-queries.ts";
 import type { ServerKey } from "./server-keys.ts";
 import { stampOf } from "./session-tables.ts";
@@ -146,7 +147,7 @@ export class SessionRow {
       session: manifest.session,
       isOpen: isOpen(manifest),
       due: due === Infinity ? undefined : due,
-      expires: manifest.reportedAt === undefined ? undefined : endMark(manifest.reportedAt),
+      expires: expiryOf(manifest),
       head: sealed,
       events: sealedEvents,
       secrets: manifest.isErased === true ? undefined : list("secrets", secrets),
@@ -261,6 +262,12 @@ export class SessionRow {
   #associatedData(part: Part, version: number): Uint8Array {
     return utf8ToBytes(`${this.id} ${part} ${version}`);
   }
+}
+
+/** Returns the `expires` column. Retention deletes no session without it. */
+function expiryOf(manifest: Manifest): number | undefined {
+  const { reportedAt } = manifest;
+  return reportedAt === undefined || hasOrphans(manifest) ? undefined : endMark(reportedAt);
 }
 
 function seatsMissingFrom(

@@ -7,6 +7,7 @@ import type { ProtocolErrorCode } from "../../../dsl/errors/errors.ts";
 import { REASONS } from "../../../dsl/errors/reasons.ts";
 import { utf8ToBytes } from "../../../runtime/crypto/hash.ts";
 import { refuseNewer } from "../../../runtime/format.ts";
+import { keptOrphanShape } from "../../../runtime/session/journal/kept-orphan.ts";
 import type { Manifest, Inbox } from "../state/manifest.ts";
 import { migrateInbox } from "./migrations/inbox.ts";
 import { withCurrentOwner } from "./migrations/seats.ts";
@@ -164,6 +165,7 @@ const report = v.object({
   expired: names,
   notice,
 });
+const orphan = v.intersect([keptOrphanShape, v.object({ id: v.string(), sender: text, notice })]);
 const error = v.object({
   code: v.custom<ProtocolErrorCode>((code) => typeof code === "string"),
   reason: v.fallback(v.optional(v.picklist(REASONS)), "Failed"),
@@ -196,6 +198,7 @@ const manifest = v.object({
   effects: v.optional(effects),
   expired: v.optional(names),
   reports: v.optional(v.array(report)),
+  orphans: v.optional(v.array(orphan)),
   result: text,
   privateResult: text,
   isCompleted: flag,

@@ -32,6 +32,12 @@ const MAX_MESSAGE = 500;
 export function keepAnswer(journal: Journal, key: string, answer: unknown): void {
   const whole = snapshotOf(answer);
   if (typeof whole === "string") return journal.record(ANSWER + key, whole);
+  const part = plainFields(answer);
+  if (part !== undefined) journal.record(FIELDS + key, part);
+}
+
+/** Serializes those fields of an object that are plain data. */
+export function plainFields(answer: unknown): string | undefined {
   const fields = Object.entries(Object.getOwnPropertyDescriptors(answer)).flatMap(
     ([name, { enumerable, value }]: [string, TypedPropertyDescriptor<unknown>]) =>
       enumerable === true && value !== undefined && typeof snapshotOf(value) === "string"
@@ -39,7 +45,7 @@ export function keepAnswer(journal: Journal, key: string, answer: unknown): void
         : [],
   );
   const part = snapshotOf(Object.fromEntries(fields));
-  if (typeof part === "string") journal.record(FIELDS + key, part);
+  return typeof part === "string" ? part : undefined;
 }
 
 /**

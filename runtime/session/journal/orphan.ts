@@ -53,7 +53,18 @@ export interface OrphanHandlers {
   readonly onOrphan?: ((orphan: Orphan) => Awaitable<void>) | undefined;
   /** Receives an error with the reason `Orphaned` if `onOrphan` throws, or is absent for a `once` action. By default it is logged. */
   readonly onError?: ((error: ProtocolError) => void) | undefined;
+  /** Stores an orphan that no `onOrphan` has taken, for a later one. Absent on a host without storage. @internal */
+  readonly keepOrphan?: ((orphan: Orphan) => Awaitable<void>) | undefined;
 }
+
+/** The advice for an orphan that its host has stored. */
+export const KEPT_ADVICE =
+  "Pass onOrphan to undo or record its side effect. The orphan is stored until a handler takes it";
+const ADVICE = {
+  noHandler: "Pass onOrphan to undo or record its side effect",
+  threw: "See this error's cause. A host with a store or folder reports the orphan again later",
+  notStored: "The orphan could not be stored: see this error's cause, and settle its side effect",
+};
 
 const SECRETS = Symbol("secret fields");
 const RETURNED = Symbol("returned answer");
@@ -74,6 +85,11 @@ interface Marked {
  */
 export function withSecrets<Value extends Marked>(orphan: Value, fields: SecretFields = []): Value {
   return fields.length === 0 ? orphan : { ...orphan, [SECRETS]: fields };
+}
+
+/** Returns the secret fields that `withSecrets` has marked. */
+export function secretsOf(orphan: Marked): SecretFields | undefined {
+  return orphan[SECRETS];
 }
 
 /**
@@ -105,22 +121,51 @@ export function returnedAnswer(orphan: Marked): unknown {
 }
 
 /**
- * Passes an orphan to `onOrphan`. Without a handler, it warns of a `once` action and ignores any
- * other. Never throws or rejects.
- * @returns false if `onOrphan` failed, so that the orphan must be reported again
+ * Passes an orphan to `onOrphan`. If there is none, the host keeps the orphan of a `once` action for
+ * a later handler, and `onError` is told. Never throws or rejects.
+ * @param isRetried true if the caller still has the orphan after `onOrphan` has failed, as in a
+ * journal that stays. Otherwise the host keeps that one too
+ * @returns false if the orphan was neither taken nor kept, so that it must be reported again
  */
-export function reportOrphan(orphan: Orphan, handlers: OrphanHandlers): Awaitable<boolean> {
+export function reportOrphan(
+  orphan: Orphan,
+  handlers: OrphanHandlers,
+  isRetried = true,
+): Awaitable<boolean> {
   const { onOrphan } = handlers;
-  const tell = (cause?: unknown): boolean => {
-    tellError(orphanError(orphan, onOrphan !== undefined, cause), handlers);
-    return onOrphan === undefined;
+  // The journal has the action of a role that `resumes`.
+  const keepOrphan = orphan.once && !orphan.resumes ? handlers.keepOrphan : undefined;
+  const tell = (todo: string, isSettled: boolean, cause?: unknown): boolean => {
+    tellError(orphanError(orphan, todo, cause), handlers);
+    return isSettled;
   };
-  if (onOrphan === undefined) return !orphan.once || tell();
+  const keep = (todo: string, cause?: unknown): Awaitable<boolean> =>
+    attempt(
+      () => keepOrphan?.(orphan),
+      () => tell(todo, true, cause),
+      (failure) => tell(ADVICE.notStored, false, failure),
+    );
+  if (onOrphan === undefined)
+    return !orphan.once || keep(keepOrphan ? KEPT_ADVICE : ADVICE.noHandler);
+  return attempt(
+    () => onOrphan(loggableOrphan(orphan)),
+    () => true,
+    (cause) =>
+      keepOrphan && !isRetried ? keep(ADVICE.threw, cause) : tell(ADVICE.threw, false, cause),
+  );
+}
+
+/** Continues after a callback, synchronously unless it returns a promise. */
+function attempt(
+  callback: () => unknown,
+  onReturn: () => boolean,
+  onThrow: (error: unknown) => Awaitable<boolean>,
+): Awaitable<boolean> {
   try {
-    const handled = onOrphan(loggableOrphan(orphan));
-    return isPromise(handled) ? handled.then(() => true, tell) : true;
-  } catch (cause) {
-    return tell(cause);
+    const returned = callback();
+    return isPromise(returned) ? returned.then(onReturn, onThrow) : onReturn();
+  } catch (error) {
+    return onThrow(error);
   }
 }
 
@@ -137,16 +182,14 @@ export function tellError(error: ProtocolError, { onError = warn }: OrphanHandle
  * Builds the `Orphaned` error. The answer may be private, so it is in a property that loggers do
  * not print.
  */
-function orphanError(orphan: Orphan, hasHandler: boolean, cause: unknown): ProtocolError {
+function orphanError(orphan: Orphan, todo: string, cause: unknown): ProtocolError {
   const { session, role, step, idempotencyKey, status, resumes } = orphan;
   const state = resumes ? "was interrupted" : "has no result with it";
   const error = new ProtocolError({
     code: "Aborted",
     reason: "Orphaned",
     what: `an action ${status === "answered" ? "has run" : "may have run"} with the idempotency key ${idempotencyKey}, and session ${session.id} ${state}`,
-    todo: hasHandler
-      ? "See this error's cause. A device with a stored journal reports the orphan again when it next opens"
-      : "Pass onOrphan to undo or record its side effect",
+    todo,
     where: { protocol: session.protocol, role, step },
     cause,
   });

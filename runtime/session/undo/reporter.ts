@@ -13,7 +13,7 @@ import type { ActionEnd, Orphan } from "../journal/orphan.ts";
 import { completedElsewhereError } from "./reports.ts";
 
 export class EffectReporter {
-  /** True if `onOrphan` has failed, so that the journal must stay for the next start. */
+  /** True if an orphan was neither taken nor kept, so that the journal must stay for the next start. */
   hasFailed = false;
   /** The journal keys of the orphans that `onOrphan` has not handled yet. */
   readonly unhandled = new Set<string>();
@@ -89,7 +89,7 @@ export class EffectReporter {
     const { onOrphan = options.onOrphan } = table.options;
     const orphan = this.orphanOf(effect, resumes);
     const report = (): Awaitable<boolean> =>
-      table.follow(reportOrphan(orphan, { ...options, onOrphan }));
+      table.follow(reportOrphan(orphan, { ...options, onOrphan }, table.host.keepsJournals));
     if (effect.once && !resumes) return this.#settle(effect, report);
     table.track(() =>
       andThen(report(), (isHandled) => void (this.hasFailed ||= effect.once && !isHandled)),

@@ -55,6 +55,29 @@ describe.each(KINDS)("a charge (%s)", (kind) => {
     expect(orphans).toMatchObject([{ ...expected, answer: "receipt", resumes: false }]);
   });
 
+  it("is kept without onOrphan, shows in the status, and reaches the next handler once", async () => {
+    const { shop, world, run, orphans, onOrphan, contact, expected } = await charging(kind, 8, {
+      onOrphan: undefined,
+    });
+    run.cancel();
+    await world.pass(20);
+    expect(world.device("shop").errors).toMatchObject([{ reason: "Orphaned", orphan: expected }]);
+    const kept = [{ ...expected, session: run.session.id, status: "answered" }];
+    for (const [options, listed] of [
+      [{}, kept],
+      [{ onOrphan }, []],
+      [{ onOrphan }, []],
+    ] as const) {
+      await world.close("shop");
+      await shop.reopen("shop", options);
+      await world.pass(20);
+      expect((await world.run(world.home("shop").status())).orphans ?? []).toMatchObject(listed);
+    }
+    expect(orphans).toMatchObject([{ ...expected, answer: "receipt", resumes: false }]);
+    expect(orphans[0]?.contact).toEqual(contact);
+    expect(world.errors).toHaveLength(1);
+  });
+
   it("that is not marked once reaches onOrphan if it answers late", async () => {
     let hasBegun = false;
     const action = () => ((hasBegun = true), shop.world.sleep(8).then(() => "reserved"));

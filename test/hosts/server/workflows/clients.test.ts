@@ -67,7 +67,10 @@ describe.each(ALL_STORES)("a started room on %s", (store, test) => {
     await service.answer("taxi", "Settled", "tx1", { key: "k" });
     await cluster.pass(15);
     await refused(service.result("taxi"), "Aborted", { reason: "Timeout" });
-    expect(cluster.errors).toMatchObject([{ reason: "Orphaned", orphan: { answer: "tx1" } }]);
+    expect(cluster.orphans).toMatchObject([
+      { answer: "tx1", idempotencyKey: "k", session: { protocol: "expense", params: taxi.params } },
+    ]);
+    expect(cluster.errors).toEqual([]);
   });
 
   test("has a family on the server, and a single role in a client", async () => {

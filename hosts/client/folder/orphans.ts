@@ -1,0 +1,86 @@
+/**
+ * Keeps the orphans that no `onOrphan` has taken in a client's folder, and passes them to the
+ * handler of a later run of the same protocol. Each has a log of its own, whose lock keeps two runs
+ * from passing it on at once.
+ */
+import * as v from "valibot";
+import { ProtocolError } from "../../../dsl/errors/errors.ts";
+import { sha256Hex } from "../../../runtime/crypto/hash.ts";
+import {
+  fromStandalone,
+  standaloneForm,
+  standaloneOrphanShape,
+} from "../../../runtime/session/journal/kept-orphan.ts";
+import { reportOrphan, tellError } from "../../../runtime/session/journal/orphan.ts";
+import type { Orphan } from "../../../runtime/session/journal/orphan.ts";
+import { encode } from "../../../runtime/value/cbor.ts";
+import { VERSION, readAs } from "../../wire/encoding.ts";
+import type { ClientOptions } from "../options.ts";
+import { ORPHAN, recordShape } from "./expiry.ts";
+import { damaged } from "./log.ts";
+import { folderStorage } from "./open.ts";
+
+export class FolderOrphans {
+  readonly #folder: string;
+  readonly #options: ClientOptions;
+  /** The start of the keys of this protocol's orphans. */
+  readonly #prefix: string;
+  /** Settles when the orphans so far are stored, or cannot be. */
+  written: Promise<unknown> = Promise.resolve();
+
+  constructor(folder: string, protocol: string, options: ClientOptions) {
+    this.#folder = folder;
+    this.#options = options;
+    this.#prefix = `orphan-${shortHash(protocol)}-`;
+  }
+
+  /** Stores an orphan. It replaces an earlier report of the same call. */
+  keep = (orphan: Orphan): Promise<void> => {
+    const key = this.#prefix + shortHash(orphan.idempotencyKey);
+    const value = new TextEncoder().encode(JSON.stringify(standaloneForm(orphan)));
+    const writing = this.written.then(async () => {
+      const log = await folderStorage().open(this.#folder, key, this.#options.time);
+      const record = encode({ version: VERSION, name: ORPHAN, value });
+      await log.write([record], true).finally(() => log.close(false));
+    });
+    this.written = writing.catch(() => undefined);
+    return writing;
+  };
+
+  /** Passes the stored orphans to `onOrphan`, if there is one, and deletes those that it takes. */
+  async handOver(): Promise<void> {
+    if (this.#options.onOrphan === undefined) return;
+    // The run's result reports a folder that cannot be read.
+    const keys = await folderStorage()
+      .keys(this.#folder)
+      .catch(() => []);
+    for (const key of keys.filter((each) => each.startsWith(this.#prefix)))
+      await this.#handOver(key).catch((error: unknown) => {
+        const isTakenElsewhere = error instanceof ProtocolError && error.reason === "AlreadyOpen";
+        if (isTakenElsewhere) return;
+        const failure = error instanceof ProtocolError ? error : damaged(this.#folder, key);
+        tellError(failure, this.#options);
+      });
+  }
+
+  async #handOver(key: string): Promise<void> {
+    const log = await folderStorage().open(this.#folder, key, this.#options.time);
+    let isTaken = false;
+    try {
+      const [bytes] = log.records;
+      isTaken = bytes === undefined || (await reportOrphan(this.#read(key, bytes), this.#options));
+    } finally {
+      await log.close(isTaken);
+    }
+  }
+
+  #read(key: string, bytes: Uint8Array): Orphan {
+    const record = readAs(recordShape, bytes, `the stored ${key} in ${this.#folder}`);
+    const kept: unknown = JSON.parse(new TextDecoder().decode(record?.value));
+    return fromStandalone(v.parse(standaloneOrphanShape, kept));
+  }
+}
+
+function shortHash(text: string): string {
+  return sha256Hex(encode(text)).slice(0, 32);
+}
