@@ -24,6 +24,12 @@ const OBJECTIONS = {
     what: "the role has just been reassigned to another user",
     todo: SHOW_PROMPTS,
   },
+  keyReused: {
+    code: "InvalidInput",
+    reason: "KeyReused",
+    what: "another step or member of the session has had this key, and a key counts only once",
+    todo: 'If this repeats that answer, as a redelivered payment does, drop it and refund nothing. Otherwise send it with a key of its own, such as step + ":" + id',
+  },
   ended: {
     what: "the session no longer accepts answers",
     todo: "See service.result for how it has ended",
@@ -40,7 +46,11 @@ const OBJECTIONS = {
     todo: "Do not send it again. If its step is once, the answer goes to the step's undo or to onOrphan",
   },
   unnamed: {
-    what: "the step is asked more than once, so this answer may be meant for another prompt",
+    what: "the step can be asked more than once, so this answer may be meant for another prompt",
+    todo: "Put the prompt's promptId into the form or the request, and pass it with the answer",
+  },
+  staleTurn: {
+    what: "several prompts of the step have had the same turn, so this answer may be meant for an earlier one",
     todo: "Put the prompt's promptId into the form or the request, and pass it with the answer",
   },
   full: {

@@ -5,20 +5,20 @@
  */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { labelled, toHex } from "../../../runtime/crypto/hash.ts";
+import { loopedSteps } from "../options/asked-steps.ts";
 import type { ServerSession } from "../session/server-session.ts";
 import { branchSteps } from "../state/choices.ts";
 import { askedAt, openPrompts, takesAnswers } from "../state/inbox.ts";
 import { assigneeAt, ownParties } from "../state/manifest.ts";
 import type { Slot } from "../state/manifest.ts";
 import { firstOwnerAt } from "../state/reassignments.ts";
-import type { KeyUse } from "../state/reused-keys.ts";
 import { mayChoose } from "../state/routing.ts";
 import type { Reply } from "../state/routing.ts";
 import { TICKET_BYTES } from "../state/tickets.ts";
 import { neverAskedError, refusalError } from "./answer-errors.ts";
 
 /** The validated arguments of `service.answer`. `Reply` documents the inherited fields. */
-export interface Request extends Omit<Reply, "slots"> {
+export interface Request extends Omit<Reply, "slots" | "otherUses" | "isInLoop"> {
   readonly value: unknown;
   /**
    * Random bytes that identify the answer (as its ticket) if the request has no idempotency key.
@@ -42,25 +42,54 @@ export function computeTicket({ manifest, context }: ServerSession, request: Req
       askedOf(protocol, each.role).some((asked) => [asked, ...branchSteps(asked)].includes(step)),
   );
   const first = assignment === undefined ? owner : firstOwnerAt(manifest, assignment);
-  return toHex(labelled("aura/web/answer/v1", first, step, key).subarray(0, TICKET_BYTES.keyed));
+  return keyedTicket(first, step, key);
+}
+
+function keyedTicket(firstOwner: string, step: string, key: string): string {
+  const hash = labelled("aura/web/answer/v1", firstOwner, step, key);
+  return toHex(hash.subarray(0, TICKET_BYTES.keyed));
 }
 
 /**
- * Returns the tickets that an answer's key has at the session's other steps. It leaves out choices,
- * which may share a key with their message, and the steps of other members, who have their own keys.
+ * Adds to a request what its routing must know of the session's protocol.
+ * @throws ProtocolError if the request's user may not answer its step
  */
-export function otherUsesOfKey(session: ServerSession, request: Request): readonly KeyUse[] {
-  const isChoice = (step: string): boolean => branchSteps(step).length > 0;
-  if (request.key === undefined || isChoice(request.step)) return [];
-  const others = askableSlots(session).filter(
-    ({ step }) => step !== request.step && !isChoice(step),
-  );
-  const uses = others.flatMap(({ party, role, step }) => {
-    const { owner, isMember = false } = assigneeAt(session.manifest, { party, role }) ?? {};
-    if (isMember && owner !== request.owner) return [];
-    return { role, step, ticket: computeTicket(session, { ...request, step, owner }) };
+export function replyTo(session: ServerSession, request: Request): Reply {
+  const { protocol = session.context.served } = session.context;
+  const slots = slotsFor(session, request);
+  const isInLoop = slots.some(({ role, step }) => {
+    const script = protocol.scripts[role];
+    return script !== undefined && loopedSteps(script).has(step);
   });
-  return [...new Map(uses.map((use) => [use.ticket, use])).values()];
+  return { ...request, slots, isInLoop, otherUses: otherUsesOfKey(session, request) };
+}
+
+/**
+ * Returns the tickets that an answer's key would have at the session's other steps, and at other
+ * members. A choice and the first message of its branch are one reply, and so may share a key.
+ */
+function otherUsesOfKey(session: ServerSession, request: Request): readonly string[] {
+  const { manifest } = session;
+  const { key, step: own } = request;
+  if (key === undefined) return [];
+  const slots = [...askableSlots(session), ...(manifest.inbox?.asked ?? [])];
+  const owners = new Map(
+    manifest.start?.users.map(({ party = "", role, owner }) => [
+      `${party} ${role}`,
+      firstOwnerAt(manifest, { party, role, owner }),
+    ]),
+  );
+  const isSameReply = (step: string): boolean =>
+    branchSteps(step).includes(own) || branchSteps(own).includes(step);
+  const places = slots.flatMap(({ party, role, step: asked }) => {
+    const owner = owners.get(`${party} ${role}`) ?? "";
+    const steps = [asked, ...branchSteps(asked)].filter((step) => !isSameReply(step));
+    return steps.map((step) => [`${owner} ${step}`, { owner, step }] as const);
+  });
+  const ticket = computeTicket(session, request);
+  return [...new Map(places).values()]
+    .map(({ owner, step }) => keyedTicket(owner, step, key))
+    .filter((each) => each !== ticket);
 }
 
 /**
@@ -92,7 +121,7 @@ function askableSlots({ manifest, context }: ServerSession): readonly Slot[] {
 }
 
 /** Returns the slots at which this user may answer the step, and throws if there are none. */
-export function slotsFor(session: ServerSession, request: Request): Reply["slots"] {
+function slotsFor(session: ServerSession, request: Request): Reply["slots"] {
   const { manifest, context } = session;
   const { step, owner, key } = request;
   const where = { protocol: context.served.name, step };

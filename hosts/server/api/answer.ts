@@ -19,7 +19,7 @@ import type { CheckedAnswer, Expected } from "../../../runtime/session/actions/c
 import { drive } from "../../../runtime/task.ts";
 import { mutableCopy } from "../../../runtime/value/plain.ts";
 import { asRecorded, refusalError } from "./answer-errors.ts";
-import { computeTicket, mayBeEffect, otherUsesOfKey, slotsFor } from "./answer-slots.ts";
+import { computeTicket, mayBeEffect, replyTo } from "./answer-slots.ts";
 import type { Request } from "./answer-slots.ts";
 import {
   afterWrite,
@@ -38,7 +38,7 @@ import { branchesOf, lacksRoutes } from "../state/choices.ts";
 import type { Slot, StoredPrompt } from "../state/manifest.ts";
 import { storedIdOf } from "../state/inbox.ts";
 import { ownershipOf } from "../state/owner.ts";
-import { routeReply } from "../state/routing.ts";
+import { mayRecord, routeReply } from "../state/routing.ts";
 import type { Objection, Reply, Routing } from "../state/routing.ts";
 import { TICKET_BYTES } from "../state/tickets.ts";
 
@@ -137,7 +137,7 @@ async function tryAnswer(
   const repeat = repeatOf(session.manifest, ticket);
   if (repeat?.objection !== undefined) throw refusal(repeat.objection);
   if (repeat !== undefined) return { stored: Promise.resolve(true) };
-  const reply = { ...request, slots: slotsFor(session, request) };
+  const reply = replyTo(session, request);
   const at = context.time.epoch();
   await catchUp(session, routeReply(session.manifest, reply, context, at));
   if (!session.isResident) return undefined;
@@ -145,13 +145,13 @@ async function tryAnswer(
   if (repeatOf(session.manifest, ticket) !== undefined) return { stored: Promise.resolve(false) };
   const routing = routeReply(session.manifest, reply, context, at);
   const { objection } = routing;
-  const isEffect = objection !== undefined && (await mayBeEffect(session, routing.slot, request));
+  const isEffect = mayRecord(objection) && (await mayBeEffect(session, routing.slot, request));
+  if (objection === "keyReused") throw refusal(objection);
   if (objection !== undefined && !isEffect) throw request.fault ?? refusal(objection, routing);
   const checked = await validateAnswer(session, routing, request);
   if ((request.turn ?? 0) === 0 && session.refusesFurtherAnswer(routing.slot))
     throw refusal("ended");
-  const otherUses = otherUsesOfKey(session, request);
-  const storing = session.answer({ ...reply, ...checked, ticket, at, otherUses, isEffect });
+  const storing = session.answer({ ...reply, ...checked, ticket, at, isEffect });
   return handledLater(
     storing.then((answered) => {
       if (answered?.objection === undefined) return answered !== undefined;

@@ -4,7 +4,7 @@
  * the role. It also finds the `once` steps.
  */
 import { isPassed } from "../../../dsl/model/contract.ts";
-import { isEventWrite } from "../../../dsl/projection/script.ts";
+import { allNodes, isEventWrite } from "../../../dsl/projection/script.ts";
 import type { Script, ScriptNode } from "../../../dsl/projection/script.ts";
 import { getOrMake } from "../../../runtime/get-or-make.ts";
 import { scriptFacts } from "../../../runtime/interpreter/script-facts.ts";
@@ -65,6 +65,28 @@ function mayBePrompt({ node, script }: FoundStep): boolean {
   return (
     isPrompt(node) || Object.values(node).some(isPassed) || takesOptionalAction(node, [script])
   );
+}
+
+const loopCache = new WeakMap<Script, ReadonlySet<string>>();
+
+/**
+ * Returns the steps inside a loop, also through a call. It omits interrupts, which are meant for
+ * whichever iteration is running.
+ */
+export function loopedSteps(script: Script): ReadonlySet<string> {
+  return getOrMake(loopCache, script, () => {
+    const { nodes } = scriptFacts(script);
+    const looped = new Set(allNodes(nodes.filter(({ instruction }) => instruction === "Loop")));
+    const steps = nodes.flatMap((node) => {
+      if (node.instruction !== "RunSubProtocol")
+        return looped.has(node) && !("interrupts" in node) ? (node.label ?? []) : [];
+      const inner = looped.has(node)
+        ? stepsIn(node.script).flatMap((each) => ("interrupts" in each.node ? [] : each.step))
+        : [...loopedSteps(node.script)];
+      return inner.map((step) => `${node.label}.${step}`);
+    });
+    return new Set(steps);
+  });
 }
 
 /** A step of a script or of one of its calls. */

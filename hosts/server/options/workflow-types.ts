@@ -157,7 +157,8 @@ interface AnswerOptions {
   readonly user?: unknown;
   /**
    * An idempotency key for this answer, such as the provider's id for a payment. A repeat does nothing, and an
-   * early answer is kept for the step's next prompt, without calling `onPrompt`.
+   * early answer is kept for the step's next prompt, without calling `onPrompt`. A key counts once in
+   * a session: another step or member refuses it.
    *
    * If no prompt can take the answer, it goes to the step's `undo` or to `onOrphan`, with this key
    * as `idempotencyKey`. A second answer to a step that already has one is never undone.
@@ -169,7 +170,8 @@ interface AnswerOptions {
    */
   readonly turn?: number | undefined;
   /**
-   * The prompt to answer. A step that has been asked before needs this, `turn` or `key`. If several
+   * The prompt to answer. A step that has been asked before needs this, `turn` or `key`. In a loop,
+   * an answer with `user` and `key` needs this or `turn`, unless its step is an interrupt. If several
    * prompts of one step are open, it is required.
    */
   readonly promptId?: string | undefined;
@@ -223,7 +225,7 @@ export interface SessionDetails<Params, Who, Result, User> {
   readonly reports?: readonly {
     /**
      * `AfterCommit` if the session has failed after a commit point, `Outage` if a prompt ran out
-     * while no server ran, and `KeyReused` if several answers had one `key`.
+     * while no server ran, and `KeyReused` if version 0.5 took several answers with one `key`.
      */
     readonly reason: "AfterCommit" | "Outage" | "KeyReused";
     readonly at: Date;
@@ -275,7 +277,7 @@ export interface Workflows<Given, Who, Result, Asked, User> {
    * While a choice is open, naming a branch's step answers both the choice and that branch's first
    * message, atomically. With a `key`, that also needs the choice's `promptId`.
    * @throws ProtocolError `NotAdmitted` for another user than the role's; `InvalidInput` with `issues` for an invalid
-   *   value; `InvalidState` if the step is not open, with the reason `TooLate` if the prompt of a keyed answer is over
+   *   value, or with the reason `KeyReused`; `InvalidState` if the step is not open, with the reason `TooLate` if the prompt of a keyed answer is over
    */
   answer<Step extends string, Value>(
     id: string,

@@ -8,9 +8,7 @@ import { EMPTY_INBOX, isRefused, withAnswer, withLate } from "./inbox.ts";
 import { withRolesWoken, withoutSpentLease } from "./lease.ts";
 import { isOverdue } from "./manifest.ts";
 import type { Inbox, Manifest, StoredAnswer } from "./manifest.ts";
-import { withKeyCompared } from "./reused-keys.ts";
-import type { KeyUse } from "./reused-keys.ts";
-import { routeReply } from "./routing.ts";
+import { mayRecord, routeReply } from "./routing.ts";
 import type { Objection, Reply, Routing } from "./routing.ts";
 import { withRetryBy } from "./stall.ts";
 import type { Terms } from "./terms.ts";
@@ -23,8 +21,6 @@ const MAX_WAITING_LENGTH = 4 * 1024 * 1024;
 /** A reply whose value has been checked. */
 export interface CheckedReply
   extends Reply, Pick<StoredAnswer, "ticket" | "value" | "reading" | "at" | "isReportOnly"> {
-  /** The tickets that the reply's key has at the session's other steps. */
-  readonly otherUses: readonly KeyUse[];
   /**
    * True if the reply stands for a side effect. Finding that out can call the application, so it is
    * done only for a reply that meets an objection.
@@ -53,16 +49,14 @@ export function applyAnswer(given: Manifest, reply: CheckedReply, terms: Terms):
   if (repeat !== undefined) return repeat;
   const routing = routeReply(given, reply, terms, at);
   const { slot, prompt, objection } = routing;
-  // Only a wrong user leaves no record of a side effect.
-  if (objection !== undefined && (!isEffect || objection === "reassigned"))
+  if (objection !== undefined && !(isEffect && mayRecord(objection)))
     return { manifest: given, objection };
   const inbox = withoutCorrected(given.inbox ?? EMPTY_INBOX, reply);
   const isTaken = prompt !== undefined && objection === undefined;
   if ((!isTaken && !hasCapacity(inbox)) || (objection !== undefined && !mayKeepMore(given)))
     return { manifest: given, objection: "full" };
   const answer = { ...slot, turn, ticket, key, value, reading, at, isReportOnly };
-  const recorded = (next: Inbox): Manifest =>
-    withKeyCompared({ ...withoutSpentLease(given, terms), inbox: next }, answer, reply.otherUses);
+  const recorded = (next: Inbox): Manifest => ({ ...withoutSpentLease(given, terms), inbox: next });
   if (objection === "late" || objection === "branchClosed") {
     const manifest = recorded(withLate(inbox, answer, reply.promptId));
     return { manifest: withCallbacksDue(manifest, at), objection: "late" };
@@ -99,14 +93,16 @@ function routed(
 
 /**
  * Removes the misdirected answers that a reply corrects: one with its key for the same step, or
- * with its key and value for another step.
+ * with its key and value for another step. One with another value may still be the same payment,
+ * so it can only be reported.
  */
 function withoutCorrected(inbox: Inbox, { ticket, value, otherUses }: CheckedReply): Inbox {
-  const isCorrected = (each: StoredAnswer): boolean =>
-    each.isMisdirected === true &&
-    (each.ticket === ticket ||
-      (each.value === value && otherUses.some((use) => use.ticket === each.ticket)));
-  return { ...inbox, answers: inbox.answers.filter((each) => !isCorrected(each)) };
+  const answers = inbox.answers.flatMap((each): StoredAnswer | [] => {
+    if (each.isMisdirected !== true) return each;
+    if (!otherUses.includes(each.ticket)) return each.ticket === ticket ? [] : each;
+    return each.value === value ? [] : { ...each, isReportOnly: true };
+  });
+  return { ...inbox, answers };
 }
 
 /**

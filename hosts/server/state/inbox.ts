@@ -237,13 +237,16 @@ export function withPrompt(
   fields: readonly (readonly [name: string, snapshot: string])[],
 ): Inbox {
   const { party, role, step, turn, call } = prompt;
-  const isRepeated = inbox.asked.some(isAt(prompt));
+  const last = askedAt({ inbox }, prompt);
+  const isRepeated = last !== undefined;
+  const turnsRepeat =
+    last?.turnsRepeat ?? ((isRepeated && (turn ?? 0) <= (last.turn ?? 0)) || undefined);
   // Forget that this iteration has taken an answer, because an inner loop counts from 0 again each
   // time it is entered.
-  const taken = withoutTurn(askedAt({ inbox }, prompt)?.taken ?? [], turn ?? 0);
+  const taken = withoutTurn(last?.taken ?? [], turn ?? 0);
   const asked = [
     ...inbox.asked.filter((slot) => !isAt(prompt)(slot)),
-    { party, role, step, turn, taken, once },
+    { party, role, step, turn, taken, turnsRepeat, once },
   ];
   // A misdirected answer that names no iteration can be corrected only until this one is over.
   const bound = inbox.answers.map((each) =>

@@ -258,7 +258,10 @@ export interface NotedStep extends StepEffects {
   readonly unanswered?: string | undefined;
 }
 
-/** A report to the operator. `SessionDetails.reports` explains the fields. */
+/**
+ * A report to the operator. `SessionDetails.reports` explains the fields. Only version 0.5 made
+ * those with the reason `KeyReused`.
+ */
 export interface StoredReport {
   readonly reason: "AfterCommit" | "Outage" | "KeyReused";
   readonly at: number;
@@ -302,8 +305,6 @@ export interface Inbox {
   readonly asked: readonly AskedSlot[];
   /** The `tickets` of the answers that were refused as too late. */
   readonly refused?: readonly string[] | undefined;
-  /** The hashes of the latest keyed answers' values, by ticket. */
-  readonly digests?: readonly (readonly [ticket: string, digest: string])[] | undefined;
   /** The ids of the most recent prompts that closed without an answer. */
   readonly missed?: readonly string[] | undefined;
   /**
@@ -316,6 +317,11 @@ export interface Inbox {
 export interface AskedSlot extends Slot {
   /** The iterations in which the step has taken an answer. Outside a loop there is only 0. */
   readonly taken: TurnSet;
+  /**
+   * Set once an iteration's number has come again, as in an inner loop or in a call inside a loop.
+   * It then names no single prompt.
+   */
+  readonly turnsRepeat?: true | undefined;
   /** True if the step was `once` at its latest prompt. Version 0.3 did not store this. */
   readonly once?: boolean | undefined;
 }

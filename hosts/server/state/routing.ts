@@ -25,6 +25,10 @@ export interface Reply {
   readonly promptId: string | undefined;
   /** The loop iteration for which the reply is meant, if the caller names one. */
   readonly turn: number | undefined;
+  /** True if a loop can ask the step again, and the step is no interrupt. */
+  readonly isInLoop: boolean;
+  /** The tickets that the reply's key would have at the session's other steps and members. */
+  readonly otherUses: readonly string[];
   /** Set if the caller's `promptId` or `turn` is malformed, and so is missing here. */
   readonly fault?: ProtocolError | undefined;
 }
@@ -33,6 +37,7 @@ export interface Reply {
  * The reason why a reply is refused:
  *
  * - `reassigned`: the role does not belong to the reply's user any more.
+ * - `keyReused`: another step or member has had the reply's idempotency key.
  * - `ended`: the session takes no more answers.
  * - `outdated`: this process lacks the session's version.
  * - `malformed`: the reply has a `fault`.
@@ -42,10 +47,12 @@ export interface Reply {
  * - `branchClosed`: the choice is open, but the reply's branch is not.
  * - `unrouted`: version 0.3 stored the choice's prompt, without routes to its branches.
  * - `unnamed`: the reply could be meant for several prompts of its step.
+ * - `staleTurn`: the reply's `turn` could be that of an earlier prompt of its step.
  * - `full`: the inbox has reached its limits.
  */
 export type Objection =
   | "reassigned"
+  | "keyReused"
   | "ended"
   | "outdated"
   | "malformed"
@@ -55,6 +62,7 @@ export type Objection =
   | "branchClosed"
   | "unrouted"
   | "unnamed"
+  | "staleTurn"
   | "full";
 
 /** The destination of a reply. With neither a prompt nor an objection, the reply is early. */
@@ -76,12 +84,23 @@ export function mayChoose({ key, promptId }: Pick<Reply, "key" | "promptId">): b
   return key === undefined || promptId !== undefined;
 }
 
+/**
+ * Returns true if a side effect is recorded despite this objection. A wrong user's is not, and a
+ * reused key already has its record, which a second one could undo.
+ */
+export function mayRecord(objection: Objection | undefined): boolean {
+  return objection !== undefined && objection !== "reassigned" && objection !== "keyReused";
+}
+
 /** Decides where a reply that arrives at `now` belongs. */
 export function routeReply(manifest: Manifest, reply: Reply, terms: Terms, now: number): Routing {
   const { step, slots, owner, key } = reply;
   const [slot] = slots;
   if (slots.some((each) => assigneeAt(manifest, each)?.owner !== owner))
     return { slot, objection: "reassigned" };
+  const otherUses = new Set(reply.otherUses);
+  if (manifest.inbox?.tickets.some((ticket) => otherUses.has(ticket)) === true)
+    return { slot, objection: "keyReused" };
   if (!takesAnswers(manifest)) return { slot, objection: key === undefined ? "ended" : "late" };
   if (slots.every(({ party }) => hasLeft(manifest, party)))
     return { slot, objection: key === undefined ? "left" : "late" };
@@ -100,7 +119,7 @@ export function routeReply(manifest: Manifest, reply: Reply, terms: Terms, now: 
 /**
  * Finds the open prompt that a reply is meant for. Only a reply with a key can be early or late.
  * One without must name its prompt or iteration if the step has been asked before, so that a stale
- * form cannot answer a later prompt.
+ * form cannot answer a later prompt. So must a person's reply with a key in a loop.
  */
 function findPrompt(manifest: Manifest, reply: Reply, now: number): Omit<Routing, "slot"> {
   const { slots, key, promptId, turn } = reply;
@@ -129,6 +148,12 @@ function findPrompt(manifest: Manifest, reply: Reply, now: number): Omit<Routing
     return { prompt, objection: isInvalidPromptId ? "closed" : over };
   }
   if (open.length > 1) return { prompt, objection: "unnamed" };
+  if (reply.owner !== undefined && reply.isInLoop) {
+    if (key !== undefined && turn === undefined) return { prompt, objection: "unnamed" };
+    const earlier = prompt === undefined ? asked : inbox.asked.filter(isAt(prompt));
+    if (turn !== undefined && earlier.some(({ turnsRepeat }) => turnsRepeat))
+      return { prompt, objection: "staleTurn" };
+  }
   if (prompt !== undefined)
     return (key ?? turn) === undefined && isRepeated ? { objection: "unnamed" } : { prompt };
   const isIterationPast = asked.some((last) => (last.turn ?? 0) >= (turn ?? Infinity));

@@ -139,11 +139,11 @@ const inbox = v.object({
     v.object({
       ...slot,
       taken: v.optional(v.array(v.tuple([v.number(), v.number()]))),
+      turnsRepeat: mark,
       once: flag,
     }),
   ),
   refused: v.optional(names),
-  digests: v.optional(v.array(v.tuple([v.string(), v.string()]))),
   missed: v.optional(names),
 });
 const effects = v.array(

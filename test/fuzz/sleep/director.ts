@@ -31,6 +31,8 @@ class Director {
   readonly #waits = new Map<string, number>();
   /** By former user, the next one. */
   readonly #deputies = new Map<string, string>();
+  /** By label, the iteration after that of the step's latest prompt. */
+  readonly #nextTurns = new Map<string, number>();
   #lastKeyed: KeyedAnswer | undefined;
 
   constructor(play: Play) {
@@ -49,6 +51,7 @@ class Director {
       await make(move);
       const { facts, prompts, jobs } = await play.rest(move);
       for (const { action } of facts) if (action !== undefined) this.#begun.add(action.label);
+      for (const { action, turn } of prompts) this.#nextTurns.set(action.label, turn + 1);
       const isStuck = move.kind === "wait" && [facts, prompts, jobs].flat().length === 0;
       if (move.kind === "end" || isStuck) return;
     }
@@ -95,11 +98,14 @@ class Director {
     const takesBoth = app.story.answersBranches === true && action.branches !== undefined;
     const message = takesBoth ? app.messageAfter(task) : undefined;
     if (message !== undefined) return { kind: "branch answer", task, message };
-    if (isPlain) return { kind: "answer", task };
+    // A callee does not count its caller's iterations, so only `promptId` names its prompt.
+    const { isInLoop, call } = action.place;
+    if (isPlain || (isInLoop === true && call !== undefined)) return { kind: "answer", task };
     const answer = {
       step: action.label,
       user,
       key: `event ${app.round}`,
+      turn: isInLoop === true ? task.turn : undefined,
       value: app.answerTo(task),
     };
     return { kind: "keyed answer", task, answer };
@@ -151,10 +157,17 @@ class Director {
       .filter((each) => each.kind === "prompt" && each.branches === undefined && fits(each))
       .filter(({ by }) => by !== FAMILY && clientOf(app.story, by) === undefined);
     if (stage.post === undefined || steps.length === 0) return undefined;
-    const step = pick(this.#chance, steps).label;
+    const { label: step, place } = pick(this.#chance, steps);
+    const turn = place.isInLoop === true ? (this.#nextTurns.get(step) ?? 0) : undefined;
     return {
       kind,
-      answer: { step, user: this.#current(SERVER), key: kind, value: { from: `${step}:${kind}` } },
+      answer: {
+        step,
+        user: this.#current(SERVER),
+        key: kind,
+        turn,
+        value: { from: `${step}:${kind}` },
+      },
     };
   }
 }

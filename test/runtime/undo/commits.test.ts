@@ -71,6 +71,7 @@ describe.each([{}, { server: "hotel" }, { server: "agency" }, { server: "bank" }
       const bank = { Bill: effect, Pay: { Paid: { run: ask, undo } } };
       const { runs } = await world.start(beside, {
         ...setting,
+        onFailure: "abort",
         actions: { hotel: actions.hotel, bank, agency: { Done: fails } },
       });
       await world.skip(5);

@@ -12,7 +12,7 @@ import type { Story } from "./story.ts";
 
 export const BROKEN = "the bank is down";
 
-const REPORTS = new Set<unknown>(["AfterCommit", "KeyReused", "Outage"]);
+const REPORTS = new Set<unknown>(["AfterCommit", "Outage"]);
 
 interface Context extends Readonly<Record<string, unknown>> {
   readonly turn?: number;

@@ -23,7 +23,6 @@ interface Entry {
   readonly move: number;
 }
 
-/** A route can pass one key to both instalments, which makes two entries in the books. */
 export function idOf({ key, instalment }: Pick<Payment, "key" | "instalment">): string {
   return `${key} for ${instalment.name}`;
 }
@@ -34,8 +33,6 @@ export class Books {
   readonly payments = new Map<string, Payment>();
   /** The ids of the payments that were too late for their prompt, although its step was not over. */
   readonly missed = new Set<string>();
-  /** The ids of the payments that were not settled when their key reached a second step. A refund could hit the other use. */
-  readonly copies = new Set<string>();
   /** By instalment, the iterations that its commit point has ended. */
   readonly committed = new Map<Instalment, number>();
   /** By instalment, the iteration of its latest prompt. */
@@ -138,7 +135,7 @@ export class Books {
 
   #expected(payment: Payment): Fate | "kept" {
     const { hasUndo } = payment.instalment;
-    const late = hasUndo && !this.copies.has(idOf(payment)) ? "refunded" : "reported";
+    const late = hasUndo ? "refunded" : "reported";
     const fates = {
       taken: this.#fateOfTaken(hasUndo, this.isFinal(payment)),
       early: "kept",

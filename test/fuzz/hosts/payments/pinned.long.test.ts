@@ -12,7 +12,7 @@ it.for([70084, 70374])(
 it.for([
   [1166, "a payment for an expired branch is refunded"],
   [164, "a payment with a wrong promptId is settled"],
-  [678, "one key for two steps is reported"],
+  [678, "one key for two steps is refused"],
   [118, "an ending after a commit point is reported"],
   [109, "an outage over a prompt is reported"],
 ] as const)("story %i: %s", async ([seed]) => {

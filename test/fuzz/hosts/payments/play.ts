@@ -237,8 +237,10 @@ class Play {
       (each) => each.instalment !== instalment && !this.#refused.has(idOf(each)),
     );
     if (instalment === undefined || original === undefined) return;
-    await this.#pay({ key: original.key, instalment, turn: undefined });
-    this.#states.add("redelivered");
+    const copy = { key: original.key, instalment, turn: undefined };
+    const response = await this.#stage.request((service) => this.#route.send(service, copy));
+    assert.equal(response, "KeyReused", `${original.key} is taken for two steps`);
+    this.#states.add("KeyReused");
   }
 
   async #pay(given: Payment, cancels = false): Promise<void> {
@@ -248,11 +250,11 @@ class Play {
       known === undefined || (this.#refused.has(id) && books.stateOf(known) === "early");
     const payment = isNew ? given : known;
     const [hasEnded, wasTaken] = [books.outcome !== "open", books.stateOf(payment) === "taken"];
-    if (isNew) this.#noteCopies(payment);
     this.#isCancelled ||= cancels;
     const [response] = await this.#stage.request((service) =>
       Promise.all([this.#route.send(service, payment), cancels && service.cancel(ROOM)]),
     );
+    assert.notEqual(response, "KeyReused", `${id} is refused for a key that is its own`);
     books.payments.set(id, payment);
     if (response === "refused") this.#refused.add(id);
     else this.#refused.delete(id);
@@ -262,15 +264,6 @@ class Play {
     this.#states.add(
       isNew ? books.stateOf(payment) + (hasEnded ? " after the end" : "") : "repeated",
     );
-  }
-
-  #noteCopies(payment: Payment): void {
-    const { books } = this.#app;
-    for (const other of books.payments.values()) {
-      if (other.key !== payment.key || other.instalment === payment.instalment) continue;
-      books.copies.add(idOf(payment));
-      if (books.stateOf(other) === "early") books.copies.add(idOf(other));
-    }
   }
 
   /** A payment that is too late for the prompt that it names is owed back at once, even if its step is not over. */

@@ -1,4 +1,4 @@
-/** The law that the operator learns, once, of a reused key, of an outage that closed a prompt, and of what an ending leaves. */
+/** The law that the operator learns, once, of an outage that closed a prompt, and of what an ending leaves. */
 import type { ProtocolError } from "../../../../dsl/errors/errors.ts";
 import type { ListedSession } from "../../../../hosts/server/index.ts";
 import type { Books, Life } from "./books.ts";
@@ -34,24 +34,9 @@ export class Reports {
     return [
       ...(inList === told ? [] : [`list has the reports [${inList}], and onError got [${told}]`]),
       ...untold.map((key) => `onError was not told of ${key}`),
-      ...this.#reuses(listed),
       ...this.#outages(listed),
       ...this.#ending(listed),
     ];
-  }
-
-  #reuses(listed: readonly SessionReport[]): readonly string[] {
-    const books = this.#books;
-    const payments = [...books.payments.values()];
-    return [...new Set(payments.map(({ key }) => key))].flatMap((key) => {
-      const uses = payments.filter((each) => each.key === key);
-      const { length } = listed.filter(
-        (report) => report.reason === "KeyReused" && keysIn(report).includes(key),
-      );
-      if (length >= uses.length) return `${key} has ${length} reports of a reuse`;
-      const paysTwo = uses.filter((each) => books.stateOf(each) === "taken").length > 1;
-      return paysTwo && length === 0 ? `${key} pays two steps, and no report says so` : [];
-    });
   }
 
   #outages(listed: readonly SessionReport[]): readonly string[] {

@@ -6,7 +6,7 @@ import { choiceOf, lastTurn, stepOf } from "./contract.ts";
 import type { Instalment } from "./contract.ts";
 import type { Payment } from "./story.ts";
 
-export type Response = "stored" | "TooLate" | "refused";
+export type Response = "stored" | "TooLate" | "KeyReused" | "refused";
 
 const NO_PROMPT = "00000000000000-000000000000";
 
@@ -44,7 +44,7 @@ export class Route {
       () => "stored",
       (error: unknown) => {
         if (!(error instanceof ProtocolError)) throw error;
-        if (error.reason === "TooLate") return "TooLate";
+        if (error.reason === "TooLate" || error.reason === "KeyReused") return error.reason;
         if (promptId === undefined) throw error;
         return "refused";
       },

@@ -6,7 +6,7 @@ import * as leftovers from "../../../../hosts/server/roles/leftovers.ts";
 import { ServerSession } from "../../../../hosts/server/session/server-session.ts";
 import * as answers from "../../../../hosts/server/state/answers.ts";
 import * as inbox from "../../../../hosts/server/state/inbox.ts";
-import * as keys from "../../../../hosts/server/state/reused-keys.ts";
+import * as routing from "../../../../hosts/server/state/routing.ts";
 import * as reach from "../../../../runtime/interpreter/reach.ts";
 import * as unused from "../../../../runtime/session/undo/unused-answer.ts";
 import { verdicts } from "./play.ts";
@@ -14,7 +14,7 @@ import { storyOf } from "./story.ts";
 import type { Story } from "./story.ts";
 
 const { applyAnswer } = answers;
-const { withKeyCompared } = keys;
+const { routeReply } = routing;
 const { contextOf } = options;
 const { mayBeAsked } = reach;
 const { withoutAnswer } = inbox;
@@ -108,11 +108,12 @@ function forgetting(forgotten: string) {
   });
 }
 
-function hidingReuse() {
-  return vi.spyOn(keys, "withKeyCompared").mockImplementation((manifest, ...rest) => ({
-    ...withKeyCompared(manifest, ...rest),
-    reports: manifest.reports,
-  }));
+function allowingReuse() {
+  return vi
+    .spyOn(routing, "routeReply")
+    .mockImplementation((manifest, reply, ...rest) =>
+      routeReply(manifest, { ...reply, otherUses: [] }, ...rest),
+    );
 }
 
 // Few stories have these faults, so each row names one. The pinned stories play them with every rule on.
@@ -129,7 +130,7 @@ it.each<[number, string, () => { mockRestore(): void }, RegExp]>([
     () => forgetting("closed"),
     /is kept, and must/,
   ],
-  [678, "one key pays two steps silently", hidingReuse, /pays two steps/],
+  [678, "one key pays two steps", allowingReuse, /taken for two steps/],
   [
     118,
     "an ending after a commit point is silent",

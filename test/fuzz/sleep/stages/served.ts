@@ -133,8 +133,8 @@ export class ServiceStage implements Stage {
     return [...stored.map((prompt) => this.#opened(prompt)), ...this.#screens.open];
   }
 
-  post({ step, value, user, key }: KeyedAnswer): Promise<void> {
-    return this.#request(() => this.service.answer(ROOM, step, value, { user, key }));
+  post({ step, value, user, key, turn }: KeyedAnswer): Promise<void> {
+    return this.#request(() => this.service.answer(ROOM, step, value, { user, key, turn }));
   }
 
   reassign(from: string, to: string): Promise<void> {

@@ -7,6 +7,8 @@ export interface KeyedAnswer {
   readonly step: string;
   readonly user: string;
   readonly key: string;
+  /** A person's keyed answer in a loop names its iteration. */
+  readonly turn: number | undefined;
   readonly value: unknown;
 }
 

@@ -116,7 +116,7 @@ test("a message whose accept has stalled still wins its race against a timer", a
 });
 
 test("the cause of a session that an accept has failed names the message's author", async () => {
-  const office = await started(stay, desk(), { onFailure: undefined });
+  const office = await started(stay, desk(), { onFailure: "abort" });
   const session = await office.after(60);
   expect(session?.cause).toBe(causeFrom("server"));
   expect(JSON.stringify(session?.error)).not.toMatch(/fetch|accept/);
@@ -139,7 +139,7 @@ test("the stall of an accept ends when its block loses", async () => {
 test.each([
   ["rejects", "stall", () => rejected("TooLow", "too low")],
   ["declines", "stall", () => Promise.reject(DECLINED)],
-  ["throws", undefined, fail],
+  ["throws", "abort", fail],
 ] as const)(
   "an accept that %s ends the session with onFailure: %s",
   async (_, onFailure, check) => {
@@ -157,7 +157,7 @@ test.each([
   ["accept throws", "stall", () => 2, 1],
   ["an action declines", "stall", () => Promise.reject(DECLINED), 0],
   ["nobody answers", "stall", ask, 0],
-  ["an action throws", undefined, fail, 0],
+  ["an action throws", "abort", fail, 0],
 ] as const)(
   "onError in an optional call: %s, with onFailure: %s",
   async (_, onFailure, Payout, count) => {

@@ -1,4 +1,4 @@
-/** What the operator is told of a session's side effects: after a commit point, an outage or a reused key. */
+/** What the operator is told of a session's side effects: after a commit point or an outage. */
 import { assert, describe, expect, it, vi } from "vitest";
 import { ProtocolError } from "../../../../dsl/errors/errors.ts";
 import { ask } from "../../../../hosts/server/index.ts";
@@ -10,7 +10,6 @@ import { monthly } from "../../../contracts/payments/generated/monthly.protocol.
 import { offer } from "../../../contracts/payments/generated/offer.protocol.ts";
 import { pool } from "../../../contracts/payments/generated/pool.protocol.ts";
 import { resale } from "../../../contracts/payments/generated/resale.protocol.ts";
-import { stages } from "../../../contracts/payments/generated/stages.protocol.ts";
 import { term } from "../../../contracts/payments/generated/term.protocol.ts";
 import { year } from "../../../contracts/payments/generated/year.protocol.ts";
 import { survey } from "../../../contracts/dates/generated/survey.protocol.ts";
@@ -53,13 +52,13 @@ async function begin(store: StoreName, protocol: AnyProtocol, options: OfficeOpt
       const [{ reports = [] } = {}] = await office.service.list({ id: "s" });
       const told = cluster.errors.filter(
         (error): error is ProtocolError =>
-          error instanceof ProtocolError && /AfterCommit|Outage|KeyReused/.test(error.reason ?? ""),
+          error instanceof ProtocolError && /AfterCommit|Outage/.test(error.reason ?? ""),
       );
       expect(told.map(({ reason }) => reason)).toEqual(reports.map(({ reason }) => reason));
       expect(JSON.stringify([reports, told.map(String)])).not.toContain(SECRET);
       return reports.map((report, at) => ({
         ...report,
-        effects: report.reason === "KeyReused" ? report.effects : sorted(report.effects),
+        effects: sorted(report.effects),
         text: told[at]?.what,
       }));
     },
@@ -441,84 +440,5 @@ describe("a prompt that runs out", () => {
     await office.pay("Deposit", "d");
     await office.restart({}, forfeit, 6 * HOUR);
     expect([await office.reports(), await office.service.list()]).toEqual([[], []]);
-  });
-});
-
-describe.each(["memory", "SQLite"] as const)("one key for two steps on %s", (store) => {
-  async function shop() {
-    const undo = vi.fn<(value: string) => void>();
-    const paid = { run: ask, undo };
-    const office = await begin(store, stages, {
-      actions: { provider: { Deposit: paid, Balance: paid } },
-    });
-    const settled = () => ({
-      undone: undo.mock.calls.map(([value]) => value),
-      reported: office.cluster.orphans.map(({ step }) => step),
-    });
-    return Object.assign(office, { settled });
-  }
-
-  it("counts for both, and is reported once", async () => {
-    const office = await shop();
-    for (const step of ["Deposit", "Balance", "Balance", "Deposit"]) {
-      expect(await office.pay(step, "k")).toBe("stored");
-      await office.restart();
-    }
-    expect(await office.service.history("s")).toMatchObject([{}, { step: "Balance" }]);
-    expect(await office.reports()).toMatchObject([
-      {
-        reason: "KeyReused",
-        effects: [
-          { step: "Deposit", keys: ["k"] },
-          { step: "Balance", keys: ["k"] },
-        ],
-      },
-    ]);
-  });
-
-  it.each([
-    ["the same value is an orphan", SECRET, { undone: [], reported: ["Balance"] }],
-    ["another value is undone", "rest", { undone: ["rest"], reported: [] }],
-  ])("is late for the second, where %s", async (_, value, expected) => {
-    const office = await shop();
-    await office.pay("Deposit", "k");
-    await office.cluster.pass(2 * HOUR);
-    await office.pay("Balance", "k", value);
-    expect([office.settled(), await office.reports()]).toMatchObject([expected, [{}]]);
-  });
-
-  it("does not undo a misdirected answer whose key then counts with another value", async () => {
-    const office = await shop();
-    const [{ promptId } = {}] = await office.service.prompts();
-    const misdirected = office.service.answer("s", "Balance", "first try", { key: "k", promptId });
-    await expect(misdirected).rejects.toThrow("Do not refund this answer");
-    await office.pay("Deposit", "k");
-    await office.cluster.pass(2 * HOUR);
-    expect(office.settled()).toEqual({ undone: [], reported: ["Balance"] });
-  });
-
-  it.each([
-    ["the same value is reported", SECRET, [{ effects: [{ step: "Paid", keys: ["k"] }] }]],
-    ["another value is not reported", "other", []],
-  ])("or two members: %s", async (_, value, reports) => {
-    const users = { payer: ["ann", "ben"] };
-    const actions = { payer: { Paid: { run: ask, undo() {} } } };
-    const office = await begin(store, pool, { actions }, { users });
-    await office.cluster.pass(2 * HOUR);
-    await Promise.all([
-      office.service.answer("s", "Paid", SECRET, { key: "k", user: "ann" }),
-      office.service.answer("s", "Paid", value, { key: "k", user: "ben" }),
-    ]);
-    expect(await office.reports()).toMatchObject(reports);
-  });
-
-  it("does not undo an early answer whose payment then counts for another step", async () => {
-    const office = await shop();
-    await office.pay("Balance", "other", "other");
-    await office.pay("Balance", "k");
-    await office.pay("Deposit", "k");
-    await office.cancel();
-    expect(office.settled()).toMatchObject({ reported: ["Balance"] });
-    expect(office.settled().undone.toSorted()).toEqual([SECRET, "other"]);
   });
 });
