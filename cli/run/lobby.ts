@@ -7,7 +7,7 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import * as v from "valibot";
 import { WebSocketLogClient } from "../../hosts/device/transport/log-connection.ts";
-import { startRelay } from "../../hosts/relay/index.ts";
+import { startRelayFor } from "../../hosts/relay/server.ts";
 import type { RelayServer } from "../../hosts/relay/index.ts";
 import { ProtocolError } from "../../dsl/errors/errors.ts";
 import { systemEntropy } from "../../runtime/crypto/system-entropy.ts";
@@ -86,7 +86,7 @@ export class Lobby {
   /** Connects to the lobby at this port, first starting its relay if no other terminal has. */
   static async enter(port: number, folder: string, signal: AbortSignal): Promise<Lobby> {
     writeFileSync(join(folder, "token"), TOKEN);
-    const relay = await startRelay({ port, folder }).catch((error: unknown) => {
+    const relay = await startRelayFor("programs", { port, folder }).catch((error: unknown) => {
       // The port is in use, presumably by the first terminal's relay.
       if (error instanceof ProtocolError && error.code === "InvalidInput") return undefined;
       throw error;

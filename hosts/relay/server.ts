@@ -52,7 +52,18 @@ const REPORT_EVERY_SECONDS = 60;
  *   database cannot be opened, `Outdated` if a newer release wrote it
  * @tier everyday
  */
-export async function startRelay(options: RelayServerOptions = {}): Promise<RelayServer> {
+export function startRelay(options: RelayServerOptions = {}): Promise<RelayServer> {
+  return startRelayFor("everyone", options);
+}
+
+/**
+ * @param audience `programs` refuses web pages. A relay whose token is no secret needs that, since
+ * any site can open a WebSocket to its visitor's loopback address
+ */
+export async function startRelayFor(
+  audience: "everyone" | "programs",
+  options: RelayServerOptions,
+): Promise<RelayServer> {
   refuseUnknown(options);
   const {
     folder = ".aura/relay",
@@ -94,7 +105,10 @@ export async function startRelay(options: RelayServerOptions = {}): Promise<Rela
       (request, response) =>
         void respond(request, response, context.metrics, isHealthy).catch(onError),
     );
-    http.on("upgrade", (request, _, head) => void clients.upgrade(request, head).catch(onError));
+    http.on("upgrade", (request, stream, head) => {
+      if (audience === "programs" && request.headers.origin !== undefined) stream.destroy();
+      else clients.upgrade(request, head).catch(onError);
+    });
     const origin = await listen(http, options);
     http.on("error", onError);
     const stopMaintenance = maintain(context, clients, watch, topics.heartbeats, retention);
