@@ -30,6 +30,7 @@ export interface SourceChoreography extends PlacedChoreography {
   readonly languageModule: string;
   /** The schema of the choreography's params, if it has one. */
   readonly params?: SourceCode;
+  readonly hasUncheckedParams: boolean;
   /**
    * Set if the header has `rerun: false`: a role that resumes after a restart does not call its
    * completed actions again.
@@ -104,6 +105,7 @@ function readChoreography(
     headerPlace: placeOfNode(opening),
     sessionPlace: header.sessionPlace,
     ...(header.params === undefined ? {} : { params: header.params }),
+    hasUncheckedParams: header.hasUncheckedParams,
     ...(header.rerun === undefined ? {} : { rerun: header.rerun }),
     hasDevice: header.hasDevice,
     endPlace: end.endPlace,

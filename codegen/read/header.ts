@@ -21,6 +21,8 @@ export interface SourceHeader {
   readonly sessionPlace: SourceLocation;
   /** The schema of the choreography's params, if it has one. */
   readonly params?: SourceCode;
+  /** True if the header declares the fields of its params by their type alone. */
+  readonly hasUncheckedParams: boolean;
   readonly rerun?: false;
   /** True if the header declares private inputs, as `device`. */
   readonly hasDevice: boolean;
@@ -70,14 +72,25 @@ function readRerun(options: Options): Pick<SourceHeader, "rerun"> {
 }
 
 /**
- * Reads the `params` option if it is a schema. A `type<T>()` is ignored, since it has no run-time
+ * Reads the `params` option if it is a schema. A `type<T>()` is only noted, since it has no run-time
  * value.
  */
-function readParams(options: Options, language: Language): Pick<SourceHeader, "params"> {
+function readParams(
+  options: Options,
+  language: Language,
+): Pick<SourceHeader, "params" | "hasUncheckedParams"> {
   const value = options.has("params") ? options.value("params") : undefined;
   const isType = Node.isCallExpression(value) && language.nameOf(value.getExpression()) === "type";
   const isSchema = value !== undefined && !isType && !Node.isObjectLiteralExpression(value);
-  return isSchema ? { params: options.code("params") } : {};
+  return {
+    ...(isSchema && { params: options.code("params") }),
+    hasUncheckedParams: isType && !promisesNothing(value.getTypeArguments()[0]?.getText()),
+  };
+}
+
+/** Returns true for a type of params that has no field for code to rely on. */
+function promisesNothing(type = "unknown"): boolean {
+  return /^(?:object|unknown|\{\s*\}|Record<string,\s*(?:never|unknown)>)$/.test(type);
 }
 
 /**

@@ -30,6 +30,7 @@ export function printProtocol(choreography: SourceChoreography): string {
   // A second type argument lists any loops whose iterations a role cannot count, because it has no
   // step in some of them. The actions that it passes for those loops get no `turn`.
   const typeArguments = [choreographyType, ...uncountedLoops(choreography)].join(", ");
+  const unchecked = printUncheckedParams(choreography);
   const scriptModule = (role: string) =>
     `./${scriptFile(global.name, role, names)}${moduleExtension(file)}`;
   const localScriptName = (role: string): string =>
@@ -53,7 +54,7 @@ export function printProtocol(choreography: SourceChoreography): string {
     "",
     ...(isContract(global) ? printChoreographyInterface(type) : []),
     `/** The protocol ${global.name}, with the script of each role. Pass it to a host to run it. */`,
-    `export const ${exportName}: ProtocolOf<${typeArguments}> = {`,
+    `export const ${exportName}: ProtocolOf<${typeArguments}>${unchecked.type} = {`,
     `  name: "${global.name}",`,
     `  digest: ${localScriptName(names[0] ?? "")}.digest,`,
     ...printRoles(global.roles),
@@ -62,6 +63,7 @@ export function printProtocol(choreography: SourceChoreography): string {
       names.map((role) => withAliasIfRenamed(role, ": ")),
     ),
     ...(params === undefined ? [] : [`  params: ${indented(params.text, "  ")},`]),
+    ...unchecked.lines,
     "};",
     "",
   ].join("\n");
@@ -79,6 +81,16 @@ function printChoreographyInterface(type: string): readonly string[] {
     `export interface ${type}Named extends ${type}Type {}`,
     "",
   ];
+}
+
+/** Marks a protocol whose params have no schema, in its type and its fields, so that hosts can refuse it. */
+export function printUncheckedParams({ hasUncheckedParams }: SourceChoreography): {
+  readonly type: string;
+  readonly lines: readonly string[];
+} {
+  return hasUncheckedParams
+    ? { type: " & { readonly uncheckedParams: true }", lines: ["  uncheckedParams: true,"] }
+    : { type: "", lines: [] };
 }
 
 /** Prints the imports that the params schema needs. */

@@ -27,7 +27,7 @@ import {
   typesOfScript,
 } from "./imports.ts";
 import { calleeScriptsIn } from "./instructions.ts";
-import { printRecord, printRoles } from "./protocol.ts";
+import { printRecord, printRoles, printUncheckedParams } from "./protocol.ts";
 import { firstLine, scriptParts } from "./script.ts";
 import { uncountedLoops } from "./uncounted.ts";
 
@@ -60,6 +60,7 @@ export function printRoleProtocol(projected: Role): string {
     typeImport("RoleProtocolOf", languageModule),
     typeImport(exportName, "", source),
   ];
+  const unchecked = printUncheckedParams(choreography);
   const type = `RoleProtocolOf<${[`typeof ${source}`, `"${role}"`, ...uncountedLoops(choreography)].join(", ")}>`;
   return [
     firstLine(choreography),
@@ -68,12 +69,13 @@ export function printRoleProtocol(projected: Role): string {
     "",
     ...roleScript.lines,
     `/** The protocol ${global.name} for a device that plays only ${role}, without the other roles' code. */`,
-    `${protocol === exportName ? "export " : ""}const ${protocol}: ${type} = {`,
+    `${protocol === exportName ? "export " : ""}const ${protocol}: ${type}${unchecked.type} = {`,
     `  name: "${global.name}",`,
     `  digest: ${script}.digest,`,
     ...printRoles(global.roles),
     ...printRecord("scripts", [`...${outlines}`, script === role ? role : `${role}: ${script}`]),
     ...(params === undefined ? [] : [`  params: ${script}.params,`]),
+    ...unchecked.lines,
     "};",
     ...(protocol === exportName ? [] : [`export { ${protocol} as ${exportName} };`]),
     "",

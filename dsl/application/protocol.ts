@@ -41,6 +41,8 @@ export interface Protocol<
    * declares only their type.
    */
   readonly params?: PayloadSchema<Params>;
+  /** True if the params are a `type<T>()`, so that nothing checks the values that another party chooses. */
+  readonly uncheckedParams?: boolean;
   /** Earlier versions whose sessions this one also serves; set by `withVersions`. */
   readonly earlier?: readonly Protocol<Params, Who, Device, Result, unknown, Actions>[];
   /** @internal */

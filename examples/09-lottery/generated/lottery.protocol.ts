@@ -5,9 +5,11 @@ import type { ProtocolOf } from "aura-choreography/dsl";
 import type { lottery as LotteryChoreography } from "../choreography.ts";
 
 /** The protocol lottery, with the script of each role. Pass it to a host to run it. */
-export const lottery: ProtocolOf<typeof LotteryChoreography> = {
-  name: "lottery",
-  digest: server.digest,
-  roles: { server: "many" },
-  scripts: { server },
-};
+export const lottery: ProtocolOf<typeof LotteryChoreography> & { readonly uncheckedParams: true } =
+  {
+    name: "lottery",
+    digest: server.digest,
+    roles: { server: "many" },
+    scripts: { server },
+    uncheckedParams: true,
+  };

@@ -6,9 +6,12 @@ import type { lottery as LotteryChoreography } from "../choreography.ts";
 import type { RoleProtocolOf } from "aura-choreography/dsl";
 
 /** The protocol lottery for a device that plays only server, without the other roles' code. */
-export const lottery: RoleProtocolOf<typeof LotteryChoreography, "server"> = {
+export const lottery: RoleProtocolOf<typeof LotteryChoreography, "server"> & {
+  readonly uncheckedParams: true;
+} = {
   name: "lottery",
   digest: server.digest,
   roles: { server: "many" },
   scripts: { ...outlines, server },
+  uncheckedParams: true,
 };

@@ -6,9 +6,12 @@ import type { cooldown as CooldownChoreography } from "../choreography.ts";
 import type { RoleProtocolOf } from "aura-choreography/dsl";
 
 /** The protocol cooldown for a device that plays only helper, without the other roles' code. */
-export const cooldown: RoleProtocolOf<typeof CooldownChoreography, "helper"> = {
+export const cooldown: RoleProtocolOf<typeof CooldownChoreography, "helper"> & {
+  readonly uncheckedParams: true;
+} = {
   name: "cooldown",
   digest: helper.digest,
   roles: { helper: "one", owner: "many" },
   scripts: { ...outlines, helper },
+  uncheckedParams: true,
 };

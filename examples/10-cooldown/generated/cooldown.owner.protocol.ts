@@ -6,9 +6,12 @@ import type { cooldown as CooldownChoreography } from "../choreography.ts";
 import type { RoleProtocolOf } from "aura-choreography/dsl";
 
 /** The protocol cooldown for a device that plays only owner, without the other roles' code. */
-export const cooldown: RoleProtocolOf<typeof CooldownChoreography, "owner"> = {
+export const cooldown: RoleProtocolOf<typeof CooldownChoreography, "owner"> & {
+  readonly uncheckedParams: true;
+} = {
   name: "cooldown",
   digest: owner.digest,
   roles: { helper: "one", owner: "many" },
   scripts: { ...outlines, owner },
+  uncheckedParams: true,
 };

@@ -6,9 +6,12 @@ import type { ProtocolOf } from "aura-choreography/dsl";
 import type { cooldown as CooldownChoreography } from "../choreography.ts";
 
 /** The protocol cooldown, with the script of each role. Pass it to a host to run it. */
-export const cooldown: ProtocolOf<typeof CooldownChoreography> = {
+export const cooldown: ProtocolOf<typeof CooldownChoreography> & {
+  readonly uncheckedParams: true;
+} = {
   name: "cooldown",
   digest: helper.digest,
   roles: { helper: "one", owner: "many" },
   scripts: { helper, owner },
+  uncheckedParams: true,
 };

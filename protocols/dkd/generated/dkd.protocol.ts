@@ -6,9 +6,10 @@ import type { ProtocolOf } from "../../../dsl/index.ts";
 import type { dkd as DkdChoreography } from "../choreography.ts";
 
 /** The protocol dkd, with the script of each role. Pass it to a host to run it. */
-export const dkd: ProtocolOf<typeof DkdChoreography> = {
+export const dkd: ProtocolOf<typeof DkdChoreography> & { readonly uncheckedParams: true } = {
   name: "dkd",
   digest: coordinator.digest,
   roles: { coordinator: "one", participant: "many" },
   scripts: { coordinator, participant },
+  uncheckedParams: true,
 };

@@ -6,9 +6,10 @@ import type { ProtocolOf } from "../../../dsl/index.ts";
 import type { link as LinkChoreography } from "../choreography.ts";
 
 /** The protocol link, with the script of each role. Pass it to a host to run it. */
-export const link: ProtocolOf<typeof LinkChoreography> = {
+export const link: ProtocolOf<typeof LinkChoreography> & { readonly uncheckedParams: true } = {
   name: "link",
   digest: coordinator.digest,
   roles: { coordinator: "one", participant: "many" },
   scripts: { coordinator, participant },
+  uncheckedParams: true,
 };

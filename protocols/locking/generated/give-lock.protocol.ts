@@ -6,9 +6,12 @@ import type { ProtocolOf } from "../../../dsl/index.ts";
 import type { giveLock as GiveLockChoreography } from "../choreography.ts";
 
 /** The protocol give-lock, with the script of each role. Pass it to a host to run it. */
-export const giveLock: ProtocolOf<typeof GiveLockChoreography> = {
+export const giveLock: ProtocolOf<typeof GiveLockChoreography> & {
+  readonly uncheckedParams: true;
+} = {
   name: "give-lock",
   digest: holder.digest,
   roles: { holder: "one", voter: "many" },
   scripts: { holder, voter },
+  uncheckedParams: true,
 };

@@ -6,9 +6,10 @@ import type { ProtocolOf } from "../../../dsl/index.ts";
 import type { rewrap as RewrapChoreography } from "../choreography.ts";
 
 /** The protocol rewrap, with the script of each role. Pass it to a host to run it. */
-export const rewrap: ProtocolOf<typeof RewrapChoreography> = {
+export const rewrap: ProtocolOf<typeof RewrapChoreography> & { readonly uncheckedParams: true } = {
   name: "rewrap",
   digest: keeper.digest,
   roles: { keeper: "one", member: "many" },
   scripts: { keeper, member },
+  uncheckedParams: true,
 };

@@ -6,9 +6,11 @@ import type { ProtocolOf } from "../../../dsl/index.ts";
 import type { signing as SigningChoreography } from "../choreography.ts";
 
 /** The protocol signing, with the script of each role. Pass it to a host to run it. */
-export const signing: ProtocolOf<typeof SigningChoreography> = {
-  name: "signing",
-  digest: coordinator.digest,
-  roles: { coordinator: "one", signer: "many" },
-  scripts: { coordinator, signer },
-};
+export const signing: ProtocolOf<typeof SigningChoreography> & { readonly uncheckedParams: true } =
+  {
+    name: "signing",
+    digest: coordinator.digest,
+    roles: { coordinator: "one", signer: "many" },
+    scripts: { coordinator, signer },
+    uncheckedParams: true,
+  };

@@ -23,7 +23,7 @@ export const hiring = choreography("hiring", {
   session: "Book . Score* . Veto? . Offer",
   within: "1d",
 })
-  .local("Book", { at: "reviewer", result: type<string>() })
+  .local("Book", { at: "reviewer", result: z.string() })
   .collect("Score", { by: "reviewer", schema: z.int(), atLeast: 2 })
   .broadcast("Veto", { by: "lead", schema: z.string(), within: "1h", onTimeout: "absent" })
   .broadcast("Offer", { by: "lead", schema: z.string() })

@@ -160,7 +160,7 @@ export const term = choreography("term", {
   within: "1d",
 })
   .broadcast("Paid", { by: "payer", schema: z.string() })
-  .local("Seat", { at: "shop", result: type<string>(), once: true })
+  .local("Seat", { at: "shop", result: z.string(), once: true })
   .broadcast("Start", { by: "shop", commits: true })
   .local("Book", { at: "shop", result: type<string>(), once: true })
   .broadcast("Attend", /* @allow AURA1432 */ { by: "payer", schema: z.boolean() })

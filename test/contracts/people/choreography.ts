@@ -1,13 +1,13 @@
 /** Contracts for people: schemas that transform and wait, parallel blocks, a quorum and a sleep. */
 import { z } from "zod";
-import { choreography, many, one, type } from "../../../dsl/index.ts";
+import { choreography, many, one } from "../../../dsl/index.ts";
 
 export const form = choreography("form", {
   roles: { visitor: one, desk: one },
   session: "Draft . Name . Secret . Thanks",
   within: "10m",
 })
-  .local("Draft", { at: "visitor", result: type<{ note: string }>(), once: true })
+  .local("Draft", { at: "visitor", result: z.object({ note: z.string() }), once: true })
   .send("Name", {
     by: "visitor",
     to: "desk",

@@ -136,6 +136,6 @@ export const ballot = choreography("ballot", {
 })
   .collect("Vote", { by: "voter", atLeast: 2, schema: z.int() })
   .broadcast("Closed", { by: "clerk", schema: z.int(), payload: () => 1 })
-  .local("Stub", { at: "voter", result: type<string>() })
-  .local("Filed", { at: "clerk", result: type<number>() })
+  .local("Stub", { at: "voter", result: z.string() })
+  .local("Filed", { at: "clerk", result: z.number() })
   .returns({ voter: "Stub", clerk: "Filed" });

@@ -9,7 +9,7 @@ export const payment = choreography("payment", {
   within: "30s",
 })
   .send("Bill", { by: "payee", to: "bank", schema: z.object({ account: z.string() }) })
-  .local("Charge", { at: "bank", result: type<{ id: number }>() })
+  .local("Charge", { at: "bank", result: z.object({ id: z.int() }) })
   .send("Paid", { by: "bank", to: "payee", schema: z.object({ receipt: z.string() }) })
   .returns("Paid");
 

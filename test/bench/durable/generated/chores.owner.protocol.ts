@@ -6,9 +6,12 @@ import type { RoleProtocolOf } from "../../../../dsl/index.ts";
 import type { chores as ChoresChoreography } from "../choreography.ts";
 
 /** The protocol chores for a device that plays only owner, without the other roles' code. */
-export const chores: RoleProtocolOf<typeof ChoresChoreography, "owner"> = {
+export const chores: RoleProtocolOf<typeof ChoresChoreography, "owner"> & {
+  readonly uncheckedParams: true;
+} = {
   name: "chores",
   digest: owner.digest,
   roles: { worker: "one", owner: "one" },
   scripts: { ...outlines, owner },
+  uncheckedParams: true,
 };

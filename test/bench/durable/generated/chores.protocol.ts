@@ -6,9 +6,10 @@ import type { ProtocolOf } from "../../../../dsl/index.ts";
 import type { chores as ChoresChoreography } from "../choreography.ts";
 
 /** The protocol chores, with the script of each role. Pass it to a host to run it. */
-export const chores: ProtocolOf<typeof ChoresChoreography> = {
+export const chores: ProtocolOf<typeof ChoresChoreography> & { readonly uncheckedParams: true } = {
   name: "chores",
   digest: worker.digest,
   roles: { worker: "one", owner: "one" },
   scripts: { worker, owner },
+  uncheckedParams: true,
 };

@@ -6,9 +6,12 @@ import type { RoleProtocolOf } from "../../../../dsl/index.ts";
 import type { chores as ChoresChoreography } from "../choreography.ts";
 
 /** The protocol chores for a device that plays only worker, without the other roles' code. */
-export const chores: RoleProtocolOf<typeof ChoresChoreography, "worker"> = {
+export const chores: RoleProtocolOf<typeof ChoresChoreography, "worker"> & {
+  readonly uncheckedParams: true;
+} = {
   name: "chores",
   digest: worker.digest,
   roles: { worker: "one", owner: "one" },
   scripts: { ...outlines, worker },
+  uncheckedParams: true,
 };

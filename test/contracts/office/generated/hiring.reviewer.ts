@@ -3,6 +3,7 @@
 
 import { passedAction } from "../../../../dsl/index.ts";
 import { stepEvents } from "./hiring.events.ts";
+import { z } from "zod";
 import type { ActionsOf, ChangeIn, ScriptOf, Unchanged } from "../../../../dsl/index.ts";
 import type { hiring } from "../choreography.ts";
 
@@ -17,7 +18,7 @@ export const reviewer = {
   abort: stepEvents.abort,
   steps: [
     // Book: compute locally.
-    { instruction: "Compute", label: "Book", action: passedAction },
+    { instruction: "Compute", label: "Book", action: passedAction, schema: z.string() },
     // Score: send to everyone.
     {
       instruction: "WriteToLedger",

@@ -3,6 +3,7 @@
 
 import { passedAction } from "../../../../dsl/index.ts";
 import { stepEvents } from "./term.events.ts";
+import { z } from "zod";
 import type { ActionsOf, ChangeIn, ScriptOf, Unchanged } from "../../../../dsl/index.ts";
 import type { term } from "../choreography.ts";
 
@@ -25,7 +26,7 @@ export const shop = {
       within: "1d",
     },
     // Seat: compute locally.
-    { instruction: "Compute", label: "Seat", action: passedAction, once: true },
+    { instruction: "Compute", label: "Seat", action: passedAction, once: true, schema: z.string() },
     // Start: send to everyone; this is a commit point.
     {
       instruction: "WriteToLedger",

@@ -3,6 +3,7 @@
 
 import { passedAction } from "../../../../dsl/index.ts";
 import { stepEvents } from "./form.events.ts";
+import { z } from "zod";
 import type { ActionsOf, ChangeIn, ScriptOf, Unchanged } from "../../../../dsl/index.ts";
 import type { form } from "../choreography.ts";
 
@@ -17,7 +18,13 @@ export const visitor = {
   abort: stepEvents.abort,
   steps: [
     // Draft: compute locally.
-    { instruction: "Compute", label: "Draft", action: passedAction, once: true },
+    {
+      instruction: "Compute",
+      label: "Draft",
+      action: passedAction,
+      once: true,
+      schema: z.object({ note: z.string() }),
+    },
     // Name: send to desk.
     { instruction: "WriteToLedger", label: "Name", event: stepEvents.Name, payload: passedAction },
     // Secret: send to desk.

@@ -3,6 +3,7 @@
 
 import { passedAction } from "../../../../dsl/index.ts";
 import { stepEvents } from "./ballot.events.ts";
+import { z } from "zod";
 import type { ActionsOf, ChangeIn, ScriptOf, Unchanged } from "../../../../dsl/index.ts";
 import type { ballot } from "../choreography.ts";
 
@@ -28,7 +29,7 @@ export const clerk = {
     // Closed: send to everyone.
     { instruction: "WriteToLedger", label: "Closed", event: stepEvents.Closed, payload: () => 1 },
     // Filed: compute locally.
-    { instruction: "Compute", label: "Filed", action: passedAction },
+    { instruction: "Compute", label: "Filed", action: passedAction, schema: z.number() },
     // The private result is Filed.
     { instruction: "Return", label: "Filed", owners: ["voter", "clerk"] },
   ],

@@ -3,6 +3,7 @@
 
 import { passedAction } from "../../../../dsl/index.ts";
 import { stepEvents } from "./ballot.events.ts";
+import { z } from "zod";
 import type { ActionsOf, ChangeIn, ScriptOf, Unchanged } from "../../../../dsl/index.ts";
 import type { ballot } from "../choreography.ts";
 
@@ -36,7 +37,7 @@ export const voter = {
       within: "7d",
     },
     // Stub: compute locally.
-    { instruction: "Compute", label: "Stub", action: passedAction },
+    { instruction: "Compute", label: "Stub", action: passedAction, schema: z.string() },
     // The private result is Stub.
     { instruction: "Return", label: "Stub", owners: ["voter", "clerk"] },
   ],

@@ -27,7 +27,12 @@ export const bank = {
       within: "30s",
     },
     // Charge: compute locally.
-    { instruction: "Compute", label: "Charge", action: passedAction },
+    {
+      instruction: "Compute",
+      label: "Charge",
+      action: passedAction,
+      schema: z.object({ id: z.int() }),
+    },
     // Paid: send to payee.
     { instruction: "WriteToLedger", label: "Paid", event: stepEvents.Paid, payload: passedAction },
     // The result is Paid.

@@ -20,7 +20,7 @@ export const rotation = choreography("rotation", {
           schema: z.object({ key: secret(z.string()) }),
           sealed: true,
         })
-        .local("Kept", { at: "holder", result: type<Secret<string>>(), once: true })
+        .local("Kept", { at: "holder", result: secret(z.string()), once: true })
         .wait("Rest", { at: "holder", epochs: 2 })
         .choice("More | Done", {
           by: "holder",

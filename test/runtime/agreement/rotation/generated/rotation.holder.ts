@@ -2,7 +2,9 @@
 // rotation: rec Next { Key . Kept . Rest . { More . Next | Done } }
 
 import { passedAction } from "../../../../../dsl/index.ts";
+import { secret } from "../../../../../runtime/schema.ts";
 import { stepEvents } from "./rotation.events.ts";
+import { z } from "zod";
 import type { ActionsOf, ChangeIn, ScriptOf, Unchanged } from "../../../../../dsl/index.ts";
 import type { rotation } from "../choreography.ts";
 
@@ -32,7 +34,13 @@ export const holder = {
           sealed: true,
         },
         // Kept: compute locally.
-        { instruction: "Compute", label: "Kept", action: passedAction, once: true },
+        {
+          instruction: "Compute",
+          label: "Kept",
+          action: passedAction,
+          once: true,
+          schema: secret(z.string()),
+        },
         // Rest: sleep.
         { instruction: "WaitEpochs", label: "Rest", epochs: 2 },
         // More | Done: choose a branch.
