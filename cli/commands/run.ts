@@ -16,6 +16,7 @@ import { ProtocolError, rejected } from "../../dsl/index.ts";
 import { printable } from "../../runtime/event/show.ts";
 import type { SessionRun } from "../../runtime/index.ts";
 import { requireParams } from "../../runtime/session/open/arguments.ts";
+import { uncheckedParamsError } from "../../runtime/session/open/unchecked-params.ts";
 import { expectCurrent } from "../loading/stale-scripts.ts";
 import { between, deviceCount } from "../flags/parsers.ts";
 import { untilInterrupted } from "../terminal/interrupt.ts";
@@ -96,6 +97,8 @@ export const addRun: AddCommand = (program, host, exit) => {
         );
       requireAccountless(protocol);
       requireKeyless(protocol, "aura run");
+      if (protocol.uncheckedParams === true)
+        throw uncheckedParamsError(protocol.name, "any terminal");
       if (params !== undefined) {
         requireParams(protocol, paramsOf(protocol, params));
         const taker = { protocol: protocol.name, params: protocol.params };

@@ -19,7 +19,6 @@ const service = serve(checkout, {
   server,
   role: "shop",
   authenticate: ({ credential }) => credential === "token-of-ann" && "Ann",
-  reauthenticate: true,
   actions: ({ user }) => ({ shop: shop(till, user) }),
 });
 const address = server.address();

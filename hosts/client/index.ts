@@ -57,9 +57,9 @@ interface ClientSettings<Who> {
    * it. In a browser, the session is stored in the IndexedDB database `aura-client/FOLDER`, which
    * needs https or localhost.
    *
-   * With `reauthenticate`, a changed credential or a `credential` function, a stored session is not
-   * shown, run or cancelled until the server has admitted the user. If the client answers while
-   * offline, the deadline of the reply counts from the delivery.
+   * A stored session is not shown, run or cancelled until the server has admitted the user, unless
+   * the server has `reauthenticate: false` and the credential is the same string. If the client
+   * answers while offline, the deadline of the reply counts from the delivery.
    */
   readonly folder?: string | undefined;
   /** Cancels the session. */

@@ -51,6 +51,7 @@ import type {
   Settings,
   WorkflowService,
 } from "./options/serve-options.ts";
+import type { AccessNeeds, ClientRoles, UserCheck } from "./options/access-type.ts";
 import { contextOf } from "./options/check-options.ts";
 import type { ServiceContext } from "./options/context.ts";
 import type { ServerSession } from "./session/server-session.ts";
@@ -126,14 +127,20 @@ export function serve<
   Http = undefined,
   Digest = string,
   Given extends PropertyKey = string,
-  Needed = RequiredIn<
-    RoleSettings<Params, Who, Inputs, Result, unknown, OfRoles<Actions, Role>, unknown> &
-      MaybeClients<Who, unknown, Http>
-  >,
+  Invited extends boolean | undefined = undefined,
+  Unchecked = boolean,
+  Needed =
+    | AccessNeeds<ClientRoles<Who, Role>, Invited, Unchecked>
+    | RequiredIn<
+        RoleSettings<Params, Who, Inputs, Result, unknown, OfRoles<Actions, Role>, unknown> &
+          MaybeClients<Who, unknown, Http>
+      >,
   ByRole = unknown,
 >(
   protocol: Generated<
-    Protocol<Params, Who, Inputs, Result, Input, Actions> & OnlyFor<Own> & WithResults<ByRole>,
+    Protocol<Params, Who, Inputs, Result, Input, Actions> &
+      OnlyFor<Own> &
+      WithResults<ByRole> & { readonly uncheckedParams?: Unchecked },
     Digest
   >,
   options: Complete<Needed, Given> &
@@ -148,7 +155,10 @@ export function serve<
     > &
     MaybeClients<NoInfer<Who>, User, Http, Given> &
     PromptSettings<OfRoles<NoInfer<Actions>, NoInfer<Role>>, NoInfer<User>> &
-    Playing<Role, Own>,
+    Playing<Role, Own> &
+    UserCheck<User, [Http] extends [undefined] ? "user" : "authenticate"> & {
+      readonly invitedOnly?: Invited;
+    },
 ): WorkflowService<
   Params,
   Who,
@@ -156,15 +166,16 @@ export function serve<
   PromptsIn<OfRoles<Actions, Role>>,
   User,
   GivenParams<Params, Input>,
-  HistoryIn<Actions>
+  HistoryIn<Actions>,
+  [Invited] extends [true] ? ClientRoles<Who, Role> : never
 >;
 /**
  * Implements the signature above, whose type parameters are all inferred:
  * - From the protocol: `Params`, `Input` (the params before parsing), `Who` (the participants),
- *   `Inputs` (private inputs), `Result`, `ByRole` (each role's private result), `Actions`, and
- *   `Own` (the roles that it was generated for).
+ *   `Inputs` (private inputs), `Result`, `ByRole` (each role's private result), `Actions`,
+ *   `Own` (the roles that it was generated for) and `Unchecked` (whether its params lack a schema).
  * - From the options: `Role` (the server's roles), `User` (the result of `authenticate`), `Written`
- *   (the type of `actions`) and `Http` (the type of `server`).
+ *   (the type of `actions`), `Http` (the type of `server`) and `Invited` (that of `invitedOnly`).
  * - For compiler messages: `Given` and `Needed` are the names of the passed and the required
  *   options, and `Digest` detects a choreography passed instead of its protocol.
  */

@@ -1,6 +1,9 @@
 /** The commands on contracts. What needs the built package, or two processes: test/package/contracts.long.test.ts. */
+import { once } from "node:events";
 import { join } from "node:path";
-import { afterAll, describe, expect, it } from "vitest";
+import { afterAll, describe, expect, it, onTestFinished } from "vitest";
+import { WebSocket } from "ws";
+import { startRelayFor } from "../../hosts/relay/server.ts";
 import { aura as run, workbench } from "../codegen/workbench.ts";
 import { root } from "../tidy/source.ts";
 
@@ -49,6 +52,31 @@ describe("without actions", () => {
       expect(errors.join()).toMatch(/sale is a contract, .* for .*shop\. Pass --actions FILE/);
     },
   );
+});
+
+describe("run", () => {
+  it("refuses params without a schema", async () => {
+    const { code, errors } = await aura(
+      "run",
+      "test/fixtures/protocols/retries",
+      "--role",
+      "client",
+    );
+    expect([code, errors.join()]).toEqual([2, expect.stringContaining("params: z.object(")]);
+  });
+
+  it("keeps web pages out of the relay at which terminals meet", async () => {
+    const relay = await startRelayFor("programs", { port: 0, folder: join(bench.folder, "relay") });
+    onTestFinished(() => relay.close());
+    const opens = (options: object): Promise<boolean> => {
+      const socket = new WebSocket(relay.url, options);
+      return once(socket, "open").then(
+        () => (socket.close(), true),
+        () => false,
+      );
+    };
+    expect([await opens({}), await opens({ origin: "https://blog.test" })]).toEqual([true, false]);
+  });
 });
 
 describe("--actions", () => {

@@ -11,7 +11,7 @@ import { webSession } from "./web-session.ts";
 it("finishes a session from the first layout of a server's store and a client's folder", async () => {
   const folder = temporaryFolder();
   unpack(new URL("fixtures/web-1.json.br", import.meta.url), folder);
-  const { run, users, close } = await webSession(folder, () => ({ address: "Oak Lane" }), "bob");
+  const { run, users, close } = await webSession(folder, () => ({ address: "Oak Lane" }), "ann");
   onTestFinished(close);
   await run.result;
   expect(users).toEqual(["ann"]);

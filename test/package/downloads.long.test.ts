@@ -121,6 +121,7 @@ async function storedVisit(fault: Fault) {
     onError: () => undefined,
     closeTimeout: 0,
     authenticate: () => true,
+    origins: () => true,
     actions: { desk: { Thanks: thanks.run } },
   });
   onTestFinished(() => service.close().then(() => void server.close()));

@@ -51,7 +51,7 @@ async function openShop(hasLogins = false, contents = CLIENT) {
     server,
     role: "shop",
     authenticate: ({ request }) => !hasLogins || request.headers.cookie,
-    ...(hasLogins && { reauthenticate: true, origins: [`http://127.0.0.1:${port}`] }),
+    reauthenticate: hasLogins,
     inputs: {},
     save: save.run,
     closeTimeout: 0,
@@ -143,7 +143,12 @@ test("a session that has long been unused is removed, unless it is running", PAT
 test("an unused session is kept for 90 days after its last deadline", PATIENT, async () => {
   const { server, visit, saves } = await openShop(false, PATIENT_CLIENT);
   const options = { server, path: "/stages", role: "shop", closeTimeout: 0 } as const;
-  const service = serve(stages, { ...options, store: temporaryFolder(), authenticate: () => true });
+  const service = serve(stages, {
+    ...options,
+    store: temporaryFolder(),
+    authenticate: () => true,
+    reauthenticate: false,
+  });
   onTestFinished(() => service.close());
   const [stay, tea] = [await visit("stay"), await visit("tea")];
   await Promise.all([shown(stay).toBe("Deposit"), saves(1)]);

@@ -53,6 +53,7 @@ async function serveForm(): Promise<string> {
     onError: () => undefined,
     closeTimeout: 0,
     authenticate: () => true,
+    origins: () => true,
     actions: { desk: { Thanks: () => "welcome" } },
   });
   onTestFinished(() => service.close().then(() => void server.close()));

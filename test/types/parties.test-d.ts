@@ -55,7 +55,8 @@ const service = serve(checkout, {
   inputs: {},
   store: "sessions",
   families: (room) => ({ customer: room.length }),
-  authenticate: ({ role, room }) => ({ id: `${role} ${room ?? ""}` }),
+  authenticate: ({ credential }) => ({ id: credential ?? "" }),
+  mayPlay: ({ user, role, room }) => `${role} ${room ?? ""}` === user.id,
   onReceipt: (_, { users }) => expectType<string | undefined>(users?.["a"]?.id),
 });
 expectType<Date | undefined>((await service.list())[0]?.waiting[0]?.deadline);
@@ -74,7 +75,7 @@ declare const actions: RoleActions<typeof sale, "customer">;
 const buyer = { url: "", role: "customer", params: { item: "tea" } } as const;
 connect(saleForCustomer, { ...buyer, actions: { customer: actions } });
 declare const contract: typeof sale;
-serve(contract, { server, role: [], authenticate: () => true });
+serve(contract, { server, role: [], authenticate: () => true, mayPlay: () => true });
 expectError(connect(saleForCustomer, buyer));
 expectError(
   connect(saleForCustomer, { ...buyer, actions: { customer: { ...actions, Order: () => 1 } } }),
@@ -89,7 +90,44 @@ type Pair = { readonly a: string; readonly b: string };
 declare const pair: Protocol<{ q: string }, Pair, unknown, string>;
 declare const options: ConnectOptions<{ q: string }, Pair, unknown>;
 connect<{ q: string }, Pair, unknown, string>(pair, options);
-serve(pair, { server, role: "a", authenticate: ({ role }) => expectType<"a" | "b">(role) });
+serve(pair, {
+  server,
+  role: "a",
+  authenticate: () => ({ id: 7, isAdmin: true }),
+  mayPlay: ({ user, role }) => (expectType<"a" | "b">(role), user.isAdmin),
+});
+
+// A user has an id.
+const paired = { server, role: "a" } as const;
+declare const claims: { readonly sub?: string } | undefined;
+declare const login: { readonly id: string } | { readonly error: string };
+serve(pair, { ...paired, authenticate: async () => claims });
+serve(pair, { ...paired, authenticate: ({ credential }) => credential?.length });
+expectError(serve(pair, { ...paired, authenticate: () => login }));
+expectError(serve(pair, { ...paired, authenticate: async () => [{ id: 7 }] }));
+expectError(serve(pair, { ...paired, authenticate: () => ({ id: undefined }) }));
+expectError(serve(pair, { ...paired, authenticate: () => new Response() }));
+expectError(serve(pair, { ...paired, authenticate: ({ credential }) => ({ name: credential }) }));
+expectError(serve(pair, { ...paired, authenticate: (client) => client.role === "b" }));
+
+// Clients that can choose among roles need a rule.
+declare const trio: Protocol<object, Pair & { readonly c: string }, unknown, string>;
+const open = { server, role: "a", authenticate: () => "ann" } as const;
+expectError(serve(trio, open));
+expectError(serve(trio, { ...open, invitedOnly: false }));
+expectError(serve(trio, { ...open, mayPlay: () => ["b"] }));
+expectError(serve(contract, { server, role: [], authenticate: () => true }));
+serve(trio, { ...open, role: ["a", "b"] });
+const invited = serve(trio, { ...open, invitedOnly: true });
+await invited.start({ id: "1", users: { b: "ann", c: "ben" } });
+expectError(invited.start({ id: "1", users: { b: "ann" } }));
+expectError(invited.start({ id: "1" }));
+
+// The params that clients choose need a schema.
+declare const typed: typeof pair & { readonly uncheckedParams: true };
+expectError(serve(typed, open));
+serve(typed, { ...open, invitedOnly: true });
+serve(typed, { role: ["a", "b"] });
 
 // A reporter may have optional parameters of its own.
 declare const reportTo: (

@@ -19,10 +19,10 @@ const service = serve(escrow, {
   role: "agent",
   actions: { agent },
   store: process.env.STORE ?? ".aura/sessions",
-  // Anyone with a deal's link can take a free role. A real server checks a login against `role` and
+  authenticate: ({ credential }) => credential,
+  // Anyone with a deal's link can take a free role. A real server checks the user against `role` and
   // `room`.
-  authenticate: ({ credential, room }) => room !== undefined && credential,
-  reauthenticate: true,
+  mayPlay: ({ room }) => room !== undefined,
 });
 
 if (process.argv.includes("--built")) {

@@ -14,6 +14,7 @@ import type { Participants } from "../../../dsl/model/role.ts";
 import type { Asking } from "../../../protocols/index.ts";
 import type { DeviceAgent, Invitation, Joining, Orphan, Session } from "../../../runtime/index.ts";
 import { peerText } from "../../../runtime/event/peer-text.ts";
+import { sentParams } from "../../../runtime/event/session.ts";
 import { mayUndo } from "../../../runtime/session/finish/late-abort.ts";
 import { runHandlerWithRetries } from "../../../runtime/session/host/resume.ts";
 import type { Join } from "../../../runtime/session/host/resume.ts";
@@ -22,6 +23,11 @@ import { requireProtocol } from "../../../runtime/session/open/arguments.ts";
 import { fieldOf } from "../../../runtime/session/host/passed-actions.ts";
 import type { PromptingRun } from "../../../runtime/session/host/run.ts";
 import { refusePrompts } from "../../../runtime/session/open/joining.ts";
+import {
+  hasUncheckedParams,
+  uncheckedParamsError,
+} from "../../../runtime/session/open/unchecked-params.ts";
+import type { AnyProtocol } from "../../../runtime/session/parties/requirements.ts";
 import { anySignal } from "../../../runtime/time/signals.ts";
 import { loggableOrphan } from "../../../runtime/session/journal/orphan.ts";
 import { loggable } from "../../../runtime/value/loggable.ts";
@@ -78,6 +84,8 @@ export class Handlers {
   readonly #contacts: Contacts;
   readonly #starts: Starts;
   readonly #handledProtocols = new Set<string>();
+  /** The digests of the versions whose lack of a params schema has been reported. */
+  readonly #reportedVersions = new Set<string>();
 
   constructor(open: OpenDevice, contacts: Contacts, starts: Starts) {
     this.#starts = starts;
@@ -117,7 +125,10 @@ export class Handlers {
       return runHandlerWithRetries(agent.host, invitation, {
         signal,
         onError: open.options.onError,
-        attempt: (join) => this.#answer(agent, invitation, handler, { signal, join, onJoined }),
+        attempt: async (join) => {
+          if (this.#declinesParams(agent, protocol, invitation)) return;
+          await this.#answer(agent, invitation, handler, { signal, join, onJoined });
+        },
       });
     };
     const listen = (agent: DeviceAgent, signal: AbortSignal): Promise<void> =>
@@ -152,6 +163,26 @@ export class Handlers {
   #activeAgent(): DeviceAgent | undefined {
     const { isClosed, catchUp, account } = this.#open;
     return isClosed || catchUp !== undefined ? undefined : account.agent;
+  }
+
+  /**
+   * Declines a new session if a contact or a guardian has chosen params that no schema checks, and
+   * returns true if so. The application is told once for each version.
+   */
+  #declinesParams(
+    agent: DeviceAgent,
+    current: AnyProtocol,
+    invitation: Invitation<unknown, Participants, unknown, unknown> & FromContact,
+  ): boolean {
+    const { session, from, protocol, resumed, outdated } = invitation;
+    const { kind } = describePlayer(from, agent, invitation);
+    if (resumed === true || outdated === true || kind === "self" || kind === "device") return false;
+    if (!hasUncheckedParams(current, protocol, sentParams(session))) return false;
+    agent.decline(invitation, "its version of the protocol has no schema for the params");
+    if (this.#reportedVersions.has(protocol.digest)) return true;
+    this.#reportedVersions.add(protocol.digest);
+    this.#open.options.onError(uncheckedParamsError(protocol.name, "a contact or a guardian"));
+    return true;
   }
 
   /**

@@ -37,7 +37,7 @@ export interface Admitted extends Entrant {
 }
 
 /**
- * Checks a greeting, and calls the application's `authenticate`. Returns the client with its new
+ * Checks a greeting, and calls the application's `authenticate` and `mayPlay`. Returns the client with its new
  * seat, or the refusal to send it.
  */
 export async function authenticate(
@@ -69,6 +69,8 @@ export async function authenticate(
       : roomClientRefusal(hello, protocol, serverRoles, roles);
   if (refusal !== undefined) return refusal;
   if (!isPublicKey(hello.key)) return refusals.INVALID_GREETING;
+  const denial = await logins.checkRoles(login.user, { room, roles });
+  if (denial !== undefined) return denial;
   const { id, owner } = login;
   // With a store, convert the user to its stored form now, so that callbacks get the same value
   // before and after a restart.
@@ -81,6 +83,7 @@ export async function authenticate(
   const token = sha256Hex(hello.token);
   const isDurable = hello.isDurable === true;
   const hasParams = params === undefined ? undefined : true;
+  const needsMayPlay = context.settings.mayPlay === undefined ? undefined : true;
   const seat = {
     id,
     token,
@@ -89,7 +92,7 @@ export async function authenticate(
     isDurable,
     credential: credentialHash(hello),
     passedUndos: knownUndoLabels(hello, protocol),
-    ...present({ sealingKey, hasParams, owner }),
+    ...present({ sealingKey, hasParams, owner, needsMayPlay }),
     ...userField,
   };
   return { protocol, room, clientRoles, user, seat, digest: protocol.digest, params };

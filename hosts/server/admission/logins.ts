@@ -1,15 +1,15 @@
 /**
- * Calls the application's `authenticate` to identify a connection's user, and decides whether that
- * user may resume a session. A client's stored place in a session is its *seat*, and the seat's
- * *owner* is a hash of its user's id, or of the whole user if that has no id. An anonymous user,
- * such as `true`, has no owner.
+ * Calls the application's `authenticate` to identify a connection's user, and `mayPlay` to check
+ * its roles, and decides whether that user may resume a session. A client's stored place in a
+ * session is its *seat*, and the seat's *owner* is a hash of its user's id. The anonymous user
+ * `true` has no owner.
  */
 import type { IncomingMessage } from "node:http";
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { toHex } from "../../../runtime/crypto/hash.ts";
 import { systemEntropy as random } from "../../../runtime/crypto/system-entropy.ts";
 import type { AnyProtocol } from "../../../runtime/session/parties/requirements.ts";
-import { loggable } from "../../../runtime/value/loggable.ts";
+import { INSPECT, loggable } from "../../../runtime/value/loggable.ts";
 import { credentialHash } from "../../wire/credential.ts";
 import { castOf } from "../../wire/opening.ts";
 import { SERVER } from "../../wire/roles.ts";
@@ -18,10 +18,13 @@ import * as refusals from "../state/refusals.ts";
 import type { Refusal } from "../state/refusals.ts";
 import type { ServiceContext } from "../options/context.ts";
 import type { Seat } from "../state/manifest.ts";
-import { COMPARABLE_USER, idFault, isPlainData, ownerTag, ownershipOf } from "../state/owner.ts";
-import type { Ownership } from "../state/owner.ts";
-import { warn } from "../../../runtime/warning.ts";
-import { isStoredWithoutLogin, isStoredWithoutOwner } from "../store/migrations/seats.ts";
+import { COMPARABLE_USER, ownerTag, ownershipOf } from "../state/owner.ts";
+import { loginFault } from "../state/user-fault.ts";
+import {
+  isStoredWithoutLogin,
+  isStoredWithoutOwner,
+  userWithoutId,
+} from "../store/migrations/seats.ts";
 
 type Greeting = Frame<"hello" | "resume">;
 
@@ -33,7 +36,8 @@ export interface Place {
 }
 
 /** The seat (a client's stored place in a session) that a returning client claims to have had. */
-export interface SeatClaim extends Place, Pick<Seat, "token" | "credential"> {
+export interface SeatClaim
+  extends Place, Pick<Seat, "token" | "credential" | "user" | "needsMayPlay"> {
   /**
    * A tag computed from the seat's token and its owner by `ownerTag`. The client stores it too, so
    * that its user can be checked after the server has forgotten the session.
@@ -42,19 +46,15 @@ export interface SeatClaim extends Place, Pick<Seat, "token" | "credential"> {
 }
 
 /** The result of `authenticate`: the user, and the hash by which users are compared. */
-export interface Login extends Ownership {
+export interface Login {
   /**
    * The party id for a new seat. A random id gives the session a new ledger id, so that no earlier
    * session's events can be replayed.
    */
   readonly id: string;
   readonly user: unknown;
+  readonly owner: string | undefined;
 }
-
-const NO_ID = "the server cannot tell users apart reliably";
-const NOT_COMPARABLE =
-  "the server cannot compare such users, so one of them can take several seats";
-const RETURN_ID = `Return ${COMPARABLE_USER}`;
 
 export class Logins {
   readonly #context: ServiceContext;
@@ -65,8 +65,6 @@ export class Logins {
    * credential.
    */
   readonly #lastLogins = new WeakMap<IncomingMessage, { question: string; login: Login }>();
-  /** The warnings about users without an id that have been issued, so that each appears once. */
-  readonly #warned = new Set<string>();
 
   /** @param reportSeldom a rate-limited reporter, for the errors of clients that keep retrying */
   constructor(context: ServiceContext, reportSeldom: (error: unknown) => void) {
@@ -74,49 +72,53 @@ export class Logins {
     this.#reportSeldom = reportSeldom;
   }
 
-  /**
-   * Authenticates the user of a new seat. If the user has no id, it warns where users must be told
-   * apart: in a room, or under `limits.sessionsPerUser`. With `reauthenticate`, it refuses a user
-   * that has no owner. The user `true`, which admits everyone, is exempt from both.
-   */
+  /** Authenticates the user of a new seat. */
   async authenticateNew(
     request: IncomingMessage,
     hello: Frame<"hello">,
     place: Place,
   ): Promise<Login | Refusal> {
-    const { settings, limits, reporter } = this.#context;
+    const { reporter } = this.#context;
     const login = await this.#authenticate(request, hello, place, (error) => reporter.error(error));
-    if ("code" in login || login.hasId || login.user === true) return login;
-    if (settings.reauthenticate === true && login.owner === undefined) {
-      const what = withCause(NO_ID, login);
-      reporter.error(new ProtocolError({ code: "InvalidInput", what, todo: RETURN_ID }));
-      return refusals.USER_WITHOUT_ID;
+    return "code" in login ? login : (this.#refuseNonUser(login) ?? login);
+  }
+
+  /** Asks `mayPlay` about each role, and returns a refusal unless it allows them all. */
+  async checkRoles(
+    user: unknown,
+    { room, roles }: Pick<Place, "room" | "roles">,
+  ): Promise<Refusal | undefined> {
+    const { settings } = this.#context;
+    if (settings.mayPlay === undefined) return undefined;
+    try {
+      for (const role of roles) {
+        // Untyped code may return a truthy value that means no, such as an empty list of grants.
+        const answer: unknown = await settings.mayPlay(loggable({ user, role, room }));
+        if (answer !== true) return refusals.roleDenied(role);
+      }
+      return undefined;
+    } catch (error) {
+      this.#reportSeldom(error);
+      return refusals.MAY_PLAY_THREW;
     }
-    if (limits.sessionsPerUser === Infinity && place.room === undefined) return login;
-    this.#warnOfMissingId(login);
-    // Report a user that cannot be compared only if there is no store. With one, that user is
-    // refused later with a more specific error.
-    if (login.owner === undefined && settings.store === undefined && !isPlainData(login.user))
-      this.#reportIncomparable(login);
-    return login;
   }
 
   /**
-   * Returns true if a returning client must be authenticated again. Its session token is normally
-   * enough. It is not if the `reauthenticate` option is set, or the client comes with another
-   * credential than its seat has recorded. If either credential is missing, the server believes the
-   * client about whether its login has changed.
+   * Returns true if a returning client must be authenticated again. With `reauthenticate: false`,
+   * its session token is enough, unless it comes with another credential than its seat has
+   * recorded. If either credential is missing, the server believes the client about whether its
+   * login has changed.
    */
   mustReauthenticate(frame: Greeting, { credential }: SeatClaim): boolean {
-    if (this.#context.settings.reauthenticate === true) return true;
+    if (this.#context.settings.reauthenticate !== false) return true;
     if (credential === credentialHash(frame)) return false;
     const hasBothCredentials = credential !== undefined && frame.credential !== undefined;
     return hasBothCredentials || !claimsSameLogin(frame);
   }
 
   /**
-   * Authenticates a returning client, and returns a refusal unless the seat is this user's. No such
-   * refusal ends the session.
+   * Authenticates a returning client, and returns a refusal unless the seat is this user's, who may
+   * still play its roles. No such refusal ends the session.
    */
   async reauthenticate(
     request: IncomingMessage,
@@ -126,15 +128,14 @@ export class Logins {
     const login = await this.#authenticate(request, frame, claim, this.#reportSeldom);
     if (login === refusals.UNKNOWN_USER) return refusals.LOGIN_ENDED;
     if ("code" in login) return { ...login, isTemporary: true };
-    if (!login.hasId) this.#warnOfMissingId(login);
-    const owner = isStoredWithoutOwner(claim, login.user) ? undefined : login.owner;
-    const isOwner = ownerTag(claim.token, owner) === claim.tag;
-    // Anonymous users can be told apart only by their credentials.
-    const hasSameCredential =
-      isStoredWithoutLogin(claim, frame) ||
-      claimsSameLogin(frame) ||
-      claim.credential === credentialHash(frame);
-    return isOwner && (owner !== undefined || hasSameCredential) ? undefined : refusals.OTHER_USER;
+    const earlier = userWithoutId(claim);
+    const nonUser = earlier?.resembles(login.user) ? undefined : this.#refuseNonUser(login);
+    if (nonUser !== undefined) return refusals.denied(nonUser);
+    const isOwn = isSeatOf(login, claim, frame) || earlier?.isSame(login.user, frame) === true;
+    if (!isOwn) return refusals.OTHER_USER;
+    const refusal = claim.needsMayPlay ? await this.checkRoles(login.user, claim) : undefined;
+    if (refusal === refusals.MAY_PLAY_THREW) return { ...refusal, isTemporary: true };
+    return refusal && refusals.denied(refusal);
   }
 
   /**
@@ -152,10 +153,6 @@ export class Logins {
     const serverRoles = configuredRoles.filter((role) => !roles.includes(role));
     const clientRoles = Object.keys(protocol.roles).filter((role) => !serverRoles.includes(role));
     const seatRoles = clientRoles.filter((role) => room === undefined || roles.includes(role));
-    // In a room the client chooses its roles, so call `authenticate` for each of them. Otherwise
-    // one call, with the first role, covers them all.
-    const rolesToAuthenticate =
-      room !== undefined && seatRoles.length > 0 ? seatRoles : clientRoles.slice(0, 1);
     const question = JSON.stringify([credential, room, seatRoles]);
     const earlier = this.#lastLogins.get(request);
     if (earlier?.question === question) return earlier.login;
@@ -164,50 +161,77 @@ export class Logins {
       { id: SERVER, roles: serverRoles },
       { id, roles: seatRoles },
     ]);
-    const users: unknown[] = [];
+    const fields = { credential, request, participants, room };
+    // The log shows `fields`, so that printing the argument does not read its `role`.
+    const client = Object.defineProperty({ ...fields }, INSPECT, { value: () => loggable(fields) });
+    const requireRoleUnread = guardRole(client, seatRoles);
+    let user: unknown;
     try {
-      for (const role of rolesToAuthenticate)
-        if (users.every(Boolean))
-          users.push(
-            await settings.authenticate?.(
-              loggable({ credential, request, participants, role, room }),
-            ),
-          );
+      user = await settings.authenticate?.(client);
+      requireRoleUnread();
     } catch (error) {
       report(error);
       return refusals.AUTHENTICATE_THREW;
     }
-    if (!users.every(Boolean)) return refusals.UNKNOWN_USER;
-    const login = { id, user: users[0], ...ownershipOf(users[0]) };
+    if (!user) return refusals.UNKNOWN_USER;
+    const login = { id, user, owner: ownershipOf(user).owner };
     this.#lastLogins.set(request, { question, login });
     return login;
   }
 
-  #reportIncomparable(login: Login): void {
-    if (this.#warned.has(NOT_COMPARABLE)) return;
-    this.#warned.add(NOT_COMPARABLE);
-    this.#context.reporter.error(
+  /** Returns a refusal, and tells the operator why, if `authenticate` has returned no user. */
+  #refuseNonUser({ user }: Login): Refusal | undefined {
+    const fault = loginFault(user);
+    if (fault === undefined) return undefined;
+    this.#reportSeldom(
       new ProtocolError({
         code: "InvalidInput",
-        what: withCause(NOT_COMPARABLE, login),
-        todo: RETURN_ID,
+        what: `a client was refused, because authenticate returned a value that ${fault}`,
+        todo: `Return false to refuse a client. To admit it, return ${COMPARABLE_USER}, as in { ...user, id }`,
       }),
     );
-  }
-
-  #warnOfMissingId(login: Login): void {
-    if (this.#warned.has(NO_ID)) return;
-    this.#warned.add(NO_ID);
-    warn(
-      `${this.#context.served.name}: ${withCause(NO_ID, login)}. Resuming after a new login, seats in rooms and limits.sessionsPerUser depend on it. ${RETURN_ID}.`,
-      { code: "AURA_USER_WITHOUT_ID" },
-    );
+    return refusals.USER_WITHOUT_ID;
   }
 }
 
-function withCause(problem: string, { user }: Login): string {
-  const fault = idFault(user);
-  return `${problem}: authenticate returned one ${fault === undefined ? "without an id" : `that ${fault}`}`;
+/** Returns true if the login is that of the seat's user. */
+function isSeatOf(login: Login, claim: SeatClaim, frame: Greeting): boolean {
+  const { token, tag, credential } = claim;
+  const owner = isStoredWithoutOwner(claim, login.user) ? undefined : login.owner;
+  const hasSameCredential = credential === credentialHash(frame);
+  // A seat without an owner can be told from others only by its credential.
+  if (tag === ownerTag(token) && hasSameCredential && frame.credential !== undefined) return true;
+  if (tag !== ownerTag(token, owner)) return false;
+  return (
+    owner !== undefined ||
+    hasSameCredential ||
+    isStoredWithoutLogin(claim, frame) ||
+    claimsSameLogin(frame)
+  );
+}
+
+/**
+ * Keeps untyped code from testing `role` in `authenticate` and passing on `undefined`. One call can
+ * judge only one role, so with several, reading it throws. The returned function throws again, in
+ * case the application has caught that error.
+ */
+function guardRole(client: object, roles: readonly string[]): () => void {
+  let isMisread = false;
+  const requireUnread = (): void => {
+    if (!isMisread) return;
+    throw new ProtocolError({
+      code: "InvalidInput",
+      what: "authenticate reads role, but is called only once for a client with several roles",
+      todo: "Check roles in mayPlay: ({ user, role, room }) => …, and take only the fields that you need from authenticate's argument",
+    });
+  };
+  const get = (): string | undefined => {
+    isMisread = roles.length > 1;
+    requireUnread();
+    return roles[0];
+  };
+  Object.defineProperty(client, "role", { get, enumerable: true });
+  return requireUnread;
 }
 
 /**

@@ -19,6 +19,7 @@ import { refuse } from "../state/refusals.ts";
 import type { Refusal } from "../state/refusals.ts";
 import { seatOf } from "../state/gathering.ts";
 import { sizesOf } from "../state/room-sizes.ts";
+import { onlyResumes } from "../options/check-access.ts";
 import type { ServiceContext } from "../options/context.ts";
 import { isOpen } from "../state/manifest.ts";
 import type { Room } from "../state/manifest.ts";
@@ -38,7 +39,7 @@ import type { Frame } from "../../wire/web-frames.ts";
 type Outcome = "seated" | Refusal;
 
 export class Reception {
-  /** The sockets that are waiting for the application's `authenticate` or `families`. */
+  /** The sockets that are waiting for the application's `authenticate`, `mayPlay` or `families`. */
   readonly authenticating: WeakSet<WebSocket> = new WeakSet();
   readonly #context: ServiceContext;
   readonly #sessions: ServedSessions;
@@ -144,7 +145,8 @@ export class Reception {
     isReturning: boolean,
   ): Promise<Refusal | undefined> {
     try {
-      if (await this.#context.origins.allows(request)) return undefined;
+      const { origins, reporter } = this.#context;
+      if (await origins.allows(request, (error) => reporter.error(error))) return undefined;
       return isReturning ? refusals.denied(refusals.OTHER_ORIGIN) : refusals.OTHER_ORIGIN;
     } catch (error) {
       this.#sessions.reportSeldom(error);
@@ -257,6 +259,7 @@ export class Reception {
   async #create(socket: WebSocket, admitted: Admitted): Promise<Outcome | undefined> {
     const { protocol, seat } = admitted;
     if (await this.#isReserved(admitted)) return refusals.NOT_INVITED;
+    if (onlyResumes(this.#context, protocol)) return refusals.ONLY_RESUMES;
     const room = await this.#awaitApplication(socket, this.#newRoom(admitted));
     if (room !== undefined && "code" in room) return room;
     const id = room === undefined ? seat.token : toHex(random(16));

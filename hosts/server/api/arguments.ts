@@ -6,6 +6,7 @@ import type { AnyProtocol } from "../../../runtime/session/parties/requirements.
 import { isPlainObject } from "../../../runtime/value/plain.ts";
 import { MAX_ROOM_NAME } from "../../wire/web-frames.ts";
 import { COMPARABLE_USER, idFault, ownershipOf } from "../state/owner.ts";
+import { userFault } from "../state/user-fault.ts";
 
 const MAX_QUOTED_LENGTH = 80;
 const MAX_REASON_LENGTH = 1000;
@@ -102,6 +103,14 @@ export function requireOwner(name: string, user: unknown): string {
     `${name} ${idFault(user) ?? "is missing or has no id that the server can compare"}`,
     `Pass ${COMPARABLE_USER}`,
   );
+}
+
+/** Like `requireOwner`, for a user who is given a role, and so must not merely resemble one. */
+export function requireNewOwner(name: string, user: unknown): string {
+  const owner = requireOwner(name, user);
+  const fault = userFault(user);
+  if (fault === undefined) return owner;
+  throw invalidArgument(`${name} ${fault}`, `Pass ${COMPARABLE_USER}`);
 }
 
 /** Converts a cancellation's reason to well-formed text that is short enough for an event. */

@@ -4,6 +4,7 @@ import type { ProtocolErrorInit } from "../../../dsl/errors/errors.ts";
 import {
   afterWrite,
   requireOptions,
+  requireNewOwner,
   requireOwner,
   requireRole,
   requireText,
@@ -54,7 +55,7 @@ export async function reassignRoles(
   const id = requireText("session's id", givenId);
   const from = requireOwner('the "from" user', fields["from"]);
   const name = 'the "to" user';
-  const to = { owner: requireOwner(name, fields["to"]), user: storedUser(fields["to"], name) };
+  const to = { owner: requireNewOwner(name, fields["to"]), user: storedUser(fields["to"], name) };
   // Reject a `role` that is present but empty, so that a blank form field cannot move every role.
   const role = "role" in fields ? requireRole(served, fields["role"]) : undefined;
   let mayBeStored = false;

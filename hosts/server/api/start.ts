@@ -23,7 +23,7 @@ import {
   requireOptions,
   invalidArgument,
   quoted,
-  requireOwner,
+  requireNewOwner,
   requireText,
 } from "./arguments.ts";
 import { TOO_MANY_SESSIONS } from "../state/refusals.ts";
@@ -93,6 +93,7 @@ async function tryCreate(
     undefined
   )
     throw invalidArgument("the server has given this id to another session", "Pass another id");
+  requireInvitees(context, request);
   const start = { ...request, params: await encodeStartParams(context, request.params) };
   const room = await newRoom(context, start);
   requireFeasible(context, start, room);
@@ -168,12 +169,25 @@ function parseAssignees({ served, roles }: ServiceContext, given: unknown): read
     const members = Array.from(list, (user) => ({
       role,
       isMember: kind === "many",
-      owner: requireOwner(name, user),
+      owner: requireNewOwner(name, user),
       user: storedUser(user, name),
     }));
     if (new Set(members.map(({ owner }) => owner)).size === members.length) return members;
     throw invalidArgument(`${name} has a user twice`, "List each member once");
   });
+}
+
+/** Under `invitedOnly`, throws unless each role of the clients has a user, since anybody could take it. */
+function requireInvitees({ served, roles, settings }: ServiceContext, { users }: Request): void {
+  if (settings.invitedOnly !== true) return;
+  const open = Object.keys(served.roles).find(
+    (role) => !roles.includes(role) && users.every((user) => user.role !== role),
+  );
+  if (open !== undefined)
+    throw invalidArgument(
+      `with invitedOnly, the role '${open}' needs a user`,
+      `Pass users: { ${open}: ${served.roles[open] === "one" ? "user" : "[user]"} }. To leave a role open, pass serve mayPlay in place of invitedOnly`,
+    );
 }
 
 /**

@@ -57,6 +57,20 @@ export function promptedSteps(bound: Script): readonly string[] {
   ]);
 }
 
+/** Returns a `local` step of a bound script that is a prompt, but has no schema for its answer. */
+export function uncheckedPrompt(bound: Script): string | undefined {
+  return stepsIn(bound).find(({ node }) => lacksSchema(node) && isPrompt(node))?.step;
+}
+
+/** Returns true if passing `ask` as one of the script's actions could make such a step. */
+export function mayHaveUncheckedPrompt(script: Script): boolean {
+  return stepsIn(script).some((found) => lacksSchema(found.node) && mayBePrompt(found));
+}
+
+function lacksSchema(node: ScriptNode): boolean {
+  return node.instruction === "Compute" && node.schema === undefined;
+}
+
 function isPrompt(node: ScriptNode): boolean {
   return Object.values(node).some(isAsk);
 }

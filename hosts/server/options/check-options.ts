@@ -15,6 +15,7 @@ import { wallClock } from "../../../runtime/time/wall-clock.ts";
 import { warnOfRetention } from "../../database/retention-unit.ts";
 import { requirePositive } from "../../wire/limit.ts";
 import { inSeconds } from "../../wire/seconds.ts";
+import { requireAccessRules, requireCheckedPrompts } from "./check-access.ts";
 import { DEFAULT_RETENTION_SECONDS } from "./context.ts";
 import { Origins } from "./origins.ts";
 import { Reporter } from "./reporter.ts";
@@ -58,6 +59,9 @@ export function contextOf(served: AnyProtocol, given: Settings): ServiceContext 
   }
   const clientRoles = Object.keys(served.roles).filter((role) => !roles.includes(role));
   requireClientOptions(settings, clientRoles);
+  requireAccessRules(served, roles, settings);
+  // An earlier version cannot be changed, and must finish its sessions.
+  requireCheckedPrompts(boundScripts.get(served) ?? []);
   requireOnFailure(settings.onFailure, "store", settings.store !== undefined);
   if (settings.onPrompt !== undefined && typeof settings.onPrompt !== "function")
     throw invalid("onPrompt", "a function");

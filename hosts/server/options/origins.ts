@@ -6,21 +6,25 @@ import type { IncomingMessage } from "node:http";
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { printable } from "../../../runtime/event/show.ts";
 import type { Settings } from "./serve-options.ts";
-import { warn } from "../../../runtime/warning.ts";
 
-const MAX_ORIGIN_LENGTH_IN_WARNING = 100;
+const MAX_REPORTED_LENGTH = 100;
+/** Any site can make its visitors connect, so only the first few origins are reported. */
+const MAX_REPORTS = 10;
+/** The origin of a file, a sandboxed frame or a `data:` URL. Any site can make such a frame. */
+const OPAQUE = "null";
 
 export class Origins {
   readonly #isAllowed: ((origin: string) => unknown) | undefined;
-  #hasWarned = false;
+  readonly #reported = new Set<string>();
 
   /**
    * @throws ProtocolError `InvalidInput` unless the `origins` option is a list of origins or a
    * function
    */
   constructor(given: Settings["origins"]) {
-    if (given === undefined || typeof given === "function") this.#isAllowed = given;
-    else {
+    if (typeof given === "function")
+      this.#isAllowed = (origin) => origin !== OPAQUE && given(origin);
+    else if (given !== undefined) {
       if (!Array.isArray(given)) throw invalid("the option origins is not a list");
       const listed = new Set(given.map(parseListedOrigin));
       this.#isAllowed = (origin) => listed.has(origin);
@@ -29,39 +33,56 @@ export class Origins {
 
   /**
    * Returns true if the request's origin may connect. A client that sends no `Origin` is allowed,
-   * since it is not a browser and has nobody else's cookies. Without the `origins` option every
-   * page is allowed, and the first one that brings a cookie from another origin causes a warning.
+   * since it is not a browser and has nobody else's cookies. Without the `origins` option only the
+   * server's own pages are allowed.
+   * @param report is told of a page that is refused for lack of that option
    */
-  async allows({ headers }: IncomingMessage): Promise<boolean> {
-    const { origin, cookie } = headers;
+  async allows(request: IncomingMessage, report: (error: unknown) => void): Promise<boolean> {
+    const { origin } = request.headers;
     if (origin === undefined) return true;
-    if (this.#isAllowed !== undefined)
-      return origin !== "null" && Boolean(await this.#isAllowed(origin));
-    if (cookie !== undefined && !this.#hasWarned && !isSameOrigin(origin, headers)) {
-      this.#hasWarned = true;
-      warn(
-        `A page of another origin (${printable(origin.slice(0, MAX_ORIGIN_LENGTH_IN_WARNING))}) connected with a cookie. If authenticate reads cookies, that page can act as its visitor. Pass serve the origins of your own pages, as in origins: ["https://shop.example"].`,
-        { code: "AURA_CROSS_ORIGIN_COOKIE" },
-      );
-    }
-    return true;
+    if (this.#isAllowed !== undefined) return Boolean(await this.#isAllowed(origin));
+    if (isOwnOrigin(origin, request)) return true;
+    const shown = printable(origin.slice(0, MAX_REPORTED_LENGTH));
+    if (this.#reported.has(shown) || this.#reported.size >= MAX_REPORTS) return false;
+    this.#reported.add(shown);
+    report(
+      new ProtocolError({
+        code: "NotAdmitted",
+        reason: "Declined",
+        what: `a page of another origin (${shown}) was refused, since it could use its visitor's cookies`,
+        todo:
+          origin === OPAQUE
+            ? 'Load the page over HTTP. Any site can send this origin, so pass origins: ["null"] only if authenticate reads no cookie'
+            : `If that page is yours, pass serve origins: [${JSON.stringify(shown)}], with those of your other pages`,
+      }),
+    );
+    return false;
   }
 }
 
 /**
  * Returns true if the origin is the server's own. Forwarding headers count, because a proxy may
- * have replaced `Host`, and a page can set none of them.
+ * have replaced `Host`, and a page can set none of them. A proxy may also end TLS without saying so,
+ * and so the scheme only has to be as secure as the request is known to be.
  */
-function isSameOrigin(origin: string, headers: IncomingMessage["headers"]): boolean {
-  const hosts = [
-    headers.host,
-    String(headers["x-forwarded-host"] ?? "").split(",")[0],
-    /\bhost="?([^";,]+)/i.exec(headers.forwarded ?? "")?.[1],
+function isOwnOrigin(origin: string, { headers, socket }: IncomingMessage): boolean {
+  const forwarded = (name: string): readonly (string | undefined)[] => [
+    String(headers[`x-forwarded-${name}`] ?? "").split(",")[0],
+    new RegExp(`\\b${name}="?([^";,]+)`, "i").exec(headers.forwarded ?? "")?.[1],
   ];
-  return hosts.some((host = "") => normalizeOrigin(`${origin.split(":")[0]}://${host}`) === origin);
+  const protocols = forwarded("proto").filter(Boolean);
+  const isSecure =
+    protocols.length === 0
+      ? "encrypted" in socket
+      : protocols.some((protocol = "") => /^(?:https|wss)$/i.test(protocol.trim()));
+  const scheme = !isSecure && origin.startsWith("http:") ? "http" : "https";
+  return [headers.host, ...forwarded("host")].some(
+    (host = "") => normalizeOrigin(`${scheme}://${host.trim()}`) === origin,
+  );
 }
 
 function parseListedOrigin(entry: unknown, at: number): string {
+  if (entry === OPAQUE) return entry;
   const origin = typeof entry === "string" ? normalizeOrigin(entry) : undefined;
   if (origin === undefined) throw invalid(`origins[${at}] is not the origin of a page`);
   return origin;
@@ -82,6 +103,6 @@ function invalid(what: string): ProtocolError {
   return new ProtocolError({
     code: "InvalidInput",
     what,
-    todo: 'Pass a list such as ["https://shop.example", "http://localhost:5173"], without paths, wildcards or "null". For a pattern, pass a function',
+    todo: 'Pass a list such as ["https://shop.example", "http://localhost:5173"], without paths or wildcards. For a pattern, pass a function',
   });
 }

@@ -33,7 +33,7 @@ export interface ServedClient<Params, User> {
   /** The value that `authenticate` returned. */
   readonly user: User;
   /**
-   * The session's parameters, chosen by the client. They are validated only if the choreography has a schema for them.
+   * The session's parameters, from the client or from `service.start`.
    */
   readonly params: Params;
   /** The session's id. */
@@ -204,8 +204,8 @@ interface ClientSettings<Who, User> {
   /** An `http` or `https` server, or a framework's underlying server. Clients need it to connect. */
   readonly server: HttpServer;
   /**
-   * Authenticates a client. Return the user, as a string or an object with an `id`, or a falsy
-   * value to refuse the client. `() => true` admits everyone. Required with `server`.
+   * Authenticates each connection. Return the user, as a string, a number or an object with an `id`.
+   * Any other value refuses the client, except `true`, which admits it anonymously. Required with `server`.
    */
   readonly authenticate: (client: {
     readonly credential: string | undefined;
@@ -215,13 +215,17 @@ interface ClientSettings<Who, User> {
      * client and the server.
      */
     readonly participants: Participants;
-    /**
-     * The role that the client asks for. In a room, `authenticate` is called once for each such
-     * role. Otherwise this is the client's first role.
-     */
-    readonly role: keyof Who & string;
     readonly room: string | undefined;
   }) => Awaitable<User | false | null | undefined>;
+  /**
+   * Decides whether a user may play a role. It is asked about each role of a client, also when that client returns,
+   * and only `true` admits. Required if clients have several roles to choose from, unless `invitedOnly` is set.
+   */
+  readonly mayPlay?: (client: {
+    readonly user: NoInfer<User>;
+    readonly role: keyof Who & string;
+    readonly room: string | undefined;
+  }) => Awaitable<boolean>;
 }
 
 export interface PromptSettings<Actions, User> {
@@ -265,19 +269,20 @@ interface ServerSettings<Params, Who, Result, User> {
   /** Hides this protocol's WebSockets from the server's other `upgrade` listeners, for plugins that answer every upgrade. */
   readonly exclusive?: boolean;
   /**
-   * Keeps clients from starting sessions, so that they can only enter the rooms of `service.start`.
+   * Keeps clients from starting sessions, so that they can only enter the rooms of `service.start`,
+   * which must name a user for each of their roles.
    * With a `store`, a process that only starts and answers sessions then needs no `server`.
    */
   readonly invitedOnly?: boolean | undefined;
   /**
-   * Calls `authenticate` for every connection, which is needed for cookies and for revoking users.
-   * By default, a client that returns to its session is authenticated only if its credential has
-   * changed.
+   * Whether a client that returns to its session is authenticated again. Defaults to true. With
+   * `false` it is only if its credential has changed, so a revoked user can finish a session, and a
+   * page can show its stored session while offline.
    */
   readonly reauthenticate?: boolean | undefined;
   /**
-   * The origins of the pages that may connect, such as `"https://shop.example"`, or a test for them. Defaults to all.
-   * A list also refuses files and sandboxed frames.
+   * The origins of the pages that may connect, such as `"https://shop.example"`, or a test for them. Defaults to the
+   * server's own. Files and sandboxed frames are refused unless a list has `"null"`.
    */
   readonly origins?: readonly string[] | ((origin: string) => Awaitable<boolean>) | undefined;
   /**
@@ -499,7 +504,8 @@ export interface ListedSession<
 
 /**
  * The service that `serve` returns. `Asked` is the union of its prompts, `Given` the params that
- * `start` accepts, and `Entry` the type of a history entry.
+ * `start` accepts, `Entry` the type of a history entry, and `Invitees` the roles whose users `start`
+ * needs.
  * @tier everyday
  */
 export interface WorkflowService<
@@ -510,8 +516,9 @@ export interface WorkflowService<
   User = unknown,
   Given = Params,
   Entry = HistoryEntry,
+  Invitees = never,
 >
-  extends SessionService, Workflows<Given, Who, Result, Asked, User> {
+  extends SessionService, Workflows<Given, Who, Result, Asked, User, Invitees> {
   /**
    * Returns the session's messages so far, including those of its calls. Each entry's `user` is its
    * sender.

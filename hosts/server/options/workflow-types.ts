@@ -138,6 +138,11 @@ type UsersByRole<Who, User> = {
  */
 type Members<Players, User> = string extends Players ? User | readonly User[] : readonly User[];
 
+/** Requires a user for each of these roles. */
+type UsersFor<Roles> = [Roles] extends [never]
+  ? unknown
+  : { readonly users: { readonly [Role in Roles & string]: {} } };
+
 /** The argument of `service.start`. */
 type StartOptions<Params, Who, User> = {
   /**
@@ -251,13 +256,13 @@ export interface SessionDetails<Params, Who, Result, User> {
  * The methods by which an application drives the roles on its server. `Given` is the type of the
  * params that `start` accepts, and `Asked` is the union of the roles' prompts.
  */
-export interface Workflows<Given, Who, Result, Asked, User> {
+export interface Workflows<Given, Who, Result, Asked, User, Invitees = never> {
   /**
    * Begins a session, and resolves once it is stored. A repeat does nothing.
    *
    * @throws ProtocolError `InvalidInput` if the id has a session with other params or users
    */
-  start(options: StartOptions<Given, Who, User>): Promise<void>;
+  start(options: StartOptions<Given, Who, User> & UsersFor<Invitees>): Promise<void>;
   /**
    * Lists the open prompts, oldest first. After `start` or `answer` it includes the next ones,
    * unless an asynchronous action comes first, another process runs the session, or a client has

@@ -237,6 +237,7 @@ export class ServedSessions {
       digest,
       since,
       order,
+      needsSchemas: true,
       activeAt: since,
       sealingKey,
       isDone,

@@ -16,6 +16,7 @@ import { RunHistory } from "../../../runtime/session/history/run-history.ts";
 import { withCount } from "../../../runtime/session/history/step-counts.ts";
 import type { Count } from "../../../runtime/session/history/step-counts.ts";
 import { fieldOf } from "../../../runtime/session/host/passed-actions.ts";
+import { sentParams } from "../../../runtime/event/session.ts";
 import { SessionHost } from "../../../runtime/session/host/session-host.ts";
 import type { HostOptions } from "../../../runtime/session/host/session-host.ts";
 import { causeOf, Reported } from "../../../runtime/session/journal/cause.ts";
@@ -27,6 +28,7 @@ import type { Notice } from "../../../runtime/session/observe/notices.ts";
 import { Progress } from "../../../runtime/session/observe/progress.ts";
 import type { Invitation } from "../../../runtime/session/open/invitations.ts";
 import { declineOn, invitationsOn, joinOn } from "../../../runtime/session/open/joining.ts";
+import { hasUncheckedParams } from "../../../runtime/session/open/unchecked-params.ts";
 import { isOptionalRole } from "../../../runtime/session/role/required-roles.ts";
 import { Cancellation, cancelRun } from "../../../runtime/session/run/cancel.ts";
 import { waitUntil } from "../../../runtime/time/wait-until.ts";
@@ -35,6 +37,7 @@ import type { AbortCause } from "../../../runtime/wait/aborts.ts";
 import type { Backlog } from "../../../runtime/wait/backlog.ts";
 import { castOf } from "../../wire/opening.ts";
 import { SERVER } from "../../wire/roles.ts";
+import { requireCheckedActions } from "../options/check-access.ts";
 import { Reporter } from "../options/reporter.ts";
 import { ownParties } from "../state/manifest.ts";
 import type { Ending } from "../state/manifest.ts";
@@ -241,6 +244,9 @@ export class ServerParty {
     // version than it was admitted with, and from scaling the deadlines (`pace`).
     if (!sameValue({ ...participants }, expected) || pace !== undefined || digest !== before.digest)
       return { reason: "Rejected", why: "it does not match the client's greeting" };
+    const isClientsNew = !isResumed && before.needsSchemas === true && before.start === undefined;
+    if (isClientsNew && hasUncheckedParams(served, protocol, sentParams(invitation.session)))
+      return { reason: "Declined", why: "its version has no schema for its params" };
     replica.update(withJoined);
     // The session was cancelled while blocked, and its side effects are only to be reported. So
     // abort without calling the application's `inputs` or `actions`.
@@ -286,7 +292,7 @@ export class ServerParty {
 
   /** Gets the application's `inputs` and `actions`, and runs the roles with them. */
   async #joinWithOptions(invitation: AnyInvitation, client: Client): Promise<undefined> {
-    const { application, abandoned, off } = this.#scope;
+    const { application, abandoned, off, context, before, events } = this.#scope;
     const isLead = this.id === SERVER;
     const caller: Caller = {
       client,
@@ -297,9 +303,15 @@ export class ServerParty {
       // error.
       onError: (error) => void (isLead && this.reporter.error(error, client)),
     };
+    const inputs = await application.option("inputs", caller);
+    const actions = await application.option("actions", caller);
+    // A session that is ending opens no prompt, and needs its actions to undo its steps.
+    const isEnding = this.#cancelling.signal.aborted || events.hasEnded(this.id);
+    if (before.needsSchemas === true && !isEnding)
+      requireCheckedActions(context, invitation.protocol, actions);
     const options: object = {
-      inputs: await application.option("inputs", caller),
-      actions: await application.option("actions", caller),
+      inputs,
+      actions,
       save: async (result: unknown) => {
         this.#stage = "returned";
         if (isLead) await application.saveResult(result, caller, this.host.hosting.flush);

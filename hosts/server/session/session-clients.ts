@@ -270,7 +270,7 @@ export class SessionClients {
       ...present({
         sealingKey: sealingKey === undefined ? undefined : fromHex(sealingKey),
         isDurable: store.isDurable || undefined,
-        reauthenticates: settings.reauthenticate === true || undefined,
+        reauthenticates: settings.reauthenticate !== false || undefined,
         isRoom: room !== undefined || undefined,
       }),
     };

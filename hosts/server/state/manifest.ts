@@ -33,6 +33,11 @@ export interface Manifest {
    * Version 0.2 did not store it.
    */
   readonly order?: number | undefined;
+  /**
+   * True if the session takes outside input only through a schema. Absent if 0.5 or earlier created
+   * it, and it then finishes without that rule.
+   */
+  readonly needsSchemas?: boolean | undefined;
   /** The roles played by the party `"server"`. */
   readonly serverRoles: readonly string[];
   /** Set if `service.start` created the session, instead of a client. */
@@ -516,6 +521,8 @@ export interface Seat {
    * that version 0.3 stored, so any of that client's steps may have one.
    */
   readonly passedUndos?: readonly string[] | undefined;
+  /** True if `mayPlay` gave the client its roles, and so is asked again when the client returns. */
+  readonly needsMayPlay?: boolean | undefined;
   /** True if this client passed the room's params. */
   readonly hasParams?: boolean | undefined;
   /**

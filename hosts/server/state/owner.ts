@@ -118,7 +118,7 @@ function textId(id: unknown, textOf: TextOf, depth = 0): unknown {
  * Returns true if the record has an id field. Methods do not count, because a Long or a Decimal has
  * a `sub` that subtracts.
  */
-function hasIdField(record: object): boolean {
+export function hasIdField(record: object): boolean {
   return ID_FIELDS.some((field) => field in record && typeof fieldOf(record, field) !== "function");
 }
 

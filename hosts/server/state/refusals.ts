@@ -92,10 +92,24 @@ export const OTHER_USER: Refusal = denied({
   isOtherUser: true,
 });
 
+export const MAY_PLAY_THREW: Refusal = {
+  ...UNKNOWN_USER,
+  what: "the server could not check this client's roles",
+  todo: "See the server's onError for what its mayPlay threw",
+};
+
+export function roleDenied(role: string): Refusal {
+  return {
+    ...UNKNOWN_USER,
+    what: `the server's mayPlay does not let this user play '${role}'`,
+    todo: "Log in as a user who may, or pass another role or room",
+  };
+}
+
 export const OTHER_ORIGIN: Refusal = {
   ...UNKNOWN_USER,
   what: "the server takes no connections from this page's origin",
-  todo: "Add the page's location.origin to the origins of serve. A file or a sandboxed frame has none",
+  todo: 'List the page\'s location.origin in the options of serve, as in origins: ["http://localhost:5173"]',
 };
 
 export const ORIGINS_THREW: Refusal = {
@@ -135,6 +149,13 @@ export function otherVersion(protocol: string): Refusal {
     todo: "Update the older side, or serve both versions with withVersions",
   };
 }
+
+export const ONLY_RESUMES: Refusal = {
+  code: "Outdated",
+  reason: "Declined",
+  what: "the server begins no session of this client's version, which lacks a schema for outside input",
+  todo: "Update this client. In a browser, reload the page",
+};
 
 export function wrongRoles(roles: readonly string[]): Refusal {
   const inRoom = roles.length > 1 ? ". To share them with other clients, pass room" : "";

@@ -111,7 +111,9 @@ export function* checkAnswer(request: PromptRequest, answer: unknown): Task<Vali
       answer,
       where,
     );
-  return plainAnswer(yield* parseResult(step.schema, answer, where), where);
+  const plain = plainAnswer(answer, where);
+  if (step.schema === undefined) return plain;
+  return plainAnswer(yield* parseResult(step.schema, plain.value, where), where);
 }
 
 function plainAnswer(answer: unknown, where: ErrorPlace): ValidAnswer {

@@ -20,4 +20,35 @@ export const upgradeSteps: readonly UpgradeStep[] = [
   { step: "Pass `retentionSeconds` to `startRelay`", removes: / retentionSeconds$/ },
   { step: "Pass `present` to a call of `Home`", removes: /^\.\/agent: \w+ present$/ },
   { step: "Also handle `Blocked` and `blocked`", removes: / stalled\.retryAt$/ },
+  {
+    step: "Read `role` in `authenticate`",
+    removes: / (?:serve \(2\)\.)?authenticate\(1\)\.role$/,
+    edits: [
+      {
+        file: "manual/docs-guides-web/market.ts",
+        from: 'authenticate: ({ credential = "", room, role }) => {',
+        to: 'mayPlay: ({ user, role }) => user.role === role,\n    authenticate: ({ credential = "", room }) => {',
+      },
+      { file: "manual/docs-guides-web/market.ts", from: " && guest.role === role", to: "" },
+    ],
+  },
+  {
+    step: "Let clients choose among several roles",
+    edits: [
+      {
+        file: "examples/16-web-escrow/server/main.ts",
+        from: "reauthenticate: true,",
+        to: "reauthenticate: true, mayPlay: () => true,",
+      },
+    ],
+  },
+  {
+    step: "Declare `params: type<T>()`",
+    // The sources stay as they are, and are only generated again.
+    edits: ["09-lottery", "10-cooldown"].map((lesson) => ({
+      file: `examples/${lesson}/choreography.ts`,
+      from: "params: type<",
+      to: "params: type<",
+    })),
+  },
 ];

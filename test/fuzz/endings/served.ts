@@ -97,6 +97,7 @@ export class ServedRun {
       time: this.#time,
       closeTimeout: CLOSE_SECONDS,
       authenticate: () => (this.#point(), "ann"),
+      mayPlay: () => true,
       inputs: async () => {
         witness.began("server");
         await user.accept();

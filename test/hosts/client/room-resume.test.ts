@@ -25,6 +25,7 @@ async function market(hasNotary: boolean) {
     time,
     store: temporaryFolder(),
     authenticate: () => true,
+    mayPlay: () => true,
     closeTimeout: 0,
     onError: () => undefined,
   });

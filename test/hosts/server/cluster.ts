@@ -110,6 +110,7 @@ export class Cluster {
       onFailure: "abort",
       time: machine.time,
       authenticate: ({ credential = "ann" }) => ({ id: credential }),
+      mayPlay: () => true,
       onError: (error) => void (machine.isDead || this.errors.push(error)),
       onOrphan: (orphan) => void this.orphans.push(orphan),
       onReceipt: ({ outcome }) => void this.outcomes.push(outcome.status),

@@ -1,5 +1,5 @@
 import type { IncomingMessage } from "node:http";
-import { expect, it, onTestFinished, vi } from "vitest";
+import { expect, it, vi } from "vitest";
 import { say } from "../../runtime/scripts.ts";
 import {
   ORDER,
@@ -15,17 +15,15 @@ import type { ShopOptions } from "./shop.ts";
 
 /** Two clients whose requests have these headers. */
 async function visit(headers: object, options: ShopOptions = {}) {
-  const warn = vi.spyOn(process, "emitWarning").mockImplementation(() => undefined);
-  onTestFinished(() => warn.mockRestore());
   const authenticate = vi.fn<() => string>(() => "ann");
-  const { network, buy, pass } = openShop(plainShop, { authenticate, ...options });
+  const { network, buy, pass, errors } = openShop(plainShop, { authenticate, ...options });
   network.server.prependListener("upgrade", (request: IncomingMessage) => {
     Object.assign(request.headers, { cookie: "sid=secret" }, headers);
   });
   buy();
   const client = buy();
   await pass();
-  return { client, authenticate, warnings: warn.mock.calls };
+  return { client, authenticate, errors: errors.map(([error]) => error) };
 }
 
 const origins = ["https://Shop.test:443/", "capacitor://localhost"];
@@ -33,8 +31,8 @@ const origins = ["https://Shop.test:443/", "capacitor://localhost"];
 it.each(["https://shop.test", "capacitor://localhost", undefined])(
   "admits the origin %s",
   async (origin) => {
-    const { client, warnings } = await visit({ origin }, { origins });
-    expect([client.value, warnings]).toEqual([PAID, []]);
+    const { client, errors } = await visit({ origin }, { origins });
+    expect([client.value, errors]).toEqual([PAID, []]);
   },
 );
 
@@ -74,17 +72,32 @@ it("a running client outwaits a test of origins that fails", async () => {
 });
 
 it.each([
-  [{ origin: "https://blog.test" }, 1],
-  [{ origin: "null" }, 1],
-  [{ origin: "https://blog.test", cookie: undefined }, 0],
-  [{ origin: "https://shop.test", host: "shop.test:443" }, 0],
-  [{ origin: "https://shop.test", "x-forwarded-host": "shop.test, inner" }, 0],
-  [{ origin: "https://shop.test", forwarded: 'proto=https;host="shop.test"' }, 0],
-])("without origins, admits %o with %i warnings", async (headers, count) => {
-  const { client, warnings } = await visit(headers);
-  expect([client.value, warnings.length]).toEqual([PAID, count]);
-  for (const [, options] of warnings) expect(options).toEqual({ code: "AURA_CROSS_ORIGIN_COOKIE" });
-  expect(JSON.stringify(warnings)).not.toContain("secret");
+  {},
+  { origin: "http://shop.test", host: "shop.test:80" },
+  { origin: "https://shop.test", host: "shop.test:443" },
+  { origin: "https://shop.test", host: "shop.test", "x-forwarded-proto": "http" },
+  { origin: "https://shop.test", "x-forwarded-host": "shop.test, inner" },
+  { origin: "https://shop.test", forwarded: 'proto=https;host="shop.test"' },
+])("without origins, admits %o", async (headers) => {
+  const { client, errors } = await visit(headers);
+  expect([client.value, errors]).toEqual([PAID, []]);
+});
+
+it.each([
+  { origin: "https://blog.shop.test", host: "shop.test" },
+  { origin: "https://blog.test", cookie: undefined },
+  { origin: "http://localhost:5173", host: "localhost:8080" },
+  { origin: "http://shop.test", host: "shop.test", "x-forwarded-proto": "https" },
+  { origin: "null" },
+])("without origins, refuses %o, and says once how to admit it", async (headers) => {
+  const { client, authenticate, errors } = await visit(headers);
+  expectFailure(client, { code: "NotAdmitted", todo: expect.stringContaining("origins: [") });
+  expect(authenticate).not.toHaveBeenCalled();
+  expect(errors).toMatchObject([
+    { todo: expect.stringContaining(`origins: ["${headers.origin}"]`) },
+  ]);
+  expect(String(errors)).not.toContain("secret");
+  expect((await visit(headers, { origins: [headers.origin] })).client.value).toEqual(PAID);
 });
 
 it.each([
@@ -92,7 +105,6 @@ it.each([
   "localhost:3000",
   "https://shop.test/app",
   "https://*.test",
-  "null",
   "wss://shop.test",
 ])("refuses to list %s", (origin) => {
   expect(() => openShop(plainShop, { origins: [origin] })).toThrow("origins[0] is not the origin");

@@ -180,13 +180,11 @@ describe.each(EVERYWHERE)("a room in %s", (name, it) => {
     expect(await service.list()).toMatchObject([{ room: "a", waiting: [{ roles: ["seller"] }] }]);
   });
 
-  it("asks authenticate about each role", async () => {
-    const authenticate = vi.fn<NonNullable<Options["authenticate"]>>(
-      ({ role }) => role !== "seller",
-    );
-    const { enter } = await hall(name, market(), { authenticate });
+  it("asks mayPlay about each role", async () => {
+    const mayPlay = vi.fn<NonNullable<Options["mayPlay"]>>(({ role }) => role !== "seller");
+    const { enter } = await hall(name, market(), { mayPlay });
     expectFailure(await enter(["buyer", "seller"]), { code: "NotAdmitted" });
-    expect(authenticate.mock.calls).toMatchObject([
+    expect(mayPlay.mock.calls).toMatchObject([
       [{ role: "buyer", room: "a" }],
       [{ role: "seller" }],
     ]);

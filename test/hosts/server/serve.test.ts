@@ -28,7 +28,8 @@ it("serves each authenticated client in a ledger of its own, beside another prot
   const saved: string[] = [];
   const service = serve(checkout, {
     ...shop,
-    authenticate: ({ credential }) => credential !== undefined && { name: credential },
+    authenticate: ({ credential }) =>
+      credential !== undefined && { id: credential, name: credential },
     inputs: async ({ params }) => ({ cents: params.item.length }),
     save: ({ order }, { user }) => saved.push(`${user.name}: ${order}`),
   });
@@ -65,7 +66,7 @@ it("serves each authenticated client in a ledger of its own, beside another prot
     prices: { Dune: 80 },
     deliveryDate: "2027-01-04",
   };
-  serve(twoBuyer, { ...shop, role: "seller", inputs });
+  serve(twoBuyer, { ...shop, mayPlay: () => true, role: "seller", inputs });
   const { outcome, events } = await connect(twoBuyer, {
     url,
     role: ["buyer1", "buyer2"],

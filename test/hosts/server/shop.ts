@@ -89,6 +89,7 @@ export function openShop(protocol = plainShop, options: ShopOptions = {}) {
     role: "shop",
     time,
     authenticate: () => "ann",
+    mayPlay: () => true,
     onError: (error, client) => void errors.push([error, client]),
     onOrphan: (orphan, client) => orphans.push([orphan, client]),
     onReceipt: ({ outcome }) => outcomes.push(outcome.status),

@@ -1,6 +1,6 @@
 /** Who gets a session: logins that change, expire or work only once, on one folder. */
 import fs from "node:fs";
-import { describe, expect, it, onTestFinished, vi } from "vitest";
+import { describe, expect, it, vi } from "vitest";
 import { passedAction } from "../../../dsl/model/contract.ts";
 import { storeOf } from "../../../hosts/react/run-store.ts";
 import { ask } from "../../../runtime/index.ts";
@@ -70,15 +70,11 @@ async function shop(
   return { cluster, folder, asked, saved, orphans, order, visit, park, confirm, drop };
 }
 
-function warnings() {
-  const spy = vi.spyOn(process, "emitWarning").mockImplementation(() => undefined);
-  onTestFinished(() => spy.mockRestore());
-  return spy.mock.calls;
-}
-
 describe.each(["memory", "SQLite"] as const)("with sessions in %s", (name) => {
-  it("users of one folder each keep a session, and spend each credential once", async () => {
-    const { park, visit, confirm, drop, saved, asked, order, orphans, folder } = await shop(name);
+  it("users of one folder each keep a session, and spend each credential once, without reauthenticate", async () => {
+    const { park, visit, confirm, drop, saved, asked, order, orphans, folder } = await shop(name, {
+      reauthenticate: false,
+    });
     for (const credential of ["ann 1", "bob 1", "cy 1", "bob 1", "cy 2"]) await park(credential);
     for (const key of fs.readdirSync(folder))
       expect(fs.readFileSync(`${folder}/${key}/log`, "latin1")).not.toMatch(/ann 1|bob 1|cy 2/);
@@ -110,14 +106,16 @@ describe.each(["memory", "SQLite"] as const)("with sessions in %s", (name) => {
       expect(storeOf(other.run).snapshot().values).toEqual({});
       await expect(other.run.receipt()).rejects.toBe(other.error);
       cluster.network.isReachable = true;
-      await visit("ann");
+      await visit("ann 2");
       await confirm();
       expect([saved, order.mock.calls.length, orphans]).toEqual([["ann"], 1, []]);
     },
   );
 
-  it("a call without a credential resumes by the session's token", async () => {
-    const { park, visit, drop, confirm, asked, saved } = await shop(name);
+  it("a call without a credential resumes by the session's token, without reauthenticate", async () => {
+    const { park, visit, drop, confirm, asked, saved } = await shop(name, {
+      reauthenticate: false,
+    });
     await park("ann 1");
     await visit();
     await drop();
@@ -186,7 +184,7 @@ describe.each(["memory", "SQLite"] as const)("with sessions in %s", (name) => {
 describe("reauthenticate", () => {
   async function withCookie() {
     const cookie = vi.fn<() => unknown>(() => "ann");
-    return { cookie, ...(await shop("SQLite", { reauthenticate: true, authenticate: cookie })) };
+    return { cookie, ...(await shop("SQLite", { authenticate: cookie })) };
   }
 
   it.each([false, "bob"])(
@@ -208,6 +206,7 @@ describe("reauthenticate", () => {
 
   it("applies to sessions that began without it", async () => {
     const { cluster, park, visit, confirm, saved } = await shop("SQLite", {
+      reauthenticate: false,
       authenticate: () => "ann",
     });
     await park();
@@ -220,7 +219,10 @@ describe("reauthenticate", () => {
 
   it("lets no other user cancel a session that began without it", async () => {
     const authenticate = vi.fn<() => string>(() => "ann");
-    const { cluster, park, visit, confirm, saved, order } = await shop("SQLite", { authenticate });
+    const { cluster, park, visit, confirm, saved, order } = await shop("SQLite", {
+      reauthenticate: false,
+      authenticate,
+    });
     await park();
     await cluster.first.close();
     await cluster.start({ reauthenticate: true });
@@ -262,22 +264,13 @@ describe("reauthenticate", () => {
   });
 
   it("takes a fresh credential from a function, which may fail for a while", async () => {
-    const { visit, drop, confirm, asked } = await shop("SQLite", { reauthenticate: true });
+    const { visit, drop, confirm, asked } = await shop("SQLite");
     const ticket = vi.fn<() => Promise<string>>(async () => `ann ${asked.length}`);
     const ann = await visit(ticket);
     ticket.mockRejectedValueOnce(new Error("offline"));
     await drop();
     await confirm();
     expect([ann.value, asked]).toEqual([PAID, ["ann 0", "ann 1"]]);
-  });
-
-  it("refuses a user that it could never recognise", async () => {
-    const { cluster, visit } = await shop("memory", {
-      reauthenticate: true,
-      authenticate: () => ({ id: undefined }),
-    });
-    expectFailure(await visit(), { code: "NotAdmitted" });
-    expect(cluster.errors).toMatchObject([{ what: expect.stringMatching(/without an id/) }]);
   });
 });
 
@@ -292,14 +285,12 @@ it.each([
   expectFailure(client, { what: expect.stringContaining(what) });
 });
 
-it("anonymous users are told apart by their credentials, with one warning", async () => {
-  const warned = warnings();
+it("anonymous users are told apart by their credentials", async () => {
   const { park, order } = await shop("memory", { authenticate: () => true });
   for (const credential of ["a", "a"]) await park(credential);
-  expect([order.mock.calls.length, warned]).toEqual([1, []]);
+  expect(order).toHaveBeenCalledTimes(1);
   for (const credential of ["b", "c", "a", "b"]) await park(credential);
   expect(order).toHaveBeenCalledTimes(3);
-  expect(warned).toEqual([[expect.any(String), { code: "AURA_USER_WITHOUT_ID" }]]);
 });
 
 describe("a user whose id is an instance", () => {
@@ -314,21 +305,20 @@ describe("a user whose id is an instance", () => {
     expect(order).toHaveBeenCalledTimes(2);
   });
 
-  it("is reported once if the id has no text", async () => {
-    warnings();
-    const { cluster, park } = await shop("memory", {
+  it("is refused, and reported once, if the id has no text", async () => {
+    const { cluster, visit } = await shop("memory", {
       limits,
       authenticate: () => ({ id: new WeakMap() }),
     });
-    for (const user of ["ann", "bob"]) await park(user);
-    expect(cluster.errors).toMatchObject([{ what: expect.stringContaining("cannot compare") }]);
+    for (const user of ["ann", "bob"]) expectFailure(await visit(user), { code: "NotAdmitted" });
+    expect(cluster.errors).toMatchObject([{ what: expect.stringContaining("no id") }]);
   });
 
   it("resumes a seat that has no owner, as version 0.3 stored it", async () => {
     const { cluster, park, order } = await shop("SQLite", { authenticate: () => true });
     await park("ann");
     await cluster.first.close();
-    await cluster.start({ reauthenticate: true, authenticate: () => ({ id: new Date(1) }) });
+    await cluster.start({ authenticate: () => ({ id: new Date(1) }) });
     await park("ann");
     expect(order).toHaveBeenCalledTimes(1);
     await park("bob");
@@ -338,7 +328,11 @@ describe("a user whose id is an instance", () => {
 
 describe("a run", () => {
   it("says when its messages are stored, and when it reconnects", async () => {
-    const { cluster, visit, drop } = await shop("SQLite", {}, { Confirm: passedAction });
+    const { cluster, visit, drop } = await shop(
+      "SQLite",
+      { authenticate: () => "ann" },
+      { Confirm: passedAction },
+    );
     const { run } = await visit("ann", { actions: { customer: { Confirm: ask } } });
     const { snapshot } = storeOf(run);
     expect(snapshot()).toMatchObject({ status: "asking", isStored: true, isReconnecting: false });

@@ -26,6 +26,7 @@ function agency(hasStore: boolean, slow = FLIGHT) {
     server: network.server,
     role: "agency",
     authenticate: () => "ann",
+    mayPlay: () => true,
     time,
     inputs: { book: booking(slow), cancel: () => undefined },
     onError: () => undefined,

@@ -41,7 +41,7 @@ it("is not a listener's completion", async () => {
 function served(role: readonly "agency"[], inputs: ReturnType<typeof desk>["inputs"]) {
   const { network, time, pass } = site();
   const options = { server: network.server, authenticate: () => "ann", time, inputs };
-  const service = serve(stay, { ...options, role, onError: () => undefined });
+  const service = serve(stay, { ...options, mayPlay: () => true, role, onError: () => undefined });
   onTestFinished(async () => void (await Promise.all([service.close(), pass(15)])));
   return { network, pass, client: { url: network.url, time, inputs } };
 }

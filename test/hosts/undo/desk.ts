@@ -29,6 +29,7 @@ export function desk(protocol: unknown, hooks: Record<string, () => unknown> = {
       server: network.server,
       role: role as "agency",
       authenticate: () => "ann",
+      mayPlay: () => true,
       onError: (error) => void errors.push(error),
       ...options,
     });

@@ -19,6 +19,7 @@ async function trip(soldOut: string, stuck = "") {
     server: network.server,
     role: "agency",
     authenticate: () => "ann",
+    mayPlay: () => true,
     time,
     inputs,
     onError: (error) => void errors.push(error),

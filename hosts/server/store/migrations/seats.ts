@@ -1,8 +1,13 @@
-/** Identifies the users of the seats (clients' places in sessions) that versions 0.2 and 0.3 stored. */
+/** Identifies the users of the seats (clients' places in sessions) that earlier releases stored. */
+import { isObject } from "../../../../dsl/support/built-ins.ts";
+import { sameValue } from "../../../../runtime/value/canonical.ts";
+import { fieldOf } from "../../../../runtime/value/schema-node.ts";
 import { restore } from "../../../../runtime/value/snapshot.ts";
+import { credentialHash } from "../../../wire/credential.ts";
 import type { Frame } from "../../../wire/web-frames.ts";
 import type { Seat } from "../../state/manifest.ts";
 import { ownerTag, ownershipOf, plainOwnership } from "../../state/owner.ts";
+import { loginFault } from "../../state/user-fault.ts";
 
 /**
  * Recomputes the user id hash (`owner`) of a client's entry that version 0.2 stored, since that
@@ -34,4 +39,46 @@ export function isStoredWithoutLogin(
   frame: Frame<"hello" | "resume">,
 ): boolean {
   return credential === undefined && frame.type === "resume" && frame.login.user === undefined;
+}
+
+/** A seat's user that has no id. Releases up to 0.5 admitted any truthy value. */
+interface UserWithoutId {
+  /**
+   * Returns true if a login, although it has no id either, has this user's form, and so is not the
+   * application's way to refuse one.
+   */
+  readonly resembles: (user: unknown) => boolean;
+  /** Returns true if a login is this user's, even if it has since been given an id. */
+  readonly isSame: (user: unknown, frame: Frame<"hello" | "resume">) => boolean;
+}
+
+/** Returns the seat's user if it has no id, and otherwise `undefined`. */
+export function userWithoutId(seat: Pick<Seat, "user" | "credential">): UserWithoutId | undefined {
+  const stored = seat.user === undefined ? true : restore(seat.user);
+  if (loginFault(stored) === undefined) return undefined;
+  const fields = fieldsOf(stored);
+  const isAnonymous = ownershipOf(stored).owner === undefined;
+  const formOf = (user: unknown): unknown =>
+    Object.fromEntries(
+      // Such a user may be no more than `{ ok: true }`, whose opposite has the same fields.
+      fieldsOf(user).map(([name, value]) => [name, isAnonymous && value === false]),
+    );
+  return {
+    resembles: (user) => sameValue(formOf(user), formOf(stored)),
+    isSame: (user, frame) =>
+      frame.credential === undefined
+        ? seat.credential === credentialHash(frame) && hasFields(user, fields)
+        : seat.credential === credentialHash(frame) || (!isAnonymous && hasFields(user, fields)),
+  };
+}
+
+function hasFields(user: unknown, fields: readonly (readonly [string, unknown])[]): boolean {
+  const isKept = ([name, value]: readonly [string, unknown]): boolean =>
+    sameValue(fieldOf(user, name), value);
+  return fields.length > 0 && fields.every(isKept);
+}
+
+function fieldsOf(user: unknown): readonly (readonly [string, unknown])[] {
+  const fields = isObject(user) ? Object.entries<unknown>({ ...user }) : [];
+  return fields.filter(([, value]) => value !== undefined);
 }

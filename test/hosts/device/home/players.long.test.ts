@@ -1,7 +1,9 @@
-import { describe, expect, it } from "vitest";
+import * as v from "valibot";
+import { describe, expect, it, vi } from "vitest";
 import { readCard } from "../../../../hosts/device/index.ts";
 import { auction } from "../../../fixtures/protocols/auction/generated/auction.protocol.ts";
 import type { Notice } from "../../../../runtime/index.ts";
+import { hear, protocolOf, say, scriptOf } from "../../../runtime/scripts.ts";
 import { World } from "../world/world.ts";
 import { KINDS, Shop } from "./shop.ts";
 
@@ -37,6 +39,39 @@ it("a handler sees who plays every role", async () => {
     [asker, { kind: "self", id: readCard(card).id }, asker],
   ]);
 });
+
+it.each([
+  ["no schema", { uncheckedParams: true }, ["laptop"], 1],
+  ["a schema", { params: v.object({}) }, ["laptop", "aunt", "stranger", "stranger"], 0],
+])(
+  "params with %s reach a handler from the right starters",
+  async (_, fields, admitted, reports) => {
+    const world = new World();
+    await world.account(["laptop", "phone"], ["aunt"]);
+    await world.account(["stranger"]);
+    const scripts = {
+      a: scriptOf("a", say("Hi", "hi"), hear("Ho", "b")),
+      b: scriptOf("b", hear("Hi", "a"), say("Ho", "ho")),
+    };
+    const protocol = { ...protocolOf(scripts), ...fields };
+    const handler = vi.fn<() => object>(() => ({}));
+    world.home("phone").handle(protocol, handler);
+    const card = await world.home("phone").card();
+    const completed: string[] = [];
+    for (const a of ["laptop", "aunt", "stranger", "stranger"]) {
+      const run = world
+        .home(a)
+        .start(protocol, { participants: { a, b: a === "stranger" ? card : "phone" } });
+      run.result.then(
+        () => completed.push(a),
+        () => undefined,
+      );
+      await world.pass(5);
+    }
+    expect([completed, handler.mock.calls.length]).toEqual([admitted, admitted.length]);
+    expect(world.errors).toEqual(Array(reports).fill(expect.stringContaining("params: z.object(")));
+  },
+);
 
 describe.each(KINDS)("a handler (%s)", (kind) => {
   it("sees no contact for the session that its device started, and resumes it", async () => {

@@ -33,6 +33,7 @@ const service = serve(brokerage, {
   role: "broker",
   lease: "10s",
   authenticate: ({ credential }) => credential,
+  mayPlay: () => true,
   // The paused process reports that it has lost leases and database connections, and its action as interrupted.
   onError: (error): unknown =>
     (wasPaused && isFromPause(error)) || retryOrReport(service, String(error)),

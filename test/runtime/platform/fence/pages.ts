@@ -60,6 +60,7 @@ export async function serveGuest(): Promise<{ url: string; saved: number[] }> {
     server,
     role: "guest",
     authenticate: () => true,
+    origins: () => true,
     save: (result) => void saved.push(result),
     closeTimeout: 0,
     onError: () => undefined,
