@@ -52,4 +52,4 @@ export type RequiredIn<Options, Name extends keyof Options = keyof Options> = Na
   : never;
 
 /** Always evaluates to `unknown`, but lets the compiler infer `T` from `Pattern`. */
-type Inferring<T, Pattern> = [T] extends [unknown] ? unknown : Pattern;
+export type Inferring<T, Pattern> = [T] extends [unknown] ? unknown : Pattern;

@@ -20,6 +20,9 @@ const service = serve(checkout, {
   role: "shop",
   authenticate: ({ credential }) => credential === "token-of-ann" && "Ann",
   actions: ({ user }) => ({ shop: shop(till, user) }),
+  // A real shop names a folder or a database here, so that a crash forgets no charge.
+  store: false,
+  onOrphan: ({ idempotencyKey }) => console.log(`The server must refund ${idempotencyKey}.`),
 });
 const address = server.address();
 if (address === null || typeof address === "string") throw new Error("The server has no port");

@@ -1,5 +1,10 @@
 /** `connect`, the client side of a session with a server. It needs no account, relay or storage. */
-import type { Complete, Generated, RequiredIn } from "../../dsl/application/arguments-type.ts";
+import type {
+  Complete,
+  Generated,
+  Inferring,
+  RequiredIn,
+} from "../../dsl/application/arguments-type.ts";
 import type { Awaitable } from "../../dsl/model/action.ts";
 import type { Duration } from "../../dsl/model/duration.ts";
 import type { ProtocolError } from "../../dsl/errors/errors.ts";
@@ -28,6 +33,7 @@ import type { GivenOptions } from "./options.ts";
 import { ClientSession } from "./session/session.ts";
 import type { ClientRoster } from "./session/session.ts";
 import type { Playing, RolesOf } from "../wire/roles.ts";
+import type { Demanding, MissingFor, WithScripts } from "../wire/storage-choice-type.ts";
 
 export type { HistoryEntry, HistoryEntryOf } from "../../dsl/application/history.ts";
 export type { Prompt, PromptOf } from "../../dsl/application/prompt.ts";
@@ -57,11 +63,14 @@ interface ClientSettings<Who> {
    * it. In a browser, the session is stored in the IndexedDB database `aura-client/FOLDER`, which
    * needs https or localhost.
    *
+   * Required if a role of the client has a step with `once`, `undo` or `commits`. With `false` the
+   * session is in memory, and each such step needs an `undo` unless there is an `onOrphan`.
+   *
    * A stored session is not shown, run or cancelled until the server has admitted the user, unless
    * the server has `reauthenticate: false` and the credential is the same string. If the client
    * answers while offline, the deadline of the reply counts from the delivery.
    */
-  readonly folder?: string | undefined;
+  readonly folder?: string | false | undefined;
   /** Cancels the session. */
   readonly signal?: AbortSignal;
   /** How long the server has to admit this client: a duration, or seconds. Defaults to `"60s"`. */
@@ -192,12 +201,21 @@ export function connect<
     ConnectOptions<ParamsIn<Room, Params, Input>, Who, Inputs, OfRoles<Actions, Role>>
   >,
   ByRole = unknown,
+  Scripts = unknown,
+  Written = unknown,
+  Place = unknown,
+  Missing = MissingFor<"folder", Scripts, Role, Given, Written, Place>,
 >(
   protocol: Generated<
-    Protocol<Params, Who, Inputs, Result, Input, Actions> & OnlyFor<Own> & WithResults<ByRole>,
+    Protocol<Params, Who, Inputs, Result, Input, Actions> &
+      OnlyFor<Own> &
+      WithResults<ByRole> &
+      WithScripts<Scripts>,
     Digest
   >,
   options: Complete<Needed, Given> &
+    Demanding<"folder", Missing, Place> &
+    Inferring<Written, { readonly actions?: Written }> &
     NoInfer<ConnectOptions<ParamsIn<Room, Params, Input>, Who, Inputs, OfRoles<Actions, Role>>> &
     Playing<Role, Own> &
     InRoom<Room>,

@@ -1,5 +1,6 @@
 /** Validates the options of `connect` at run time, since JavaScript callers can pass anything. */
 import type { Duration } from "../../dsl/model/duration.ts";
+import type { Script } from "../../dsl/projection/script.ts";
 import { requireKeyless } from "../../runtime/session/keys/pin.ts";
 import { requireAccountless } from "../../runtime/session/parties/requirements.ts";
 import type { AnyProtocol } from "../../runtime/session/parties/requirements.ts";
@@ -14,6 +15,7 @@ import { wallClock } from "../../runtime/time/wall-clock.ts";
 import { inSeconds } from "../wire/seconds.ts";
 import { invalid } from "./errors.ts";
 import { otherRoles } from "../wire/roles.ts";
+import { requireAccountable } from "../wire/storage-choice.ts";
 import { MAX_ROOM_NAME } from "../wire/web-frames.ts";
 
 /** The options of `connect` as the caller passed them. `ConnectOptions` documents each. */
@@ -22,7 +24,7 @@ export interface GivenOptions extends OrphanHandlers {
   readonly role: string | readonly string[];
   readonly credential?: string | (() => unknown) | undefined;
   readonly room?: string | undefined;
-  readonly folder?: string | undefined;
+  readonly folder?: string | false | undefined;
   readonly params?: unknown;
   readonly inputs?: unknown;
   readonly actions?: unknown;
@@ -35,6 +37,8 @@ export interface GivenOptions extends OrphanHandlers {
 /** The options of `connect` after validation and normalization. */
 export interface ClientOptions extends GivenOptions {
   readonly url: string;
+  /** Absent for a session in memory. */
+  readonly folder: string | undefined;
   /** The client's roles, sorted. */
   readonly roles: string[];
   readonly signal: AbortSignal;
@@ -56,13 +60,14 @@ export function checked(
 ): Omit<ClientOptions, "progress"> {
   if (![protocol, options].every(Boolean))
     throw invalid("an argument is missing", "Call connect(protocol, { url, role })");
-  const { credential, room, folder, signal = cancel } = options;
+  const { credential, room, folder: place, onOrphan, signal = cancel } = options;
+  const folder = place === false ? undefined : place;
   const url = String(options.url).trim().replace(/^http/i, "ws").replace(/#.*/, "");
   const roles = [...new Set([options.role].flat())].toSorted();
   requireAccountless(protocol);
   requireKeyless(protocol, "connect");
   otherRoles(protocol, roles, room !== undefined);
-  bindRoles(protocol.scripts, roles, actionsForVersion(protocol, options.actions));
+  const bound = bindRoles(protocol.scripts, roles, actionsForVersion(protocol, options.actions));
   if (folder === undefined) requireNewParams(protocol, options);
   if (!/^wss?:/i.test(url) || !URL.canParse(url))
     throw invalid(
@@ -72,8 +77,26 @@ export function checked(
   if (typeof credential !== "function") requireText("credential", credential, 0, MAX_CREDENTIAL);
   requireText("room", room, 1, MAX_ROOM_NAME);
   requireText("folder", folder, 1, 4096);
+  const earlier = folder === undefined ? earlierScripts(protocol, roles, options.actions) : [];
+  requireAccountable([...bound, ...earlier], { option: "folder", place, onOrphan });
   const time = inSeconds(options.time ?? wallClock({ epochMs: 1000 }));
-  return { ...options, url, roles, time, signal: anySignal([cancel, signal]) };
+  return { ...options, url, folder, roles, time, signal: anySignal([cancel, signal]) };
+}
+
+/** Returns the roles' bound scripts in the earlier versions, which a room may still run. */
+function earlierScripts(
+  protocol: AnyProtocol,
+  roles: readonly string[],
+  actions: unknown,
+): readonly Script[] {
+  return (protocol.earlier ?? []).flatMap(({ scripts }) => {
+    try {
+      return bindRoles(scripts, roles, actionsForVersion({ ...protocol, scripts }, actions));
+    } catch {
+      // The client cannot play this version, so it has no side effect in it.
+      return [];
+    }
+  });
 }
 
 /**

@@ -37,6 +37,7 @@ import type { ServedPrompt } from "./options/workflow-types.ts";
 import { Reception } from "./admission/reception.ts";
 import { CLOSING, HANDING_OVER } from "./state/refusals.ts";
 import type { Playing } from "../wire/roles.ts";
+import type { Demanding, MissingFor, WithScripts } from "../wire/storage-choice-type.ts";
 import type {
   IfListed,
   KeepDurations,
@@ -48,7 +49,7 @@ import type {
   PromptSettings,
   RoleSettings,
   SessionService,
-  Settings,
+  GivenSettings,
   WorkflowService,
 } from "./options/serve-options.ts";
 import type { AccessNeeds, ClientRoles, UserCheck } from "./options/access-type.ts";
@@ -136,14 +137,19 @@ export function serve<
           MaybeClients<Who, unknown, Http>
       >,
   ByRole = unknown,
+  Scripts = unknown,
+  Place = unknown,
+  Missing = MissingFor<"store", Scripts, Role, Given, Written, Place>,
 >(
   protocol: Generated<
     Protocol<Params, Who, Inputs, Result, Input, Actions> &
       OnlyFor<Own> &
-      WithResults<ByRole> & { readonly uncheckedParams?: Unchecked },
+      WithResults<ByRole> &
+      WithScripts<Scripts> & { readonly uncheckedParams?: Unchecked },
     Digest
   >,
   options: Complete<Needed, Given> &
+    Demanding<"store", Missing, Place> &
     RoleSettings<
       NoInfer<Params>,
       NoInfer<Who>,
@@ -178,8 +184,10 @@ export function serve<
  *   (the type of `actions`), `Http` (the type of `server`) and `Invited` (that of `invitedOnly`).
  * - For compiler messages: `Given` and `Needed` are the names of the passed and the required
  *   options, and `Digest` detects a choreography passed instead of its protocol.
+ * - For side effects: `Scripts` carries the steps, `Place` is the type of `store`, and `Missing` the
+ *   option that the call must add for them.
  */
-export function serve(protocol: AnyProtocol, settings: Settings): SessionService {
+export function serve(protocol: AnyProtocol, settings: GivenSettings): SessionService {
   return new ProtocolService(contextOf(protocol, settings));
 }
 

@@ -31,7 +31,7 @@ async function runServer(store: string): Promise<void> {
     server,
     authenticate: () => true,
     limits: { sessions: 100_000 },
-    ...(store !== "" && { store }),
+    ...(store === "" ? { store: false as const, onOrphan: () => undefined } : { store }),
   };
   const actions = { shop: shop({ charge: async () => "A-1" }, "ann") };
   const sales = serve(contract, { ...shared, role: "shop", actions });

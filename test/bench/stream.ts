@@ -121,7 +121,7 @@ function served(hasStore: boolean, protocol = feed): Setting {
       role: "log",
       inputs,
       authenticate,
-      ...(hasStore && { store }),
+      store: hasStore && store,
     });
     await cancelled(connect(protocol, { url, role: "sensor", inputs, signal }).result);
     await service.close();

@@ -33,6 +33,8 @@ async function visit(protocol: object, served: object, actions: object, more: ob
     role: Object.keys(served),
     time,
     actions: () => served,
+    store: false,
+    onOrphan: () => undefined,
     authenticate: () => true,
     onError: (error: unknown) => void errors.push(error),
   });
@@ -44,6 +46,7 @@ async function visit(protocol: object, served: object, actions: object, more: ob
     time,
     actions,
     onOrphan,
+    folder: false,
     ...more,
   };
   const run = connect(protocol as never, options as never);

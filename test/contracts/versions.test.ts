@@ -110,6 +110,7 @@ it.each([false, true])(
       time,
       authenticate: () => true,
       actions: isPerClient ? () => ({ shop }) : { shop },
+      store: false,
       save: (_, { params }) => copies.push(params.copies),
     });
     const client = { url: network.url, role: "customer", time } as const;

@@ -10,13 +10,13 @@ import { payment } from "./shop/generated/payment.protocol.ts";
 function openBank(actions: unknown) {
   const { network, time, pass } = site();
   const errors: unknown[] = [];
-  const options = { server: network.server, role: "bank", time, actions };
+  const options = { server: network.server, role: "bank", time, actions, store: false };
   const onError = (error: unknown) => void errors.push(error);
   const service = serve(payment, { ...options, authenticate: () => "ann", onError } as never);
   onTestFinished(async () => void (await Promise.all([service.close(), pass(15)])));
   const pay = (payee: unknown = shop.Pay) => {
     const client = { url: network.url, role: "payee", time, params: { cents: 5 } };
-    const run = connect(payment, { ...client, actions: { payee } } as never);
+    const run = connect(payment, { ...client, folder: false, actions: { payee } } as never);
     return Object.assign(watched(run.result), { run });
   };
   const restart = (): void => {
@@ -126,12 +126,15 @@ it("undoes a client's action if the server then fails to save", async () => {
     time,
     authenticate: () => true,
     actions: { bank: bank.Pay },
+    store: false,
     save: () => Promise.reject(new Error("the disk is full")),
     onError: () => undefined,
   });
   const Bill = { run: () => ({ account: "mine" }), undo: (bill: unknown) => undone.push(bill) };
   const client = { url: network.url, role: "payee", time, params: { cents: 5 } } as const;
-  const paid = watched(connect(payment, { ...client, actions: { payee: { Bill } } }).result);
+  const paid = watched(
+    connect(payment, { ...client, folder: false, actions: { payee: { Bill } } }).result,
+  );
   await pass(5);
   expect(paid.error).toMatchObject({ reason: "SaveFailed" });
   expect(undone).toEqual([{ account: "mine" }]);

@@ -202,10 +202,7 @@ testWith("Firefox")("Firefox", () => expectPageToRun(firefox));
 testWith("WebKit", "Xvfb")("WebKit", () => expectPageToRun(webKit));
 
 it("a bundled server with a store, beside libsql alone", async () => {
-  const [source, image] = [join(plain, "server.ts"), join(scratch, "image")];
-  const original = readFileSync(source, "utf8");
-  onTestFinished(() => writeFileSync(source, original));
-  writeFileSync(source, original.replace("role:", 'store: "sessions", role:'));
+  const image = join(scratch, "image");
   await run(plain, "sh", "bundle.sh");
   renameSync(join(plain, "out"), image);
   mkdirSync(join(image, "node_modules"));

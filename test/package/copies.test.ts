@@ -59,6 +59,8 @@ it("shares an HTTP server", async () => {
       server: http,
       path,
       exclusive: true,
+      store: false,
+      onOrphan: () => undefined,
       role: "shop",
       authenticate: () => "ann",
       actions,

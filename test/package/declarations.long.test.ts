@@ -113,7 +113,7 @@ import type { RoleActions } from "aura-choreography/dsl";
 import { checkout } from "./02-checkout/generated/checkout.protocol.ts";
 
 declare const shop: RoleActions<typeof checkout, "shop">;
-export const service = serve(checkout, { role: ["shop", "customer"], actions: { shop, customer: { Order: ask } } });
+export const service = serve(checkout, { store: "sessions", role: ["shop", "customer"], actions: { shop, customer: { Order: ask } } });
 export const inbox = () => service.prompts();
 export const history = () => service.list({ ended: true });
 `;

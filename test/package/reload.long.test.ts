@@ -53,6 +53,7 @@ async function openShop(hasLogins = false, contents = CLIENT) {
     authenticate: ({ request }) => !hasLogins || request.headers.cookie,
     reauthenticate: hasLogins,
     inputs: {},
+    store: false,
     save: save.run,
     closeTimeout: 0,
     onError: () => undefined,
@@ -165,7 +166,7 @@ test("an unused session is kept for 90 days after its last deadline", PATIENT, a
 test("a page without IndexedDB is told so", PATIENT, async () => {
   const { profile, visit, save } = await openShop();
   await profile.addInitScript("delete window.indexedDB");
-  await shown(await visit("tea")).toMatch(/IndexedDB .* connect without folder/);
+  await shown(await visit("tea")).toMatch(/IndexedDB .* pass folder: false/);
   expect(save.calls).toBe(0);
 });
 

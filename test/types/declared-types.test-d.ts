@@ -112,6 +112,7 @@ export const bar: RoleActions<typeof protocol, "bar"> = {
 
 // Prompts, history and results.
 const service = serve(protocol, {
+  store: "sessions",
   role: ["bar"],
   actions: { bar },
   onPrompt: ({ context }) => expectType<Size>(context.Size),

@@ -36,6 +36,7 @@ serve(checkout, {
   role: "shop",
   authenticate: async ({ credential }) => credential !== undefined && { name: credential },
   inputs: ({ user, params }) => ({ cents: user.name.length + params.item.length }),
+  store: false,
   save: ({ order }, { user }) => expectType<string[]>([order, user.name]),
   onOrphan: ({ user }, { params }) => expectType<string[]>([user.name, params.item]),
   onError: (_, served) => expectType<string | undefined>(served?.user.name),

@@ -83,7 +83,12 @@ expectType<Promise<readonly { readonly member: string; readonly result: number |
 );
 const actions = { dealer: { Card: () => "ace" } };
 expectType<Promise<number>>(
-  serve(deal, { role: "dealer", actions, save: (rest) => expectType<number>(rest) }).result("id"),
+  serve(deal, {
+    role: "dealer",
+    actions,
+    store: false,
+    save: (rest) => expectType<number>(rest),
+  }).result("id"),
 );
 const participants = { dealer: "a", table: "a", player: ["b"] };
 expectType<string | number | undefined>(

@@ -31,6 +31,7 @@ declare const anyStep: string;
 declare const finance: RoleActions<typeof refund, "finance">;
 
 const claims = serve(refund, {
+  store: "claims",
   role: ["employee", "manager", "finance", "provider"],
   user: type<User>(),
   actions: ({ id: started, users }) => {
@@ -193,7 +194,7 @@ expectError(claims.leave(id, { reason: "no" }));
 // Without a server, `user` can only declare the type of users. With one, that type must fit `authenticate`.
 const everyRole = ["employee", "manager", "finance", "provider"] as const;
 const asked = { employee: { Account: ask }, manager: { Approve: ask }, provider: { Settled: ask } };
-const workflow = { role: everyRole, actions: { ...asked, finance } };
+const workflow = { store: "claims", role: everyRole, actions: { ...asked, finance } };
 serve(refund, { ...workflow, user: type<User>() });
 expectError(serve(refund, { ...workflow, user: "mia" }));
 serve(refund, { ...workflow, server, authenticate: () => mia, user: type<User>() });

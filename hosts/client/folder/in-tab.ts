@@ -137,7 +137,7 @@ function unusable(cause: unknown): ProtocolError {
   return new ProtocolError({
     code: "Storage",
     what: `this page cannot store the session: ${fault.what}`,
-    todo: `${remedyOf(fault)}, or connect without folder`,
+    todo: `${remedyOf(fault)}, or pass folder: false`,
     cause,
   });
 }

@@ -16,6 +16,7 @@ import { warnOfRetention } from "../../database/retention-unit.ts";
 import { requirePositive } from "../../wire/limit.ts";
 import { inSeconds } from "../../wire/seconds.ts";
 import { requireAccessRules, requireCheckedPrompts } from "./check-access.ts";
+import { requireAccountable, requireStorage } from "../../wire/storage-choice.ts";
 import { DEFAULT_RETENTION_SECONDS } from "./context.ts";
 import { Origins } from "./origins.ts";
 import { Reporter } from "./reporter.ts";
@@ -23,7 +24,7 @@ import { otherRoles } from "../../wire/roles.ts";
 import { askedSteps, promptedSteps } from "./asked-steps.ts";
 import { orderClock } from "../state/lists.ts";
 import { sizesOf } from "../state/room-sizes.ts";
-import type { Settings } from "./serve-options.ts";
+import type { GivenSettings, Settings } from "./serve-options.ts";
 import { mayHaveEffects, servedScripts } from "./served-scripts.ts";
 import type { ServiceContext } from "./context.ts";
 import { UnsealedSteps } from "./unsealed-steps.ts";
@@ -45,7 +46,10 @@ const KEY_DESCRIPTION = 'a Uint8Array of 32 secret bytes, such as Buffer.from(he
  * Validates the options of `serve`, and builds the context that its sessions share.
  * @throws ProtocolError `InvalidInput` for an invalid option, or a protocol that needs an account
  */
-export function contextOf(served: AnyProtocol, given: Settings): ServiceContext {
+export function contextOf(served: AnyProtocol, options: GivenSettings): ServiceContext {
+  const { store: place, save, onOrphan } = options;
+  const storage = { option: "store", place, save, onOrphan } as const;
+  const given = { ...options, store: place === false ? undefined : place };
   const settings = isRoleless(given) ? withoutRole(given) : given;
   const roles = [settings.role].flat();
   const boundScripts = new Map<AnyProtocol, readonly Script[]>();
@@ -62,6 +66,10 @@ export function contextOf(served: AnyProtocol, given: Settings): ServiceContext 
   requireAccessRules(served, roles, settings);
   // An earlier version cannot be changed, and must finish its sessions.
   requireCheckedPrompts(boundScripts.get(served) ?? []);
+  // The result of an `actions` function may add an `undo`, and is checked for each session.
+  const requireChoice =
+    typeof settings.actions === "function" ? requireStorage : requireAccountable;
+  requireChoice([...boundScripts.values()].flat(), storage);
   requireOnFailure(settings.onFailure, "store", settings.store !== undefined);
   if (settings.onPrompt !== undefined && typeof settings.onPrompt !== "function")
     throw invalid("onPrompt", "a function");
@@ -88,6 +96,7 @@ export function contextOf(served: AnyProtocol, given: Settings): ServiceContext 
     roles,
     time,
     reporter: new Reporter(settings),
+    storage,
     origins: new Origins(settings.origins),
     unsealed,
     limits: resolveLimits(settings),

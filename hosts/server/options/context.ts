@@ -1,6 +1,7 @@
 /** The settings and helpers that all sessions of one service share. */
 import type { AnyProtocol } from "../../../runtime/session/parties/requirements.ts";
 import type { TimeSource } from "../../../runtime/time/time-source.ts";
+import type { StorageChoice } from "../../wire/storage-choice.ts";
 import type { Origins } from "./origins.ts";
 import type { Reporter } from "./reporter.ts";
 import type { ServeLimits, Settings } from "./serve-options.ts";
@@ -16,6 +17,8 @@ export interface ServiceContext {
   readonly roles: readonly string[];
   readonly time: TimeSource;
   readonly reporter: Reporter;
+  /** The option `store` as it was passed, to check the result of an `actions` function against. */
+  readonly storage: StorageChoice;
   /** Decides which web origins may connect. */
   readonly origins: Origins;
   /** Warns about unencrypted messages that a client can read although they are not sent to it. */

@@ -287,9 +287,10 @@ interface ServerSettings<Params, Who, Result, User> {
   readonly origins?: readonly string[] | ((origin: string) => Awaitable<boolean>) | undefined;
   /**
    * Keeps the sessions across restarts: a folder for SQLite, or a `postgres://` URL that several processes can share.
-   * By default they are in memory.
+   * With `false` they are in memory, and each `once` step needs an `undo` unless there is an `onOrphan`.
+   * Required with `save`, and if a role of the server has a step with `once`, `undo` or `commits`.
    */
-  readonly store?: string | undefined;
+  readonly store?: string | false | undefined;
   /**
    * The reaction when an action fails permanently or runs out of time, or when `save` throws.
    * `"abort"` ends the session and undoes its steps. `"stall"` needs a `store`, and keeps the
@@ -358,12 +359,15 @@ interface ServerSettings<Params, Who, Result, User> {
 }
 
 /** The options of `serve` with their type parameters erased, for internal use. */
-export type Settings = ServerSettings<unknown, Participants, unknown, unknown> &
+export type GivenSettings = ServerSettings<unknown, Participants, unknown, unknown> &
   Partial<ClientSettings<Participants, unknown>> &
   PromptSettings<unknown, unknown> & {
     readonly inputs?: unknown;
     readonly actions?: unknown;
   };
+
+/** The checked options. A server in memory has no `store`. */
+export type Settings = GivenSettings & { readonly store?: string | undefined };
 
 /** Options of `serve` for a server with clients. @tier everyday */
 export type ServeOptions<

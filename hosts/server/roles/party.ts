@@ -38,7 +38,9 @@ import type { Backlog } from "../../../runtime/wait/backlog.ts";
 import { castOf } from "../../wire/opening.ts";
 import { SERVER } from "../../wire/roles.ts";
 import { requireCheckedActions } from "../options/check-access.ts";
+import { requireAccountable } from "../../wire/storage-choice.ts";
 import { Reporter } from "../options/reporter.ts";
+import { servedScripts } from "../options/served-scripts.ts";
 import { ownParties } from "../state/manifest.ts";
 import type { Ending } from "../state/manifest.ts";
 import { withOrphan } from "../state/orphans.ts";
@@ -309,6 +311,7 @@ export class ServerParty {
     const isEnding = this.#cancelling.signal.aborted || events.hasEnded(this.id);
     if (before.needsSchemas === true && !isEnding)
       requireCheckedActions(context, invitation.protocol, actions);
+    this.#requireAccountable(actions);
     const options: object = {
       inputs,
       actions,
@@ -318,6 +321,19 @@ export class ServerParty {
       },
     };
     if (!off.aborted) await this.#joinAndAwaitResult(invitation, options);
+  }
+
+  /** Checks an `actions` function's result for all of the server's roles, so that none of them acts. */
+  #requireAccountable(actions: unknown): void {
+    const {
+      served,
+      protocol: { scripts } = served,
+      settings,
+      storage,
+      store,
+    } = this.#scope.context;
+    if (store.isDurable || typeof settings.actions !== "function") return;
+    requireAccountable(servedScripts({ ...served, scripts }, { ...settings, actions }), storage);
   }
 
   /**

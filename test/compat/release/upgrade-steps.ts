@@ -51,4 +51,24 @@ export const upgradeSteps: readonly UpgradeStep[] = [
       to: "params: type<",
     })),
   },
+  {
+    step: "Pass `store` to `serve`, and `folder` to `connect`",
+    edits: [
+      {
+        file: "manual/README/server.ts",
+        from: "serve(sale, {",
+        to: 'serve(sale, { store: "sessions",',
+      },
+      {
+        file: "manual/docs-guides-web/server.ts",
+        from: "serve(checkout, {",
+        to: 'serve(checkout, { store: "sessions",',
+      },
+      {
+        file: "examples/02-checkout/main.ts",
+        from: "serve(checkout, {",
+        to: "serve(checkout, { store: false, onOrphan: () => undefined,",
+      },
+    ],
+  },
 ];

@@ -53,6 +53,7 @@ export class ServedRun {
     this.#client = connect(this.program, {
       url: this.#network.url,
       role: this.#roles.client,
+      folder: false,
       time: this.#time,
       inputs: { user: this.#user("client") },
       observe: (notice) => this.#observe("client", notice),
@@ -94,6 +95,7 @@ export class ServedRun {
     return serve(this.program, {
       server: this.#network.server,
       role: this.#roles.server,
+      store: false,
       time: this.#time,
       closeTimeout: CLOSE_SECONDS,
       authenticate: () => (this.#point(), "ann"),

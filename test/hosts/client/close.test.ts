@@ -20,7 +20,7 @@ async function duringTowels({ hasUndo = true, hasFolder = false }) {
     url: cluster.network.url,
     role: "hotel",
     time: cluster.time,
-    folder: hasFolder ? temporaryFolder() : undefined,
+    folder: hasFolder && temporaryFolder(),
     actions: {
       hotel: {
         Room: { run: () => 1, undo: () => told.push("Room undone") },

@@ -21,6 +21,7 @@ import {
   plainShop,
   shopProtocol,
   watched,
+  inMemoryByDefault,
 } from "../server/shop.ts";
 import { NO_EVENTS, WELCOME, scriptedServer } from "./scripted-server.ts";
 
@@ -88,7 +89,12 @@ describe("a client", () => {
     protocol = plainShop,
   ) {
     const { network, time, pass } = server;
-    const run = connect(protocol, { url: network.url, role: "customer", time, ...more });
+    const run = connect(protocol, {
+      url: network.url,
+      role: "customer",
+      time,
+      ...inMemoryByDefault(more),
+    });
     const order = watched(run.result);
     await pass();
     return order;

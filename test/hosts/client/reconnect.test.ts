@@ -6,7 +6,14 @@ import type { Frame } from "../../../hosts/wire/web-frames.ts";
 import { say } from "../../runtime/scripts.ts";
 import { temporaryFolder } from "../relay/harness.ts";
 import { NO_EVENTS, WELCOME, scriptedServer } from "./scripted-server.ts";
-import { ORDER, expectFailure, plainShop, shopProtocol, watched } from "../server/shop.ts";
+import {
+  ORDER,
+  expectFailure,
+  plainShop,
+  shopProtocol,
+  watched,
+  inMemoryByDefault,
+} from "../server/shop.ts";
 import type { CustomerOptions } from "../server/shop.ts";
 
 const BUSY: Frame = {
@@ -26,7 +33,8 @@ async function visit(greet = admit, more: CustomerOptions = {}, protocol = plain
   const server = scriptedServer(greet);
   const { network, time, pass } = server;
   const order = watched(
-    connect(protocol, { url: network.url, role: "customer", time, ...more }).result,
+    connect(protocol, { url: network.url, role: "customer", time, ...inMemoryByDefault(more) })
+      .result,
   );
   await pass();
   const cut = (): void => ((network.isReachable = false), network.drop());

@@ -10,7 +10,14 @@ import { say } from "../../runtime/scripts.ts";
 import { makeDevice } from "../../runtime/stage.ts";
 import { temporaryFolder } from "../relay/harness.ts";
 import { NO_EVENTS, WELCOME, scriptedServer } from "./scripted-server.ts";
-import { ORDER, expectFailure, plainShop, shopProtocol, watched } from "../server/shop.ts";
+import {
+  ORDER,
+  expectFailure,
+  plainShop,
+  shopProtocol,
+  watched,
+  inMemoryByDefault,
+} from "../server/shop.ts";
 import type { CustomerOptions } from "../server/shop.ts";
 
 type Party = Frame<"roster">["parties"][number];
@@ -32,7 +39,13 @@ async function seated(more: CustomerOptions = {}, protocol = plainShop) {
   const server = scriptedServer(() => [IN_ROOM]);
   const { network, time, pass, heard } = server;
   const enter = () => {
-    const run = connect(protocol, { url: network.url, role: "customer", room: "a", time, ...more });
+    const run = connect(protocol, {
+      url: network.url,
+      role: "customer",
+      room: "a",
+      time,
+      ...inMemoryByDefault(more),
+    });
     return Object.assign(watched(run.result), { run });
   };
   const order = enter();

@@ -22,7 +22,7 @@ import { keepSqliteChild } from "../database/keep-child.ts";
 import { temporaryFolder } from "../relay/harness.ts";
 import { Postgres, postgresBin } from "../relay/postgres.ts";
 import { MemoryNetwork } from "./memory-network.ts";
-import { watched } from "./shop.ts";
+import { inMemoryByDefault, watched } from "./shop.ts";
 import type { CustomerOptions } from "./shop.ts";
 import { Machine, databaseCalls } from "./machine.ts";
 
@@ -105,7 +105,7 @@ export class Cluster {
     const service = serve(protocol, {
       server,
       role: "shop",
-      store: this.store,
+      store: this.store ?? false,
       // A test of the default passes `onFailure: undefined`.
       onFailure: "abort",
       time: machine.time,
@@ -139,7 +139,12 @@ export class Cluster {
 
   connect(options: CustomerOptions | { role: string | string[] } = {}, protocol = this.#protocol) {
     const { network, time } = this;
-    const run = connect(protocol, { url: network.url, role: "customer", time, ...options });
+    const run = connect(protocol, {
+      url: network.url,
+      role: "customer",
+      time,
+      ...inMemoryByDefault(options),
+    });
     return Object.assign(watched(run.result), { run });
   }
 

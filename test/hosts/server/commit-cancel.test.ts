@@ -29,6 +29,7 @@ it.each([
   const run = connect(relayed, {
     url: cluster.network.url,
     role: "hotel",
+    folder: false,
     time: cluster.time,
     actions: { hotel: { Room: effect("Room"), Towels: effect("Towels") } },
   });

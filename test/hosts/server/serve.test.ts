@@ -18,7 +18,13 @@ async function site() {
   server.on("connection", (socket) => sockets.push(socket));
   onTestFinished(() => void server.close());
   onTestFinished(drop);
-  const shop = { server, role: "shop", authenticate: () => true, inputs: { cents: 450 } } as const;
+  const shop = {
+    server,
+    role: "shop",
+    authenticate: () => true,
+    inputs: { cents: 450 },
+    store: false,
+  } as const;
   const customer = { url, role: "customer", params: { item: "tea" }, inputs: {} } as const;
   return { server, url, sockets, drop, shop, customer };
 }

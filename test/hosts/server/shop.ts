@@ -15,6 +15,12 @@ type Roles = Readonly<Record<"customer" | "shop", string>>;
 export type ShopOptions = Partial<ServeOptions<object, Roles, unknown, unknown, unknown>>;
 export type CustomerOptions = Partial<ConnectOptions<object, Roles, unknown>>;
 
+/** Makes a client without a folder choose memory, which its side effects demand. */
+export function inMemoryByDefault<Options extends object>(options: Options): Options {
+  const hasFolder = Reflect.get(options, "folder") !== undefined;
+  return hasFolder ? options : { onOrphan: () => undefined, ...options, folder: false };
+}
+
 /** A function that answers when the test says so. */
 export function stalled<Value = unknown>() {
   const { promise, resolve, reject } = deferred<Value>();
@@ -94,10 +100,16 @@ export function openShop(protocol = plainShop, options: ShopOptions = {}) {
     onOrphan: (orphan, client) => orphans.push([orphan, client]),
     onReceipt: ({ outcome }) => outcomes.push(outcome.status),
     ...options,
+    store: options.store ?? false,
   } satisfies ShopOptions;
   const service = serve(protocol, settings);
   const buy = (more: CustomerOptions = {}) => {
-    const run = connect(protocol, { url: network.url, role: "customer", time, ...more });
+    const run = connect(protocol, {
+      url: network.url,
+      role: "customer",
+      time,
+      ...inMemoryByDefault(more),
+    });
     return Object.assign(watched(run.result), { run });
   };
   return { network, time, pass, settings, service, buy, errors, orphans, outcomes };

@@ -192,24 +192,6 @@ describe("the application gets the answer, the user and the session", () => {
     expectFailure(order, { reason: "SaveFailed", ...CHECK });
     expect(orphans).toMatchObject([ANSWERED]);
   });
-
-  it("through onError, without onOrphan", async () => {
-    const noHandler: object = { onOrphan: undefined };
-    const { pass, charge, order, errors } = await charging(noHandler);
-    order.run.cancel();
-    await pass();
-    charge.resolve(PAID);
-    await pass();
-    const orphaned = {
-      reason: "Orphaned",
-      orphan: ANSWERED[0],
-      todo: expect.stringMatching(/^Pass onOrphan/),
-    };
-    expect(errors).toMatchObject([
-      [{ reason: "Cancelled" }, ANN],
-      [orphaned, ANN],
-    ]);
-  });
 });
 
 it("a client gets the orphans of its own actions", async () => {

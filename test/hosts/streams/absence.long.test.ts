@@ -9,7 +9,7 @@ import { total } from "../../fixtures/protocols/feed/generated/total.protocol.ts
 import { withSegmentsOf } from "../../fixtures/protocols/feed/short.ts";
 import { loop, protocolOf, scriptOf, sleep } from "../../runtime/scripts.ts";
 import { sized } from "../../seed.ts";
-import { watched } from "../server/shop.ts";
+import { watched, inMemoryByDefault } from "../server/shop.ts";
 import { ANY_STORE, Cluster, STORES, usePostgres } from "../server/cluster.ts";
 import type { AnyProtocol, Options, StoreName } from "../server/cluster.ts";
 import { Machine } from "../server/machine.ts";
@@ -41,7 +41,12 @@ async function open(store: StoreName, protocol: AnyProtocol, options: Options, c
   });
   const join = async (role: string | string[], more: object = {}) => {
     const page = new Machine(cluster.time);
-    const run = connect(protocol, { url: cluster.network.url, role, time: page.time, ...more });
+    const run = connect(protocol, {
+      url: cluster.network.url,
+      role,
+      time: page.time,
+      ...inMemoryByDefault(more),
+    });
     const client = Object.assign(watched(run.result), { run, page });
     await cluster.pass();
     const stream = cluster.processes.at(-1)?.machine.streams.at(-1);

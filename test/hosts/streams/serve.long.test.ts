@@ -4,7 +4,7 @@ import { describe, expect, test } from "vitest";
 import { connect } from "../../../hosts/client/index.ts";
 import { total } from "../../fixtures/protocols/feed/generated/total.protocol.ts";
 import { withSegmentsOf } from "../../fixtures/protocols/feed/short.ts";
-import { watched } from "../server/shop.ts";
+import { watched, inMemoryByDefault } from "../server/shop.ts";
 import { ANY_STORE, Cluster, STORES, usePostgres } from "../server/cluster.ts";
 import type { StoreName } from "../server/cluster.ts";
 import { temporaryFolder } from "../relay/harness.ts";
@@ -29,7 +29,13 @@ async function open(store: StoreName, count: number, sessionBytes = 4 << 20) {
   const join = (more: { folder?: string } = {}) => {
     const { network, time } = cluster;
     const role = ["source", "auditor"] as const;
-    const run = connect(protocol, { url: network.url, role, time, inputs, ...more });
+    const run = connect(protocol, {
+      url: network.url,
+      role,
+      time,
+      inputs,
+      ...inMemoryByDefault(more),
+    });
     return Object.assign(watched(run.result), { run });
   };
   const until = async (condition: () => boolean) => {

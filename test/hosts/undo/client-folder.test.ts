@@ -31,7 +31,7 @@ function agency(hasStore: boolean, slow = FLIGHT) {
     inputs: { book: booking(slow), cancel: () => undefined },
     onError: () => undefined,
     onOrphan: () => undefined,
-    ...(hasStore && { store: temporaryFolder() }),
+    store: hasStore && temporaryFolder(),
   });
   onTestFinished(async () => void (await Promise.all([service.close(), pass(60)])));
   const orphans = Array<Orphan>();

@@ -41,9 +41,15 @@ it("is not a listener's completion", async () => {
 function served(role: readonly "agency"[], inputs: ReturnType<typeof desk>["inputs"]) {
   const { network, time, pass } = site();
   const options = { server: network.server, authenticate: () => "ann", time, inputs };
-  const service = serve(stay, { ...options, mayPlay: () => true, role, onError: () => undefined });
+  const service = serve(stay, {
+    ...options,
+    mayPlay: () => true,
+    role,
+    store: false,
+    onError: () => undefined,
+  });
   onTestFinished(async () => void (await Promise.all([service.close(), pass(15)])));
-  return { network, pass, client: { url: network.url, time, inputs } };
+  return { network, pass, client: { url: network.url, time, inputs, folder: false as const } };
 }
 
 it("is the server's end, not a client's own timeout", async () => {

@@ -27,6 +27,7 @@ export function desk(protocol: unknown, hooks: Record<string, () => unknown> = {
     const service = serve(protocol as typeof booking, {
       ...common,
       server: network.server,
+      store: false,
       role: role as "agency",
       authenticate: () => "ann",
       mayPlay: () => true,
@@ -41,6 +42,7 @@ export function desk(protocol: unknown, hooks: Record<string, () => unknown> = {
     connect(protocol as typeof booking, {
       ...common,
       url: network.url,
+      folder: false,
       role: role as "hotel",
       ...options,
     });

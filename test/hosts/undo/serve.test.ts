@@ -18,6 +18,7 @@ async function trip(soldOut: string, stuck = "") {
   const service = serve(saga, {
     server: network.server,
     role: "agency",
+    store: false,
     authenticate: () => "ann",
     mayPlay: () => true,
     time,
@@ -27,7 +28,14 @@ async function trip(soldOut: string, stuck = "") {
   });
   onTestFinished(async () => void (await Promise.all([service.close(), pass(15)])));
   const role = ["airline", "hotel"] as const;
-  const run = connect(saga, { url: network.url, role, time, params: { city: "Oslo" }, inputs });
+  const run = connect(saga, {
+    url: network.url,
+    role,
+    time,
+    params: { city: "Oslo" },
+    inputs,
+    folder: false,
+  });
   const result = watched(run.result);
   await pass(20);
   return { log, errors, orphans, result };

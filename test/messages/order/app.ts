@@ -32,8 +32,8 @@ serve(order, {
   authenticate: () => true,
   role: ["shop", "bank"],
   actions: { shop, bank },
+  store: "sessions",
 });
-
 connect(order, {
   url: "wss://shop.example",
   role: "customer",

@@ -12,7 +12,7 @@ declare const finance: RoleActions<typeof refund, "finance">;
 const [id, params] = ["taxi", { cents: 30 }];
 
 const claims = serve(refund, {
-  role: ["employee", "manager", "finance", "provider"],
+  role: ["employee", "manager", "finance", "provider"], store: "claims",
   actions: { employee: { Account: ask }, manager: { Approve: ask }, provider: { Settled: ask }, finance },
   onPrompt: ({ step, context }) => step === "Settled" && context.Account, // mistake
 });

@@ -105,6 +105,7 @@ export class ContactParty {
       watches: new RelayWatches({ connections, time: this.time, onError }),
       observe: undefined,
       onOrphan: () => undefined,
+      keepOrphan: () => undefined,
       onError,
     };
     this.sessions = this.restart();

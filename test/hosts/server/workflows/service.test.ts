@@ -299,7 +299,12 @@ it("needs an HTTP server only if a role is left to clients", async () => {
   expect(() => serve(expense, { role: ["finance", "provider"], actions })).toThrow(
     "nobody can play manager",
   );
-  const service = serve(expense, { role: ["manager", "finance", "provider"], actions });
+  const service = serve(expense, {
+    role: ["manager", "finance", "provider"],
+    actions,
+    store: false,
+    onOrphan: () => undefined,
+  });
   onTestFinished(() => service.close());
   await service.start(taxi);
   expect(await service.prompts()).toHaveLength(1);

@@ -61,6 +61,7 @@ export async function serveGuest(): Promise<{ url: string; saved: number[] }> {
     role: "guest",
     authenticate: () => true,
     origins: () => true,
+    store: false,
     save: (result) => void saved.push(result),
     closeTimeout: 0,
     onError: () => undefined,
