@@ -20,7 +20,6 @@ export const CONSTANT = choreography("NAME", {
   session: "Ask . Answer* . Count",
   params: record({ topic: text() }),
   within: "1m",
-  rerun: false, // after a restart, an action that has answered is not called again
 })
   .broadcast("Ask", { by: "host", schema: record({ question: text() }) })
   .collect("Answer", { by: "guest", schema: record({ yes: boolean() }), atLeast: "all" })

@@ -14,7 +14,7 @@ export const CONSTANT = choreography("NAME", {
   session: "Ask . Answer* . Count",
   params: record({ question: text() }),
   device: type<{ yes: boolean }>(),
-  rerun: false, // after a restart, an action that has answered is not called again
+  rerun: false, // the actions only read device, so a restart has nothing to rebuild
   abort: Abort,
 })
   .broadcast("Ask", {

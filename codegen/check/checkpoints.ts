@@ -1,7 +1,6 @@
 /**
- * The checks of `checkpointEvery` that need a choreography's source: the error for state on
- * `device` (AURA1415), the warning that suggests the option (AURA1433), and that of other state
- * which a replay rebuilds (AURA1434).
+ * The checks of `checkpointEvery` that need a choreography's source: the error for state
+ * that a replay rebuilds (AURA1415), and the warning that suggests the option (AURA1433).
  */
 import { isPassed } from "../../dsl/model/contract.ts";
 import { secondsOf } from "../../dsl/model/duration.ts";
@@ -23,7 +22,7 @@ const SUGGESTED_LENGTH = 8;
 
 export function checkDeviceState(choreography: SourceChoreography): readonly SourceProblem[] {
   const { global, places, headerPlace } = choreography;
-  if (!rebuildsDevice(choreography)) return [];
+  if (choreography.rerun !== true) return [];
   return boundedLoopsIn(choreography)
     .filter(isSegmented)
     .map((rec) => ({
@@ -38,7 +37,7 @@ export function checkDeviceState(choreography: SourceChoreography): readonly Sou
 
 /** Suggests checkpoints for each long loop that can rest, unless they would be refused or would harm a stream. */
 export function replayRisks(choreography: SourceChoreography): readonly Risk[] {
-  if (rebuildsDevice(choreography)) return [];
+  if (choreography.rerun === true) return [];
   const { global } = choreography;
   const suggested: Rec<SourceCode>[] = [];
   const obstaclesWith = (loops: readonly Rec<SourceCode>[]): number =>
@@ -57,24 +56,6 @@ export function replayRisks(choreography: SourceChoreography): readonly Risk[] {
       todo: `Add checkpointEvery: ${SUGGESTED_LENGTH}, which changes the digest. The history then skips to the latest iterations, and the receipt has no message after the first checkpoint. If you need them whole, write // @allow AURA1433 in the loop's options`,
     };
   });
-}
-
-/** Warns that a replay does not rebuild the state of earlier segments, unless the header says that there is none. */
-export function lostStateRisks(choreography: SourceChoreography): readonly Risk[] {
-  if (choreography.rerun === false || rebuildsDevice(choreography)) return [];
-  return boundedLoopsIn(choreography)
-    .filter(isSegmented)
-    .map((rec) => ({
-      code: "AURA1434",
-      step: rec,
-      what: "a role that resumes skips the iterations before its checkpoint, so a total that their actions keep in a closure or an object would be wrong",
-      todo: "Carry such state in last, and then write rerun: false in the header",
-    }));
-}
-
-/** Whether a replay is meant to restore state that actions have left on `device`. */
-function rebuildsDevice({ hasDevice, rerun }: SourceChoreography): boolean {
-  return hasDevice === true && rerun !== false;
 }
 
 function boundedLoopsIn({ global }: SourceChoreography): readonly Rec<SourceCode>[] {

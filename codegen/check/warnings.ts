@@ -2,7 +2,7 @@
 import { ProtocolError } from "../../dsl/errors/errors.ts";
 import { planStreams } from "../../dsl/projection/streams.ts";
 import { deadlineRisks } from "./deadlines.ts";
-import { lostStateRisks, replayRisks } from "./checkpoints.ts";
+import { replayRisks } from "./checkpoints.ts";
 import { commitRisks } from "./commits.ts";
 import { durationWarnings } from "./durations.ts";
 import { emptyMessageRisks } from "./empty-messages.ts";
@@ -88,7 +88,6 @@ function stepWarnings(
       ...lateInterruptRisks(global),
       ...streamRisks,
       ...replayRisks(choreography),
-      ...lostStateRisks(choreography),
       ...commitRisks(
         global,
         project.map((each) => each.global),

@@ -31,13 +31,8 @@ export interface SourceChoreography extends PlacedChoreography {
   /** The schema of the choreography's params, if it has one. */
   readonly params?: SourceCode;
   readonly hasUncheckedParams: boolean;
-  /**
-   * Set if the header has `rerun: false`: a role that resumes after a restart does not call its
-   * completed actions again.
-   */
-  readonly rerun?: false;
-  /** True if the header declares private inputs, as `device`. */
-  readonly hasDevice?: boolean;
+  /** The header's option: whether a role that resumes calls the actions that have answered again. */
+  readonly rerun?: boolean;
   /** Set if the choreography is the result of calling a fragment. */
   readonly instance?: Instance;
 }
@@ -107,7 +102,6 @@ function readChoreography(
     ...(header.params === undefined ? {} : { params: header.params }),
     hasUncheckedParams: header.hasUncheckedParams,
     ...(header.rerun === undefined ? {} : { rerun: header.rerun }),
-    hasDevice: header.hasDevice,
     endPlace: end.endPlace,
   };
 }

@@ -5,6 +5,7 @@
 import { Node } from "ts-morph";
 import type { CallExpression } from "ts-morph";
 import { keysFault } from "../../dsl/check/keys.ts";
+import { unstatedRerun } from "../../dsl/check/replay.ts";
 import { WRITE_DURATION, isMisspeltDuration } from "../../dsl/check/time.ts";
 import type { SourceLocation } from "../../dsl/errors/errors.ts";
 import type { GlobalType } from "../../dsl/model/global.ts";
@@ -23,9 +24,7 @@ export interface SourceHeader {
   readonly params?: SourceCode;
   /** True if the header declares the fields of its params by their type alone. */
   readonly hasUncheckedParams: boolean;
-  readonly rerun?: false;
-  /** True if the header declares private inputs, as `device`. */
-  readonly hasDevice: boolean;
+  readonly rerun?: boolean;
 }
 
 export function readHeader(opening: CallExpression, language: Language): SourceHeader {
@@ -42,7 +41,6 @@ export function readHeader(opening: CallExpression, language: Language): SourceH
     sessionPlace: placeOfNode(options.value("session")),
     ...readParams(options, language),
     ...readRerun(options),
-    hasDevice: options.has("device"),
   };
 }
 
@@ -64,11 +62,15 @@ export function readKeys(options: Options): Pick<GlobalType<SourceCode>, "keys">
 }
 
 function readRerun(options: Options): Pick<SourceHeader, "rerun"> {
-  const value = options.has("rerun") ? options.value("rerun") : undefined;
-  if (value === undefined || Node.isTrueLiteral(value)) return {};
-  if (Node.isFalseLiteral(value)) return { rerun: false };
+  if (!options.has("rerun")) {
+    if (!options.has("device")) return {};
+    throw refuse(options.key("device"), unstatedRerun.what, unstatedRerun.todo, "AURA1416");
+  }
+  const value = options.value("rerun");
+  if (Node.isTrueLiteral(value) || Node.isFalseLiteral(value))
+    return { rerun: value.getLiteralValue() };
   const what = "the option 'rerun' is not the literal true or false";
-  throw refuse(value, what, "Write false, or leave it out");
+  throw refuse(value, what, "Write one of them");
 }
 
 /**

@@ -77,7 +77,7 @@ function isUsed(name: string, declarations: readonly string[]): boolean {
 function withAnswers(imported: ImportedChoreography): Contents {
   const { global, events, choices } = imported;
   const hasAnswers = choices.length > 0 || events.some((event) => event.answer !== undefined);
-  const device = hasAnswers ? ["device: type<Answers>()"] : [];
+  const device = hasAnswers ? ["device: type<Answers>()", "rerun: false"] : [];
   return {
     declarations: writeDeclarations(imported),
     header: ["params: type<object>()", ...device, `abort: ${global.abort.text}`],

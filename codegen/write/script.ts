@@ -102,7 +102,7 @@ export function scriptParts(script: ProjectedRole<SourceChoreography>): {
     ...versionLines(choreography),
     ...(params === undefined ? [] : [`  params: ${indented(params.text, "  ")},`]),
     ...keysLines(global),
-    ...(choreography.rerun === false ? ["  rerun: false,"] : []),
+    ...(choreography.rerun === undefined ? [] : [`  rerun: ${choreography.rerun},`]),
     `  abort: ${indented(global.abort.text, "  ")},`,
     `  steps: ${printValue(steps, "  ", "steps: ,".length)},`,
     ...(recursions.items.length === 0

@@ -398,6 +398,7 @@ export interface AcquireVerb<
    *   session: "Lock . Pay . Unlock",
    *   params: lockParams,
    *   device: type<VotingDevice>(),
+   *   rerun: false,
    * })
    *   .acquire("Lock", {
    *     lock: "money",
@@ -471,6 +472,7 @@ export interface ReleaseVerb<
    *   session: "Lock . Pay . Unlock",
    *   params: lockParams,
    *   device: type<VotingDevice>(),
+   *   rerun: false,
    * })
    *   .acquire("Lock", {
    *     lock: "money",

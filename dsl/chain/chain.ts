@@ -103,6 +103,7 @@ import type {
   WaitOptions,
   WithOptions,
 } from "./options.ts";
+import type { LabelOfAnswer } from "./plain-answers.ts";
 import type { LabelOfAbort, LabelOfAgain, LastLabel } from "./locks.ts";
 import type { ChoiceVerb, ParallelVerb, RecVerb } from "./part-verbs.ts";
 import type { ChainState } from "./parts.ts";
@@ -418,11 +419,11 @@ export interface Chain<
     label: "at" | "action" extends Given
       ? [At] extends [Everyone]
         ? LabelOfValue<Rest["step"], L, NoInfer<T>>
-        : Rest["step"] | (L & null)
+        : LabelOfAnswer<Rest["step"], L, NoInfer<T>, H["reruns"]>
       : "at" | "result" extends Given
         ? [At] extends [Everyone]
           ? SharedWithout<"action">
-          : Rest["step"] | (L & null)
+          : LabelOfAnswer<Rest["step"], L, NoInfer<T>, H["reruns"]>
         : LabelIfLacking<"local", Given, Rest["label"]>,
     options: OptionsOf<"local", OptionNames["local"], Given> &
       HasAt &

@@ -4,7 +4,7 @@
  */
 import type { TurnContext } from "../model/action.ts";
 import type { HeadType } from "../model/global-type.ts";
-import type { Secret } from "../model/secret.ts";
+import type { HasMethod } from "./plain-answers.ts";
 import type { HeldLock } from "./locks.ts";
 
 type Digit = 0 | 1 | 2 | 3 | 4 | 5 | 6 | 7 | 8 | 9;
@@ -17,26 +17,6 @@ type IsLength<Text extends string> = Text extends "1000"
       ? true
       : false
     : false;
-
-/** `true` if `T` has a function or a method that a checkpoint cannot store. Otherwise `never`. */
-type HasMethod<T, Depth extends string = ""> = unknown extends T
-  ? never
-  : T extends string | number | bigint | boolean | null | undefined | void | Uint8Array | Date
-    ? never
-    : T extends (...given: never) => unknown
-      ? true
-      : Depth extends "........"
-        ? never
-        : HasMethod<PartOf<T>, `${Depth}.`>;
-
-type PartOf<T> =
-  T extends Secret<infer Value>
-    ? Value
-    : T extends ReadonlyMap<infer Key, infer Value>
-      ? Key | Value
-      : T extends ReadonlySet<infer Item> | readonly (infer Item)[]
-        ? Item
-        : T[keyof T];
 
 /** `Label`, or an error message if the loop cannot have a checkpoint after every `Every` iterations. */
 export type CheckpointedLabel<H extends HeadType, Open, Every extends number, Last, Label> =

@@ -27,7 +27,7 @@ import type { OptionsOf } from "./options.ts";
  * `Halted`, which suppresses further errors, if the session type or the roles are invalid. `R` is
  * the header's `roles`, `S` its session type, and `Given` the names of its written options.
  * `Params` are the params as parsed, `Input` the params before parsing, `Device` the private
- * inputs, `Abort` the abort event, and `Keys` the option `keys`.
+ * inputs, `Abort` the abort event, and `Keys` and `Rerun` the options of those names.
  */
 type EmptyChain<
   Name extends string,
@@ -39,6 +39,7 @@ type EmptyChain<
   Input,
   Given,
   Keys,
+  Rerun,
 > = [SessionFault<S>] extends [never]
   ? R extends Roles
     ? Chain<
@@ -56,7 +57,8 @@ type EmptyChain<
             Input,
             // An unknown option may be a misspelt `within`, so assume a default deadline rather than
             // report an error on every step.
-            [Given] extends [HeaderOption] ? "within" & Given : "within"
+            | ([Given] extends [HeaderOption] ? "within" & Given : "within")
+            | (Rerun extends true ? "rerun" : never)
           >,
           Keys
         >,
@@ -116,15 +118,16 @@ export function choreography<
   Input = unknown,
   Given extends string = never,
   const Keys = never,
+  Rerun extends boolean = false,
 >(
-  name: Name,
-  options: ChoreographyOptions<R, S, Params, Device, Abort, Input, Keys> &
+  name: (Name & null) | IfRerunStated<NoInfer<Given>, Name>,
+  options: ChoreographyOptions<R, S, Params, Device, Abort, Input, Keys, Rerun> &
     OptionsOf<"choreography", HeaderOption, Given>,
-): EmptyChain<Name, R, S, Params, Device, Abort, Input, Given, Keys> {
+): EmptyChain<Name, R, S, Params, Device, Abort, Input, Given, Keys, Rerun> {
   const { roles, session, abort, within, keys } = options;
   // The builder is untyped at run time. The cast applies the static checks of `Chain`.
   const chain: unknown = buildChain(name, roles as Roles, session, abort, within, keys);
-  return chain as EmptyChain<Name, R, S, Params, Device, Abort, Input, Given, Keys>;
+  return chain as EmptyChain<Name, R, S, Params, Device, Abort, Input, Given, Keys, Rerun>;
 }
 
 /**
@@ -177,6 +180,13 @@ type DefaultDeadline<Params, Who, Keys> = [Keys] extends [never]
   ? AmountFunction<Params, Who>
   : AmountFunctionWithKeys<Params, Who, NoInfer<KeyNames<Keys>>>;
 
+/** `Name`, or an error message if the header's options, `Given`, have `device` but not `rerun`. */
+type IfRerunStated<Given, Name> = "rerun" extends Given
+  ? Name
+  : "device" extends Given
+    ? "the header has device, so write rerun: false. If an action or accept keeps state on device, write rerun: true, and mark each side effect once: true"
+    : Name;
+
 type HeaderOption =
   | "roles"
   | "session"
@@ -195,6 +205,7 @@ interface ChoreographyOptions<
   Abort extends AbortEvent,
   Input,
   Keys,
+  Rerun,
 > {
   /** The roles, by name: `{ coordinator: one, participant: many }`. */
   readonly roles: [RolesFault<R>] extends [never] ? R : RolesFault<R>;
@@ -221,11 +232,11 @@ interface ChoreographyOptions<
    */
   readonly keys?: [KeysFault<Keys>] extends [never] ? Keys : KeysFault<Keys>;
   /**
-   * By default, a role that resumes after a restart calls its completed actions and `accept` checks
-   * again, so that they can rebuild state on `device`. `false` skips those calls. This option is
-   * not part of the digest.
+   * With `true`, a role that resumes calls its answered actions and `accept` checks again, so that they rebuild the
+   * state that they keep on `device`. Steps with `once` or `retry` are exempt. A header with `device` must say `true` or
+   * `false`. It is not part of the digest.
    */
-  readonly rerun?: boolean;
+  readonly rerun?: Rerun;
   /**
    * The event that a device writes when it aborts. It must have `"device"` authorization, so that aborting needs no
    * other device. Defaults to a standard event named `Abort`.

@@ -76,10 +76,7 @@ export interface EventOptions<
   readonly payload?: (
     context: PayloadContext<H, Facts, By, Beside>,
   ) => E extends unknown ? Awaitable<InputOf<E>> : never;
-  /**
-   * Marks the step's action as a side effect: after a restart, its journalled answer is used and it
-   * is not called again.
-   */
+  /** Marks a side effect, which is undone or reported if the session fails. */
   readonly once?: true;
   /** Calls the function again if it throws. */
   readonly retry?: Retry;
@@ -142,7 +139,7 @@ export interface BroadcastOptions<
   readonly payload?: (
     context: OwnContext<H, Facts, By>,
   ) => E extends unknown ? Awaitable<InputOf<E>> : never;
-  /** After a restart, the journalled answer is used and the function is not called again. */
+  /** Marks a side effect, which is undone or reported if the session fails. */
   readonly once?: true;
   /** Calls the function again if it throws. */
   readonly retry?: string extends Pins ? Retry : "a pin has no action to retry: leave retry out";
@@ -313,10 +310,7 @@ export interface CollectOptions<
   readonly payload?: (
     context: OwnContext<H, Facts, By>,
   ) => E extends unknown ? Awaitable<InputOf<E>> : never;
-  /**
-   * Marks the step's action as a side effect: after a restart, its journalled answer is used and it
-   * is not called again.
-   */
+  /** Marks a side effect, which is undone or reported if the session fails. */
   readonly once?: true;
   /** Calls the function again if it throws. */
   readonly retry?: Retry;
@@ -516,7 +510,7 @@ export interface LocalOptions<
    * checks nothing. `ask` on a server needs a schema. Neither is part of the digest.
    */
   readonly result?: WrittenAs<"type<T>()", Result> | ResultSchema<At, Result, Input>;
-  /** After a restart, the journalled answer is used and the function is not called again. */
+  /** Marks a side effect, which is undone or reported if the session fails. */
   readonly once?: true;
   /** Calls the function again if it throws. */
   readonly retry?: Retry;

@@ -29,8 +29,8 @@ export const checkpointRules = /* @__PURE__ */ Object.freeze({
     title: "A bounded loop with checkpoints does not rebuild state on device.",
     explanation:
       "A role that resumes skips the iterations before its checkpoint, so the state that their " +
-      "actions left on device would be missing. Carry such state in last, and declare that no " +
-      "action has to be repeated with rerun: false in the header.",
+      "actions left on device would be missing. Carry such state in last, and write " +
+      "rerun: false in the header.",
   },
 } as const);
 

@@ -14,6 +14,7 @@ import { notationRules } from "./notation.ts";
 import { orderRules } from "./order.ts";
 import { raceRules } from "./races.ts";
 import { recursionRules } from "./recursion.ts";
+import { replayRules } from "./replay.ts";
 import { riskRules } from "./risks.ts";
 import { roleRules } from "./roles.ts";
 import { timeRules } from "./time.ts";
@@ -123,6 +124,7 @@ export const diagnostics = Object.freeze({
   ...recursionRules,
   ...commitRules,
   ...checkpointRules,
+  ...replayRules,
   ...callRules,
   ...lockRules,
   ...timeRules,

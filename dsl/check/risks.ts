@@ -45,14 +45,6 @@ export const riskRules = /* @__PURE__ */ Object.freeze({
       "after the first checkpoint, not even the result. The option changes the " +
       "digest. To do without it, write // @allow AURA1433 in the loop's options.",
   },
-  AURA1434: {
-    rule: "warning",
-    title: "A bounded loop with checkpoints keeps its state in last.",
-    explanation:
-      "A replay calls earlier actions again, which also rebuilds a total that they keep in a " +
-      "closure or in the value of a local step. After a checkpoint it does not. Carry such " +
-      "state in last, and declare that no action has to be repeated with rerun: false in the header.",
-  },
   AURA1530: {
     rule: "warning",
     title: "A release does not run the choreography that takes the lock.",

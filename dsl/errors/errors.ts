@@ -73,6 +73,15 @@ export interface AnswerIssue {
   readonly message: string;
 }
 
+/** One call of an action. */
+export interface ActionRun {
+  readonly role: string;
+  /** The step's label, after those of the calls around it, as in `Sale.Charge`. */
+  readonly step: string;
+  /** The key that the action got in its context. */
+  readonly idempotencyKey: string;
+}
+
 /** The argument of `new ProtocolError`. @tier advanced */
 export interface ProtocolErrorInit {
   readonly code: ProtocolErrorCode;
@@ -121,6 +130,11 @@ export class ProtocolError extends Error {
   readonly missing: readonly string[];
   /** Why the answer to a prompt was refused. Other errors have none. */
   declare readonly issues?: readonly AnswerIssue[];
+  /**
+   * The actions that this host began in the session that has failed, oldest first, if there are any. Past 20 calls,
+   * it omits the earliest ones of steps that ran repeatedly.
+   */
+  declare readonly ran?: readonly ActionRun[];
 
   static {
     recogniseCopies(this, "ProtocolError");

@@ -100,6 +100,8 @@ export interface HeadType {
   /** The part of an action's standard context (`own`) that is the same on every device. */
   readonly common: unknown;
   readonly abort: AbortEvent;
+  /** `"rerun"` if the header has `rerun: true`, and otherwise `never`. */
+  readonly reruns: string;
 }
 
 /** The names of the threshold keys in the header `H`. @tier internal */
@@ -181,8 +183,8 @@ interface Supplied<Defaults extends string> {
 
 /**
  * The header of one choreography. `Ones` and `Families` are its role names by kind, `Device` its
- * private inputs, and `Input` its params before parsing. `Defaults` is `"within"` if it has a
- * default deadline, and otherwise `never`.
+ * private inputs, and `Input` its params before parsing. `Defaults` has `"within"` if it has a
+ * default deadline, and `"rerun"` if it has `rerun: true`.
  * @tier internal
  */
 export interface Head<
@@ -228,6 +230,7 @@ export interface Head<
   readonly unshared: ActionContext<Params, Device, Participants<Ones, Families>>;
   readonly common: CommonContext<Params, Participants<Ones, Families>>;
   readonly abort: Abort;
+  readonly reruns: Defaults & "rerun";
 }
 
 /**
@@ -266,6 +269,7 @@ export interface HeadWithKeys<H extends HeadType, Keys extends string> extends H
   readonly unshared: UnsharedIn<H> & SharedKeys<Keys>;
   readonly common: H["common"] & SharedKeys<Keys>;
   readonly abort: H["abort"];
+  readonly reruns: H["reruns"];
 }
 
 /**
@@ -289,6 +293,7 @@ export interface HeadInTurn<H extends HeadType, Turn> extends HeadType {
   readonly unshared: UnsharedIn<H> & Turn;
   readonly common: H["common"] & Turn;
   readonly abort: H["abort"];
+  readonly reruns: H["reruns"];
 }
 
 /**

@@ -527,9 +527,9 @@ export interface Script {
   /** The schema of the session's params, if the choreography has one. */
   readonly params?: PayloadSchema<unknown>;
   /**
-   * With `false`, a role that resumes does not call the functions whose answers are in its journal.
+   * The header's option. With `true`, a role that resumes calls the functions that have answered again.
    */
-  readonly rerun?: false;
+  readonly rerun?: boolean;
   /** The names of the threshold keys in the choreography's header, if it has any. */
   readonly keys?: readonly string[];
   readonly steps: readonly ScriptNode[];

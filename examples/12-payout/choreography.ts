@@ -15,6 +15,7 @@ export const payout = choreography("payout", {
   session: "Plan . Propose . Order . { Approve | Refuse . abort } . Execute . Receipt",
   params: record({ invoice: text() }),
   device: type<Services>(),
+  rerun: false,
   abort: Cancelled,
 })
   // The quote differs on each call. After a restart, the journalled one counts.

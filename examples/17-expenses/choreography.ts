@@ -20,7 +20,6 @@ export const expense = choreography("expense", {
       .multipleOf(0.01, "Use whole cents"),
   }),
   within: "7d",
-  rerun: false,
 })
   // The manager's prompt stays open through the reminder and the escalation. The first decision closes the other prompt.
   .parallel(

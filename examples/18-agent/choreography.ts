@@ -7,7 +7,6 @@ export const agent = choreography("agent", {
   session:
     "rec Chat { Prompt . first ( Stop || rec Answer { { Token . Answer | Done } } ) . Chat }",
   within: "2m",
-  rerun: false,
 })
   .rec("Chat", { until: "cancelled" }, (chat) =>
     chat

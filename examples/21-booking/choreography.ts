@@ -18,7 +18,6 @@ export const booking = choreography("booking", {
       error: "Enter a later date",
     }),
   within: "2d",
-  rerun: false,
 })
   .rec("Haggle", { atMost: 3 }, (haggle) =>
     haggle.broadcast("Offer", { by: "guest", schema: price }).choice("Accept | Counter | Decline", {

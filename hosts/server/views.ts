@@ -246,6 +246,7 @@ export async function detailsOf(
       return [role, isMember ? all : all[0]] as const;
     },
   );
+  const outcome = overAt === undefined ? {} : outcomeOf(manifest, served.name, served.scripts);
   return {
     params: shownParams(served, manifest, sent),
     users: Object.fromEntries(users),
@@ -257,8 +258,8 @@ export async function detailsOf(
     }),
     ...(overAt !== undefined && {
       endedAt: dateOf(overAt),
-      ...outcomeOf(manifest, served.name, served.scripts),
-      ...present({ cause: failureCause(manifest) }),
+      ...outcome,
+      ...present({ cause: failureCause(manifest), ran: outcome.error?.ran }),
     }),
   };
 }

@@ -23,6 +23,7 @@ export const count = choreography("count", {
     }`,
   params: countParams,
   device: type<VotingDevice>(),
+  rerun: true,
   abort: events.AbortCount,
 })
   .rec("Try", { atMost: "tries" }, (b) =>

@@ -29,6 +29,7 @@ export const dkd = choreography("dkd", {
   session: "Initiate . Describe . Commit*? . Approve{participant} . Reveal* . Aggregate . Finalize",
   params: type<AboutKey>(),
   device: type<DkdDevice>(),
+  rerun: true,
   abort: AbortDkdSession,
 })
   .broadcast("Initiate", {

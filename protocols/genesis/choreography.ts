@@ -20,6 +20,7 @@ export const genesis = choreography("genesis", {
   session: "Commit* . Deal* . Share . Confirm* . Verify{everyone}",
   params: genesisParams,
   device: type<GenesisDevice>(),
+  rerun: true,
   abort: AbortGenesis,
 })
   .collect("Commit", {

@@ -17,6 +17,7 @@ export const keyChange = choreography("key-change", {
   session: "Consent{proposer} . Apply{proposer}",
   params: keyPlan,
   device: type<KeyChangeDevice>(),
+  rerun: true,
   abort: AbortKeyChange,
 })
   .local("Consent", { at: "proposer", action: awaitConsent })

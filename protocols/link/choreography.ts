@@ -17,6 +17,7 @@ export const link = choreography("link", {
   session: "Ask . Describe . Approve{participant} . Evaluate* . Join{coordinator} . Show",
   params: type<AboutKey>(),
   device: type<LinkDevice>(),
+  rerun: true,
   abort: AbortLink,
 })
   .broadcast("Ask", { by: "coordinator", event: AskForLink, payload: ask, within: 10 })

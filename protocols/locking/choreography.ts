@@ -25,6 +25,7 @@ export const takeLock = choreography("take-lock", {
     }`,
   params: lockParams,
   device: type<VotingDevice>(),
+  rerun: true,
   abort: events.AbortLocking,
 })
   .rec("Try", { atMost: "tries" }, (b) =>
@@ -92,6 +93,7 @@ export const giveLock = choreography("give-lock", {
   session: "Release{holder}",
   params: type<ReturnParams>(),
   device: type<VotingDevice>(),
+  rerun: true,
   abort: events.AbortLocking,
 })
   .broadcast("Release", {

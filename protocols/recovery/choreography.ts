@@ -22,6 +22,7 @@ export const recovery = choreography("recovery", {
     Complete{p ∈ seeker → guardian} . Account`,
   params: recoveryParams,
   device: type<RecoveryDevice>(),
+  rerun: true,
   abort: events.AbortRecovery,
 })
   .broadcast("Initiate", {

@@ -33,6 +33,7 @@ export const resharing = choreography("resharing", {
     Package . Share{member} . Acknowledge* . Verify{everyone} . Finalize`,
   params: resharingParams,
   device: type<ResharingDevice>(),
+  rerun: true,
   abort: events.AbortResharing,
 })
   .broadcast("Propose", {
@@ -93,6 +94,7 @@ export const protectedResharing = choreography("protected-resharing", {
       . Complete{proposer}(CompleteResharing) . Unlock{holder: proposer, voter: voter}`,
   params: protectedParams,
   device: type<ResharingDevice & VotingDevice>(),
+  rerun: true,
   abort: events.AbortResharing,
 })
   .acquire("Lock", {

@@ -18,6 +18,7 @@ export const rewrap = choreography("rewrap", {
   session: "Name . Hand . Keep*?",
   params: type<RewrapParams>(),
   device: type<RewrapDevice>(),
+  rerun: true,
   abort: AbortRewrap,
 })
   .broadcast("Name", { by: "keeper", event: NameKey, payload: name, within: 30 })

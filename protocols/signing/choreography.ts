@@ -26,6 +26,7 @@ export const signing = choreography("signing", {
     }`,
   params: type<SigningParams>(),
   device: type<SigningDevice>(),
+  rerun: true,
   abort: events.AbortSigning,
 })
   .local("Approve", { at: "signer", action: approve })

@@ -223,16 +223,11 @@ export type Instruction =
         | "receiver"
         | "params"
         | "inputs";
-      /** Set if the function's result is stored, so that it is not called again after a restart. */
+      /** Set if the function has a side effect, which is undone or reported if its session fails. */
       readonly once?: true;
       readonly retry?: Retry;
       /** The `result` schema of a `local` step. */
       readonly schema?: PayloadSchema<unknown>;
-      /**
-       * Set if the value is the payload of a commit point, a message after which earlier side
-       * effects are never undone.
-       */
-      readonly commits?: true;
       /** Every device of the session must compute the same value. */
       readonly isAgreed?: true;
       /** The event whose payload the value becomes, and whether that payload will be encrypted. */

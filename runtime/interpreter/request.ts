@@ -327,7 +327,6 @@ function payloadFor(
     sealedTo,
     once,
     retry,
-    commits,
   }: Extract<ScriptNode, { readonly instruction: "WriteToLedger" }>,
   state: InterpreterState,
 ): Instruction {
@@ -346,7 +345,6 @@ function payloadFor(
       writes,
       ...(once && { once }),
       ...(retry && { retry }),
-      ...(commits && { commits }),
       ...(to !== undefined && { to }),
       ...(open && { open }),
     };

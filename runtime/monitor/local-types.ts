@@ -141,8 +141,8 @@ export function cachedNodeTest(test: (node: ScriptNode) => boolean): (script: Sc
 }
 
 /**
- * Whether these scripts, or those that they call, have a `once` step: one whose action is not
- * called again after a restart.
+ * Whether these scripts, or those that they call, have a `once` step: one that is undone or
+ * reported if its session fails.
  */
 export function hasOnceStep(scripts: readonly Script[]): boolean {
   return nodesWithin(scripts).some((node) => "once" in node && node.once);

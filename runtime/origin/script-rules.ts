@@ -47,6 +47,11 @@ export interface ScriptRules {
    * those of the built-in protocols do.
    */
   readonly lendsShares: boolean;
+  /**
+   * Whether any action may reach another system. It then starts only when all that it can read is
+   * stored, and a session that fails names it.
+   */
+  readonly guardsActions: boolean;
 }
 
 const applicationRules: ScriptRules = {
@@ -58,6 +63,7 @@ const applicationRules: ScriptRules = {
   comparesResults: true,
   joinsCompleted: true,
   lendsShares: true,
+  guardsActions: true,
 };
 
 /**
@@ -91,6 +97,7 @@ const builtInRules: ScriptRules = {
   comparesResults: false,
   joinsCompleted: false,
   lendsShares: false,
+  guardsActions: false,
 };
 
 /**

@@ -25,8 +25,7 @@ interface Call {
 }
 
 /**
- * Tracks the user functions of one host that its `close` waits for: callbacks, and the actions of
- * steps with `once`.
+ * Tracks the user functions of one host that its `close` waits for: callbacks and actions.
  */
 export class Callbacks {
   readonly running = new Set<Call>();

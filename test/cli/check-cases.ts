@@ -88,11 +88,22 @@ export const fileCases: readonly FileCase[] = [
     name: "checkpoints in a choreography whose replay rebuilds state on device",
     path: "poll.ts",
     text: `import { choreography, one, type } from "aura-choreography/dsl";
-export const poll = choreography("poll", { roles: { chair: one, clerk: one }, session: "rec Loop { Ask }", device: type<object>(), within: 5 })
+export const poll = choreography("poll", { roles: { chair: one, clerk: one }, session: "rec Loop { Ask }", device: type<object>(), rerun: true, within: 5 })
   .rec("Loop", { atMost: 500, checkpointEvery: 8 }, (b) => b.broadcast("Ask", { by: "chair" }))
   .returns("nothing");`,
     exit: 1,
     says: "poll.ts:3:8: step Loop: a role that resumes skips the iterations before its checkpoint, so their actions cannot rebuild state on device. Carry such state in last, and write rerun: false in the header. Or remove checkpointEvery. (AURA1415)",
+  },
+  {
+    code: "AURA1416",
+    name: "a header with device that does not state rerun",
+    path: "poll.ts",
+    text: `import { choreography, one, type } from "aura-choreography/dsl";
+export const poll = choreography("poll", { roles: { chair: one, clerk: one }, session: "Ask", device: type<object>(), within: 5 })
+  .broadcast("Ask", { by: "chair" })
+  .returns("nothing");`,
+    exit: 1,
+    says: "poll.ts:2:95: the header has device, but does not say whether a restart must rebuild state on it. Write rerun: false. If an action or accept keeps state on device, write rerun: true, and mark each side effect once: true. (AURA1416)",
   },
   {
     code: "AURA1801",

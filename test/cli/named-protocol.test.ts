@@ -53,7 +53,7 @@ const files = {
     trial("other", "order", "", "../two"),
     trial("trial", "refund", "", "../two"),
   ),
-  "inputs/order.ts": head + saying("order", 5, "device: type<{ pin: number }>()"),
+  "inputs/order.ts": head + saying("order", 5, "device: type<{ pin: number }>(), rerun: true"),
   "poll/poll.ts": `${head}export const poll = choreography("poll", { roles: { chair: one, voter: many }, session: "First* . Second* . Third*", params: type<{ quorum: number }>(), within: "1m" })
   .collect("First", { by: "voter", atLeast: 2, schema: z.int(), payload: () => 1 })
   .collect("Second", { by: "voter", atLeast: "quorum", schema: z.int(), payload: () => 1 })

@@ -66,7 +66,7 @@ it.each(["simulate", "attack"])(
 
 it.each([
   ["plain", "", false],
-  ["typed", "device: type<{ key: string }>(),", true],
+  ["typed", "device: type<{ key: string }>(), rerun: true,", true],
 ])(
   "prints what an action threw, and advises a trial only for inputs: %s",
   async (name, head, advises) => {

@@ -26,7 +26,7 @@ function generated(text: string) {
 }
 
 function scriptWith(options: string): string {
-  const text = withHeader("rerun: false", polling(LOOP, [loop(options)]));
+  const text = polling(LOOP, [loop(options)]);
   expect(generated(text)).toEqual({ warnings: [], errors: [] });
   return bench.read("generated/poll.clerk.ts");
 }
@@ -86,9 +86,9 @@ it.each([
 it("refuses a bounded loop whose replay may rebuild state on device", () => {
   const errorsWith = (header: string, options = EVERY_8) =>
     generated(withHeader(header, polling(LOOP, [loop(options)]))).errors;
-  const device = "device: type<object>()";
+  const device = "device: type<object>(), rerun: true";
   expect(errorsWith(device)).toEqual([expect.stringContaining("AURA1415")]);
-  expect(errorsWith(`${device}, rerun: false`)).toEqual([]);
+  expect(errorsWith("device: type<object>(), rerun: false")).toEqual([]);
   expect(errorsWith(device, 'until: "cancelled", checkpointEvery: 8')).toEqual([]);
 });
 
@@ -136,7 +136,10 @@ it("suggests them for only one of two loops in a row", () => {
 });
 
 it("suggests none if the loop may rebuild state on device", () => {
-  const text = withHeader("device: type<object>()", polling(RESTING, [sleeping("atMost: 500")]));
+  const text = withHeader(
+    "device: type<object>(), rerun: true",
+    polling(RESTING, [sleeping("atMost: 500")]),
+  );
   expect(generated(text)).toEqual({ warnings: [], errors: [] });
 });
 

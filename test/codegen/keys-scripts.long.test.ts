@@ -16,6 +16,7 @@ export function tally<Schema extends z.ZodType<number, number>>(schema: Schema) 
     session: "Vote* . Total",
     keys: ["vault"],
     device: type<number>(),
+    rerun: true,
     within: ({ keys }) => 10 * size(keys.vault),
   })
     .collect("Vote", { by: "voter", schema: z.int(), payload: ({ keys }) => part(keys.vault), atLeast: ({ keys }) => size(keys.vault) })

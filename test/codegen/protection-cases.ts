@@ -92,13 +92,6 @@ export const protectionCases = [
     says: "warning: poll.ts:7:6: step Next: a stored session that rests at 'Rest' replays up to 500 iterations each time it wakes. Add checkpointEvery: 8, which changes the digest. The history then skips to the latest iterations, and the receipt has no message after the first checkpoint. If you need them whole, write // @allow AURA1433 in the loop's options. (AURA1433)",
   },
   {
-    code: "AURA1434",
-    text: polling("rec Next { { Tick . Next | Stop } }", [
-      `.rec("Next", { atMost: 500, checkpointEvery: 8 }, (l) => l.choice("Tick | Stop", { by: "chair", branches: { Tick: (b) => b.broadcast("Tick", { by: "chair" }).again("Next"), Stop: (b) => b.broadcast("Stop", { by: "chair" }) } }))`,
-    ]),
-    says: "warning: poll.ts:7:6: step Next: a role that resumes skips the iterations before its checkpoint, so a total that their actions keep in a closure or an object would be wrong. Carry such state in last, and then write rerun: false in the header. (AURA1434)",
-  },
-  {
     code: "AURA1431",
     text: polling("rec Next { Tick . Next }", [
       `.rec("Next", { until: "cancelled" }, (l) => l.broadcast("Tick", { by: "chair", once: true }).again("Next"))`,

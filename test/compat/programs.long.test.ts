@@ -19,7 +19,7 @@ beforeAll(async () => {
   for (const { file, from, to } of upgradeSteps.flatMap(({ edits = [] }) => edits)) {
     if (!read(file).includes(from)) throw new Error(`${file} does not contain ${from}`);
     writeFileSync(join(programs, file), read(file).replaceAll(from, to));
-    if (read(file).includes("= choreography("))
+    if (read(file).includes("choreography(") && !file.includes("/frozen/"))
       await project.aura("generate", join(programs, file));
   }
 });

@@ -35,11 +35,11 @@ it("keeps the digest when an action moves out of the choreography", () => {
   expect(passed.digest).toBe(inline.digest);
 });
 
-it("carries rerun: false into scripts, role protocols and frozen versions, under the same digest", async () => {
+it("carries rerun into scripts, role protocols and frozen versions, under the same digest", async () => {
   const step = say('event: Said, payload: () => "hi", within: 5');
   const plain = generated(step, "Say", "rerun: true");
   const quiet = generated(step, "Say", "rerun: false");
-  expect(plain.script).not.toContain("rerun");
+  expect(plain.script).toContain("rerun: true");
   expect([plain.refusals, quiet.digest]).toEqual([[], plain.digest]);
   await bench.aura("freeze", "talk.ts", "--as", "v1");
   for (const file of [

@@ -248,6 +248,7 @@ export const advice: Readonly<Record<DiagnosticCode, Advice>> = {
     "write rerun: false in the header",
     ["remove checkpointEvery", [", checkpointEvery: 8", ""]],
   ],
+  AURA1416: ["Write rerun: false", ["write rerun: true", ["rerun: false", "rerun: true"]]],
   AURA1430: ["Put that wait into a choreography of its own, and call that"],
   AURA1431: ["Give the message that completes an iteration commits: true"],
   AURA1432: [
@@ -265,7 +266,6 @@ export const advice: Readonly<Record<DiagnosticCode, Advice>> = {
     "Add checkpointEvery: 8",
     ["write // @allow AURA1433", ["{ atMost: 500 }", "{ // @allow AURA1433\natMost: 500 }"]],
   ],
-  AURA1434: ["write rerun: false in the header"],
   AURA1501: ['Add helper: "…" to roles'],
   AURA1502: [
     "Remove it from roles",

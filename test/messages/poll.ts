@@ -15,6 +15,7 @@ export const poll = choreography("poll", {
   session: "Ask . Vote* . Tally",
   params: record({ question: text() }),
   device: type<{ yes: boolean }>(),
+  rerun: true,
   abort: Abandoned,
 })
   .broadcast("Ask", { by: "host", event: Asked, payload: ask, within: 5 })

@@ -69,6 +69,7 @@ export const locked = choreography("locked", {
   session: "Lock . Unlock",
   params: lockParams,
   device: type<VotingDevice>(),
+  rerun: true,
   abort: event("Gone", abortPayload, "device"),
 })
   .acquire("Lock", { lock: "share", choreography: takeLock, roles: players,
@@ -145,6 +146,7 @@ export const ${name}Caller = choreography("calls-${name.toLowerCase()}", {
   roles: { ${roles.replaceAll(/(\w+)(\*?)/g, (_, role, star) => `${role}: ${star === "*" ? "many" : "one"},`)} },
   session: "Inner",
   device: type<builtIn.${device}>(),
+  rerun: true,
 })
   .call("Inner", {
     choreography: ${name},

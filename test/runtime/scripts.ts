@@ -184,6 +184,18 @@ export function edited<Edited extends { readonly scripts: Readonly<Record<string
   return { ...protocol, digest, scripts: Object.fromEntries(scripts) };
 }
 
+/** The same protocol with this `rerun` in its header. */
+export function withRerun<Given extends { readonly scripts: Readonly<Record<string, Script>> }>(
+  protocol: Given,
+  rerun: boolean | undefined,
+): Given {
+  const scripts = Object.entries(protocol.scripts).map(([role, each]) => [
+    role,
+    { ...each, rerun },
+  ]);
+  return { ...protocol, scripts: Object.fromEntries(scripts) };
+}
+
 /** The same protocol with `once` on a message outside all blocks. */
 export function withOnce<Given extends { readonly scripts: Readonly<Record<string, Script>> }>(
   protocol: Given,

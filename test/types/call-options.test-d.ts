@@ -10,6 +10,7 @@ const echo = <T>(schema: z.ZodType<T>) =>
     roles: { x: one, y: one },
     session: "Say",
     device: type<{ value: T }>(),
+    rerun: true,
     within: 5,
   })
     .broadcast("Say", {

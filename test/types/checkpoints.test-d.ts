@@ -31,7 +31,7 @@ const every = { atMost: 9, checkpointEvery: 8 } as const;
 type Plain = { at: Date; sums: Map<string, bigint[]>; tags: Set<string>; key?: Uint8Array };
 declare const plain: Plain;
 declare const money: Money;
-const local = choreography("local", { ...head, session: "rec X { A }" });
+const local = choreography("local", { ...head, session: "rec X { A }", rerun: true });
 local.rec("X", { ...every, last: type<{ A: Plain }>() }, (b) =>
   b.local("A", { at: "a", action: () => plain }),
 );

@@ -25,6 +25,20 @@ const say = { by: "a", to: "b" } as const;
 timed.send("Say", say);
 choreography("quiet", { roles, session: "Say", within: "10s", rerun: false }).send("Say", say);
 expectError(choreography("quiet", { roles, session: "Say", rerun: "never" }));
+expectError(choreography("unstated", { roles, session: "Say", device: type<{ n: number }>() }));
+for (const rerun of [true, false] as const)
+  choreography("stated", { roles, session: "Say", device: type<{ n: number }>(), rerun });
+
+const computing = choreography("computing", { roles, session: "Make" });
+const rerunning = choreography("rerunning", { roles, session: "Make", rerun: true });
+type Row = { at: Date; bytes: Uint8Array; tags: Set<string>; lines: Map<string, { n: bigint }[]> };
+computing.local("Make", { at: "a", result: type<Row | undefined>() });
+computing.local("Make", { at: "a", result: type<unknown>() });
+expectError(computing.local("Make", { at: "a", result: type<() => string>() }));
+expectError(computing.local("Make", { at: "a", result: type<{ links: URL[] }>() }));
+expectError(computing.local("Make", { at: "a", action: async () => new URL("card:1") }));
+rerunning.local("Make", { at: "a", result: type<{ links: URL[] }>() });
+export const generic = <T>(value: T) => computing.local("Make", { at: "a", action: () => value });
 expectError(timed.send("Say", { ...say, rerun: false }));
 timed.send("Say", { ...say, event: Said });
 untimed.send("Say", { ...say, schema: z.string(), within: 5 });

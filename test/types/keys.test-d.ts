@@ -62,7 +62,12 @@ expectError(
   keyed.broadcast("Go", { ...go, accept: (_, { keys }) => (void keys.vault.share, accepted) }),
 );
 
-const inner = choreography("inner", { ...head, keys: ["vault"], device: type<number>() })
+const inner = choreography("inner", {
+  ...head,
+  keys: ["vault"],
+  device: type<number>(),
+  rerun: true,
+})
   .local("Go", { at: everyone, action: ({ keys }) => [expectType<"vault">(nameIn(keys))] })
   .returns("nothing");
 declare function nameIn<Keys>(keys: Keys): keyof Keys;

@@ -107,6 +107,7 @@ export function handOver<T>(schema: z.ZodType<T, T>) {
     session: "Whole . Field . Open . Use",
     within: 5,
     device: type<{ value: T }>(),
+    rerun: true,
   })
     .send("Whole", { ...sealed, schema: secret(schema), payload: ({ device }) => device.value })
     .send("Field", {

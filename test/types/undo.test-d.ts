@@ -5,7 +5,12 @@ import { integer, record } from "../../runtime/schema.ts";
 
 const schema = record({ n: integer() });
 const payload = () => ({ n: 1 });
-const head = { roles: { a: one, b: one, v: many }, device: type<{ id: string }>(), within: 9 };
+const head = {
+  roles: { a: one, b: one, v: many },
+  device: type<{ id: string }>(),
+  rerun: true,
+  within: 9,
+};
 
 const two = choreography("two", { ...head, session: "Hold . Ask . Later" }).local("Hold", {
   at: "a",

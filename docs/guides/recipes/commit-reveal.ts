@@ -47,6 +47,7 @@ export const commitReveal = <T>(schema: z.ZodType<T, T>) =>
     roles: { member: many },
     session: "Opening . Commit* . Reveal*",
     device: type<{ value: T }>(),
+    rerun: false,
     within: "1m",
   })
     .local("Opening", {

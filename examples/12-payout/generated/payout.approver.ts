@@ -16,6 +16,7 @@ export const approver = {
   digest: "b88c0a29d4d528d4e65ae50aa069bba37ce4f0e6370112ba206c82efd9159aad",
   format: 2,
   params: record({ invoice: text() }),
+  rerun: false,
   abort: Cancelled,
   steps: [
     // Propose: wait for server.

@@ -7,7 +7,6 @@ export const escrow = choreography("escrow", {
   session:
     "Offer . { Buy . Address . Held . Shipped . { Accept | Return } . Paid | Decline . abort }",
   within: "3d",
-  rerun: false,
 })
   .broadcast("Offer", {
     by: "seller",

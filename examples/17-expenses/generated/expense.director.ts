@@ -24,7 +24,6 @@ export const director = {
       .max(5000, "The limit is 5,000")
       .multipleOf(0.01, "Use whole cents"),
   }),
-  rerun: false,
   abort: stepEvents.abort,
   steps: [
     // Approve || Day: race the blocks, until finance records which one ended first.

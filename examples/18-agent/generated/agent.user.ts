@@ -14,7 +14,6 @@ export const user = {
   role: "user",
   digest: "f3cae035462bb64750d769d06cf3ff7ca381a2d79b100c5afb1c626bc6e32351",
   format: 2,
-  rerun: false,
   abort: stepEvents.abort,
   steps: [
     // Chat: loop until cancelled.

@@ -21,7 +21,6 @@ export const provider = {
       path: ["checkOut"],
       error: "Enter a later date",
     }),
-  rerun: false,
   abort: stepEvents.abort,
   steps: [
     // Haggle: loop, for at most 3 iterations.

@@ -9,6 +9,7 @@
  */
 import type { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { hasOnceStep } from "../../../runtime/monitor/local-types.ts";
+import { withRan } from "../../../runtime/session/journal/ran.ts";
 import { serverFailure } from "../../../runtime/session/finish/server-rule.ts";
 import type { ServerState } from "../../../runtime/session/journal/hosting.ts";
 import { cancelled, finalError, lockedOutError } from "../errors.ts";
@@ -19,11 +20,16 @@ import type { ClientSeat } from "./seat.ts";
  * to check the outcome before repeating the request.
  */
 export function runError(seat: ClientSeat, thrown: unknown): ProtocolError {
+  const { host, run } = seat.roles ?? {};
+  return withRan(failureOf(seat, thrown), run && host?.ranIn(run.session));
+}
+
+function failureOf(seat: ClientSeat, thrown: unknown): ProtocolError {
   const roles = seat.roles;
   const hasOtherClientsOrRuns =
     seat.options.room !== undefined || seat.stored?.roster !== undefined;
-  // A session that has opened may have had a side effect on the server, or in a `once` action (one
-  // that must not be repeated) of this run, of an earlier run or of another client in the room.
+  // A session that has opened may have had a side effect on the server, or in a `once` action of
+  // this run, of an earlier run or of another client in the room.
   const mayHaveActed =
     roles?.party.session !== undefined &&
     (seat.hasEffects ||

@@ -30,8 +30,8 @@ export interface OpenHomeOptions extends HomeFolder {
    */
   readonly onOrphan?: ((orphan: Orphan & FromContact) => Awaitable<void>) | undefined;
   /**
-   * How long `close` waits for running `once` actions, `save` and `onOrphan`: a duration, or a number of epochs, which
-   * may be 0. Defaults to `"10s"`. Actions that are still running then are reported as orphans.
+   * How long `close` waits for running actions, `save` and `onOrphan`: a duration, or a number of epochs, which
+   * may be 0. Defaults to `"10s"`. A `once` action that is still running then is reported as an orphan.
    */
   readonly closeTimeout?: number | Duration;
   /**

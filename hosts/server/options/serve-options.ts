@@ -338,7 +338,7 @@ interface ServerSettings<Params, Who, Result, User> {
    */
   readonly handshakeTimeout?: number | Duration;
   /**
-   * How long `close` waits for sessions in which a `once` action or `save` has begun, and how long a `save` may outlast
+   * How long `close` waits for running actions and `save`, and how long a `save` may outlast
    * its client: a duration, or seconds. Defaults to `"10s"`.
    */
   readonly closeTimeout?: number | Duration;

@@ -3,7 +3,7 @@
  * step of a server's role that waits for a person's answer. Throughout, `Asked` is the union of a
  * service's `Prompt` types, and `Who` maps its roles to their players.
  */
-import type { ProtocolError } from "../../../dsl/errors/errors.ts";
+import type { ActionRun, ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { Ignored, Prompt, PromptsIn } from "../../../dsl/application/prompt.ts";
 
 /** A prompt of a role on the server, as plain data. @tier everyday */
@@ -223,6 +223,8 @@ export interface SessionDetails<Params, Who, Result, User> {
   readonly error?: ProtocolError;
   /** The message of the error that an action or `save` threw, if the session has failed. A list for a `user` omits it. */
   readonly cause?: string;
+  /** If the session has failed, the server's actions that have run, as in its `error`. A list for a `user` omits them. */
+  readonly ran?: readonly ActionRun[];
   /**
    * The session's last 20 reports to `onError` about side effects, if it has any. They have labels
    * and keys, and no values. A list for a `user` omits them.

@@ -1,9 +1,12 @@
 /**
- * Notes in the manifest what `leftovers.ts` reports: the fates of the roles' side effects, and the
- * prompts that ran out while no server ran. A running process wakes a session when its timer is
- * due. So a timer that was overdue when this process could first use the store fell into an outage.
+ * Notes in the manifest what an operator is told: the actions that have run, the fates of the roles'
+ * side effects, and the prompts that ran out while no server ran. A running process wakes a session
+ * when its timer is due. So a timer that was overdue when this process could first use the store
+ * fell into an outage.
  */
+import type { ActionRun } from "../../../dsl/errors/errors.ts";
 import type { ActionCall } from "../../../runtime/session/journal/effect.ts";
+import type { RunLog, RunsChange } from "../../../runtime/session/journal/ran.ts";
 import type {
   Bookkeeper,
   NotedFate,
@@ -13,7 +16,7 @@ import { dueSince } from "../state/manifest.ts";
 import { withEarlierEffects, withEffectNoted, withExpired } from "../state/session-reports.ts";
 import type { RunScope } from "./run-scope.ts";
 
-export class SessionBookkeeper implements Bookkeeper {
+export class SessionBookkeeper implements Bookkeeper, RunLog {
   /**
    * The time of the roles' first timer, when they were last idle. Absent after a stall, in which a
    * running process wakes nothing either, and of which the operator has been told. Also absent if an
@@ -31,6 +34,23 @@ export class SessionBookkeeper implements Bookkeeper {
       isStalled || reports === undefined
         ? undefined
         : Math.min(...waits.map(({ deadline }) => deadline));
+  }
+
+  get ran(): readonly ActionRun[] {
+    return this.#scope.replica.draft.ran ?? [];
+  }
+
+  /** False for a session that version 0.5 stored, which has no list. */
+  get hasEarlierRuns(): boolean {
+    return this.#scope.before.ran !== undefined;
+  }
+
+  changeRuns(change: RunsChange): void {
+    const { replica, off } = this.#scope;
+    if (off.aborted) return;
+    replica.update((manifest) =>
+      manifest.isDone ? manifest : { ...manifest, ran: change(manifest.ran ?? []) },
+    );
   }
 
   senderKeyOf(call: string): string | undefined {

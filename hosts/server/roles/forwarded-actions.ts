@@ -94,12 +94,12 @@ export class ForwardedActions {
     const copies = [...nodes].map(([label, node]): Field => {
       const [entry, path] = [fieldOf(entries, label), `${at}.${label}`];
       const isOnce = "once" in node || fieldOf(entry, "undo") !== undefined;
-      const isRerun = script.rerun !== false && !isOnce;
+      const isRerun = script.rerun === true && !isOnce;
       const forward = (holder: unknown, name: string): Field => [
         name,
         this.#standIn(holder, fieldOf(holder, name), `${path}.${name}`, {
           reading,
-          isRerun: name === "accept" ? script.rerun !== false : isRerun,
+          isRerun: name === "accept" ? script.rerun === true : isRerun,
         }),
       ];
       if (node.instruction === "RunSubProtocol")

@@ -168,7 +168,7 @@ export class ServerParty {
     return this.isJoining || (this.#stage === "joined" && this.progress.isReplaying);
   }
 
-  /** True while a `once` action, `save` or a callback is running. */
+  /** True while an action, `save` or a callback is running. */
   get isActing(): boolean {
     return this.host.settlement.isBusy || this.reporter.isBusy;
   }

@@ -120,7 +120,12 @@ export class RoleRunner {
       this.#parties.flatMap(({ progress }) => progress.open),
     );
     const bookkeeper = (this.#bookkeeper = new SessionBookkeeper(scope));
-    this.#shared = { ...sharedRun(lease.time), positionOf: this.#prompts.positions.of, bookkeeper };
+    this.#shared = {
+      ...sharedRun(lease.time),
+      positionOf: this.#prompts.positions.of,
+      bookkeeper,
+      runLog: bookkeeper,
+    };
     const { stalls } = this.#shared.timeline;
     stalls.onFailure = context.settings.onFailure;
     stalls.defaultRule = before.defaultRule ?? "abort";
@@ -230,13 +235,11 @@ export class RoleRunner {
 
   /**
    * Continues roles that stayed in memory while the session was cached, once this process has the
-   * lease again. The results of their actions were stored before it released the lease, so their
-   * next action need not wait for a write.
+   * lease again.
    */
   unsuspend(): void {
     const { context, replica } = this.#scope;
     this.#endLateness = this.#backlog.lateness.begin(dueSince(replica.draft, context.time.epoch()));
-    for (const settlement of this.settlements) settlement.markStored();
   }
 
   /**

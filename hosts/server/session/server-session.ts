@@ -469,7 +469,7 @@ export class ServerSession {
       else this.#end(SHUTDOWN);
     } else if (driver.residency === "resident") {
       driver.residency = "closing";
-      // Let no further `once` action start.
+      // Let no further action start.
       driver.roles?.settlements.forEach((each) => each.hold());
       driver.onChange();
     }

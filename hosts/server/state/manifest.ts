@@ -7,7 +7,7 @@
  * point. *Open* means not yet ended, whereas *opened* (`isOpened`) means that its first event
  * exists.
  */
-import type { ProtocolError } from "../../../dsl/errors/errors.ts";
+import type { ActionRun, ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { KeptOrphan } from "../../../runtime/session/journal/kept-orphan.ts";
 import type { StepCount } from "../../../runtime/session/history/step-counts.ts";
 import type { UnusedAnswer } from "../../../runtime/session/undo/unused-answer.ts";
@@ -57,6 +57,8 @@ export interface Manifest {
   readonly stepCounts?: readonly StepCount[] | undefined;
   /** The `once` steps of the server's roles whose fates are noted. Absent after the roles' end. */
   readonly effects?: readonly NotedStep[] | undefined;
+  /** The actions that the server's roles have begun. */
+  readonly ran?: readonly ActionRun[] | undefined;
   /** The steps whose prompts ran out while no server ran, until a report has them. */
   readonly expired?: readonly string[] | undefined;
   /** Absent until this release has run the roles. */

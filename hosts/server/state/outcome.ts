@@ -8,6 +8,7 @@ import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { present } from "../../../dsl/support/defined-fields.ts";
 import type { ScriptsByRole } from "../../../runtime/monitor/local-types.ts";
 import { concealed } from "../../../runtime/session/actions/own-error.ts";
+import { withRan } from "../../../runtime/session/journal/ran.ts";
 import { adviceAfterCancel } from "../../../runtime/session/run/cancel.ts";
 import { restore } from "../../../runtime/value/snapshot.ts";
 import { checkBeforeRepeat } from "../../../runtime/wait/aborts.ts";
@@ -173,9 +174,8 @@ export function outcomeOf(
   if (failure === undefined) return result === undefined ? {} : { result: restore(result) };
   const { step, role, ...rest } = failure;
   const todo = failure.reason === "Cancelled" ? adviceAfterCancel(scripts) : failure.todo;
-  return {
-    error: new ProtocolError({ ...rest, todo, where: { protocol, ...present({ step, role }) } }),
-  };
+  const where = { protocol, ...present({ step, role }) };
+  return { error: withRan(new ProtocolError({ ...rest, todo, where }), manifest.ran) };
 }
 
 /** Derives an error for a session whose roles stored none, as in earlier releases. */

@@ -198,6 +198,9 @@ const manifest = v.object({
   departures: v.optional(v.array(v.object({ party: v.string(), why: v.string(), at: v.number() }))),
   stepCounts: v.optional(v.array(stepCount)),
   effects: v.optional(effects),
+  ran: v.optional(
+    v.array(v.object({ role: v.string(), step: v.string(), idempotencyKey: v.string() })),
+  ),
   expired: v.optional(names),
   reports: v.optional(v.array(report)),
   orphans: v.optional(v.array(orphan)),

@@ -15,6 +15,7 @@ export const counter = {
   protocol: "count",
   role: "counter",
   digest: "cfd870a2f0d5ed252ecb0f48950ae7f0ea4df34394fbeb9ac0196f881ad62ff3",
+  rerun: true,
   abort: events.AbortCount,
   steps: [
     // Try: loop, for at most tries iterations.

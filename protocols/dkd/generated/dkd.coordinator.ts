@@ -22,6 +22,7 @@ export const coordinator = {
   protocol: "dkd",
   role: "coordinator",
   digest: "8682481d9fade04119c90519a2dc3b45fcbac891112d6fdf1911c965a02fb89e",
+  rerun: true,
   abort: AbortDkdSession,
   steps: [
     // Initiate: send to everyone.

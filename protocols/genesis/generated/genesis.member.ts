@@ -15,6 +15,7 @@ export const member = {
   protocol: "genesis",
   role: "member",
   digest: "eb888efdf0edb64a1abb779e23e9d94216048c9865b3d37fb5a6fca04c9d9786",
+  rerun: true,
   abort: AbortGenesis,
   steps: [
     // Commit: send to everyone.

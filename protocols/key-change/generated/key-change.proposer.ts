@@ -13,6 +13,7 @@ export const proposer = {
   protocol: "key-change",
   role: "proposer",
   digest: "137895f2da2a2c90fb11fa1e5363d34349ccc1cdb8a87e296564801abae9a32e",
+  rerun: true,
   abort: AbortKeyChange,
   steps: [
     // Consent: compute locally.

@@ -14,6 +14,7 @@ export const coordinator = {
   protocol: "link",
   role: "coordinator",
   digest: "116c843ff36f15253f8f61ed1751dae513c5e3306e423009fb029484f3b15b2f",
+  rerun: true,
   abort: AbortLink,
   steps: [
     // Ask: send to everyone.

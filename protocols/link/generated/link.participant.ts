@@ -14,6 +14,7 @@ export const participant = {
   protocol: "link",
   role: "participant",
   digest: "116c843ff36f15253f8f61ed1751dae513c5e3306e423009fb029484f3b15b2f",
+  rerun: true,
   abort: AbortLink,
   steps: [
     // Ask: wait for coordinator.

@@ -13,6 +13,7 @@ export const holder = {
   protocol: "give-lock",
   role: "holder",
   digest: "6e7218ad2ed926f7202b38c86267abbae8972081858b063ee7d717b467273159",
+  rerun: true,
   abort: events.AbortLocking,
   steps: [
     // Release: send to everyone.

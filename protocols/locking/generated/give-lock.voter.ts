@@ -12,6 +12,7 @@ export const voter = {
   protocol: "give-lock",
   role: "voter",
   digest: "6e7218ad2ed926f7202b38c86267abbae8972081858b063ee7d717b467273159",
+  rerun: true,
   abort: events.AbortLocking,
   steps: [
     // Release: wait for holder.

@@ -15,6 +15,7 @@ export const holder = {
   protocol: "take-lock",
   role: "holder",
   digest: "1cf126465e1e51e1b2cc25549f224051a1861289f562938c7e8a408235f8a396",
+  rerun: true,
   abort: events.AbortLocking,
   steps: [
     // Try: loop, for at most tries iterations.

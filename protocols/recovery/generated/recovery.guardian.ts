@@ -15,6 +15,7 @@ export const guardian = {
   protocol: "recovery",
   role: "guardian",
   digest: "ada2e510898775b45f38419efdd3dfcd15bbd9fefef2998d079bf0876877af2c",
+  rerun: true,
   abort: events.AbortRecovery,
   steps: [
     // Initiate: wait for sponsor.

@@ -13,6 +13,7 @@ export const owner = {
   protocol: "recovery",
   role: "owner",
   digest: "ada2e510898775b45f38419efdd3dfcd15bbd9fefef2998d079bf0876877af2c",
+  rerun: true,
   abort: events.AbortRecovery,
   steps: [
     // Initiate: wait for sponsor.

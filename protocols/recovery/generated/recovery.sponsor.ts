@@ -14,6 +14,7 @@ export const sponsor = {
   protocol: "recovery",
   role: "sponsor",
   digest: "ada2e510898775b45f38419efdd3dfcd15bbd9fefef2998d079bf0876877af2c",
+  rerun: true,
   abort: events.AbortRecovery,
   steps: [
     // Initiate: send to everyone.

@@ -13,6 +13,7 @@ export const member = {
   protocol: "protected-resharing",
   role: "member",
   digest: "2bcc261b503a2a41450ad32839f620dce9fddb69859c14e51b83abdc7fd3e7ac",
+  rerun: true,
   abort: events.AbortResharing,
   steps: [
     // Begin: wait for proposer.

@@ -16,6 +16,7 @@ export const proposer = {
   protocol: "protected-resharing",
   role: "proposer",
   digest: "2bcc261b503a2a41450ad32839f620dce9fddb69859c14e51b83abdc7fd3e7ac",
+  rerun: true,
   abort: events.AbortResharing,
   steps: [
     // Lock: acquire the lock resharing by running take-lock as holder.

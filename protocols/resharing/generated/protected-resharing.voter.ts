@@ -14,6 +14,7 @@ export const voter = {
   protocol: "protected-resharing",
   role: "voter",
   digest: "2bcc261b503a2a41450ad32839f620dce9fddb69859c14e51b83abdc7fd3e7ac",
+  rerun: true,
   abort: events.AbortResharing,
   steps: [
     // Lock: acquire the lock resharing by running take-lock as voter.

@@ -22,6 +22,7 @@ export const dealer = {
   protocol: "resharing",
   role: "dealer",
   digest: "f4f76327fe7ba06e6e4b3c0b5272d7fa457323e109d7d853fafd36fbe690e5fa",
+  rerun: true,
   abort: events.AbortResharing,
   steps: [
     // Propose: wait for proposer.

@@ -16,6 +16,7 @@ export const proposer = {
   protocol: "resharing",
   role: "proposer",
   digest: "f4f76327fe7ba06e6e4b3c0b5272d7fa457323e109d7d853fafd36fbe690e5fa",
+  rerun: true,
   abort: events.AbortResharing,
   steps: [
     // Propose: send to everyone.

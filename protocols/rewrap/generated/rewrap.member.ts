@@ -14,6 +14,7 @@ export const member = {
   protocol: "rewrap",
   role: "member",
   digest: "4426d74c0d97f95b99c0bc7a4f69816d7189dc6d86ae5d497bd9014ac28db532",
+  rerun: true,
   abort: AbortRewrap,
   steps: [
     // Name: wait for keeper.

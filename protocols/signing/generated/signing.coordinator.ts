@@ -14,6 +14,7 @@ export const coordinator = {
   protocol: "signing",
   role: "coordinator",
   digest: "52cd1ca5b84bbaeb076c055af6c601abda742875fb638aa74f13a898ded6a38d",
+  rerun: true,
   abort: events.AbortSigning,
   steps: [
     // Round: loop, for at most attempts iterations.

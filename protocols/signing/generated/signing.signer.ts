@@ -20,6 +20,7 @@ export const signer = {
   protocol: "signing",
   role: "signer",
   digest: "52cd1ca5b84bbaeb076c055af6c601abda742875fb638aa74f13a898ded6a38d",
+  rerun: true,
   abort: events.AbortSigning,
   steps: [
     // Approve: compute locally.

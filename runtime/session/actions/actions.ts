@@ -1,8 +1,9 @@
 /**
  * Calls the user's actions for a role, and journals their answers (return values), so that a replay
- * after a restart continues with the same values. A `once` action has a side effect, so its intent
- * is journalled before it starts. A failed action may be retried, or stall the session until an
- * operator retries it.
+ * after a restart continues with the same values. An action is called until it has answered, and
+ * starts only when all that it can read is stored. A `once` action is undone or reported if its
+ * session fails, so its intent is journalled first. A failed action may be retried, or stall the
+ * session until an operator retries it.
  *
  * An unencrypted payload is not journalled, because the ledger holds it. A payload that never
  * reached the ledger is computed again, which FROST relies on: a commitment must not outlive its
@@ -22,6 +23,7 @@
  *   timers, so that the work runs in the order in which it was due.
  */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
+import type { ActionRun } from "../../../dsl/errors/errors.ts";
 import { present } from "../../../dsl/support/defined-fields.ts";
 import { labelled, toHex } from "../../crypto/hash.ts";
 import { addressedStep } from "../../event/addressed.ts";
@@ -35,7 +37,7 @@ import type {
 } from "../../interpreter/instruction.ts";
 import { hasPassedSteps } from "../../monitor/local-types.ts";
 import { attempting, stored } from "../../task.ts";
-import type { Task } from "../../task.ts";
+import type { Attempt, Task } from "../../task.ts";
 import { nowOf } from "../../time/time-source.ts";
 import { canonicalText } from "../../value/canonical.ts";
 import { secretFields } from "../../value/secret-fields.ts";
@@ -46,6 +48,7 @@ import { awaitUserFunction } from "../../wait/user-function.ts";
 import { endOf } from "../../wait/watch.ts";
 import type { Watch } from "../../wait/watch.ts";
 import { SKIPPED } from "../journal/answers.ts";
+import { noteRun } from "../journal/ran.ts";
 import { replayOf } from "../journal/replay.ts";
 import type { Replay } from "../journal/replay.ts";
 import type { ActionCall, Site } from "../journal/effect.ts";
@@ -62,6 +65,8 @@ import { withActionDeadline } from "./action-deadline.ts";
 import { isAsk } from "./asking.ts";
 import type { PromptHost, PromptRequest } from "./asking.ts";
 import { Attempts, OVERDUE } from "./attempts.ts";
+import { kindOf } from "./call-kind.ts";
+import type { CallKind } from "./call-kind.ts";
 import { parseResult } from "./check-answer.ts";
 import { recordAttempt, wasCutOff } from "./cut-off.ts";
 import { DeviceUse } from "./device-use.ts";
@@ -70,13 +75,15 @@ import { memberOf } from "./entropy.ts";
 import { nextDate } from "./next-writes.ts";
 import { rethrowUserError } from "./own-error.ts";
 import { watchReads } from "./reads.ts";
-import { rerunAction } from "./rerun.ts";
+import { needsRerun, noteAnswered, rerunAction, reruns } from "./rerun.ts";
 import type { Needs } from "./rerun.ts";
-import { isSingleCall, needsRerun, noteAnswered, warnOfRepeat } from "./single-call.ts";
 import { callOverError, isCallOver, isStepOver, needsTallies } from "./step-over.ts";
 import { awaitEarlierStall } from "./step-stall.ts";
 
 type Compute = Extract<Instruction, { readonly kind: "Compute" }>;
+
+/** Calls an action. Its abort signal is made on first use. */
+type Run = (signal: () => AbortSignal) => unknown;
 
 interface ActionsHooks {
   readonly notices: Notices;
@@ -95,7 +102,7 @@ interface ActionsHooks {
   /** The ids of the role's session and of its callers. */
   readonly sessions: readonly string[];
   /** Waits until an action may start. Throws if the session has ended. */
-  readonly mayAct: (label: string, once: boolean) => Task<void>;
+  readonly mayAct: (label: string, kind: CallKind) => Task<void>;
   /** Returns the options that all waits at this step share. */
   readonly waitAt: (label: string) => SessionWait;
   /** Returns the error that the role has aborted with, if any. */
@@ -193,8 +200,13 @@ export class Actions {
     // message may follow another branch.
     const decided =
       firsts === undefined || isAgreed === true ? undefined : branchWritten(this.#env, firsts);
-    const answer =
-      decided === undefined ? yield* this.#getAnswer(step, call, state) : { value: decided };
+    let answer: Answer | undefined = { value: decided };
+    try {
+      if (decided === undefined) answer = yield* this.#getAnswer(step, call, state);
+      else if (!isAsk(step.action)) this.#noteEarlierRun(step, call);
+    } finally {
+      this.#env.effects.endCall(this.#journalKey(call));
+    }
     if (answer === undefined)
       return step.open === undefined
         ? { kind: "Computed", value: undefined }
@@ -234,25 +246,24 @@ export class Actions {
   *#rerun(step: Compute, call: string, replay: Replay, needs: Needs): Task<Answer | undefined> {
     const env = this.#env;
     const { label } = step;
+    const use = new DeviceUse(env, label);
+    const key = this.#journalKey(call);
+    // Without a completed call, it is unknown which values the action reads, so assume that the
+    // step is derived.
+    if (!needsRerun(env, key, use)) return void env.computed.derived.add(label);
     // The host treats the replay as finished once all roles are idle. Prevent that, because
     // `mayAct` can leave this role idle while unread events are fetched.
     const hold = env.timeline.hold();
     try {
-      yield* this.#hooks.mayAct(label, false);
+      yield* this.#hooks.mayAct(label, "repeatable");
     } finally {
       hold.release();
     }
-    const use = new DeviceUse(env, label);
     const run = this.#bindContext(step, call, use, "repeat");
-    const key = this.#journalKey(call);
-    const answer = needsRerun(env, key, use)
-      ? yield* rerunAction({ env, replay, label, use }, run, this.#hooks.waitAt(label), needs)
-      : undefined;
-    // Without a completed call, it is unknown which values the action reads, so assume that the
-    // step is derived.
+    const wait = this.#hooks.waitAt(label);
+    const answer = yield* rerunAction({ env, replay, label, use }, run, wait, needs);
     if (answer === undefined) env.computed.derived.add(label);
-    else noteAnswered(env, step, key, use);
-    if (use.mayLeaveState) warnOfRepeat(env, step, "device");
+    else noteAnswered(env, key, use, step.retry);
     return answer;
   }
 
@@ -320,7 +331,7 @@ export class Actions {
    */
   *#getAnswer(step: Compute, call: string, at?: InterpreterState): Task<Answer | undefined> {
     const { secret } = this.#env;
-    const { label, open, once, writes, purpose, isCommon, action } = step;
+    const { label, open, once, writes, isCommon, action } = step;
     const state = open === undefined ? "open" : contributionState(this.#env, open);
     const key = this.#journalKey(call);
     // Before a restart, the role skipped this message and wrote later ones.
@@ -328,8 +339,7 @@ export class Actions {
       this.#env.effects.skipped(key);
       return undefined;
     }
-    const entry = secret.journal.recovered(key);
-    const earlier = this.#recoveredAnswer(step, entry);
+    const earlier = this.#recoveredAnswer(step, secret.journal.recovered(key));
     if (isAsk(action) && at !== undefined) {
       // Mark the step as derived from computed values, because the person may have read any of
       // them, and a replay does not ask again to find out.
@@ -337,21 +347,9 @@ export class Actions {
       const asking = this.#ask({ ...step, action }, call, at, state === "written");
       return earlier ?? (yield* this.#unlessSkipped(step, call, asking));
     }
-    // Mark a replayed `once` step as derived from computed values, because its action is not called
-    // again to show which values it read.
-    if (earlier !== undefined && once === true) this.#env.computed.derived.add(label);
-    // A side effect or a choice is never repeated. Other actions may run again, to rebuild their
-    // state on `device`, but the role keeps the earlier answer.
-    if (earlier !== undefined && (once === true || purpose === "branch")) return earlier;
-    const replay = earlier && replayOf(secret);
-    if (replay !== undefined) {
-      yield* this.#rerun(step, call, replay, state === "written" ? "state" : "answer");
-      return earlier;
-    }
     const pending = { step, call, state: earlier ? undefined : at, isWritten: state === "written" };
-    // Outside a replay too, the action is called only for its state on `device`.
     if (earlier !== undefined) {
-      yield* this.#attempt(pending);
+      yield* this.#passAnswered(pending);
       return earlier;
     }
     const answer = yield* this.#unlessSkipped(step, call, this.#callWithRetries(pending));
@@ -359,10 +357,7 @@ export class Actions {
     const value = isForEmptyMessage(action)
       ? {}
       : yield* parseResult(step.schema, answer.value, placeOf(this.#env, label));
-    // The earlier answer was journalled only as a hash, so the action had to be called again.
-    if (entry?.startsWith(OPAQUE) === true) warnOfRepeat(this.#env, step, "opaque");
-    // An agreed value with `retry` or `commits` is journalled too, to spare a replay the call.
-    if (!isJournalled(step) && !(step.isAgreed === true && isSingleCall(step))) return { value };
+    if (!isJournalled(this.#env, step)) return { value };
     if (writes === undefined)
       return yield* this.#journalAnswer(step, key, value, once === true && isCommon !== true);
     if (once === true) this.#keepPayload(step, call, answer.value);
@@ -373,10 +368,40 @@ export class Actions {
   }
 
   /**
+   * Passes a call that answered before a restart. Under `rerun: true` the action may run again, to
+   * rebuild its state on `device`, but never for a side effect or a choice.
+   */
+  *#passAnswered(pending: PendingCall): Task<void> {
+    const { step, call, isWritten } = pending;
+    const env = this.#env;
+    this.#noteEarlierRun(step, call);
+    // The action is not called to show which values it reads, so assume that its step is derived.
+    if (step.once === true) return void env.computed.derived.add(step.label);
+    if (step.purpose === "branch") return;
+    const replay = replayOf(env.secret);
+    if (replay !== undefined)
+      yield* this.#rerun(step, call, replay, isWritten ? "state" : "answer");
+    else if (reruns(env)) yield* this.#attempt(pending);
+    else env.computed.derived.add(step.label);
+  }
+
+  #noteEarlierRun(step: Compute, call: string): void {
+    const env = this.#env;
+    if (!env.runLog.hasEarlierRuns && kindOf(env, step) !== "repeatable")
+      noteRun(env.runLog, this.#runOf(step, call));
+  }
+
+  #runOf({ label, isCommon }: Compute, call: string): ActionRun {
+    const env = this.#env;
+    const idempotencyKey = idempotencyKeyOf(env, call, isCommon === true);
+    return { role: env.effects.options.role, step: pathAt(env, label), idempotencyKey };
+  }
+
+  /**
    * Runs `calling`, unless the journal says that this call was skipped before a restart. If the
    * step ends without an answer, journals the skip, because the ledger may not show it. A replay of
-   * a skipped call returns `undefined`, but still calls code that is inline in the choreography, to
-   * rebuild its state on `device`.
+   * a skipped call returns `undefined`. Under `rerun: true` it still calls code that is inline in the
+   * choreography, to rebuild its state on `device`.
    */
   *#unlessSkipped(
     step: Compute,
@@ -435,28 +460,35 @@ export class Actions {
    * can correct such an action.
    */
   *#stallIfInvalid({ step, call }: PendingCall, { value }: Answer, attempts: Attempts): Task<void> {
-    const { writes, label, action, once } = step;
+    const { writes, label, action } = step;
     const { effects } = this.#env;
     if (isForEmptyMessage(action)) return;
     try {
       const result = yield* parseResult(step.schema, value, placeOf(this.#env, label));
       if (writes !== undefined) yield* encodePayload({ ...writes, label }, value, this.#env);
-      else if (once === true) this.#requirePlain(label, snapshotOf(result));
+      else this.#requirePlain(step, snapshotOf(result));
     } catch (error) {
       attempts.stall(error);
+      effects.endCall(this.#journalKey(call));
       const row = effects.all.get(this.#journalKey(call));
       // The side effect has happened, so its `undo` may need even an invalid answer.
       if (row !== undefined) effects.setAside(row, value);
     }
   }
 
-  #requirePlain(label: string, snapshot: ReturnType<typeof snapshotOf>): void {
-    if (typeof snapshot === "string") return;
+  /** Refuses an answer that a replay could get only by calling its action again, unless it may. */
+  #requirePlain(step: Compute, snapshot: ReturnType<typeof snapshotOf>): void {
+    const env = this.#env;
+    const kind = kindOf(env, step);
+    if (typeof snapshot === "string" || kind === "repeatable") return;
+    if (kind === "action" && (reruns(env) || !env.secret.needsPlainAnswers)) return;
+    const orRerun =
+      ". If the action is safe to repeat, you can write rerun: true in the header instead";
     throw new ProtocolError({
       code: "ActionFailed",
-      what: `the answer of a step with once: true cannot be journalled: ${snapshot.message}`,
-      todo: "Return plain data, without functions or class instances",
-      where: placeOf(this.#env, label),
+      what: `the action's answer cannot be journalled: ${snapshot.message}`,
+      todo: `Return plain data, without functions or class instances${kind === "once" ? "" : orRerun}`,
+      where: placeOf(env, step.label),
     });
   }
 
@@ -483,7 +515,7 @@ export class Actions {
   #mayHavePassed(step: Compute, call: string): boolean {
     const { journal } = this.#env.secret;
     const key = this.#journalKey(call);
-    if (step.writes === undefined && !isJournalled(step)) return true;
+    if (step.writes === undefined && !isDecidedAlone(step)) return true;
     return (journal.recovered(key) ?? journal.recovered(SKIPPED + key)) !== undefined;
   }
 
@@ -512,37 +544,47 @@ export class Actions {
   }
 
   /**
-   * Starts one attempt, unless its step is over or its date has passed. The intent of a `once`
-   * action is made durable first.
+   * Starts one attempt, unless its step is over or its date has passed.
    */
   *#startAttempt(pending: PendingCall, attempts?: Attempts): Task<Answer | undefined> {
-    const { secret, effects } = this.#env;
-    const { step, call, state } = pending;
-    const { label, once, isCommon } = step;
+    const { secret } = this.#env;
+    const { step, state } = pending;
+    const { label, isCommon } = step;
     if (this.#isPastDate(pending)) return undefined;
     const attempt = attempts?.current ?? { step: label, attempt: 1 };
-    if (once === true) {
-      secret.requireJournal();
-      if (!(yield* this.#mayStart(step, state))) return undefined;
-      this.#recordIntent(step, call);
-      yield* secret.journal.flush();
-    }
-    // Flush the host's storage first, so that a crash in this action loses neither its intent nor
-    // an earlier `once` answer.
-    if (once === true || effects.host.hasNewAnswer)
-      yield* attempting(attempt, stored(effects.host.flushStorage()));
-    yield* secret.journal.awaitFence();
-    // Check that the session and the step are still open. A shared computation needs no check,
-    // because it cannot reach the device. A `once` action is checked a second time, because the
-    // flush took time.
-    if ((once === true || isCommon !== true) && !(yield* this.#mayStart(step, state))) {
-      const key = this.#journalKey(call);
-      // Withdraw the journalled intent, so that an action that never began is not undone or
-      // reported.
-      if (once === true && !effects.all.has(key)) effects.drop(key);
-      return undefined;
-    }
+    if (kindOf(this.#env, step) === "repeatable") {
+      yield* secret.journal.awaitFence();
+      // A shared computation needs no check, because it cannot reach the device.
+      if (isCommon !== true && !(yield* this.#mayStart(step, state))) return undefined;
+    } else if (!(yield* this.#storeBefore(pending, attempt))) return undefined;
     return yield* attempting(attempt, this.#invoke(pending, attempts));
+  }
+
+  /**
+   * Makes all that an action can read durable, together with the intent of a `once` action. Returns
+   * false if its step is over, which the write leaves time for.
+   */
+  *#storeBefore({ step, call, state }: PendingCall, attempt: Attempt): Task<boolean> {
+    const { secret, effects, runLog } = this.#env;
+    const key = this.#journalKey(call);
+    // Without its journal, the role cannot tell whether the action has answered.
+    if (step.once === true || (isJournalled(this.#env, step) && !reruns(this.#env)))
+      secret.requireJournal();
+    if (!(yield* this.#mayStart(step, state))) return false;
+    if (step.once === true) this.#recordIntent(step, call);
+    const withdrawRun = noteRun(runLog, this.#runOf(step, call));
+    let mayStart = false;
+    try {
+      yield* secret.journal.flush();
+      yield* attempting(attempt, stored(effects.host.whenDurable()));
+      yield* secret.journal.awaitFence();
+      mayStart = yield* this.#mayStart(step, state);
+    } finally {
+      if (!mayStart) withdrawRun();
+    }
+    // Withdraw the journalled intent, so that an action that never began is not undone or reported.
+    if (!mayStart && step.once === true && !effects.all.has(key)) effects.drop(key);
+    return mayStart;
   }
 
   /**
@@ -568,15 +610,16 @@ export class Actions {
    */
   *#mayStart(step: Compute, state: InterpreterState | undefined): Task<boolean> {
     const { mayAct, waits } = this.#hooks;
-    const { label, open, once = false } = step;
+    const { label, open } = step;
+    const kind = kindOf(this.#env, step);
     const block = blockAt(this.#env, label);
     if (block !== undefined) yield* block.awaitPermission("action");
-    yield* mayAct(label, once);
+    yield* mayAct(label, kind);
     if (state === undefined || !this.#isSkippable(step)) return true;
     let hasQuorum = false;
-    if (once && open?.wait !== undefined) {
+    if (kind === "once" && open?.wait !== undefined) {
       hasQuorum = yield* waits.hasQuorum(open);
-      yield* mayAct(label, once);
+      yield* mayAct(label, kind);
     }
     const mayReadSkipped = this.#lacksLocal && open === undefined && step.isAgreed !== true;
     if (!mayReadSkipped && !isStepOver(this.#env, step, state, hasQuorum)) return true;
@@ -601,15 +644,15 @@ export class Actions {
    * Checks whether an action may be skipped once its step is over. A `once` action or a prompt may,
    * unless its message is already on the ledger. Another action may keep state on `device`, as the
    * inline code of the built-in protocols does. It is therefore skipped only if it could read a
-   * skipped `local` value, or at an `open` step whose message is empty or whose choreography has
-   * `rerun: false` or takes its actions from the application.
+   * skipped `local` value, or at an `open` step whose message is empty or whose choreography
+   * lacks `rerun: true` or takes its actions from the application.
    */
   #isSkippable({ once, action, open }: Compute): boolean {
     if (open !== undefined && contributionState(this.#env, open) === "written") return false;
     if (once === true || this.#lacksLocal || isAsk(action)) return true;
     if (isForEmptyMessage(action)) return open !== undefined;
-    const { script, scripts } = this.#env;
-    return open !== undefined && (script.rerun === false || hasPassedSteps(Object.values(scripts)));
+    const { scripts } = this.#env;
+    return open !== undefined && (!reruns(this.#env) || hasPassedSteps(Object.values(scripts)));
   }
 
   /** Returns a watch that ends when the action's answer is not needed any more. */
@@ -695,25 +738,28 @@ export class Actions {
     attempts?: Attempts,
   ): Task<Answer | undefined> {
     const watch = this.#unneededWatch({ step, call, state, isWritten });
+    const [key, number] = [this.#journalKey(call), attempts?.number ?? 1];
     const onPending =
       blockAt(this.#env, step.label) &&
-      (() =>
-        recordAttempt(this.#env.secret.journal, this.#journalKey(call), attempts?.number ?? 1));
+      (() => recordAttempt(this.#env.secret.journal, key, number));
     const { isCommon } = step;
     const { effects } = this.#env;
     const effect = step.once === true ? this.#effectOf(step, call) : undefined;
     const row = effect && effects.began(effect, this.#hooks.sessions);
     const use = new DeviceUse(this.#env, step.label);
     const run = this.#bindContext(step, call, use, state === undefined ? "repeat" : "first");
-    const followed: typeof run =
-      effect === undefined ? run : (signal) => effects.follow(run(signal));
+    const overdue = attempts?.overdueAnswer;
     let isOverdue = false;
     const end = yield* awaitUserFunction(
-      followed,
+      overdue === undefined ? this.#followed(step, key, run) : () => overdue.value,
       attempts?.limited(watch) ?? watch,
       (late) => {
-        if (isOverdue) return row && effects.overdue(row, late, attempts?.isOpen === true);
-        if (late.status === "answered") noteAnswered(this.#env, step, this.#journalKey(call), use);
+        if (isOverdue) {
+          if (late.status === "answered") attempts?.keepOverdue(number, late.answer);
+          if (attempts?.number === number + 1) effects.endCall(key);
+          return row && effects.overdue(row, late, attempts?.isOpen === true);
+        }
+        if (late.status === "answered") this.#noteAnswered(step, call, use);
         if (effect !== undefined || isCommon !== true)
           effects.late(effect ?? this.#effectOf(step, call), late, effect !== undefined);
       },
@@ -725,7 +771,8 @@ export class Actions {
     // If the role has already aborted, the action's error must not replace the role's first error.
     const threwAfterAbort = end.status === "threw" && watch.signals.some(({ aborted }) => aborted);
     if (end.status === "threw" && !threwAfterAbort && attempts?.retries(end.error) === true) {
-      if (effect !== undefined) effects.failed(effect, end.error);
+      if (effect === undefined) effects.endCall(key);
+      else effects.failed(effect, end.error);
       return undefined;
     }
     if (effect !== undefined && end.status !== "over") {
@@ -737,7 +784,7 @@ export class Actions {
         blockAt(this.#env, step.label)?.onLoss(() => effects.late(effect, end, true));
     }
     if (end.status === "answered") {
-      noteAnswered(this.#env, step, this.#journalKey(call), use);
+      this.#noteAnswered(step, call, use);
       return { value: end.answer };
     }
     if (end.status === "threw") return rethrowUserError(end.error);
@@ -745,16 +792,31 @@ export class Actions {
     return undefined;
   }
 
+  /** Lets a host that closes wait for the action. */
+  #followed(step: Compute, key: string, run: Run): Run {
+    const { effects, hosting } = this.#env;
+    const kind = kindOf(this.#env, step);
+    if (kind === "repeatable") return run;
+    return (signal) => {
+      if (kind === "action") effects.beginCall(key);
+      const read = (): AbortSignal => {
+        // On a device, an action that can be interrupted usually waits for a person.
+        if (hosting.rule.decider === "peers") effects.endCall(key);
+        return signal();
+      };
+      return effects.follow(run(read));
+    };
+  }
+
+  #noteAnswered({ once, retry }: Compute, call: string, use: DeviceUse): void {
+    if (once !== true) noteAnswered(this.#env, this.#journalKey(call), use, retry);
+  }
+
   /**
    * Returns a function that builds the action's context and calls the action with it.
    * @param kind a repeated call has its answer already, so the role goes on even if its key is stale
    */
-  #bindContext(
-    step: Compute,
-    call: string,
-    use: DeviceUse,
-    kind: "first" | "repeat",
-  ): (signal: () => AbortSignal) => unknown {
+  #bindContext(step: Compute, call: string, use: DeviceUse, kind: "first" | "repeat"): Run {
     const env = this.#env;
     const { action, to, isCommon, isAgreed, facts, turns, label } = step;
     const known = { facts, turns, call, member: memberOf(step) };
@@ -788,16 +850,12 @@ export class Actions {
    * @param mayDefer true to leave the disk sync to the next flush. The entry still survives a crash
    * of the process, but perhaps not a power cut
    */
-  *#journalAnswer(
-    { label, once, writes, to }: Compute,
-    key: string,
-    value: unknown,
-    mayDefer?: boolean,
-  ): Task<Answer> {
+  *#journalAnswer(compute: Compute, key: string, value: unknown, mayDefer?: boolean): Task<Answer> {
+    const { label, writes, to } = compute;
     const { journal } = this.#env.secret;
     const snapshot = snapshotOf(value);
     const isPlain = typeof snapshot === "string";
-    if (once === true) this.#requirePlain(label, snapshot);
+    this.#requirePlain(compute, snapshot);
     const entry = isPlain
       ? snapshot
       : OPAQUE + toHex(labelled("aura/journal/opaque/v1", canonicalText(value)));
@@ -815,10 +873,21 @@ export class Actions {
 }
 
 /**
- * Checks whether a step's answer is journalled. A shared computation is not: it follows from agreed
- * values, and is compared with the other devices instead.
+ * Checks whether a step's answer is journalled. A payload need not be if it goes straight to the
+ * ledger. A shared computation follows from agreed values, and is compared with the other devices
+ * instead, but with `retry` it may reach another system.
  */
-function isJournalled({ once, writes, purpose, isAgreed }: Compute): boolean {
-  if (once === true || writes?.isSealed === true) return true;
-  return (purpose === "value" || purpose === "branch") && isAgreed !== true;
+function isJournalled(env: RoleEnv, step: Compute): boolean {
+  const { writes, isAgreed, retry } = step;
+  if (isDecidedAlone(step)) return true;
+  if (writes === undefined) return isAgreed === true && retry !== undefined;
+  // The account's signature can take long, and a host that closes waits only for the journal.
+  const mayNotBeWritten =
+    writes.event.authorization !== "device" || env.effects.host.holdsNewActions;
+  return writes.isSealed || (mayNotBeWritten && !reruns(env));
+}
+
+/** Checks whether a step has a side effect, or gives a value or a branch that only this role computes. */
+function isDecidedAlone({ once, purpose, isAgreed }: Compute): boolean {
+  return once === true || ((purpose === "value" || purpose === "branch") && isAgreed !== true);
 }

@@ -13,6 +13,7 @@ import type { Task, Attempt } from "../../task.ts";
 import { backoff } from "../../time/backoff.ts";
 import { MAX_SECONDS, epochsIn } from "../../time/durations.ts";
 import { nowOf } from "../../time/time-source.ts";
+import { restore, snapshotOf } from "../../value/snapshot.ts";
 import { endOf, waitFor } from "../../wait/watch.ts";
 import type { Watch } from "../../wait/watch.ts";
 import { keepError, keptError } from "../journal/answers.ts";
@@ -25,6 +26,8 @@ import type { RoleEnv } from "../role/role-env.ts";
 import { StepStall, hasStalled, isRefusal } from "./step-stall.ts";
 
 const PREFIX = "attempts ";
+/** The key prefix of an answer that came after its attempt had stalled the session. */
+const OVERDUE_ANSWER = "overdue ";
 /** The result of the wait for a retry whose backoff has elapsed. */
 const DUE = "due";
 /**
@@ -61,6 +64,8 @@ export class Attempts {
   #state: RetryState = { failures: 0, retryAt: 0 };
   #error: unknown;
   readonly #since: number;
+  /** The journal entries under `OVERDUE_ANSWER` that this run has made, by attempt. */
+  readonly #overdueAnswers = new Map<number, string>();
   /** Set if a failure may stall the session instead of aborting it. */
   readonly #stall: StepStall | undefined;
 
@@ -137,6 +142,29 @@ export class Attempts {
   stall(error: unknown): void {
     this.#recordFailure(error, 0);
     this.#beginStall();
+  }
+
+  /** Journals the answer of an attempt that had used up its step's time, if it is plain data. */
+  keepOverdue(attempt: number, answer: unknown): void {
+    const snapshot = snapshotOf(answer);
+    if (!this.isOpen || typeof snapshot !== "string") return;
+    this.#overdueAnswers.set(attempt, snapshot);
+    this.#env.secret.journal.record(this.#overdueKey(attempt), snapshot);
+    this.#env.effects.flushSoon();
+  }
+
+  /** The answer that the previous attempt gave during the stall, which spares the action another call. */
+  get overdueAnswer(): { readonly value: unknown } | undefined {
+    const { failures } = this.#state;
+    if (failures === 0) return undefined;
+    const snapshot =
+      this.#overdueAnswers.get(failures) ??
+      this.#env.secret.journal.recovered(this.#overdueKey(failures));
+    return snapshot === undefined ? undefined : { value: restore(snapshot) };
+  }
+
+  #overdueKey(attempt: number): string {
+    return `${OVERDUE_ANSWER}${this.#call.key} ${attempt}`;
   }
 
   /**

@@ -6,6 +6,7 @@
 import { isPassed } from "../../../dsl/model/contract.ts";
 import type { AnyEvent } from "../../../dsl/model/event.ts";
 import type { Script, ScriptNode } from "../../../dsl/projection/script.ts";
+import type { Action } from "../../interpreter/instruction.ts";
 import { scriptFacts } from "../../interpreter/script-facts.ts";
 import { hasPassedSteps, cachedNodeTest } from "../../monitor/local-types.ts";
 
@@ -22,10 +23,14 @@ export function isEmptyEvent({ schema }: AnyEvent): boolean {
  * Recognises the write of an empty message. Scripts do not mark it: the generator emits an event
  * named after the step, with the payload `() => ({})`.
  */
-function isEmptyWrite(node: ScriptNode): boolean {
-  if (node.instruction !== "WriteToLedger") return false;
-  const { label, event, payload } = node;
+export function isEmptyPayload(label: string, event: AnyEvent, payload: Action): boolean {
   return event.name === label && payload.length === 0 && isEmptyEvent(event);
+}
+
+function isEmptyWrite(node: ScriptNode): boolean {
+  return (
+    node.instruction === "WriteToLedger" && isEmptyPayload(node.label, node.event, node.payload)
+  );
 }
 
 /**

@@ -1,11 +1,12 @@
 /**
- * Calls a function again during a replay, although the role already has its answer, because the
- * function may keep state on `device` (the private inputs) that later steps need. Errors are
- * ignored. The role waits only briefly, unless the function reads `device`. If such a call hangs,
- * the session is reported as blocked, and the call is repeated.
+ * Under `rerun: true`, calls a function again during a replay, although the role already has its
+ * answer, because the function may keep state on `device` (the private inputs) that later steps
+ * need. Errors are ignored. The role waits only briefly, unless the function reads `device`. If such
+ * a call hangs, the session is reported as blocked, and the call is repeated.
  */
 import type { Awaitable } from "../../../dsl/model/action.ts";
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
+import type { Retry } from "../../../dsl/model/retry.ts";
 import { flushMicrotasks, isPromise } from "../../task.ts";
 import type { Task } from "../../task.ts";
 import { epochsIn } from "../../time/durations.ts";
@@ -44,6 +45,35 @@ export type Needs = "answer" | "state" | "nothing";
  */
 const STALL_SECONDS = 60;
 
+/** The journal prefix that marks a call that answered without reading `device`. */
+const STATELESS = "stateless ";
+
+/**
+ * Whether a replay of this script may call a function that has answered. A script has no `rerun` if
+ * its header has no `device`, or if 0.5 generated it, whose default was `true`.
+ */
+export function reruns({ script, inputs }: Pick<RoleEnv, "script" | "inputs">): boolean {
+  return script.rerun ?? inputs !== undefined;
+}
+
+/**
+ * Spares a call that has answered without reading `device` from being repeated, unless the header
+ * asks for that. A step with `retry` is spared even then, since it usually reaches another system.
+ * The entry is durable after the journal's next flush.
+ * @param key identifies the call in the journal
+ */
+export function noteAnswered(env: RoleEnv, key: string, use: DeviceUse, retry?: Retry): void {
+  const isUnasked = env.script.rerun === undefined && env.rules.guardsActions;
+  if (reruns(env) && (isUnasked || retry !== undefined) && !use.mayLeaveState)
+    env.secret.journal.record(STATELESS + key, "");
+}
+
+/** Checks whether a replay must repeat a call that has answered. */
+export function needsRerun(env: RoleEnv, key: string, use: DeviceUse): boolean {
+  if (!reruns(env)) return false;
+  return use.mayLeaveState || env.secret.journal.recovered(STATELESS + key) === undefined;
+}
+
 /**
  * Calls an action again during a replay.
  * @returns the new answer, if there is one in time
@@ -56,7 +86,6 @@ export function* rerunAction(
   needs: Needs,
 ): Task<{ readonly value: unknown } | undefined> {
   const { env, use } = rerun;
-  if (env.script.rerun === false) return undefined;
   const aborted = abortWatch(wait);
   const hold = env.timeline.hold();
   try {
@@ -101,8 +130,8 @@ export function rerunCheck(
   run: () => unknown,
   stops: readonly AbortSignal[],
 ): Awaitable<void> {
-  const { script, time, timeline } = rerun.env;
-  const first = script.rerun === false ? undefined : ignoringError(run);
+  const { time, timeline } = rerun.env;
+  const first = ignoringError(run);
   if (first === undefined || stops.some(({ aborted }) => aborted)) return undefined;
   const hold = timeline.hold();
   return new Promise((resolve) => {

@@ -1,8 +1,7 @@
 /**
- * Graceful shutdown: lets the running side effects finish before a device closes. A `once` action
- * is an application's function with a side effect, such as a payment. If the process exits during
- * one, its result is not journalled, and nobody knows whether the effect happened. A device can
- * have several hosts, each of which runs its roles on one ledger.
+ * Graceful shutdown: lets the running actions finish before a device closes. If the process exits
+ * during one, its answer is not journalled, and nobody knows whether its side effect happened. A
+ * device can have several hosts, each of which runs its roles on one ledger.
  */
 import { flushMicrotasks } from "../../task.ts";
 import type { TimeSource } from "../../time/time-source.ts";
@@ -10,8 +9,8 @@ import { waitUntil } from "../../time/wait-until.ts";
 import type { Settlement } from "./settlement.ts";
 
 /**
- * Stops new `once` actions from starting, and waits up to `ms` for the running side effects. Those
- * that are still running then are reported with an unknown outcome.
+ * Stops new actions from starting, and waits up to `ms` for the running ones. A `once` action that
+ * is still running then is reported with an unknown outcome.
  * @param all returns each host's `Settlement`, which tracks its side effects. It is called
  * repeatedly, because sessions with contacts come and go
  * @param clocks the wait ends as soon as one of these clocks has advanced by `ms`

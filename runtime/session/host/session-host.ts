@@ -7,6 +7,7 @@
 import type { Awaitable } from "../../../dsl/model/action.ts";
 import type { Duration } from "../../../dsl/model/duration.ts";
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
+import type { ActionRun } from "../../../dsl/errors/errors.ts";
 import type { HistoryIn } from "../../../dsl/application/history.ts";
 import type { PromptsIn, ValuesIn } from "../../../dsl/application/prompt.ts";
 import type { Protocol } from "../../../dsl/application/protocol.ts";
@@ -112,7 +113,7 @@ export class SessionHost {
    * while another can still fail.
    */
   readonly #siblings = new WeakMap<Session, Siblings>();
-  /** The state that the roles of a session share, for those started through `task`. */
+  /** The state that the roles of a session share, by session. */
   readonly #shared = new WeakMap<Session, SharedRun>();
 
   constructor(options: HostOptions, hosting: Hosting, account: AccountHooks = {}) {
@@ -142,6 +143,11 @@ export class SessionHost {
    */
   hasReturned(session: Session): boolean {
     return this.#siblings.get(session)?.haveReturned === true;
+  }
+
+  /** Returns the actions that this device's roles have begun in the session. */
+  ranIn(session: Session): readonly ActionRun[] {
+    return this.#shared.get(session)?.runLog.ran ?? [];
   }
 
   /** Runs the roles that this device plays concurrently, and erases their secrets once all have ended. */
@@ -183,6 +189,7 @@ export class SessionHost {
     const siblings = new Siblings();
     this.#siblings.set(session, siblings);
     const { shared = sharedRun(this.options.time) } = this.hosting;
+    this.#shared.set(session, shared);
     shared.timeline.whenResumed(() => settings.progress?.endReplay());
     const common = {
       ...this.options,

@@ -174,16 +174,7 @@ export class Settlement {
   }
 
   /**
-   * Records that the host has stored all answers so far, so that the next action need not wait for
-   * a write.
-   */
-  markStored(): void {
-    this.#effects.hasNewAnswer = false;
-  }
-
-  /**
-   * Prevents further `once` actions from starting. Roles wait at such an action until they are
-   * stopped.
+   * Prevents further actions from starting. Roles wait before an action until they are stopped.
    */
   hold(): void {
     if (this.#effects.holdsNewActions) return;

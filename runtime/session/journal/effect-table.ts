@@ -68,6 +68,8 @@ export class EffectTable {
   readonly #running = new Set<Effect>();
   /** The actions that are journalled as begun, but have not started yet. */
   readonly #intended = new Map<string, ActionCall>();
+  /** The keys of the calls without `once` that are running, or whose answer is not stored yet. */
+  readonly #underway = new Set<string>();
   readonly #dependencies = new Map<string, string>();
   readonly #listeners: Listener[] = [];
   /** Set once the role has stopped. `isRecorded` is true if its end is on the ledger. */
@@ -134,7 +136,7 @@ export class EffectTable {
 
   /** True while an action, `save`, a report or a write is in progress. */
   get isBusy(): boolean {
-    return this.#running.size > 0 || this.isSaving || this.#pendingTasks > 0;
+    return this.#running.size + this.#underway.size > 0 || this.isSaving || this.#pendingTasks > 0;
   }
 
   watch(listener: Listener): void {
@@ -168,6 +170,18 @@ export class EffectTable {
     this.#intended.delete(call.key);
     this.#running.add(effect);
     return effect;
+  }
+
+  /**
+   * Counts the role as busy during an action without `once`, so that a host that closes waits for
+   * the answer. It would otherwise call the action again.
+   */
+  beginCall(key: string): void {
+    this.#underway.add(key);
+  }
+
+  endCall(key: string): void {
+    if (this.#underway.delete(key)) this.#notifyListeners([]);
   }
 
   /** Records that the action threw and may be retried. If it never answers, it is an orphan. */
@@ -261,9 +275,6 @@ export class EffectTable {
    * session and its callers.
    */
   used(key: string, sessions: readonly string[]): void {
-    // A new answer, unlike a replayed one, must reach the host's storage before the next action
-    // starts.
-    this.host.hasNewAnswer ||= !this.wasAwaited(key);
     if (this.#rows.get(key)?.use === "pending")
       this.#update(key, { use: "used", sessions, isJournalled: true });
   }

@@ -91,7 +91,7 @@ export class Effects {
    * peers' records.
    */
   readonly isHosted: boolean;
-  /** The application's running callbacks and `once` actions, which the host's `close` waits for. */
+  /** The application's running callbacks and actions, which the host's `close` waits for. */
   readonly callbacks = new Callbacks();
   readonly changes = new Notifier();
   /**
@@ -99,14 +99,8 @@ export class Effects {
    * effect.
    */
   hasBegun = false;
-  /** True once the host has stopped starting `once` actions, as it does before it closes. */
+  /** True once the host has stopped starting actions, as it does before it closes. */
   holdsNewActions = false;
-  /**
-   * True if a role has used a new answer of a `once` action since storage was last flushed. The
-   * next action then calls `flushStorage` first, so that a crash in that action cannot lose the
-   * answer.
-   */
-  hasNewAnswer = false;
   /**
    * True once the host has shut down, so that no further records will arrive. A side effect is then
    * kept if the records so far leave open whether peers accepted its step's message.
@@ -191,15 +185,6 @@ export class Effects {
   endJoining(): void {
     for (const role of this.#joinable ?? []) this.drop(role);
     this.#joinable = undefined;
-  }
-
-  /**
-   * Flushes the host's storage, so that a crash cannot lose an action's answer, and clears
-   * `hasNewAnswer`.
-   */
-  flushStorage(): Promise<void> | undefined {
-    this.hasNewAnswer = false;
-    return this.whenDurable();
   }
 
   /**

@@ -23,6 +23,7 @@ import { scriptFacts } from "../../interpreter/script-facts.ts";
 import type { Ledger } from "../../ledger/ledger.ts";
 import { ownEnd, recordsIn } from "../../ledger/role-records.ts";
 import { hasSegments } from "../../monitor/local-types.ts";
+import { rulesFor } from "../../origin/script-rules.ts";
 import {
   anything,
   boolean,
@@ -59,6 +60,8 @@ export interface RoleSecret {
   readonly isNew: boolean;
   /** True if the role has run before, even if its secret is gone. */
   readonly isResumed?: boolean;
+  /** False if 0.5 or an earlier release began the role, which then finishes under its rules for answers. */
+  readonly needsPlainAnswers: boolean;
   /** The device's private inputs. Once the role has acted, a restart restores the original ones. */
   readonly inputs: unknown;
   readonly journal: Journal;
@@ -100,6 +103,8 @@ const storedRole = record<StoredRole>({
  */
 const MAX_INLINE_INPUTS = 128 * 1024;
 const INPUTS = "inputs";
+/** The journal key that marks a role with `needsPlainAnswers`. */
+const PLAIN_ANSWERS = "plain answers";
 
 /** Creates the role's secret, or loads it after a restart. */
 export function* beginSecret(
@@ -136,19 +141,27 @@ export function* beginSecret(
     yield* save();
     return end;
   };
+  const isMarked = isNew && rulesFor(script).guardsActions && hasLocalStep(script);
   if (!areInputsFixed) {
     const { snapshot, isWhole } = storedInputs(inputs);
     const isLong = snapshot !== undefined && snapshot.length > MAX_INLINE_INPUTS;
     saved = { version: FORMAT, secret, pauses, isWhole, ...(isLong ? {} : present({ snapshot })) };
     yield* save();
     if (isLong) journal.record(INPUTS, snapshot);
+    if (isMarked) journal.record(PLAIN_ANSWERS, "");
     yield* journal.flush();
   }
   const derive: SecretStreams = isLost
     ? lostSecret(identity)
     : (...path) => deriveEntropy(secret, ...path);
   const requireJournal = isLost ? lostSecret(identity) : () => undefined;
-  return { derive, isNew, isResumed: !isNew || hasWritten, inputs, pause, journal, requireJournal };
+  const needsPlainAnswers = isMarked || journal.recovered(PLAIN_ANSWERS) !== undefined;
+  const isResumed = !isNew || hasWritten;
+  return { derive, isNew, isResumed, needsPlainAnswers, inputs, pause, journal, requireJournal };
+}
+
+function hasLocalStep(script: Script): boolean {
+  return scriptFacts(script).withCalled.some(({ instruction }) => instruction === "Compute");
 }
 
 function inputsIn(saved: StoredRole, journal: Journal): unknown {

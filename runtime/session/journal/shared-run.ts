@@ -2,6 +2,8 @@
 import type { Position } from "../../interpreter/position.ts";
 import type { TimeSource } from "../../time/time-source.ts";
 import type { ActionCall } from "./effect.ts";
+import { MemoryRunLog } from "./ran.ts";
+import type { RunLog } from "./ran.ts";
 import { Timeline } from "./timeline.ts";
 
 export interface SharedRun {
@@ -18,6 +20,7 @@ export interface SharedRun {
    * positions.
    */
   readonly positionOf?: (device: string, role: string) => Position;
+  readonly runLog: RunLog;
   readonly bookkeeper?: Bookkeeper;
 }
 
@@ -48,5 +51,5 @@ export interface UnansweredPrompt {
 }
 
 export function sharedRun(time: TimeSource): SharedRun {
-  return { timeline: new Timeline(time), accepted: new Map() };
+  return { timeline: new Timeline(time), accepted: new Map(), runLog: new MemoryRunLog() };
 }

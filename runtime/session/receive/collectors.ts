@@ -28,7 +28,7 @@ import { actionContext } from "../actions/action-context.ts";
 import { DeviceUse } from "../actions/device-use.ts";
 import { rethrowAcceptError } from "../actions/own-error.ts";
 import { watchReads } from "../actions/reads.ts";
-import { rerunCheck } from "../actions/rerun.ts";
+import { needsRerun, noteAnswered, rerunCheck } from "../actions/rerun.ts";
 import type { Views } from "../actions/views.ts";
 import { replayOf } from "../journal/replay.ts";
 import { journalVerdict, pureChecks, wasAccepted, wasUncounted } from "../journal/verdicts.ts";
@@ -391,11 +391,15 @@ export class Collectors {
     const block = blockAt(env, label);
     const isAccepted = wasAccepted(journal, hash);
     const replay = isAccepted || wasUncounted(journal, hash) ? replayOf(env.secret) : undefined;
-    if (replay === undefined) return journalVerdict(journal, hash, run(), block !== undefined);
+    if (replay === undefined) {
+      const verdict = andThen(run(), (each) => (noteAnswered(env, hash, use), each));
+      return journalVerdict(journal, hash, verdict, block !== undefined);
+    }
     const stops = [this.#signal, ...(block?.signals ?? [])];
-    // The journalled verdict stands. Call `accept` again only because it may keep state on
-    // `device`.
-    const rerun = rerunCheck({ env, replay, label, use }, run, stops);
+    // The journalled verdict stands. Call `accept` again only if it may keep state on `device`.
+    const rerun = needsRerun(env, hash, use)
+      ? rerunCheck({ env, replay, label, use }, run, stops)
+      : undefined;
     return andThen(rerun, () => (isAccepted ? accepted : uncounted));
   }
 

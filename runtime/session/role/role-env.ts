@@ -23,6 +23,7 @@ import type { Timeline } from "../journal/timeline.ts";
 import type { CausalPast } from "./causal-past.ts";
 import type { SharedChoices } from "./choices.ts";
 import type { ComputedValues } from "./computed.ts";
+import type { RunLog } from "../journal/ran.ts";
 import type { Readings } from "../journal/readings.ts";
 import type { RaceBlock } from "./race-block.ts";
 
@@ -54,6 +55,8 @@ export interface RoleEnv {
   readonly backlog: Backlog | undefined;
   /** Orders overdue deadlines and steps while the host's roles catch up after a restart. */
   readonly timeline: Timeline;
+  /** Lists the actions that the host's roles have begun. */
+  readonly runLog: RunLog;
   /** Answers which events precede which others. */
   readonly past: CausalPast;
   /** Checks each event against the script of its author. */

@@ -115,7 +115,7 @@ export function* writeCheckpoint(env: RoleEnv, stream: Stream, checkpoint: Check
   const entry: Stored = { ...checkpoint, last: Object.fromEntries(last) };
   // Flush the ledger first: a restart does not return to the previous segment, so the role's last
   // records there must not be lost.
-  yield* stored(env.effects.host.flushStorage());
+  yield* stored(env.effects.host.whenDurable());
   env.secret.journal.record(checkpointKey(env, stream), JSON.stringify(entry));
   yield* env.secret.journal.flush();
 }

@@ -35,6 +35,7 @@ import { explainTimeout } from "../calls/params-mismatch.ts";
 import { Effects } from "../journal/effects.ts";
 import { eraseRole } from "../undo/erase.ts";
 import { tellError } from "../journal/orphan.ts";
+import { withRan } from "../journal/ran.ts";
 import { PARAMS, Readings, shareAdopted } from "../journal/readings.ts";
 import { replaysFirst } from "../journal/resume-rules.ts";
 import { beginSecret, nestedSecret } from "../journal/secret.ts";
@@ -232,6 +233,8 @@ function* runRole(
     yield* prepare(stages);
     if (stages.caller === undefined) yield* prepareKeys(stages, playing.position);
     return yield* runToEnd(stages, { ...playing, thread });
+  } catch (failure) {
+    throw stages.caller === undefined ? withRan(failure, stages.env.runLog.ran) : failure;
   } finally {
     // The race block around this call has lost, so the other roles have left the call. Record an
     // abort to end the nested session.

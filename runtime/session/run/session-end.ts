@@ -14,6 +14,7 @@ import { abortWatch, abortedError } from "../../wait/aborts.ts";
 import { interruptible } from "../../wait/interrupt.ts";
 import { waitFor } from "../../wait/watch.ts";
 import { abortCauseOf } from "../role/abort-record.ts";
+import type { CallKind } from "../actions/call-kind.ts";
 import type { Finishing } from "../finish/complete.ts";
 import { isServer } from "../finish/server-rule.ts";
 import { isDispensableRole, isOptionalRole } from "../role/required-roles.ts";
@@ -68,7 +69,7 @@ const stopsActions: AbortFilter = (abort, role) =>
 
 /**
  * Waits until an action may start: the device has received its pending events, which may include an
- * abort, and for a `once` action the host is not holding such actions back. The caller must start
+ * abort, and the host is not closing, unless the function is safe to repeat. The caller must start
  * the action before the task pauses again.
  * @param off the host's shutdown signal
  * @throws ProtocolError if the session has ended
@@ -76,13 +77,15 @@ const stopsActions: AbortFilter = (abort, role) =>
 export function* mayAct(
   role: Finishing,
   label: string,
-  once: boolean,
+  kind: CallKind,
   off: AbortSignal | undefined,
 ): Task<void> {
   const { backlog, effects } = role.env;
   const check = (): ProtocolError | true | undefined => {
-    const isHeld = backlog?.isUnread() === true || (once && effects.host.holdsNewActions);
-    return sessionEnd(role, label, once ? anyAbort : stopsActions) ?? (isHeld ? undefined : true);
+    const isHeld =
+      backlog?.isUnread() === true || (kind !== "repeatable" && effects.host.holdsNewActions);
+    const stops = kind === "once" ? anyAbort : stopsActions;
+    return sessionEnd(role, label, stops) ?? (isHeld ? undefined : true);
   };
   // Yield after a shutdown, so that the action does not start. The scheduler can drop a task only
   // while the task is paused.

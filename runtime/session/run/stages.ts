@@ -170,7 +170,7 @@ function createActions(
     notices,
     waits,
     sessions: abort.sessions,
-    mayAct: (label, once) => mayAct(stages(), label, once, options.off),
+    mayAct: (label, kind) => mayAct(stages(), label, kind, options.off),
     waitAt: (label) => abort.waitAt(label),
     failure: () => abort.failure,
     abort: (error) => void abort.abort(error),
@@ -261,7 +261,7 @@ function roleEnv(options: DriverOptions, secret: RoleSecret, caller: RoleEnv | u
       .flat()
       .every((id) => id === device.id);
   const { journal } = secret;
-  const { timeline, accepted } = options.shared ?? sharedRun(options.time);
+  const { timeline, accepted, runLog } = options.shared ?? sharedRun(options.time);
   const readings = new Readings(secret, session.id, accepted);
   return {
     session,
@@ -290,6 +290,7 @@ function roleEnv(options: DriverOptions, secret: RoleSecret, caller: RoleEnv | u
         : ((caller?.backlog ?? options.backlog)?.of?.(session) ?? options.backlog),
     ),
     timeline,
+    runLog: caller?.runLog ?? runLog,
     past: new CausalPast(ledger),
     monitor: new SessionMonitor({
       session,

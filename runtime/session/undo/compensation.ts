@@ -141,7 +141,7 @@ export class Compensation {
     // Make the role's end durable first, so that nothing is undone for an end that a crash could
     // still take back.
     yield* journal.flush();
-    yield* stored(table.host.flushStorage());
+    yield* stored(table.host.whenDurable());
     if (fate.kind === "undo") {
       const end = yield* this.#undo(effect);
       if (end === "failed" && table.host.keepsJournals) return false;

@@ -49,7 +49,7 @@ export const survey = choreography("survey", {
   params: z.object({ filled: z.int() }),
   within: "7d",
 })
-  .rec("Next", /* @allow AURA1434 */ { atMost: 2000, checkpointEvery: 8 }, (loop) =>
+  .rec("Next", { atMost: 2000, checkpointEvery: 8 }, (loop) =>
     loop.choice("Fill | Ask | End", {
       by: "clerk",
       branches: {

@@ -71,4 +71,16 @@ export const upgradeSteps: readonly UpgradeStep[] = [
       },
     ],
   },
+  {
+    step: "Write `rerun: true` beside it to keep the behaviour of 0.5",
+    edits: [
+      "docs/guides/recipes/commit-reveal.ts",
+      "examples/12-payout/choreography.ts",
+      "examples/12-payout/frozen/payout.v1/src/choreography.ts",
+      "manual/docs-guides-accounts/pay.ts",
+      "manual/docs-guides-choreographies/seats.ts",
+      "manual/docs-guides-set-intersection/mutual.ts",
+      "manual/docs-internals-protocols-locking/rename.ts",
+    ].map((file) => ({ file, from: "device: type<", to: "rerun: true, device: type<" })),
+  },
 ];

@@ -10,34 +10,31 @@ export const tab = choreography("tab", {
   within: "1h",
 })
   .send("Open", { by: "bar", to: "guest", schema: z.int() })
-  .rec(
-    "Round",
-    /* @allow AURA1434 */ { atMost: "limit", checkpointEvery: 4, last: type<{ Sum: number }>() },
-    (loop) =>
-      loop.choice("Ask | Close", {
-        by: "bar",
-        branches: {
-          Ask: (b) =>
-            b
-              .send("Ask", { by: "bar", to: "guest" })
-              .send("Order", { by: "guest", to: "bar", schema: z.int() })
-              .local("Charge", { at: "bar", result: type<number>(), once: true })
-              .send("Sum", {
-                by: "bar",
-                to: "guest",
-                schema: z.int(),
-                payload: ({ last, Open, Order }) => (last.Sum ?? Open) + Order,
-              })
-              .again("Round"),
-          Close: (b) =>
-            b.send("Close", {
+  .rec("Round", { atMost: "limit", checkpointEvery: 4, last: type<{ Sum: number }>() }, (loop) =>
+    loop.choice("Ask | Close", {
+      by: "bar",
+      branches: {
+        Ask: (b) =>
+          b
+            .send("Ask", { by: "bar", to: "guest" })
+            .send("Order", { by: "guest", to: "bar", schema: z.int() })
+            .local("Charge", { at: "bar", result: type<number>(), once: true })
+            .send("Sum", {
               by: "bar",
               to: "guest",
               schema: z.int(),
-              payload: ({ last, Open }) => last.Sum ?? Open,
-            }),
-        },
-      }),
+              payload: ({ last, Open, Order }) => (last.Sum ?? Open) + Order,
+            })
+            .again("Round"),
+        Close: (b) =>
+          b.send("Close", {
+            by: "bar",
+            to: "guest",
+            schema: z.int(),
+            payload: ({ last, Open }) => last.Sum ?? Open,
+          }),
+      },
+    }),
   )
   .send("Tip", { by: "guest", to: "bar", schema: z.int() })
   .returns("Close");
@@ -48,7 +45,7 @@ export const rent = choreography("rent", {
   session: "rec Month { Charge . Invoice . Rest . { More . Month | End } }",
   within: "1h",
 })
-  .rec("Month", /* @allow AURA1434 */ { atMost: 200, checkpointEvery: 4 }, (loop) =>
+  .rec("Month", { atMost: 200, checkpointEvery: 4 }, (loop) =>
     loop
       .local("Charge", { at: "owner", result: type<number>() })
       .send("Invoice", { by: "owner", to: "tenant", schema: z.int(), commits: true })
@@ -69,7 +66,7 @@ export const poll = choreography("poll", {
   session: "rec Next { { Ask . Vote* . Next | End } }",
   within: "1h",
 })
-  .rec("Next", /* @allow AURA1434 */ { atMost: 50, checkpointEvery: 1 }, (loop) =>
+  .rec("Next", { atMost: 50, checkpointEvery: 1 }, (loop) =>
     loop.choice("Ask | End", {
       by: "chair",
       branches: {

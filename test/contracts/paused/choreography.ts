@@ -5,7 +5,6 @@ import { choreography, one, type } from "../../../dsl/index.ts";
 export const optional = choreography("optional", {
   roles: { shop: one, guest: one },
   within: "1m",
-  rerun: false,
   session: "Hold . Paid? . Stay . Done",
 })
   .local("Hold", { at: "shop", result: type<number>(), once: true })
@@ -17,7 +16,6 @@ export const optional = choreography("optional", {
 export const sleepy = choreography("sleepy", {
   roles: { shop: one, guest: one },
   within: "1m",
-  rerun: false,
   session: "Hold? . Nap . Stay . Done . Paid",
 })
   .broadcast("Hold", { by: "shop", schema: z.int(), once: true, onTimeout: "absent" })
@@ -30,7 +28,6 @@ export const sleepy = choreography("sleepy", {
 export const ahead = choreography("ahead", {
   roles: { shop: one, guest: one },
   within: "1m",
-  rerun: false,
   session: "Hold . Nap . Rest . Stay . Done . Paid",
 })
   .local("Hold", { at: "shop", result: type<number>(), once: true })
@@ -44,7 +41,6 @@ export const ahead = choreography("ahead", {
 export const beside = choreography("beside", {
   roles: { shop: one, guest: one },
   within: "1m",
-  rerun: false,
   session: "( Hold || Paid ) . Done",
 })
   .parallel("Hold || Paid", {
@@ -57,7 +53,6 @@ export const beside = choreography("beside", {
 export const reminded = choreography("reminded", {
   roles: { shop: one, guest: one },
   within: "1m",
-  rerun: false,
   session: "first ( Paid || Soon . Hold . Due ) . Done",
 })
   .parallel(

@@ -99,6 +99,7 @@ export const deposit = choreography("deposit", {
   roles: { shop: one, provider: one },
   session: "Bill . Paid . Fee",
   device: type<{ refund: (payment: string) => void }>(),
+  rerun: true,
   within: "40d",
 })
   .broadcast("Bill", { by: "shop", schema: z.string() })

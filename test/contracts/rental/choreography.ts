@@ -58,7 +58,6 @@ export const chat = choreography("chat", {
   session:
     "rec Chat { Prompt . first ( Stop || rec Answer { { Token . Answer | Done } } ) . Chat }",
   within: "1h",
-  rerun: false,
 })
   .rec("Chat", { until: "cancelled" }, (turn) =>
     turn

@@ -25,6 +25,7 @@ export const synod = choreography("synod", {
   session: "Prepare . Promise* . Propose . Accept* . Learn",
   params: type<{ readonly ballot: number; readonly value: string; readonly quorum: number }>(),
   device: type<{ readonly vote: { promised: number; ballot: number; value: string | null } }>(),
+  rerun: true,
   abort: GaveUp,
 })
   .broadcast("Prepare", {
@@ -81,6 +82,7 @@ export const ringElection = choreography("ring-election", {
   session: "rec Ring { Pass . { On . Ring | Leader } }",
   params: {},
   device: type<{ readonly number: number }>(),
+  rerun: true,
   abort: GaveUp,
 })
   .rec(
@@ -119,6 +121,7 @@ export const bully = choreography("bully", {
   session: "Elect . Alive*? . Lead . Follow",
   params: {},
   device: type<{ readonly strength: number }>(),
+  rerun: true,
   abort: GaveUp,
 })
   .broadcast("Elect", { by: "starter", event: Done, payload: done, within: 10 })
@@ -192,6 +195,7 @@ export const threePhaseCommit = choreography("three-phase-commit", {
   session: "CanCommit . Vote*? . { PreCommit . Ack*? . DoCommit? | Cancel } . Outcome",
   params: {},
   device: type<{ readonly canCommit: boolean }>(),
+  rerun: true,
   abort: GaveUp,
 })
   .broadcast("CanCommit", { by: "coordinator", event: Done, payload: done, within: 10 })
@@ -240,6 +244,7 @@ export const cooperativeCommit = choreography("cooperative-commit", {
   session: "Prepare . Vote*? . Decide? . Heard* . Outcome",
   params: {},
   device: type<{ readonly canCommit: boolean }>(),
+  rerun: true,
   abort: GaveUp,
 })
   .broadcast("Prepare", { by: "coordinator", event: Done, payload: done, within: 10 })

@@ -38,6 +38,7 @@ export const pairing = choreography("pairing", {
   device: type<{
     readonly isRight: (code: string, signal: AbortSignal) => boolean | Promise<boolean>;
   }>(),
+  rerun: true,
   abort: GaveUp,
 })
   .broadcast("Promise", {
@@ -114,6 +115,7 @@ export const keyRotation = choreography("key-rotation", {
   session: "Deliver . Install*? . Switch",
   params: {},
   device: type<{ readonly install: (key: Uint8Array) => boolean }>(),
+  rerun: true,
   abort: GaveUp,
 })
   .send("Deliver", {
@@ -147,6 +149,7 @@ export const remoteErase = choreography("remote-erase", {
   session: "Ask . Grace . Erase . Erased?",
   params: type<{ readonly device: string; readonly grace: number }>(),
   device: type<{ readonly erase: () => void }>(),
+  rerun: true,
   abort: GaveUp,
 })
   .broadcast("Ask", {
@@ -178,6 +181,7 @@ export const secretRelease = choreography("secret-release", {
     readonly share: Uint8Array;
     readonly allows: (reason: string, signal: AbortSignal) => boolean | Promise<boolean>;
   }>(),
+  rerun: true,
   abort: GaveUp,
 })
   .broadcast("Ask", {
@@ -214,6 +218,7 @@ export const backup = choreography("backup", {
     readonly store: (part: Uint8Array) => void;
     readonly load: (from: number) => Uint8Array;
   }>(),
+  rerun: true,
   abort: GaveUp,
 })
   .broadcast("Announce", {

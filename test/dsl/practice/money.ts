@@ -39,6 +39,7 @@ export const escrow = choreography("escrow", {
     readonly plead: () => string;
     readonly judge: (buyer: string, seller: string) => boolean;
   }>(),
+  rerun: true,
   abort: GaveUp,
 })
   .broadcast("Deposit", {
@@ -92,6 +93,7 @@ export const treasury = choreography("treasury", {
   session: "Propose . Approve* . Execute",
   params: type<{ readonly proposer: string; readonly cents: number; readonly approvals: number }>(),
   device: type<{ readonly approves: (cents: number) => boolean }>(),
+  rerun: true,
   abort: GaveUp,
 })
   .broadcast("Propose", {
@@ -124,6 +126,7 @@ export const sharedExpenses = choreography("shared-expenses", {
   session: "rec Round { Spend . Sum . { Next . Round | Settle } }",
   params: {},
   device: type<{ readonly receipt: { readonly what: string; readonly cents: number } }>(),
+  rerun: true,
   abort: GaveUp,
 })
   .rec("Round", { atMost: 20, last: type<{ readonly Sum: number }>() }, (round) =>
@@ -158,6 +161,7 @@ export const rideHailing = choreography("ride-hailing", {
   session: "Hail . Offer*? . { Pick . Arrive . Fare | Nobody }",
   params: type<{ readonly from: string }>(),
   device: type<{ readonly isIdle: boolean; readonly minutes: number }>(),
+  rerun: true,
   abort: GaveUp,
 })
   .broadcast("Hail", {
@@ -216,6 +220,7 @@ export const sealedAuction = choreography("sealed-auction", {
   session: "Seal{all p ∈ bidder} . Open*? . { Award | Unsold . abort } . Pay",
   params: {},
   device: type<{ readonly limit: number }>(),
+  rerun: true,
   abort: GaveUp,
 })
   .collect("Seal", {

@@ -20,6 +20,7 @@ export const meetingDate = choreography("meeting-date", {
   session: "Propose . Suit* . Day",
   params: type<{ readonly days: readonly string[] }>(),
   device: type<{ readonly isFree: (day: string) => boolean }>(),
+  rerun: true,
   abort: GaveUp,
 })
   .broadcast("Propose", {
@@ -58,6 +59,7 @@ export const debate = choreography("debate", {
     readonly wantsToSpeak: (signal: AbortSignal) => Promise<boolean> | boolean;
     readonly speak: () => string;
   }>(),
+  rerun: true,
   abort: GaveUp,
 })
   .rec("Floor", { atMost: 100 }, (turn) =>
@@ -107,6 +109,7 @@ export const secretBallot = choreography("secret-ballot", {
   session: "Part* . Sum* . Yes",
   params: {},
   device: type<{ readonly vote: boolean }>(),
+  rerun: true,
   abort: GaveUp,
 })
   .distribute("Part", {
@@ -168,6 +171,7 @@ export const onCall = choreography("on-call", {
   session: "rec Page { Alert . Answer? . { Taken | Next . Page | Nobody . abort } }",
   params: type<{ readonly alert: string }>(),
   device: type<{ readonly answers: (signal: AbortSignal) => boolean | Promise<boolean> }>(),
+  rerun: true,
   abort: GaveUp,
 })
   .rec("Page", { atMost: 20 }, (page) =>
@@ -221,6 +225,7 @@ export const relay = choreography("relay", {
   session: "rec Leg { Run . { On . Leg | Finish } }",
   params: {},
   device: type<{ readonly seconds: number }>(),
+  rerun: true,
   abort: GaveUp,
 })
   .rec("Leg", { atMost: 50, last: type<{ readonly Run: { readonly seconds: number } }>() }, (leg) =>

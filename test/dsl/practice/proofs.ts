@@ -113,6 +113,7 @@ export const identification = choreography("identification", {
   session: "rec Round { Commit . Challenge . Response . { More . Round | Convinced } }",
   params: type<{ readonly publicKey: Uint8Array; readonly rounds: number }>(),
   device: type<{ readonly secret: Uint8Array }>(),
+  rerun: true,
   abort: GaveUp,
 })
   .rec("Round", { atMost: "rounds" }, (round) =>

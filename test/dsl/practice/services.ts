@@ -16,6 +16,7 @@ export const instrument = choreography("instrument", {
     readonly commands: readonly string[];
     readonly run: (command: string) => string;
   }>(),
+  rerun: true,
   abort: GaveUp,
 })
   .send("Request", { by: "user", to: "agent", event: Done, payload: done, within: 10 })
@@ -87,6 +88,7 @@ export const stream = choreography("stream", {
   session: "rec Stream { Credit . rec Batch { { Item . Batch | Spent . Stream | End } } }",
   params: type<{ readonly room: number }>(),
   device: type<{ readonly items: readonly string[] }>(),
+  rerun: true,
   abort: GaveUp,
 })
   .rec(
@@ -151,6 +153,7 @@ export const scatterGather = choreography("scatter-gather", {
   session: "Ask . Offer* . Best",
   params: type<{ readonly answers: number }>(),
   device: type<{ readonly offer: number }>(),
+  rerun: true,
   abort: GaveUp,
 })
   .send("Ask", {
@@ -185,6 +188,7 @@ export const saga = choreography("saga", {
     } . IsBooked`,
   params: type<{ readonly to: string }>(),
   device: type<{ readonly free: number }>(),
+  rerun: true,
   abort: GaveUp,
 })
   .broadcast("Travel", {

@@ -13,6 +13,7 @@ export const subscription = choreography("subscription", {
     } . Months`,
   params: type<{ readonly price: number }>(),
   device: type<{ readonly balance: number; readonly months: number }>(),
+  rerun: true,
   abort: GaveUp,
 })
   .broadcast("Subscribe", {
@@ -84,6 +85,7 @@ export const delivery = choreography("delivery", {
   session: "Lock . Word . Collect . { Receipt . Proof | Return . Back }",
   params: {},
   device: type<{ readonly isHome: boolean }>(),
+  rerun: true,
   abort: GaveUp,
 })
   .broadcast("Lock", {

@@ -13,6 +13,7 @@ export const upload = choreography("upload", {
     readonly part: (number: number) => Uint8Array;
     readonly store: (number: number, part: Uint8Array) => boolean | Promise<boolean>;
   }>(),
+  rerun: true,
   abort: GaveUp,
 })
   .rec("Part", { atMost: 50, last: type<{ Next: number }>() }, (part) =>
@@ -64,6 +65,7 @@ export const feed = choreography("feed", {
   session: "Subscribe*? . rec Feed { { Post . Feed | End } }",
   params: {},
   device: type<{ readonly posts: readonly string[]; readonly isCurious: boolean }>(),
+  rerun: true,
   abort: GaveUp,
 })
   .collect("Subscribe", {
@@ -109,6 +111,7 @@ export const deviceLogin = choreography("device-login", {
   session: "Start . Code . rec Poll { Ask . Allow? . { Pending . Poll | Token | Denied . abort } }",
   params: type<{ readonly interval: number }>(),
   device: type<{ readonly allows: (signal: AbortSignal) => boolean | Promise<boolean> }>(),
+  rerun: true,
   abort: GaveUp,
 })
   .send("Start", { by: "television", to: "server", event: Done, payload: done, within: 10 })
@@ -168,6 +171,7 @@ export const mailbox = choreography("mailbox", {
     } | Refuse }`,
   params: {},
   device: type<{ readonly password: string; readonly box: string[]; readonly wanted: number }>(),
+  rerun: true,
   abort: GaveUp,
 })
   .send("User", {

@@ -147,7 +147,7 @@ class ContractWriter {
   #choreography(name: string, roles: readonly string[], body: Part, result: string): string {
     const kinds = roles.map((role) => `${role}: ${role === FAMILY ? "many" : "one"}`).join(", ");
     const params = this.#calendar ? ", params: z.object({ first: z.date() })" : "";
-    const head = `roles: { ${kinds} }${params}, session: "${body.notation}", device: type<object>(), within: ${SECONDS.within}${this.#reruns ? "" : ", rerun: false"}`;
+    const head = `roles: { ${kinds} }${params}, session: "${body.notation}", device: type<object>(), within: ${SECONDS.within}, rerun: ${this.#reruns}`;
     return `export const ${name} = choreography("${name}", { ${head} })${body.code}.returns("${result}");`;
   }
 

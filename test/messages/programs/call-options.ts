@@ -2,10 +2,10 @@
 import { choreography, everyone, many, one, type } from "../../../dsl/index.ts";
 import { integer } from "../../../runtime/schema.ts";
 
-const job = choreography("job", { roles: { x: one, y: one }, session: "Hi", device: type<{ n: number }>(), within: 5 })
+const job = choreography("job", { roles: { x: one, y: one }, session: "Hi", device: type<{ n: number }>(), rerun: true, within: 5 })
   .broadcast("Hi", { by: "y", schema: integer(), payload: ({ device }) => device.n })
   .returns("Hi");
-const head = { roles: { a: one, b: one, v: many }, device: type<{ n: number }>() } as const;
+const head = { roles: { a: one, b: one, v: many }, device: type<{ n: number }>(), rerun: true } as const;
 const call = { choreography: job, roles: { x: "a", y: "v" }, params: () => ({}) } as const;
 const each = { ...call, each: "v", atLeast: 2, within: 9 } as const;
 const pair = { ...call, roles: { x: "a", y: "b" } } as const;

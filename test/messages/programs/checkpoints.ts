@@ -25,4 +25,5 @@ choreography("locked", { ...head, session: "Take . rec X { A } . Give" })
   .rec("X", { atMost: 9, checkpointEvery: 2 }, (b) => b.send("A", send)); // mistake
 
 const carrying = { atMost: 9, checkpointEvery: 2, last: type<{ A: URL }>() } as const;
-once.rec("X", carrying, (b) => b.local("A", { at: "a", action: () => new URL("a:") })); // mistake
+const rerunning = choreography("rerunning", { ...head, session: "rec X { A }", rerun: true });
+rerunning.rec("X", carrying, (b) => b.local("A", { at: "a", action: () => new URL("a:") })); // mistake

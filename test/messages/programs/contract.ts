@@ -25,3 +25,6 @@ choreography("slow", { roles, session: "Say", within: "soon" }); // mistake
 choreography("misspelt", { roles, session: "Say", witin: "10s" }); // mistake
 choreography("replayed", { roles, session: "Say", rerun: "never" }); // mistake
 timed.send("Say", { by: "a", to: "b", rerun: false }); // mistake
+choreography("unstated", { roles, session: "Say", device: type<{ n: number }>() }); // mistake
+const computing = choreography("computing", { roles, session: "Make" });
+computing.local("Make", { at: "a", result: type<() => string>() }); // mistake

@@ -92,12 +92,12 @@ choreography("agreed", { ...head, session: "Count . Audit" })
   .returns("nothing");
 
 // What is called needs something on each device that is not declared here.
-const keyed = { ...head, device: type<{ readonly key: string; readonly name?: string }>() };
+const keyed = { ...head, device: type<{ readonly key: string; readonly name?: string }>(), rerun: true };
 const proof = choreography("proof", { ...keyed, session: "Prove" })
   .local("Prove", { at: "bank", action: ({ device }) => device.key })
   .returns("nothing");
 const prove = { choreography: proof, roles: play, params: topics } as const;
 choreography("proven", { ...keyed, session: "Sub" }).call("Sub", prove).returns("nothing");
 choreography("unproven", { ...head, session: "Sub" }).call("Sub", prove); // mistake
-choreography("misproven", { ...head, device: type<{ key: number }>(), session: "Sub" })
+choreography("misproven", { ...head, device: type<{ key: number }>(), rerun: true, session: "Sub" })
   .acquire("Sub", { ...prove, lock: "proof" }); // mistake

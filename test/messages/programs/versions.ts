@@ -13,8 +13,8 @@ const needy = choreography("v", { ...head, params: z.object({ n: z.int() }) }).s
 const wider = choreography("v", { ...head, roles: { a: one, b: one, c: one } }).send("Say", say).returns("nothing");
 const telling = choreography("v", head).send("Say", say).returns("Say");
 const counting = choreography("v", head).send("Say", { ...open, schema: z.int() }).returns("nothing");
-const keyed = choreography("v", { ...head, device: type<{ key: string }>() }).send("Say", say).returns("nothing");
-const numbered = choreography("v", { ...head, device: type<{ key: number }>() }).send("Say", say).returns("nothing");
+const keyed = choreography("v", { ...head, device: type<{ key: string }>(), rerun: true }).send("Say", say).returns("nothing");
+const numbered = choreography("v", { ...head, device: type<{ key: number }>(), rerun: true }).send("Say", say).returns("nothing");
 const longer = choreography("v", { ...head, session: "Pick . Say" }).local("Pick", { at: "a", result: type<string>() }).send("Say", open).returns("nothing");
 declare function generated<G>(choreography: G): ProtocolOf<G>;
 interface Counting extends ProtocolOf<typeof counting> {}

@@ -17,6 +17,7 @@ export const haggle = choreography("haggle", {
       } . Reply{clerk → agent}(Offered)?`,
   params: type<TripParams>(),
   device: type<TripDevice>(),
+  rerun: true,
   abort: AbortTrip,
 })
   .broadcast("Ask", {

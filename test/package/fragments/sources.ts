@@ -20,7 +20,7 @@ export function commitReveal<T extends object>(schema: z.ZodType<T>, { within = 
   function matches(value: T, commitment: string | undefined): boolean {
     return digestOf(value) === commitment && (check?.(value) ?? true);
   }
-  return choreography("commit-reveal", { roles: { m: many }, session: "Commit* . Reveal*", device: type<{ value: T }>() })
+  return choreography("commit-reveal", { roles: { m: many }, session: "Commit* . Reveal*", device: type<{ value: T }>(), rerun: true })
     .collect("Commit", { ...step, event: Note, payload: ({ device }) => digestOf(schema.parse(device.value)), within })
     .collect("Reveal", {
       ...step,
@@ -34,7 +34,7 @@ export function commitReveal<T extends object>(schema: z.ZodType<T>, { within = 
 
 export const best = <T extends object>(schema: z.ZodType<T>, score: (value: T) => number) => {
   const round = commitReveal(schema, { within: 7 });
-  return choreography("best", { roles: { v: many }, session: "Round . Best", device: type<{ value: T }>() })
+  return choreography("best", { roles: { v: many }, session: "Round . Best", device: type<{ value: T }>(), rerun: true })
     .call("Round", { choreography: round, roles: { m: "v" }, params: () => ({}) })
     .local("Best", { at: everyone, action: ({ Round }) => Math.max(...Round.map(({ payload }) => score(payload as T))) })
     .returns("Best");
@@ -93,7 +93,7 @@ const caller = `${header}
 import { bids, votes } from "./instances.js";
 import * as fragments from "./lib/fragments.js";
 
-export const all = choreography("all", { roles: { v: many }, session: "Bids . Votes . Names . Sum", device: type<{ value: { n: number; yes: boolean; name: string } }>() })
+export const all = choreography("all", { roles: { v: many }, session: "Bids . Votes . Names . Sum", device: type<{ value: { n: number; yes: boolean; name: string } }>(), rerun: true })
   .call("Bids", { choreography: bids, roles: { m: "v" }, params: () => ({}) })
   .call("Votes", { choreography: votes, roles: { m: "v" }, params: () => ({}) })
   .call("Names", { choreography: fragments.commitReveal(z.object({ name: z.string() })), roles: { m: "v" }, params: () => ({}) })

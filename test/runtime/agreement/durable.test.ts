@@ -42,7 +42,7 @@ const faults = [crash("a")];
 const first = { text: "plan 1" };
 
 describe("an action that answers differently after a restart", () => {
-  it("does not change the approved plan, and is called again with the same key", async () => {
+  it("does not change the approved plan, and is not called again", async () => {
     const { keys, action } = changing();
     const isApproved = ({ text }: Text, { Ask }: { Ask: Text }) =>
       text === Ask.text ? accepted : rejected("Changed", "another plan");
@@ -52,7 +52,7 @@ describe("an action that answers differently after a restart", () => {
       { faults },
     );
     expect([results, broken]).toEqual([{ a: first, b: first }, []]);
-    expect(keys).toEqual([keys[0], keys[0]]);
+    expect(keys).toHaveLength(1);
   });
 
   it.each([
@@ -74,7 +74,7 @@ describe("an action that answers differently after a restart", () => {
       kind === "local" ? [] : [having(hear("Plan", "a"), isSealed ? { sealed: true } : {})];
     const { results } = await play({ a, b: [...heard, hear("Order", "a")] }, { faults });
     expect(results).toEqual({ a: first, b: first });
-    expect(keys).toHaveLength(once ? 1 : 2);
+    expect(keys).toHaveLength(1);
   });
 
   it("is reported if it cannot be journalled", async () => {

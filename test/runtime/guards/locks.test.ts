@@ -6,7 +6,7 @@ import type { VotingDevice } from "../../../protocols/index.ts";
 import { found } from "../stage.ts";
 import { abv, all, play, said } from "./play.ts";
 
-const head = { ...abv, device: type<VotingDevice>() } as const;
+const head = { ...abv, device: type<VotingDevice>(), rerun: true } as const;
 const participants = { v: ["a", "b", "x"] };
 const roles = { holder: "a", voter: "v" } as const;
 const terms = { operation: "door", lease: 50, quorum: 3, tries: 2 };

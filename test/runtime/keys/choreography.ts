@@ -129,6 +129,7 @@ export const keyless = choreography("keyless", {
   roles: { holder: one },
   session: "Go",
   device: type<{ key: unknown }>(),
+  rerun: true,
   within: "1d",
 })
   .broadcast("Go", { by: "holder" })

@@ -6,7 +6,7 @@ import { accepted } from "../../../dsl/model/action.ts";
 import { event } from "../../../dsl/model/event.ts";
 import * as replay from "../../../runtime/session/journal/replay.ts";
 import { having } from "../agreement/play.ts";
-import { compute, say } from "../scripts.ts";
+import { compute, say, withRerun } from "../scripts.ts";
 import { hosts, never, pair, waits } from "./hosts.ts";
 import type { Opener } from "./hosts.ts";
 
@@ -23,7 +23,10 @@ describe.each(Object.entries(hosts))("on %s", (_, open: Opener) => {
   async function restarted(make: (isLater: () => boolean) => ReturnType<typeof pair>, params = {}) {
     let isLater = false;
     const world = await open(
-      make(() => isLater),
+      withRerun(
+        make(() => isLater),
+        true,
+      ),
       params,
     );
     await world.pass(5);

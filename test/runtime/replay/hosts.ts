@@ -48,8 +48,12 @@ function reports() {
   const orphans: Orphan[] = [];
   const ended = (side: Side) => (end: unknown) => void (results[side] = end);
   const onOrphan = (orphan: Orphan) => void (orphan.resumes || orphans.push(orphan));
-  const follow = (side: Side, { result }: { result: Promise<unknown> }) =>
-    void result.then(ended(side), ended(side));
+  const latest: Partial<Record<Side, object>> = {};
+  const follow = (side: Side, run: { result: Promise<unknown> }) => {
+    const end = (outcome: unknown) => latest[side] === run && ended(side)(outcome);
+    latest[side] = run;
+    void run.result.then(end, end);
+  };
   return { results, orphans, ended, onOrphan, follow };
 }
 

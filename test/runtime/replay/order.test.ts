@@ -8,7 +8,7 @@ import { fleet } from "../../../runtime/simulator/testing.ts";
 import { officeOf } from "../../hosts/server/workflows/office.ts";
 import { having } from "../agreement/play.ts";
 import { deferred } from "../endings/shop.ts";
-import { compute, say, sleep } from "../scripts.ts";
+import { compute, say, sleep, withRerun } from "../scripts.ts";
 import { pair, waits } from "./hosts.ts";
 
 const optional = { within: 600, onTimeout: "absent" } as const;
@@ -31,7 +31,11 @@ describe("a client that cancels at a last optional message, while its server is 
   async function outcomeOf(protocol: ReturnType<typeof pair>): Promise<unknown> {
     const devices = fleet("a", "b");
     const participants = { a: "a", b: "b" };
-    const { runs } = await devices.start(protocol, { participants, server: "b", actionTimeout: 0 });
+    const { runs } = await devices.start(withRerun(protocol, true), {
+      participants,
+      server: "b",
+      actionTimeout: 0,
+    });
     await devices.skip(10);
     await devices.stop("b");
     runs.a?.cancel();

@@ -18,7 +18,7 @@ async function restarted(replayed: readonly (() => unknown)[], away = 0) {
   const world = shopWorld(
     protocolOf({
       customer: scriptOf("customer", waits("Done", "shop", { within: 100 })),
-      shop: scriptOf("shop", ...steps, done),
+      shop: { ...scriptOf("shop", ...steps, done), rerun: true },
     }),
   );
   const run = world.order();
@@ -73,7 +73,7 @@ it.each([
   const logged =
     <T>(name: string, answer: T) =>
     () => (calls.push(name), answer);
-  const headOf = (name: string) => (name === quiet ? ({ rerun: false } as const) : {});
+  const headOf = (name: string) => ({ rerun: name !== quiet });
   const script = { ...scriptOf("shop", compute("Inner", logged("Inner", 1))), ...headOf("callee") };
   const shop = scriptOf(
     "shop",

@@ -46,7 +46,10 @@ const draw = ({ entropy }: ActionContext<unknown, unknown>) => {
 };
 
 const scripts = {
-  dealer: scriptOf("dealer", say("Deal", draw), hear("Answer", "player"), say("Close", draw)),
+  dealer: {
+    ...scriptOf("dealer", say("Deal", draw), hear("Answer", "player"), say("Close", draw)),
+    rerun: true,
+  },
   player: scriptOf("player", hear("Deal", "dealer"), say("Answer", "yes"), hear("Close", "dealer")),
 };
 const dealing = protocolOf(scripts);

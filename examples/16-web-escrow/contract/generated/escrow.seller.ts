@@ -14,7 +14,6 @@ export const seller = {
   role: "seller",
   digest: "3c762b004c17874f551a40038b32ab5c922913f5bc21b59a11755cd6fab1269f",
   format: 2,
-  rerun: false,
   abort: stepEvents.abort,
   steps: [
     // Offer: send to everyone.

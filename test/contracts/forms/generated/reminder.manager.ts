@@ -13,6 +13,7 @@ export const manager = {
   role: "manager",
   digest: "ab8f16a3b62b02f6870b0620182b87d4db4706381e8908d1f6d3b8f7af3af806",
   format: 2,
+  rerun: true,
   abort: stepEvents.abort,
   steps: [
     // Remind: wait for system.

@@ -14,6 +14,7 @@ export const system = {
   role: "system",
   digest: "ab8f16a3b62b02f6870b0620182b87d4db4706381e8908d1f6d3b8f7af3af806",
   format: 2,
+  rerun: true,
   abort: stepEvents.abort,
   steps: [
     // Log: compute locally.

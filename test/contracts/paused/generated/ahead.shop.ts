@@ -14,7 +14,6 @@ export const shop = {
   role: "shop",
   digest: "b2cbe05be207523ac887cfbde11c0be498de955022b170905026b295b91c8e2b",
   format: 2,
-  rerun: false,
   abort: stepEvents.abort,
   steps: [
     // Hold: compute locally.

@@ -14,7 +14,6 @@ export const guest = {
   role: "guest",
   digest: "b909b4514c8204c717f8698cb5be22c6edf5e177c2c81df6995a980cc0aac78b",
   format: 2,
-  rerun: false,
   abort: stepEvents.abort,
   steps: [
     // Hold || Paid: run the blocks in parallel.

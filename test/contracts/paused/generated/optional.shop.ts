@@ -14,7 +14,6 @@ export const shop = {
   role: "shop",
   digest: "b5dfa1417a5ff2f74e59762ae417f33c4b181ae6c3d434f50fa26c318a2a2646",
   format: 2,
-  rerun: false,
   abort: stepEvents.abort,
   steps: [
     // Hold: compute locally.

@@ -14,7 +14,6 @@ export const guest = {
   role: "guest",
   digest: "da76489463a51530260ebabe838f0521be03188e8df681494f8367e1f4b3279d",
   format: 2,
-  rerun: false,
   abort: stepEvents.abort,
   steps: [
     // Paid || Soon: race the blocks, until shop records which one ended first.

@@ -14,7 +14,6 @@ export const guest = {
   role: "guest",
   digest: "2e5f27bddcab98b20f34e70a9b2571ba1562a1fe77ab14790f272c8e29c53d51",
   format: 2,
-  rerun: false,
   abort: stepEvents.abort,
   steps: [
     // Hold: wait for shop, or continue without the value.

@@ -14,6 +14,7 @@ export const provider = {
   role: "provider",
   digest: "ae0470a5f389b558d4d031fa7c452752aadb151685837e516d9232407f5bc183",
   format: 2,
+  rerun: true,
   abort: stepEvents.abort,
   steps: [
     // Bill: wait for shop.

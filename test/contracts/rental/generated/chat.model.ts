@@ -14,7 +14,6 @@ export const model = {
   role: "model",
   digest: "beb34ed9518fd2f8a6c0a1777ec6b9a84b68c0e4a5dcb702eebfe881204d3213",
   format: 2,
-  rerun: false,
   abort: stepEvents.abort,
   steps: [
     // Chat: loop until cancelled.

@@ -20,6 +20,7 @@ export const greet = choreography("greet", {
   session: "Hello",
   params: z.object({ name: z.string() }),
   device: type<{ readonly greeting: string }>(),
+  rerun: true,
   within: "10s",
 })
   .broadcast("Hello", {

@@ -24,6 +24,7 @@ export const greet = choreography("greet", {
   session: "Log . Hello",
   params: z.object({ name: z.string(), mark: z.string().default("!") }),
   device: type<{ readonly greeting: string; readonly log: (name: string) => boolean }>(),
+  rerun: true,
   within: "10s",
 })
   .local("Log", { at: "host", action: ({ device, params }) => device.log(params.name) })

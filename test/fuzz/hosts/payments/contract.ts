@@ -65,7 +65,6 @@ export const deal = choreography("deal", {
   session: "Order . ${parts.map(([session]) => session).join(" . ")} . Ready . Confirm . Payout . Grace . Close",
   params: z.object({ due: z.date() }),
   within: "30d",
-  rerun: false,
 })
   .broadcast("Order", { by: "guest" })
   ${parts.map(([, code]) => code).join("\n  ")}

@@ -7,6 +7,7 @@ export const order = choreography("order", {
   session: "Plan . Ask . Approve . Pay . Order . Total",
   params: orderParams,
   device: type<{ readonly call: (service: string, key: string) => number }>(),
+  rerun: true,
   abort: AbortOrder,
 })
   .local("Plan", {

@@ -13,6 +13,7 @@ export const holder = {
   role: "holder",
   digest: "30f656b84345a54ef2b781e148d0afa26397a09bfb0a00820f600e2320f176e8",
   format: 2,
+  rerun: true,
   abort: stepEvents.abort,
   steps: [
     // Go: send to everyone.

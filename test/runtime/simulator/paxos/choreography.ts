@@ -8,6 +8,7 @@ export const synod = choreography("synod", {
   roles: { learner: one, node: many },
   session: "rec Round { Promise* . Propose? . Accepted*? . { Chosen | Retry . Round } }",
   device: type<{ vote: { ballot: number; value: string } }>(),
+  rerun: true,
 })
   .rec("Round", { atMost: 5 }, (round) =>
     round

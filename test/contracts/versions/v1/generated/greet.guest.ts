@@ -15,6 +15,7 @@ export const guest = {
   digest: "5a13d606204da7d31c72da89e2281b84ef100f1b583b3009d6da124fb8ace146",
   format: 2,
   params: z.object({ name: z.string() }),
+  rerun: true,
   abort: stepEvents.abort,
   steps: [
     // Hello: wait for host.

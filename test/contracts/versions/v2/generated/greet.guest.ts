@@ -15,6 +15,7 @@ export const guest = {
   digest: "ebb5f90370d73cc8ada3e6446879b41d48d1c246087f5a7c5bcaac0ae3130436",
   format: 2,
   params: z.object({ name: z.string(), mark: z.string().default("!") }),
+  rerun: true,
   abort: stepEvents.abort,
   steps: [
     // Hello: wait for host.

@@ -15,6 +15,7 @@ export const buyer = {
   legacyDigest: "1a112443ad5ddb8822d443ecdfec2657517dae0682fc7110d395f354de0b88bf",
   format: 2,
   params: orderParams,
+  rerun: true,
   abort: AbortOrder,
   steps: [
     // Plan: compute locally.

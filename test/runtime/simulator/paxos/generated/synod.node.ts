@@ -14,6 +14,7 @@ export const node = {
   role: "node",
   digest: "94586bc3ed634b3cc1ba405851fa93aff3d28704c934a0e74cbedfc1e2735981",
   format: 2,
+  rerun: true,
   abort: stepEvents.abort,
   steps: [
     // Round: loop, for at most 5 iterations.

@@ -1,0 +1,25 @@
+/** Classifies the calls of a role's functions by the care that they need. */
+import type { Instruction } from "../../interpreter/instruction.ts";
+import type { RoleEnv } from "../role/role-env.ts";
+import { isEmptyPayload, isForEmptyMessage } from "./empty-message.ts";
+
+type Compute = Extract<Instruction, { readonly kind: "Compute" }>;
+
+/**
+ * - `action`: a role's own action, which may reach another system. It starts only when all that it
+ *   can read is stored, and a host that closes waits for its answer.
+ * - `once`: such an action, which is also undone or reported if no result accounts for it.
+ * - `repeatable`: a computation of every role, a call's params or inputs, the payload of an empty
+ *   message, or a function of a built-in protocol.
+ */
+export type CallKind = "once" | "action" | "repeatable";
+
+export function kindOf({ rules }: RoleEnv, step: Compute): CallKind {
+  const { once, purpose, isAgreed, label, writes, action } = step;
+  if (once === true) return "once";
+  const isOwn =
+    writes === undefined
+      ? (purpose === "value" || purpose === "branch") && isAgreed !== true
+      : isForEmptyMessage(action) || !isEmptyPayload(label, writes.event, action);
+  return isOwn && rules.guardsActions ? "action" : "repeatable";
+}
