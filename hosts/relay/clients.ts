@@ -23,9 +23,16 @@ import type { Inbox } from "./inboxes.ts";
 
 interface ClientsOptions extends RelayContext, Services {
   readonly watch: DatabaseWatch;
+  readonly audience: Audience;
   readonly maxConnections: number;
   readonly onError: (error: unknown) => void;
 }
+
+/**
+ * `programs` refuses web pages. A relay whose token is no secret needs that, since any site can open
+ * a WebSocket to its visitor's loopback address.
+ */
+export type Audience = "everyone" | "programs";
 
 const SOCKETS = { noServer: true, maxPayload: MAX_WIRE_BYTES, closeTimeout: 2000 };
 
@@ -52,7 +59,7 @@ export class Clients {
    * *inbox*: a channel to which clients without a token may append.
    */
   async upgrade(request: IncomingMessage, head: Buffer): Promise<void> {
-    const { database, metrics, report, watch, maxConnections } = this.#options;
+    const { database, metrics, report, watch, audience, maxConnections } = this.#options;
     const { socket: stream, url = "" } = request;
     const refuse = (status: number): void => {
       metrics.refused.inc({ status });
@@ -61,6 +68,7 @@ export class Clients {
       );
     };
     stream.on("error", ignore);
+    if (audience === "programs" && request.headers.origin !== undefined) return refuse(403);
     // Check for a restore before authenticating, since a database that has just been restored may
     // still accept a revoked token.
     if (!(await watch.checkForRestore())) return refuse(503);

@@ -11,6 +11,7 @@ import { wallClock } from "../../runtime/time/wall-clock.ts";
 import { DEADLINE_MS } from "../database/connection.ts";
 import { requirePositive } from "../wire/limit.ts";
 import { Clients } from "./clients.ts";
+import type { Audience } from "./clients.ts";
 import { CredentialJournal } from "./credential-journal.ts";
 import { credentialsIn } from "./credentials.ts";
 import type { RelayCredentials } from "./credentials.ts";
@@ -56,20 +57,14 @@ export function startRelay(options: RelayServerOptions = {}): Promise<RelayServe
   return startRelayFor("everyone", options);
 }
 
-/**
- * @param audience `programs` refuses web pages. A relay whose token is no secret needs that, since
- * any site can open a WebSocket to its visitor's loopback address
- */
+/** Like `startRelay`, but can refuse web pages. */
 export async function startRelayFor(
-  audience: "everyone" | "programs",
+  audience: Audience,
   options: RelayServerOptions,
 ): Promise<RelayServer> {
   refuseUnknown(options);
-  const {
-    folder = ".aura/relay",
-    maxConnections = 256,
-    time = wallClock({ epochMs: 1000 }),
-  } = options;
+  const { folder = ".aura/relay", maxConnections = 256 } = options;
+  const { time = wallClock({ epochMs: 1000 }) } = options;
   const onError = reporterOf(options);
   const retention = retentionOf(options, time);
   requirePositive("maxConnections", maxConnections);
@@ -95,7 +90,8 @@ export async function startRelayFor(
       onRestore: () => clients.reconnectAll(),
       report: context.report,
     });
-    const clients = new Clients({ ...context, logs, topics, watch, maxConnections, onError });
+    const admission = { audience, maxConnections };
+    const clients = new Clients({ ...context, ...admission, logs, topics, watch, onError });
     await watch.start();
     const databaseAnswers = databaseProbe(context, clock);
     const isHealthy = async (): Promise<boolean> =>
@@ -105,10 +101,7 @@ export async function startRelayFor(
       (request, response) =>
         void respond(request, response, context.metrics, isHealthy).catch(onError),
     );
-    http.on("upgrade", (request, stream, head) => {
-      if (audience === "programs" && request.headers.origin !== undefined) stream.destroy();
-      else clients.upgrade(request, head).catch(onError);
-    });
+    http.on("upgrade", (request, _, head) => void clients.upgrade(request, head).catch(onError));
     const origin = await listen(http, options);
     http.on("error", onError);
     const stopMaintenance = maintain(context, clients, watch, topics.heartbeats, retention);

@@ -131,7 +131,7 @@ export function serve<
   Invited extends boolean | undefined = undefined,
   Unchecked = boolean,
   Needed =
-    | AccessNeeds<ClientRoles<Who, Role>, Invited, Unchecked>
+    | AccessNeeds<[Http] extends [undefined] ? never : ClientRoles<Who, Role>, Invited, Unchecked>
     | RequiredIn<
         RoleSettings<Params, Who, Inputs, Result, unknown, OfRoles<Actions, Role>, unknown> &
           MaybeClients<Who, unknown, Http>

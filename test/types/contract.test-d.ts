@@ -155,7 +155,7 @@ serve(payment, { ...served, role: "bank", actions: paying });
 serve(payment, {
   server,
   role: "bank",
-  authenticate: ({ credential }) => ({ name: credential ?? "" }),
+  authenticate: ({ credential }) => ({ id: 1, name: credential ?? "" }),
   actions: async ({ user }) => ({ bank: { ...bank.Pay, Paid: () => ({ receipt: user.name }) } }),
 });
 expectError(serve(payment, { ...served, role: "bank" }));

@@ -34,7 +34,7 @@ expectError(connect(checkout, { ...client, folder: true }));
 serve(checkout, {
   server,
   role: "shop",
-  authenticate: async ({ credential }) => credential !== undefined && { name: credential },
+  authenticate: async ({ credential }) => credential !== undefined && { id: 1, name: credential },
   inputs: ({ user, params }) => ({ cents: user.name.length + params.item.length }),
   store: false,
   save: ({ order }, { user }) => expectType<string[]>([order, user.name]),

@@ -26,14 +26,24 @@ type IfSeveral<Names, Then, All = Names> = Names extends unknown
     : Then
   : never;
 
-/** Refuses the option `Name` if it gives `User` a member that is neither a user nor a refusal. */
-export type UserCheck<User, Name extends string> = [NonUsers<User>] extends [never]
-  ? unknown
-  : {
-      readonly [
-        Option in Name
-      ]?: "a user needs an id: use a string, a number or { ...user, id }, and false to refuse a login";
-    };
+/**
+ * Refuses the option `Name` if it gives `User` a member that is neither a user nor a refusal. It is a
+ * lookup, so that it requires nothing if `User` is a type parameter.
+ */
+export type UserCheck<User, Name extends string> = UserDemands<Name>[[NonUsers<User>] extends [
+  never,
+]
+  ? string
+  : "invalid"];
+
+interface UserDemands<Name extends string> {
+  readonly [valid: string]: unknown;
+  readonly invalid: {
+    readonly [
+      Option in Name
+    ]?: "a user needs an id: use a string, a number or { ...user, id }, and false to refuse a login";
+  };
+}
 
 type NonUsers<User> = unknown extends User
   ? never

@@ -1,10 +1,14 @@
 /** The rule that params which another party chooses need a schema, since `type<T>()` checks nothing. */
+import type { Protocol } from "../../../dsl/application/protocol.ts";
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
+import type { Participants } from "../../../dsl/model/role.ts";
 import { parseParams } from "../../origin/params.ts";
 import { isPlainObject } from "../../value/plain.ts";
-import type { AnyProtocol } from "../parties/requirements.ts";
 
-type ParamsOf = Pick<AnyProtocol, "digest" | "params" | "uncheckedParams">;
+type ParamsOf = Pick<
+  Protocol<unknown, Participants, unknown, unknown>,
+  "digest" | "params" | "uncheckedParams"
+>;
 
 /**
  * Returns true if a new session of `version`, which is `current` or an earlier version of it, would

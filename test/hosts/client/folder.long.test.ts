@@ -217,7 +217,9 @@ describe("a client that stops", () => {
   it.each([true, false])(
     "with every event finishes without the server; reachable: %s",
     async (isReachable) => {
-      const { first, charge, pass, network, buy, folder } = await ordered();
+      const { first, charge, pass, network, buy, folder } = await ordered({
+        reauthenticate: false,
+      });
       const copies = copiesBeforeRemoval(folder);
       charge.resolve(PAID);
       await pass();

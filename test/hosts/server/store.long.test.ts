@@ -63,7 +63,7 @@ describe.each(STORES)("a session on %s", (name, it) => {
     const { cluster, order, think, calls, save } = await quoted(name);
     const { publicKey } = cluster.first.service;
     await cluster.first.close();
-    const { service } = await cluster.start({ authenticate: () => false });
+    const { service } = await cluster.start({ reauthenticate: false, authenticate: () => false });
     think.resolve(TEA);
     await cluster.pass(2);
     expect([order.value, calls(), service.publicKey]).toEqual([PAID, [1, 1, 1], publicKey]);
@@ -278,7 +278,10 @@ describe.each(STORES)("a failing database on %s", (name, it) => {
 
   it("admits no client, however often it greets, before its session is stored", async () => {
     const authenticate = () => ((cluster.first.machine.database = "down"), true);
-    const cluster = await Cluster.of(name, sale().protocol, { authenticate });
+    const cluster = await Cluster.of(name, sale().protocol, {
+      authenticate,
+      reauthenticate: false,
+    });
     const roster = watched(cluster.connect().run.roster());
     await cluster.pass();
     cluster.network.drop();
@@ -741,7 +744,6 @@ describe.each([["memory", STORES[0][1]] as const, ...STORES])("limits in %s", (n
       { sub: "ann", iat: 1 },
       { sub: "ann", iat: 2 },
     ],
-    [{ name: "ann" }, { name: "ann" }],
   ])("take %j and %j for one user", async (...users) => {
     const options = { limits: { sessionsPerUser: 1 }, authenticate: () => users.pop() };
     const cluster = await Cluster.of(name, sale().protocol, options);

@@ -27,6 +27,8 @@ function agency(hasStore: boolean, slow = FLIGHT) {
     role: "agency",
     authenticate: () => "ann",
     mayPlay: () => true,
+    // Some clients resume offline.
+    reauthenticate: false,
     time,
     inputs: { book: booking(slow), cancel: () => undefined },
     onError: () => undefined,
