@@ -23,14 +23,8 @@
  *   timers, so that the work runs in the order in which it was due.
  */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
-import type { ActionRun } from "../../../dsl/errors/errors.ts";
 import { present } from "../../../dsl/support/defined-fields.ts";
-import { labelled, toHex } from "../../crypto/hash.ts";
-import { addressedStep } from "../../event/addressed.ts";
-import { callAuthor } from "../../interpreter/instruction.ts";
 import type {
-  Facts,
-  Instruction,
   InstructionResult,
   InterpreterState,
   OpenStep,
@@ -39,10 +33,7 @@ import { hasPassedSteps } from "../../monitor/local-types.ts";
 import { attempting, stored } from "../../task.ts";
 import type { Attempt, Task } from "../../task.ts";
 import { nowOf } from "../../time/time-source.ts";
-import { canonicalText } from "../../value/canonical.ts";
-import { secretFields } from "../../value/secret-fields.ts";
-import { restore, snapshotOf } from "../../value/snapshot.ts";
-import { mayVary } from "../../value/varying.ts";
+import { snapshotOf } from "../../value/snapshot.ts";
 import type { SessionWait } from "../../wait/aborts.ts";
 import { awaitUserFunction } from "../../wait/user-function.ts";
 import { endOf } from "../../wait/watch.ts";
@@ -52,15 +43,13 @@ import { noteRun } from "../journal/ran.ts";
 import { replayOf } from "../journal/replay.ts";
 import type { Replay } from "../journal/replay.ts";
 import type { ActionCall, Site } from "../journal/effect.ts";
-import { withShares } from "../keys/shares.ts";
 import type { Notices } from "../observe/notices.ts";
-import { blockAt, countedName, outerLoopAt, pathAt, placeOf } from "../role/role-env.ts";
+import { blockAt, countedName, placeOf } from "../role/role-env.ts";
 import type { RoleEnv } from "../role/role-env.ts";
 import { awaitBacklog } from "../role/catch-up.ts";
 import { branchWritten, contributionState } from "../role/written.ts";
 import { EncodedPayload, encodePayload } from "../send/payload.ts";
-import { readBack } from "../send/send.ts";
-import { actionContext, commonContext, idempotencyKeyOf, payloadCall } from "./action-context.ts";
+import { actionContext, idempotencyKeyOf, payloadCall } from "./action-context.ts";
 import { withActionDeadline } from "./action-deadline.ts";
 import { isAsk } from "./asking.ts";
 import type { PromptHost, PromptRequest } from "./asking.ts";
@@ -74,16 +63,21 @@ import { isForEmptyMessage } from "./empty-message.ts";
 import { memberOf } from "./entropy.ts";
 import { nextDate } from "./next-writes.ts";
 import { rethrowUserError } from "./own-error.ts";
-import { watchReads } from "./reads.ts";
 import { needsRerun, noteAnswered, rerunAction, reruns } from "./rerun.ts";
 import type { Needs } from "./rerun.ts";
 import { callOverError, isCallOver, isStepOver, needsTallies } from "./step-over.ts";
 import { awaitEarlierStall } from "./step-stall.ts";
-
-type Compute = Extract<Instruction, { readonly kind: "Compute" }>;
-
-/** Calls an action. Its abort signal is made on first use. */
-type Run = (signal: () => AbortSignal) => unknown;
+import type { Compute } from "./call-kind.ts";
+import { bindContext, followed } from "./bind-action.ts";
+import { effectOf, journalKey, noteEarlierRun, runOf } from "./call-records.ts";
+import {
+  isDecidedAlone,
+  isJournalled,
+  journalAnswer,
+  recoveredAnswer,
+  requirePlain,
+} from "./journalled-answers.ts";
+import type { Answer } from "./journalled-answers.ts";
 
 interface ActionsHooks {
   readonly notices: Notices;
@@ -126,15 +120,6 @@ interface ActionsHooks {
   readonly promptHost: PromptHost;
 }
 
-interface Answer {
-  readonly value: unknown;
-  /**
-   * Set if the action answered differently than before the restart. The text says why the earlier
-   * answer could not be journalled.
-   */
-  readonly diverged?: string;
-}
-
 /** A call whose answer the role still needs from its action. */
 interface PendingCall {
   readonly step: Compute;
@@ -147,11 +132,6 @@ interface PendingCall {
   /** True if the step is `open` and this device's message for it is already on the ledger. */
   readonly isWritten: boolean;
 }
-
-/**
- * The prefix of a journal entry for an answer that is not plain data. The answer's hash follows it.
- */
-const OPAQUE = "#";
 
 /**
  * Performs the `Compute` instructions of one role. `run` is the entry point. A call that has no
@@ -189,7 +169,7 @@ export class Actions {
     const call = this.#nameCall(given);
     // A call that is journalled as a side effect stays `once`, even if a deployment has removed the
     // `undo` that made it so.
-    const step: Compute = this.#env.effects.all.has(this.#journalKey(call))
+    const step: Compute = this.#env.effects.all.has(journalKey(this.#env, call))
       ? { ...given, once: true }
       : given;
     const { computed, rules } = this.#env;
@@ -203,17 +183,17 @@ export class Actions {
     let answer: Answer | undefined = { value: decided };
     try {
       if (decided === undefined) answer = yield* this.#getAnswer(step, call, state);
-      else if (!isAsk(step.action)) this.#noteEarlierRun(step, call);
+      else if (!isAsk(step.action)) noteEarlierRun(this.#env, step, call);
     } finally {
-      this.#env.effects.endCall(this.#journalKey(call));
+      this.#env.effects.endCall(journalKey(this.#env, call));
     }
     if (answer === undefined)
       return step.open === undefined
         ? { kind: "Computed", value: undefined }
         : { kind: "Overtaken" };
     if (step.once === true) {
-      onEffect?.(this.#journalKey(call));
-      this.#env.effects.used(this.#journalKey(call), this.#hooks.sessions);
+      onEffect?.(journalKey(this.#env, call));
+      this.#env.effects.used(journalKey(this.#env, call), this.#hooks.sessions);
     }
     const { value, diverged }: Answer = answer;
     if (isAgreed === true) onAgreed(call, label, value);
@@ -247,7 +227,7 @@ export class Actions {
     const env = this.#env;
     const { label } = step;
     const use = new DeviceUse(env, label);
-    const key = this.#journalKey(call);
+    const key = journalKey(this.#env, call);
     // Without a completed call, it is unknown which values the action reads, so assume that the
     // step is derived.
     if (!needsRerun(env, key, use)) return void env.computed.derived.add(label);
@@ -259,7 +239,7 @@ export class Actions {
     } finally {
       hold.release();
     }
-    const run = this.#bindContext(step, call, use, "repeat");
+    const run = bindContext(this.#env, step, call, use);
     const wait = this.#hooks.waitAt(label);
     const answer = yield* rerunAction({ env, replay, label, use }, run, wait, needs);
     if (answer === undefined) env.computed.derived.add(label);
@@ -279,35 +259,11 @@ export class Actions {
     return `${name} ${count}`;
   }
 
-  /** Returns the journal key of a call's answer. */
-  #journalKey(call: string): string {
-    return `action ${this.#env.session.id} ${call}`;
-  }
-
-  /** Describes a call for the role's table of side effects. */
-  #effectOf({ label, isCommon, action, writes, turns }: Compute, call: string): ActionCall {
-    const idempotencyKey = idempotencyKeyOf(this.#env, call, isCommon === true);
-    const { bookkeeper } = this.#env.hosting.shared ?? {};
-    return {
-      key: this.#journalKey(call),
-      step: label,
-      idempotencyKey,
-      ...(bookkeeper && {
-        path: pathAt(this.#env, label),
-        loop: outerLoopAt(this.#env, turns),
-        senderKey: bookkeeper.senderKeyOf(idempotencyKey),
-      }),
-      undo: Reflect.get(action, "undo"),
-      secrets: writes?.isSealed === true ? secretFields(writes.event.schema) : undefined,
-      blocks: blockAt(this.#env, label)?.ids,
-    };
-  }
-
   /** Journals that a `once` action is about to start, and prepares the context for its `undo`. */
   #recordIntent(step: Compute, call: string): ActionCall {
     const { session, script, effects } = this.#env;
     const { facts, turns, to } = step;
-    const effect = this.#effectOf(step, call);
+    const effect = effectOf(this.#env, step, call);
     if (effect.undo !== undefined)
       this.#hooks.prepareUndo(effect.key, { session, role: script.role, call, facts, turns, to });
     effects.intend(effect);
@@ -319,7 +275,7 @@ export class Actions {
    * `onPayload` hook.
    */
   #keepPayload(step: Compute, call: string, payload: unknown): void {
-    const effect = this.#effectOf(step, call);
+    const effect = effectOf(this.#env, step, call);
     this.#env.effects.answered(effect.key, payload);
     this.#hooks.onPayload(effect, { call, to: step.to });
   }
@@ -333,13 +289,13 @@ export class Actions {
     const { secret } = this.#env;
     const { label, open, once, writes, isCommon, action } = step;
     const state = open === undefined ? "open" : contributionState(this.#env, open);
-    const key = this.#journalKey(call);
+    const key = journalKey(this.#env, call);
     // Before a restart, the role skipped this message and wrote later ones.
     if (state === "passed") {
       this.#env.effects.skipped(key);
       return undefined;
     }
-    const earlier = this.#recoveredAnswer(step, secret.journal.recovered(key));
+    const earlier = recoveredAnswer(this.#env, step, secret.journal.recovered(key));
     if (isAsk(action) && at !== undefined) {
       // Mark the step as derived from computed values, because the person may have read any of
       // them, and a replay does not ask again to find out.
@@ -359,11 +315,11 @@ export class Actions {
       : yield* parseResult(step.schema, answer.value, placeOf(this.#env, label));
     if (!isJournalled(this.#env, step)) return { value };
     if (writes === undefined)
-      return yield* this.#journalAnswer(step, key, value, once === true && isCommon !== true);
+      return yield* journalAnswer(this.#env, step, key, value, once === true && isCommon !== true);
     if (once === true) this.#keepPayload(step, call, answer.value);
     // Journal the wire form, which includes the defaults that the schema chose.
     const wire = yield* encodePayload({ ...writes, label: step.label }, value, this.#env);
-    yield* this.#journalAnswer(step, key, wire);
+    yield* journalAnswer(this.#env, step, key, wire);
     return { value: new EncodedPayload(wire) };
   }
 
@@ -374,7 +330,7 @@ export class Actions {
   *#passAnswered(pending: PendingCall): Task<void> {
     const { step, call, isWritten } = pending;
     const env = this.#env;
-    this.#noteEarlierRun(step, call);
+    noteEarlierRun(this.#env, step, call);
     // The action is not called to show which values it reads, so assume that its step is derived.
     if (step.once === true) return void env.computed.derived.add(step.label);
     if (step.purpose === "branch") return;
@@ -383,18 +339,6 @@ export class Actions {
       yield* this.#rerun(step, call, replay, isWritten ? "state" : "answer");
     else if (reruns(env)) yield* this.#attempt(pending);
     else env.computed.derived.add(step.label);
-  }
-
-  #noteEarlierRun(step: Compute, call: string): void {
-    const env = this.#env;
-    if (!env.runLog.hasEarlierRuns && kindOf(env, step) !== "repeatable")
-      noteRun(env.runLog, this.#runOf(step, call));
-  }
-
-  #runOf({ label, isCommon }: Compute, call: string): ActionRun {
-    const env = this.#env;
-    const idempotencyKey = idempotencyKeyOf(env, call, isCommon === true);
-    return { role: env.effects.options.role, step: pathAt(env, label), idempotencyKey };
   }
 
   /**
@@ -409,7 +353,7 @@ export class Actions {
     calling: Task<Answer | undefined>,
   ): Task<Answer | undefined> {
     const { secret, effects } = this.#env;
-    const key = this.#journalKey(call);
+    const key = journalKey(this.#env, call);
     if (secret.journal.recovered(SKIPPED + key) === undefined) {
       const answer = yield* calling;
       if (answer !== undefined) return answer;
@@ -430,7 +374,7 @@ export class Actions {
    * allow. Returns `undefined` if the step ends first.
    */
   *#callWithRetries(pending: PendingCall): Task<Answer | undefined> {
-    const attempts = Attempts.of(this.#env, this.#journalKey(pending.call), pending.step);
+    const attempts = Attempts.of(this.#env, journalKey(this.#env, pending.call), pending.step);
     if (attempts === undefined) return yield* this.#attempt(pending);
     try {
       for (;;) {
@@ -466,30 +410,14 @@ export class Actions {
     try {
       const result = yield* parseResult(step.schema, value, placeOf(this.#env, label));
       if (writes !== undefined) yield* encodePayload({ ...writes, label }, value, this.#env);
-      else this.#requirePlain(step, snapshotOf(result));
+      else requirePlain(this.#env, step, snapshotOf(result));
     } catch (error) {
       attempts.stall(error);
-      effects.endCall(this.#journalKey(call));
-      const row = effects.all.get(this.#journalKey(call));
+      effects.endCall(journalKey(this.#env, call));
+      const row = effects.all.get(journalKey(this.#env, call));
       // The side effect has happened, so its `undo` may need even an invalid answer.
       if (row !== undefined) effects.setAside(row, value);
     }
-  }
-
-  /** Refuses an answer that a replay could get only by calling its action again, unless it may. */
-  #requirePlain(step: Compute, snapshot: ReturnType<typeof snapshotOf>): void {
-    const env = this.#env;
-    const kind = kindOf(env, step);
-    if (typeof snapshot === "string" || kind === "repeatable") return;
-    if (kind === "action" && (reruns(env) || !env.secret.needsPlainAnswers)) return;
-    const orRerun =
-      ". If the action is safe to repeat, you can write rerun: true in the header instead";
-    throw new ProtocolError({
-      code: "ActionFailed",
-      what: `the action's answer cannot be journalled: ${snapshot.message}`,
-      todo: `Return plain data, without functions or class instances${kind === "once" ? "" : orRerun}`,
-      where: placeOf(env, step.label),
-    });
   }
 
   /**
@@ -514,7 +442,7 @@ export class Actions {
    */
   #mayHavePassed(step: Compute, call: string): boolean {
     const { journal } = this.#env.secret;
-    const key = this.#journalKey(call);
+    const key = journalKey(this.#env, call);
     if (step.writes === undefined && !isDecidedAlone(step)) return true;
     return (journal.recovered(key) ?? journal.recovered(SKIPPED + key)) !== undefined;
   }
@@ -529,7 +457,7 @@ export class Actions {
       timeline,
       secret: { journal },
     } = this.#env;
-    const key = this.#journalKey(call);
+    const key = journalKey(this.#env, call);
     if (this.#mayHavePassed(step, call)) return;
     const wait = (): SessionWait => this.#hooks.waitAt(step.label);
     const block = blockAt(this.#env, step.label);
@@ -566,13 +494,13 @@ export class Actions {
    */
   *#storeBefore({ step, call, state }: PendingCall, attempt: Attempt): Task<boolean> {
     const { secret, effects, runLog } = this.#env;
-    const key = this.#journalKey(call);
+    const key = journalKey(this.#env, call);
     // Without its journal, the role cannot tell whether the action has answered.
     if (step.once === true || (isJournalled(this.#env, step) && !reruns(this.#env)))
       secret.requireJournal();
     if (!(yield* this.#mayStart(step, state))) return false;
     if (step.once === true) this.#recordIntent(step, call);
-    const withdrawRun = noteRun(runLog, this.#runOf(step, call));
+    const withdrawRun = noteRun(runLog, runOf(this.#env, step, call));
     let mayStart = false;
     try {
       yield* secret.journal.flush();
@@ -685,7 +613,7 @@ export class Actions {
   ): Task<Answer | undefined> {
     const env = this.#env;
     const { once, facts, turns, to } = step;
-    const key = this.#journalKey(call);
+    const key = journalKey(this.#env, call);
     if (once === true) env.secret.requireJournal();
     const watch = (): Watch<unknown, unknown> =>
       this.#unneededWatch({ step, call, state, isWritten });
@@ -711,21 +639,9 @@ export class Actions {
           env.effects.ended(effect, { status: "answered", answer });
           if (step.writes !== undefined) this.#keepPayload(step, call, answer);
         }
-        return this.#journalAnswer(step, key, journalled);
+        return journalAnswer(this.#env, step, key, journalled);
       },
     });
-  }
-
-  /** Returns the call's answer from before the restart, out of the journal or the ledger. */
-  #recoveredAnswer({ label, writes, to }: Compute, entry: string | undefined): Answer | undefined {
-    if (entry !== undefined && !entry.startsWith(OPAQUE))
-      return { value: writes === undefined ? restore(entry) : new EncodedPayload(restore(entry)) };
-    if (writes === undefined || writes.isSealed) return undefined;
-    const { ledger, session, device } = this.#env;
-    const step = to === undefined ? label : addressedStep(label, to);
-    const slot = { session: session.id, step, iteration: writes.iteration, authors: [device.id] };
-    const [written] = ledger.events(slot);
-    return written && { value: new EncodedPayload(written.payload) };
   }
 
   /**
@@ -738,20 +654,20 @@ export class Actions {
     attempts?: Attempts,
   ): Task<Answer | undefined> {
     const watch = this.#unneededWatch({ step, call, state, isWritten });
-    const [key, number] = [this.#journalKey(call), attempts?.number ?? 1];
+    const [key, number] = [journalKey(this.#env, call), attempts?.number ?? 1];
     const onPending =
       blockAt(this.#env, step.label) &&
       (() => recordAttempt(this.#env.secret.journal, key, number));
     const { isCommon } = step;
     const { effects } = this.#env;
-    const effect = step.once === true ? this.#effectOf(step, call) : undefined;
+    const effect = step.once === true ? effectOf(this.#env, step, call) : undefined;
     const row = effect && effects.began(effect, this.#hooks.sessions);
     const use = new DeviceUse(this.#env, step.label);
-    const run = this.#bindContext(step, call, use, state === undefined ? "repeat" : "first");
+    const run = bindContext(this.#env, step, call, use, state && this.#hooks.abort);
     const overdue = attempts?.overdueAnswer;
     let isOverdue = false;
     const end = yield* awaitUserFunction(
-      overdue === undefined ? this.#followed(step, key, run) : () => overdue.value,
+      overdue === undefined ? followed(this.#env, step, key, run) : () => overdue.value,
       attempts?.limited(watch) ?? watch,
       (late) => {
         if (isOverdue) {
@@ -761,7 +677,7 @@ export class Actions {
         }
         if (late.status === "answered") this.#noteAnswered(step, call, use);
         if (effect !== undefined || isCommon !== true)
-          effects.late(effect ?? this.#effectOf(step, call), late, effect !== undefined);
+          effects.late(effect ?? effectOf(this.#env, step, call), late, effect !== undefined);
       },
       onPending,
     );
@@ -792,102 +708,7 @@ export class Actions {
     return undefined;
   }
 
-  /** Lets a host that closes wait for the action. */
-  #followed(step: Compute, key: string, run: Run): Run {
-    const { effects, hosting } = this.#env;
-    const kind = kindOf(this.#env, step);
-    if (kind === "repeatable") return run;
-    return (signal) => {
-      if (kind === "action") effects.beginCall(key);
-      const read = (): AbortSignal => {
-        // On a device, an action that can be interrupted usually waits for a person.
-        if (hosting.rule.decider === "peers") effects.endCall(key);
-        return signal();
-      };
-      return effects.follow(run(read));
-    };
-  }
-
   #noteAnswered({ once, retry }: Compute, call: string, use: DeviceUse): void {
-    if (once !== true) noteAnswered(this.#env, this.#journalKey(call), use, retry);
+    if (once !== true) noteAnswered(this.#env, journalKey(this.#env, call), use, retry);
   }
-
-  /**
-   * Returns a function that builds the action's context and calls the action with it.
-   * @param kind a repeated call has its answer already, so the role goes on even if its key is stale
-   */
-  #bindContext(step: Compute, call: string, use: DeviceUse, kind: "first" | "repeat"): Run {
-    const env = this.#env;
-    const { action, to, isCommon, isAgreed, facts, turns, label } = step;
-    const known = { facts, turns, call, member: memberOf(step) };
-    const onRefusal = kind === "first" ? this.#hooks.abort : undefined;
-    return (signal) =>
-      use.observe((onDeviceRead) => {
-        if (isCommon === true) return callAuthor(action, commonContext(env, known));
-        const run = (keys: Facts): unknown => {
-          const extra = to === undefined ? keys : { ...keys, to };
-          const context = actionContext(env, { ...known, onDeviceRead }, signal, extra);
-          return callAuthor(action, this.#trackDerivedReads(step, context));
-        };
-        // A step with `unblinds` reads private values, but its result must not depend on a share.
-        return isAgreed === true ? run({}) : withShares(env, label, run, onRefusal);
-      });
-  }
-
-  /**
-   * Wraps a context so that reading a value that every role computes marks this step as derived. If
-   * devices disagree on that value, this step's answer differs between them too.
-   */
-  #trackDerivedReads({ label, isAgreed }: Compute, context: Facts): Facts {
-    const { labels, derived } = this.#env.computed;
-    if (labels.size === 0 || isAgreed === true || !this.#env.rules.comparesResults) return context;
-    return watchReads(context, new Set([...labels, ...derived]), () => derived.add(label));
-  }
-
-  /**
-   * Journals an answer and flushes the journal. An answer that is not plain data is stored only as
-   * a hash, which shows after a restart whether the action answered differently.
-   * @param mayDefer true to leave the disk sync to the next flush. The entry still survives a crash
-   * of the process, but perhaps not a power cut
-   */
-  *#journalAnswer(compute: Compute, key: string, value: unknown, mayDefer?: boolean): Task<Answer> {
-    const { label, writes, to } = compute;
-    const { journal } = this.#env.secret;
-    const snapshot = snapshotOf(value);
-    const isPlain = typeof snapshot === "string";
-    this.#requirePlain(compute, snapshot);
-    const entry = isPlain
-      ? snapshot
-      : OPAQUE + toHex(labelled("aura/journal/opaque/v1", canonicalText(value)));
-    if (writes !== undefined && mayVary(writes.event.schema)) {
-      // Parse the payload here, so that the schema's output is journalled together with the answer.
-      const step = to === undefined ? label : addressedStep(label, to);
-      yield* readBack({ ...writes, label, step, wire: value }, this.#env);
-    }
-    const before = journal.recovered(key);
-    journal.record(key, entry);
-    yield* journal.flush(mayDefer);
-    if (before === undefined || before === entry) return { value };
-    return { value, diverged: isPlain ? "it was not plain data" : snapshot.message };
-  }
-}
-
-/**
- * Checks whether a step's answer is journalled. A payload need not be if it goes straight to the
- * ledger. A shared computation follows from agreed values, and is compared with the other devices
- * instead, but with `retry` it may reach another system.
- */
-function isJournalled(env: RoleEnv, step: Compute): boolean {
-  const { writes, isAgreed, retry } = step;
-  if (isDecidedAlone(step)) return true;
-  if (writes === undefined) return isAgreed === true && retry !== undefined;
-  // The account's signature can take long, and a host that closes waits only for the journal.
-  const mayNotBeWritten =
-    writes.event.authorization !== "device" || env.effects.host.holdsNewActions;
-  return writes.isSealed || (mayNotBeWritten && !reruns(env));
-}
-
-/** Checks whether a step has a side effect, or gives a value or a branch that only this role computes. */
-function isDecidedAlone({ once, purpose, isAgreed }: Compute): boolean {
-  return once === true || ((purpose === "value" || purpose === "branch") && isAgreed !== true);
 }

@@ -3,7 +3,7 @@ import type { Instruction } from "../../interpreter/instruction.ts";
 import type { RoleEnv } from "../role/role-env.ts";
 import { isEmptyPayload, isForEmptyMessage } from "./empty-message.ts";
 
-type Compute = Extract<Instruction, { readonly kind: "Compute" }>;
+export type Compute = Extract<Instruction, { readonly kind: "Compute" }>;
 
 /**
  * - `action`: a role's own action, which may reach another system. It starts only when all that it
