@@ -50,9 +50,9 @@ const parseRetention = (text: string): number => {
   return parseTimeWithUnit(seconds === undefined ? text : `${seconds}s`);
 };
 
-/** Restores the flag's unit, because the relay warns of a small number without one. */
-function withUnit(seconds: number | undefined): number | Duration | undefined {
-  return seconds !== undefined && Number.isSafeInteger(seconds) ? `${BigInt(seconds)}s` : seconds;
+function withUnit(seconds: number | undefined): Duration | "unlimited" | undefined {
+  if (seconds === undefined) return undefined;
+  return seconds === Infinity ? "unlimited" : `${BigInt(Math.ceil(seconds))}s`;
 }
 
 export const addRelay: AddCommand = (program, host) => {

@@ -64,7 +64,11 @@ export function requireKey({ constitution }: Home, keyset: string): void {
 
 /** Parses a typed duration such as `10m`. A bare number means seconds. */
 export function parseDuration(name: string, word: string): Duration {
-  const seconds = secondsOf(word.replace(/^\d+$/, "$&s")) ?? 0;
+  return parseDurationWithUnit(name, word.replace(/^0*[1-9]\d*$/, "$&s"));
+}
+
+export function parseDurationWithUnit(name: string, word: string): Duration {
+  const seconds = secondsOf(word) ?? 0;
   if (Number.isSafeInteger(seconds) && seconds > 0) return `${BigInt(seconds)}s`;
   throw new ProtocolError({
     code: "InvalidInput",

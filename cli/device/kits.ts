@@ -8,7 +8,7 @@ import type { HomeFolder, KitWords } from "../../hosts/device/index.ts";
 import type { TimeSource } from "../../runtime/index.ts";
 import type { Keyboard } from "../terminal/keyboard.ts";
 import type { CommandContext, Commands } from "./command.ts";
-import { parseDuration } from "./command.ts";
+import { parseDurationWithUnit } from "./command.ts";
 import { AFTER_THEFT, durationInWords } from "./recovery.ts";
 import { cooldownOfKit } from "../../runtime/account/kit.ts";
 
@@ -23,13 +23,13 @@ export function kitCommands({ home, print }: CommandContext): Commands {
       summary:
         "show 24 words that bring the account back; with a cooldown such as 2d, the devices can veto their use",
       run: async ({ text, signal }) => {
-        const cooldown = text.trim() === "" ? 0 : parseDuration("cooldown", text.trim());
+        const cooldown = text.trim() === "" ? "0s" : parseDurationWithUnit("cooldown", text.trim());
         const { id, words, relay } = await home.makeRecoveryKit({ cooldown, signal });
         print(`Write down the words of ${id} and the relay's URL. They are shown only once.`);
         for (const line of numberedRows(words)) print(line);
         print(`Relay URL: ${relay}`);
         print(
-          cooldown === 0
+          cooldown === "0s"
             ? "This kit has no cooldown, so no device can veto its use."
             : `The devices can veto its use for ${durationInWords(cooldownOfKit(id))}.`,
         );

@@ -51,7 +51,7 @@ export function interactivePolicy({ ask, own, cooldown, onDeclined }: PolicyOpti
             asking,
           ),
     recovery: {
-      cooldown,
+      cooldown: `${BigInt(cooldown)}s`,
       isWanted: async (request, { signal }) => {
         const question = request.isByKit ? kitRecoveryQuestion : recoveryQuestion;
         const isWanted = await ask(question(request), { signal, isRepeated: true });

@@ -20,13 +20,13 @@ export function between(min: number, max: number): NumberParser {
   };
 }
 
-/** Returns a parser for a duration such as `10m`, or a bare number of seconds. */
+/** Returns a parser for a duration such as `10m`, which gives seconds. */
 export function secondsUpTo(maxDays: number): NumberParser {
   return (text) => {
-    const seconds = secondsOf(text.trim().replace(/^\d+$/, "$&s")) ?? 0;
+    const seconds = secondsOf(text.trim()) ?? 0;
     if (seconds >= 1 && seconds <= maxDays * 86_400) return seconds;
     throw new InvalidArgumentError(
-      `Give a duration from 1s to ${maxDays}d, such as 90s, 10m, 12h or 2d. A number alone means seconds.`,
+      `Give a duration from 1s to ${maxDays}d, such as 90s, 10m, 12h or 2d.`,
     );
   };
 }

@@ -57,7 +57,7 @@ export class Household {
       derive: () => accepted,
       sign: () => accepted,
       recovery: {
-        cooldown: 4,
+        cooldown: "4s",
         isWanted: async ({ add, code = "" }) => {
           if (add.includes(id)) this.#showCode(code);
           return code === (await this.recoveryCode);

@@ -93,9 +93,13 @@ async function mailKey(home: Home): Promise<string> {
 }
 
 async function signLogin(home: Home): Promise<string> {
-  const login = { purpose: "login", message: new TextEncoder().encode("ada"), until: 4e9 };
+  const login = {
+    purpose: "login",
+    message: new TextEncoder().encode("ada"),
+    until: "10m",
+  } as const;
   const { statement, signature, publicKey } = await home.sign(login);
-  if (!verifyStatement(statement, signature, publicKey, login.until - 1))
+  if (!verifyStatement(statement, signature, publicKey, statement.until - 1))
     throw new Error("the signature is invalid");
   return `key ${toHex(publicKey).slice(0, 12)}`;
 }

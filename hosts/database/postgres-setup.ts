@@ -7,6 +7,7 @@ import { escapeIdentifier, escapeLiteral } from "pg";
 import { ProtocolError } from "../../dsl/errors/errors.ts";
 import type { Fault } from "../../dsl/errors/file-error.ts";
 import { sha256Hex, utf8ToBytes } from "../../runtime/crypto/hash.ts";
+import { checkStoreName } from "../../runtime/platform/store-location.ts";
 import {
   indexParts,
   markPart,
@@ -125,6 +126,7 @@ class StoreSetup {
     const { settings, tables, trigger, selectVersion, insertVersion } = this.#layout;
     const { schema, isDefault } = this.#place;
     const { names, mark } = await this.#find();
+    if (!isDefault) checkStoreName("the database URL's schema", schema, names.length > 0);
     const hasVersion = names.includes(settings.name) && (await this.#checkVersion());
     const repairs = intent === "write" || names.length < tables.length;
     await this.#checkRows(names, repairs);

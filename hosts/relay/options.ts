@@ -1,9 +1,8 @@
 /** The options of `startRelay`. */
 import type { Duration } from "../../dsl/model/duration.ts";
 import { ProtocolError } from "../../dsl/errors/errors.ts";
-import { epochsOf } from "../../runtime/time/durations.ts";
+import { epochsOfDuration } from "../../runtime/time/durations.ts";
 import type { TimeSource } from "../../runtime/time/time-source.ts";
-import { warnOfRetention } from "../database/retention-unit.ts";
 
 /** Options of `startRelay`. @tier everyday */
 export interface RelayServerOptions {
@@ -25,8 +24,8 @@ export interface RelayServerOptions {
   readonly tls?:
     | { readonly cert: string | Uint8Array; readonly key: string | Uint8Array }
     | undefined;
-  /** How long a mailbox message is stored: a duration, or a number of seconds. Defaults to `"30d"`; `Infinity` keeps everything. */
-  readonly retention?: number | Duration | undefined;
+  /** How long a mailbox message is stored. Defaults to `"30d"`. */
+  readonly retention?: Duration | "unlimited" | undefined;
   /** The most connections for each issued credential, in each process. Defaults to 256. */
   readonly maxConnections?: number | undefined;
   /** Receives database failures, during which the relay keeps running. Defaults to a process warning. */
@@ -59,9 +58,12 @@ export function refuseUnknown(options: RelayServerOptions): void {
 }
 
 /** Returns the retention option in epochs of the relay's clock. */
-export function retentionOf({ retention }: RelayServerOptions, time: TimeSource): number {
-  if (retention === undefined) return 30 * 86_400;
-  const epochs = retention === Infinity ? retention : epochsOf("retention", retention, time);
-  warnOfRetention(retention, "the relay deletes a mailbox message");
-  return epochs;
+export function retentionOf({ retention = "30d" }: RelayServerOptions, time: TimeSource): number {
+  if (Object.is(retention, Infinity))
+    throw new ProtocolError({
+      code: "InvalidInput",
+      what: "retention cannot be Infinity",
+      todo: 'Pass retention: "unlimited"',
+    });
+  return retention === "unlimited" ? Infinity : epochsOfDuration("retention", retention, time);
 }

@@ -209,10 +209,7 @@ class ProtocolService implements WorkflowService {
   constructor(context: ServiceContext) {
     const { served, settings, time, limits, seconds, reporter } = (this.#context = context);
     const { server, path, store, secretKey } = settings;
-    const location =
-      store === undefined
-        ? undefined
-        : new DatabaseLocation(store, JSON.stringify([served.name, path ?? ""]), settings);
+    const location = store === undefined ? undefined : new DatabaseLocation(context);
     this.#handshakes = new Handshakes({
       limit: limits.handshakes,
       seconds: seconds.handshake,

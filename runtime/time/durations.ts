@@ -35,15 +35,31 @@ export function epochsOf(
     typeof value === "number"
       ? value
       : seconds > longest
-        ? 0
+        ? -1
         : Math.ceil((seconds * 1000) / epochMs);
   if (Number.isSafeInteger(epochs) && epochs >= min && epochs <= max) return epochs;
-  const shortest = Math.floor(((min - 1) * epochMs) / 1000) + 1;
+  const shortest = Math.max(0, Math.floor(((min - 1) * epochMs) / 1000) + 1);
   const numbers = typeof value === "string" ? "" : `. A number counts epochs of ${epochMs} ms`;
   throw new ProtocolError({
     code: "InvalidInput",
     what: `${option} cannot be ${typeof value === "number" ? value : JSON.stringify(String(value))}`,
     todo: `Pass a duration from ${durationText(shortest)} to ${durationText(longest)}, as a whole number with s, m, h or d${numbers}`,
+  });
+}
+
+/**
+ * Like `epochsOf`, for an option that deletes data or lets a recovery through. It refuses a number,
+ * which may be meant in days or milliseconds.
+ * @throws ProtocolError `InvalidInput`
+ */
+export function epochsOfDuration(...given: Parameters<typeof epochsOf>): number {
+  const [option, value, { epochMs = 1000 }] = given;
+  if (typeof value !== "number") return epochsOf(...given);
+  const count = Number.isSafeInteger(value) && value > 0 ? value : 90;
+  throw new ProtocolError({
+    code: "InvalidInput",
+    what: `${option} cannot be ${value}, which has no unit`,
+    todo: `Pass a duration, such as "${count}d" for days or "${Math.ceil((count * epochMs) / 1000)}s" for seconds`,
   });
 }
 

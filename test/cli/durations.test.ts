@@ -15,7 +15,7 @@ function parse(flag: string, text: string): unknown {
 }
 
 it.each([
-  ["--cooldown", "60", 60],
+  ["--cooldown", "60s", 60],
   ["--cooldown", "10m", 600],
   ["--cooldown", "2d", 172_800],
   ["--retention", "10m", 600],
@@ -26,7 +26,7 @@ it.each([
   expect(parse(flag, text)).toBe(seconds);
 });
 
-it.each(["", "0", "0m", "-1m", "6M", "soon", `${"9".repeat(30)}d`])("refuses %j", (text) => {
+it.each(["", "60", "0", "0m", "-1m", "6M", "soon", `${"9".repeat(30)}d`])("refuses %j", (text) => {
   for (const flag of ["--cooldown", "--retention"])
     expect(() => parse(flag, text)).toThrow("such as");
 });

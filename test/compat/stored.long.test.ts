@@ -74,7 +74,7 @@ it.each(formats)("format %i opens whole, derives, signs and votes", async (forma
   const signed = await account.sign({
     purpose: "later",
     message: Uint8Array.of(2),
-    until: time.epoch() + 600,
+    until: new Date((time.epoch() + 600) * 1000),
   });
   expect(toHex(signed.publicKey)).toBe(expected.signingKey);
   await account.makeKey("later", { members: both, threshold: 2 });

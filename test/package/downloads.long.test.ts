@@ -55,7 +55,7 @@ afterAll(async () => {
 });
 
 async function open(id: string): Promise<Home> {
-  const recovery = { cooldown: 16, isWanted: yes };
+  const recovery = { cooldown: "8s" as const, isWanted: yes };
   const policy = { change: yes, keyChange: yes, reshare: yes, recovery };
   const home = await Home.open({ folder: `${root}/${id}`, time, policy, onError: () => undefined });
   onTestFinished(() => home.close());

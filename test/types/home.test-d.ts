@@ -37,7 +37,14 @@ expectNotAssignable<Policy>({ derive: () => "yes" });
 
 const options = { devices: ["laptop"] };
 await home.derive({ application: "", context: "" }, options);
-await home.sign({ ...login, until: 0 }, options);
+await home.sign({ ...login, until: new Date() }, options);
+expectError(home.sign({ ...login, until: Date.now() }));
+expectError(home.offerLink({ until: Date.now() }));
+expectError(home.makeRecoveryKit({ cooldown: 2 }));
+expectError(Home.open({ ...place, retention: 90 }));
+expectError(startRelay({ retention: 90 }));
+await startRelay({ retention: "unlimited" });
+expectNotAssignable<Policy>({ recovery: { cooldown: 2 } });
 await home.lock("backup", options);
 await home.removeDevice("phone", options);
 await home.reshare("dkd", options);

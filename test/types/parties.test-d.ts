@@ -64,6 +64,7 @@ expectType<Date | undefined>((await service.list())[0]?.waiting[0]?.deadline);
 expectType<Promise<boolean>>(service.cancel("id", "sold out"));
 expectError(serve(checkout, { ...shop, inputs: {}, families: { clerk: 2 } }));
 expectError(serve(checkout, { ...shop, inputs: {}, retention: "forever" }));
+expectError(serve(checkout, { ...shop, inputs: {}, retention: 90 }));
 expectError(serve(checkout, { ...shop, inputs: {}, store: true }));
 
 expectType<string>((await connect(forCustomer, client).result).order);

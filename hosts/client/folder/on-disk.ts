@@ -8,6 +8,7 @@ import { RecordFile, readRecords } from "../../../runtime/ledger/store/record-fi
 import { fs, requireNodeModule } from "../../../runtime/platform/node-host.ts";
 import { encodeRecord } from "../../../runtime/ledger/store/record.ts";
 import { lockFolder, nodeFileAccess as files } from "../../../runtime/platform/node/index.ts";
+import { checkStoreFolder } from "../../../runtime/platform/store-location.ts";
 import { isAbandoned } from "./expiry.ts";
 import { alreadyOpen, damaged } from "./log.ts";
 import type { SessionLog, Storage } from "./log.ts";
@@ -39,6 +40,7 @@ function unusable(folder: string, error: unknown): Error {
 async function openDiskLog(given: string, key: string): Promise<SessionLog> {
   const folder = requireNodeModule("node:path").resolve(given);
   const sessionFolder = `${folder}/${key}`;
+  checkStoreFolder("the option folder", given, (name) => KEY.test(name));
   let unlock: (() => void) | undefined;
   try {
     files.makeFolder(sessionFolder);

@@ -14,7 +14,9 @@ import type { AccountContext } from "./context.ts";
 import type { DeviceChoice } from "./options.ts";
 import { VOTER, closedError, requireStanding, whileMember } from "./refusal.ts";
 import type { Standing } from "./standing.ts";
-import { warnOnce } from "../../../runtime/warning.ts";
+import { MAX_SECONDS, deadlineOf } from "../../../runtime/time/durations.ts";
+import type { Duration } from "../../../dsl/model/duration.ts";
+import { isDate } from "../../../dsl/support/built-ins.ts";
 
 /** Options of a call that can be cancelled. @tier everyday */
 export interface CallOptions {
@@ -43,25 +45,20 @@ export function unixClock(): TimeSource {
 }
 
 /**
- * A timestamp this large is assumed to be in milliseconds. As seconds it is in the year 5138, as
- * milliseconds in 1973.
+ * Converts the option `until` to a Unix time in seconds. It refuses a number, since one in
+ * milliseconds would make a signature valid for thousands of years.
+ * @throws ProtocolError `InvalidInput`
  */
-const MILLISECONDS_FROM = 1e11;
-
-/**
- * Warns if `until` is a number that looks like milliseconds or is in the past. It should be a Unix
- * time in seconds.
- */
-export function warnOfUnit(method: string, until: unknown): void {
-  if (typeof until !== "number") return;
-  const warn = (what: string): void =>
-    warnOnce(
-      `${method}: until ${what}. Pass a duration from now such as "10m", or a Unix time in seconds.`,
-    );
-  if (until >= MILLISECONDS_FROM)
-    warn("looks like milliseconds, so the signature is valid for thousands of years");
-  else if (until < unixClock().epoch())
-    warn("is in the past, so the signature has already expired");
+export function expiryOf(until: Duration | Date): number {
+  const clock = unixClock();
+  if (typeof until === "string") return deadlineOf<never>("until", until, clock);
+  const seconds = isDate(until) ? Math.floor(until.getTime() / 1000) : Number.NaN;
+  if (seconds >= 0 && seconds <= clock.epoch() + MAX_SECONDS) return seconds;
+  throw new ProtocolError({
+    code: "InvalidInput",
+    what: `until cannot be ${isDate(until) ? "an invalid Date, or one over a century ahead" : `of the type ${typeof until}`}`,
+    todo: 'Pass a duration from now such as "10m", or a Date such as new Date(Date.now() + 60_000)',
+  });
 }
 
 /**

@@ -75,7 +75,6 @@ import type { AccountStatus } from "./status.ts";
 import { retentionOf, startRetention } from "./history/retention.ts";
 import { dueShareReports } from "./key-change/missing-shares.ts";
 import { startHighMarks } from "./recovery-set/lost-history.ts";
-import { warnOfUnit } from "./calls.ts";
 import { KitCooldowns } from "./recovery/kit-cooldown.ts";
 import { KitSealing } from "./kits/sealing.ts";
 
@@ -356,7 +355,6 @@ export class AccountDevice {
     statement: NewStatement,
     options?: readonly string[] | SignOptions,
   ): Promise<SignedStatement> {
-    warnOfUnit("sign", statement.until);
     return this.#signing.sign(statement, options);
   }
 

@@ -71,10 +71,10 @@ export interface Policy {
 /** How a device takes part in recovering an account. @tier everyday */
 export interface RecoveryPolicy {
   /**
-   * How long the owner's devices can veto a recovery: a duration such as `"2d"`, or a number of epochs. A guardian
+   * How long the owner's devices can veto a recovery: a duration such as `"2d"`. A guardian
    * refuses a recovery with a shorter cooldown than its own. It does not apply to a recovery kit, which has its own.
    */
-  readonly cooldown: number | Duration;
+  readonly cooldown: Duration;
   /**
    * Whether the recovery should go ahead. A guardian's user calls the owner and compares `request.code` with the code on
    * the new device. On a device that the owner still has, a refusal is a veto. Without this function, the device refuses.
@@ -90,10 +90,10 @@ export interface AccountDeviceOptions extends Omit<AgentOptions, "group"> {
   /** Asks this device's user for consent. Without it, the device refuses every request that needs consent. */
   readonly policy?: Policy | undefined;
   /**
-   * Deletes old history after this time: a duration such as `"90d"`, or a number of epochs. See
+   * Deletes old history after this time: a duration such as `"90d"`. See
    * `OpenHomeOptions.retention`.
    */
-  readonly retention?: number | Duration;
+  readonly retention?: Duration;
   /** Ids of the members that this device is connected to. Without it, operations assume that all are online. */
   readonly connected?: () => readonly string[];
   /** Receives errors that belong to no call, such as a full disk or a policy that throws. */
@@ -202,8 +202,8 @@ export interface OwnLock {
 
 /** A statement for the account to sign. @tier everyday */
 export type NewStatement = Omit<Statement, "account" | "until"> & {
-  /** When the statement expires: a duration from now such as `"10m"`, or a Unix time in seconds. */
-  readonly until: number | Duration;
+  /** When the statement expires: a duration from now such as `"10m"`, or a date. */
+  readonly until: Duration | Date;
 };
 
 /** The result of `Home.sign`, which `verifyStatement` checks. @tier everyday */

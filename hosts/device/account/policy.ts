@@ -7,7 +7,7 @@
 import { ProtocolError, accepted, rejected, uncounted } from "../../../dsl/index.ts";
 import type { Verdict } from "../../../dsl/index.ts";
 import type { Asking } from "../../../protocols/index.ts";
-import { epochsOf } from "../../../runtime/time/durations.ts";
+import { epochsOfDuration } from "../../../runtime/time/durations.ts";
 import type { AccountDeviceOptions, Policy } from "./options.ts";
 
 type PolicyFunctions = Required<Omit<Policy, "recovery">>;
@@ -74,14 +74,13 @@ export function missingRecoveryPolicyHint({ policy }: PolicyOptions): string {
 
 /**
  * Returns `policy.recovery.cooldown`, the time during which the owner's devices can veto a
- * recovery, in epochs. A non-negative number is returned unchecked, since existing programs may
- * pass one above the limit.
+ * recovery, in epochs.
  */
 export function recoveryCooldown({ policy, time }: PolicyOptions): number | undefined {
   const cooldown = policy?.recovery?.cooldown ?? undefined;
-  if (cooldown === undefined || (typeof cooldown === "number" && cooldown >= 0)) return cooldown;
+  if (cooldown === undefined) return undefined;
   // The limit is 2^30 because a veto triples the cooldown, and the protocol accepts at most 2^32.
-  return epochsOf("policy.recovery.cooldown", cooldown, time, { max: 2 ** 30 });
+  return epochsOfDuration("policy.recovery.cooldown", cooldown, time, { min: 0, max: 2 ** 30 });
 }
 
 /**

@@ -66,11 +66,11 @@ export interface OpenHomeOptions extends HomeFolder {
   /** STUN and TURN servers for direct connections between browsers. Without any, only those on one network connect. */
   readonly iceServers?: readonly IceServer[];
   /**
-   * Deletes finished sessions and superseded account events after this time: a duration such as `"90d"`, or a number
-   * of epochs. The minimum is 86,400 epochs, a day on the default clock. It takes effect once every voting device has set
+   * Deletes finished sessions and superseded account events after this time: a duration such as `"90d"`.
+   * The minimum is 86,400 epochs, a day on the default clock. It takes effect once every voting device has set
    * one, and the longest applies. By default nothing is deleted.
    */
-  readonly retention?: number | Duration;
+  readonly retention?: Duration;
 }
 
 export interface HomeOptions extends OpenHomeOptions {

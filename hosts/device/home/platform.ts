@@ -10,6 +10,7 @@ import { nodeModule } from "../../../runtime/platform/node-module.ts";
 import type { Disk, DiskAccess } from "../../../runtime/platform/files.ts";
 import { openTab } from "../../../runtime/platform/tab-files.ts";
 import type { TimeSource } from "../../../runtime/time/time-source.ts";
+import { checkStoreFolder } from "../../../runtime/platform/store-location.ts";
 import { wallClock } from "../../../runtime/time/wall-clock.ts";
 import type { RelayAccess } from "../transport/place.ts";
 
@@ -75,6 +76,7 @@ async function openDisk(
   access: DiskAccess,
 ): Promise<Disk> {
   if (isBrowser()) return openTab(folder, onError, access);
+  checkStoreFolder("the option folder", folder, (name) => name === "keys");
   const disk = nodeDisk(folder);
   if (access.ifOpen !== undefined)
     await untilUnlocked(`${folder}/ledger`, wallClock({ epochMs: 1 }), access.signal);

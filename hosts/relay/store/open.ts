@@ -5,11 +5,11 @@ import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { fileError } from "../../../dsl/errors/file-error.ts";
 import { FORMAT_FILE, refuseNewerFolder } from "../../../runtime/ledger/store/folder-format.ts";
 import { nodeFiles } from "../../../runtime/platform/node-files.ts";
+import { checkStoreFolder } from "../../../runtime/platform/store-location.ts";
 import type { TimeSource } from "../../../runtime/time/time-source.ts";
 import { isPostgresUrl } from "../../database/connection.ts";
 import { isConnectionString } from "../../database/connection-string.ts";
 import { withDriver } from "../../database/driver.ts";
-import { warnOfMissingValue } from "../../database/missing-value.ts";
 import type { Database, DatabaseUse } from "./database.ts";
 
 export const SQLITE_FILE = "relay.db";
@@ -32,8 +32,9 @@ export async function openDatabase(
       todo: "Use postgres://user:password@host/database, or omit it to use SQLite in the relay's folder",
     });
   }
-  if (use === "serve")
-    warnOfMissingValue(`The relay's ${url === undefined ? "folder" : "database"}`, url ?? folder);
+  // Any file counts, since the oldest releases' folders have no database file.
+  if (use === "serve" && url === undefined)
+    checkStoreFolder("the relay's folder", folder, () => true);
   try {
     if (existsSync(join(folder, FORMAT_FILE))) refuseNewerFolder(nodeFiles, folder);
     if (url !== undefined) {

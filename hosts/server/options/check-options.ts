@@ -9,10 +9,9 @@ import { requireAccountless } from "../../../runtime/session/parties/requirement
 import type { AnyProtocol } from "../../../runtime/session/parties/requirements.ts";
 import { requireCode } from "../../../runtime/session/host/passed-actions.ts";
 import { versionsOf } from "../../../runtime/session/open/versions.ts";
-import { epochsOf } from "../../../runtime/time/durations.ts";
+import { epochsOf, epochsOfDuration } from "../../../runtime/time/durations.ts";
 import type { TimeSource } from "../../../runtime/time/time-source.ts";
 import { wallClock } from "../../../runtime/time/wall-clock.ts";
-import { warnOfRetention } from "../../database/retention-unit.ts";
 import { requirePositive } from "../../wire/limit.ts";
 import { inSeconds } from "../../wire/seconds.ts";
 import { requireAccessRules, requireCheckedPrompts } from "./check-access.ts";
@@ -76,6 +75,7 @@ export function contextOf(served: AnyProtocol, options: GivenSettings): ServiceC
   const path: unknown = settings.path ?? "/";
   if (typeof path !== "string" || !path.startsWith("/"))
     throw invalid("path", "a path that starts with /");
+  if (typeof (settings.name ?? "") !== "string") throw invalid("name", "a string");
   requireKeys(settings);
   if (settings.families !== undefined && typeof settings.families !== "function")
     sizesOf(served, clientRoles, settings.families);
@@ -88,7 +88,6 @@ export function contextOf(served: AnyProtocol, options: GivenSettings): ServiceC
     if (others.length > 0) unsealed.warn(version, others, false);
   }
   const seconds = durationsInSeconds(settings, time);
-  warnOfRetention(settings.retention, "serve deletes an ended session");
   const effects = new Map<AnyProtocol, boolean>();
   return {
     settings,
@@ -207,14 +206,14 @@ function resolveLimits({ limits: given, store }: Settings): ServiceContext["limi
 
 function durationsInSeconds(settings: Settings, time: TimeSource): ServiceContext["seconds"] {
   const { handshakeTimeout = 10, closeTimeout = 10, lease = 10 } = settings;
-  const { retention = DEFAULT_RETENTION_SECONDS, roomTimeout = "1h" } = settings;
+  const { retention = `${DEFAULT_RETENTION_SECONDS}s`, roomTimeout = "1h" } = settings;
   const closesImmediately = closeTimeout === 0 || closeTimeout === "0s";
   return {
     cache: CACHE_SECONDS,
     close: closesImmediately ? 0 : epochsOf("closeTimeout", closeTimeout, time),
     handshake: epochsOf("handshakeTimeout", handshakeTimeout, time),
     lease: epochsOf("lease", lease, time, { min: MIN_LEASE_SECONDS }),
-    retention: epochsOf("retention", retention, time),
+    retention: epochsOfDuration("retention", retention, time),
     room: epochsOf("roomTimeout", roomTimeout, time),
   };
 }

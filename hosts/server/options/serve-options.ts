@@ -292,6 +292,11 @@ interface ServerSettings<Params, Who, Result, User> {
    */
   readonly store?: string | false | undefined;
   /**
+   * Keeps this service's sessions apart from those of other services of its protocol in the same
+   * `store`. Defaults to `""`. Sessions stay under the name with which they began.
+   */
+  readonly name?: string | undefined;
+  /**
    * The reaction when an action fails permanently or runs out of time, or when `save` throws.
    * `"abort"` ends the session and undoes its steps. `"stall"` needs a `store`, and keeps the
    * session until `retry` or `cancel`. By default, a stored session stalls if `service.start` began
@@ -300,10 +305,9 @@ interface ServerSettings<Params, Who, Result, User> {
   readonly onFailure?: "abort" | "stall" | undefined;
   /**
    * How long the store keeps a session after its end, for receipts and missed results. Defaults to
-   * `"30d"`. If the store used a longer period before, only an explicit value shortens it. A
-   * number counts seconds.
+   * `"30d"`. If the store used a longer period before, only an explicit value shortens it.
    */
-  readonly retention?: number | Duration;
+  readonly retention?: Duration;
   /** How long a process may be silent before another takes its stored sessions over. Defaults to `"10s"`. */
   readonly lease?: number | Duration;
   /** The sizes of a room's families, or a function that returns them for each room. With this or `roomTimeout`, clients must pass `room`. */

@@ -5,9 +5,8 @@
 import { resolve } from "node:path";
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { isPostgresUrl } from "../../database/connection.ts";
-import type { Settings } from "../options/serve-options.ts";
+import type { ServiceContext } from "../options/context.ts";
 import { isConnectionString } from "../../database/connection-string.ts";
-import { warnOfMissingValue } from "../../database/missing-value.ts";
 import { detached } from "./detached.ts";
 import { openSessionTables } from "./open-tables.ts";
 import { folderKey, makeStoreFolder, serverKey, sharedKey } from "./server-keys.ts";
@@ -15,7 +14,8 @@ import type { ServerKey } from "./server-keys.ts";
 import { SQLITE_FILE } from "./session-database.ts";
 import type { SessionTables, TablesListener } from "./session-tables.ts";
 import { publicKeyIn } from "./session-row.ts";
-import { warn } from "../../../runtime/warning.ts";
+import { ServiceName } from "./service-name.ts";
+import { checkStoreFolder } from "../../../runtime/platform/store-location.ts";
 
 export class DatabaseLocation {
   /**
@@ -24,7 +24,7 @@ export class DatabaseLocation {
    */
   readonly keys: ServerKey[];
   readonly #location: string;
-  readonly #service: string;
+  readonly #name: ServiceName;
   /**
    * True if the key that is kept in the store itself is used, and is generated there if `secretKey`
    * is missing. Passing `previousKeys`, even empty, turns this off, so that the stored key can be
@@ -38,11 +38,9 @@ export class DatabaseLocation {
    * @throws ProtocolError `InvalidInput` if `location` is neither a folder nor a URL; `Storage` if
    * the folder cannot be used
    */
-  constructor(
-    location: unknown,
-    service: string,
-    { secretKey, previousKeys }: Pick<Settings, "secretKey" | "previousKeys">,
-  ) {
+  constructor(context: Pick<ServiceContext, "served" | "settings" | "time">) {
+    const { secretKey, previousKeys } = context.settings;
+    const location: unknown = context.settings.store;
     const isUrl = typeof location === "string" && isPostgresUrl(location);
     // The error does not quote the value, because it may contain a password.
     if (
@@ -56,15 +54,9 @@ export class DatabaseLocation {
         todo: "Pass the path of a folder, or a URL that begins with postgres://, without quotes or spaces around it",
       });
     this.#location = isUrl ? location : resolve(location);
-    this.#service = service;
-    warnOfMissingValue("The option store", location);
-    // Warn about a store inside `.next`. A standalone Next.js server changes into that folder, so a
-    // relative path ends up there.
-    if (!isUrl && /[\\/]\.next[\\/]/.test(this.#location))
-      warn(
-        `The store ${this.#location} is inside .next, and the next build will delete its sessions. Move it, and pass an absolute path.`,
-        { code: "AURA_STORE_IN_BUILD" },
-      );
+    this.#name = new ServiceName(context, this.#location);
+    if (!isUrl)
+      checkStoreFolder("the option store", location, (name) => name.startsWith(SQLITE_FILE));
     this.keys = secretKey ? [secretKey, ...(previousKeys ?? [])].map(serverKey) : [];
     this.#usesStoredKey = !previousKeys;
     if (isUrl) return;
@@ -75,6 +67,7 @@ export class DatabaseLocation {
 
   /** Opens the tables on the first call, and again on the next call after a failure. */
   open(listener: TablesListener): Promise<SessionTables> {
+    if (this.#tables === undefined && !this.#isClosed) this.#name.claim();
     return (this.#tables ??= detached(() => this.#open(listener)).catch((error: unknown) => {
       if (!this.#isClosed) this.#tables = undefined;
       throw error;
@@ -96,13 +89,15 @@ export class DatabaseLocation {
 
   async close(): Promise<void> {
     this.#isClosed = true;
+    this.#name.release();
     await (await this.#tables?.catch(() => undefined))?.close();
   }
 
   async #open(listener: TablesListener): Promise<SessionTables> {
-    const tables = await openSessionTables(this.#location, this.#service, listener);
-    if (!tables.isShared || !this.#usesStoredKey) return tables;
+    const tables = await openSessionTables(this.#location, this.#name.key, listener);
     try {
+      await this.#name.check(tables, listener.onWarning);
+      if (!tables.isShared || !this.#usesStoredKey) return tables;
       const keyInStore = await sharedKey(tables, this.keys.length === 0);
       if (keyInStore !== undefined) this.keys.push(keyInStore);
       return tables;

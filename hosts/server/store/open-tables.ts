@@ -2,7 +2,7 @@
 import { realpathSync } from "node:fs";
 import { fileError } from "../../../dsl/errors/file-error.ts";
 import { acrossCopies } from "../../../dsl/support/across-copies.ts";
-import { sha256Hex, toHex, utf8ToBytes } from "../../../runtime/crypto/hash.ts";
+import { toHex } from "../../../runtime/crypto/hash.ts";
 import { systemEntropy } from "../../../runtime/crypto/system-entropy.ts";
 import { getOrMake } from "../../../runtime/get-or-make.ts";
 import type { TimeSource } from "../../../runtime/time/time-source.ts";
@@ -14,6 +14,7 @@ import { endMark, retentionQueries } from "./retention-queries.ts";
 import { SERVER } from "./session-database.ts";
 import type { SessionDatabase, Writer, WritesListener } from "./session-database.ts";
 import { sessionQueries } from "./session-queries.ts";
+import { serviceHash } from "./session-tables.ts";
 import type { SessionTables, TablesListener } from "./session-tables.ts";
 
 /** A store's connection, which the services of this process share. */
@@ -44,8 +45,7 @@ export async function openSessionTables(
 ): Promise<SessionTables> {
   const place = isPostgresUrl(store) ? store : realFolder(store);
   const { opening, users, database: opened } = getOrMake(stores, place, () => open(place, clock));
-  // Hash the service's name, because an index cannot take long text or every character.
-  const writer = { service: sha256Hex(utf8ToBytes(service)).slice(0, 16), name: randomName() };
+  const writer = { service: serviceHash(service), name: randomName() };
   const releaseStore = (): boolean =>
     users.delete(writer) && users.size === 0 && stores.delete(place);
   users.set(writer, undefined);

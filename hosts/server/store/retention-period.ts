@@ -2,10 +2,9 @@
  * Decides how long ended sessions are kept. Deletion is irreversible, so the longest `retention`
  * among the running processes applies. To find it, each process regularly *announces* its own in
  * the store's settings table. A process without that option inherits a longer period that the store
- * used before. So does, for a day, one whose option probably has the wrong unit.
+ * used before.
  */
 import type { TimeSource } from "../../../runtime/time/time-source.ts";
-import { isLikelyDays } from "../../database/retention-unit.ts";
 import { DEFAULT_RETENTION_SECONDS } from "../options/context.ts";
 import type { SessionTables } from "./session-tables.ts";
 import { warn } from "../../../runtime/warning.ts";
@@ -17,9 +16,6 @@ export interface PeriodOptions {
   /** The option as the application passed it. */
   readonly option: unknown;
 }
-
-/** How long a retention that is probably meant in days leaves a store's longer one in force. */
-const HOLD_SECONDS = 86_400;
 
 /** How often a process on a shared store announces its retention. */
 const ANNOUNCE_SECONDS = 60;
@@ -47,14 +43,10 @@ export class RetentionPeriod {
    * runs, and after a success on an unshared store, where no other process needs a renewal.
    */
   #nextAttemptAt = -Infinity;
-  /** The time until which a longer period that the store used before outranks this process's. */
-  readonly #inheritsUntil: number;
 
   constructor(options: PeriodOptions) {
     this.#options = options;
     this.#seconds = options.seconds;
-    const holdEnd = isLikelyDays(options.option) ? options.time.epoch() + HOLD_SECONDS : -Infinity;
-    this.#inheritsUntil = options.option === undefined ? Infinity : holdEnd;
   }
 
   /**
@@ -63,9 +55,7 @@ export class RetentionPeriod {
    */
   renew(tables: SessionTables): void {
     const now = this.#options.time.epoch();
-    const isHoldOver = now >= this.#inheritsUntil && this.#seconds !== this.#options.seconds;
-    if (isHoldOver) this.#seconds = this.#options.seconds;
-    else if (now < this.#nextAttemptAt) return;
+    if (now < this.#nextAttemptAt) return;
     this.#nextAttemptAt = Infinity;
     this.#attempt = this.#announce(tables, now);
     this.#attempt.then(
@@ -98,18 +88,16 @@ export class RetentionPeriod {
   }
 
   /**
-   * Adopts a longer retention that the store used before, unless the application has clearly set its own.
+   * Adopts a longer retention that the store used before, unless the application has set its own.
    */
   async inherit(tables: SessionTables, seconds: number): Promise<void> {
     const { time, option, seconds: initial } = this.#options;
-    if (time.epoch() >= this.#inheritsUntil || seconds <= this.#seconds) return;
+    if (option !== undefined || seconds <= this.#seconds) return;
     await tables.announceRetention(seconds, time.epoch());
     const days = Math.round(seconds / 86_400);
     if (this.#seconds === initial)
       warn(
-        option === undefined
-          ? `serve has no retention option, so it keeps ended sessions for ${days} days, as its store did before. Pass retention to choose.`
-          : `serve's store had a longer retention than ${initial} seconds, which stays in force for the next 24 hours. Then ended sessions are deleted. Pass retention with a unit to choose now.`,
+        `serve has no retention option, so it keeps ended sessions for ${days} days, as its store did before. Pass retention to choose.`,
         { code: "AURA_RETENTION_KEPT" },
       );
     this.#seconds = Math.max(this.#seconds, seconds);
@@ -121,7 +109,7 @@ export class RetentionPeriod {
    */
   async #announce(tables: SessionTables, now: number): Promise<void> {
     const { first, last } = this.#announced;
-    if (now < this.#inheritsUntil) await this.inherit(tables, await lastRetention(tables));
+    if (this.#options.option === undefined) await this.inherit(tables, await lastRetention(tables));
     if (tables.isShared || this.#options.option !== undefined)
       await tables.announceRetention(this.#seconds, now);
     this.#announced = { first: now - last > 2 * ANNOUNCE_SECONDS ? now : first, last: now };

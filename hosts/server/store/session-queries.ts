@@ -71,6 +71,8 @@ const ENDED =
 /** Samples the kinds of ended sessions, from the 100 oldest and the 100 latest. */
 const ENDED_KINDS = `
   SELECT kind FROM (${ENDED} LIMIT 100) AS oldest UNION SELECT kind FROM (${ENDED} DESC LIMIT 100) AS latest`;
+const OF_OTHER_SERVICES = `
+  SELECT service, kind, min(due) AS due FROM aura_sessions WHERE is_open AND service <> $1 GROUP BY service, kind`;
 /** Counts the open sessions of one user, given the hash of the user's id. */
 const COUNT_OF = `
   SELECT CAST(count(DISTINCT id) AS INTEGER) AS count FROM aura_session_seats WHERE service = $1 AND owner = $2`;
@@ -92,6 +94,7 @@ const bytes = v.pipe(
 const text = v.string();
 const number = v.number();
 const maybeBytes = v.nullable(bytes);
+const otherRows = v.array(v.object({ service: text, kind: text, due: v.nullable(number) }));
 const manifestAndLogRows = v.array(
   v.object({ version: number, kind: text, bytes: maybeBytes, secrets: maybeBytes }),
 );
@@ -163,6 +166,11 @@ export function sessionQueries(query: SessionDatabase["query"], service: string)
       ),
     endedKinds: async () =>
       v.parse(kindNames, await query(ENDED_KINDS, [service], "hint")).map(({ kind }) => kind),
+    hasSessions: async (hash) => (await query(`${IDS} LIMIT 1`, [hash], "hint")).length > 0,
+    ofOtherServices: async () =>
+      v
+        .parse(otherRows, await query(OF_OTHER_SERVICES, [service], "hint"))
+        .map((row) => ({ ...row, due: row.due ?? Infinity })),
     countOf: async (owner) =>
       v.parse(countRow, await query(COUNT_OF, [service, owner], "hint"))[0].count,
     setting: async (name, initial) => {

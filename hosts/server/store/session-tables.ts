@@ -4,6 +4,7 @@
  * its clients' tokens and by *index keys*, which sort it in lists. Its *kind* is its protocol
  * version and server key. A *room* is a named session of several clients.
  */
+import { sha256Hex, utf8ToBytes } from "../../../runtime/crypto/hash.ts";
 
 /** The version that listeners get for a session that has been deleted. */
 export const DELETED = 0;
@@ -15,6 +16,11 @@ export const STAMP_BYTES = 32;
  */
 export function stampOf(head: Uint8Array): Uint8Array {
   return head.slice(0, STAMP_BYTES);
+}
+
+/** Hashes a service's name, because an index cannot take long text or every character. */
+export function serviceHash(name: string): string {
+  return sha256Hex(utf8ToBytes(name)).slice(0, 16);
 }
 
 /**
@@ -107,6 +113,14 @@ export interface KeyedManifest {
 
 export interface DueSession {
   readonly id: string;
+  readonly due: number;
+}
+
+/** Another service's open sessions of one kind. */
+export interface OtherSessions {
+  readonly service: string;
+  readonly kind: string;
+  /** The time at which the first of them is due, or `Infinity`. */
   readonly due: number;
 }
 
@@ -231,6 +245,9 @@ export interface SessionTables extends RetentionQueries {
    * kinds of all of them.
    */
   readonly endedKinds: () => Promise<readonly string[]>;
+  /** Checks whether the service with this hash has any session, open or ended. */
+  readonly hasSessions: (service: string) => Promise<boolean>;
+  readonly ofOtherServices: () => Promise<readonly OtherSessions[]>;
   /** Returns the number of open sessions in which this user has a seat. */
   readonly countOf: (owner: string) => Promise<number>;
   /**

@@ -83,4 +83,35 @@ export const upgradeSteps: readonly UpgradeStep[] = [
       "manual/docs-internals-protocols-locking/rename.ts",
     ].map((file) => ({ file, from: "device: type<", to: "rerun: true, device: type<" })),
   },
+  {
+    step: "Pass a number as `retention` or `cooldown`",
+    edits: [
+      { file: "examples/14-account/household.ts", from: "cooldown: 4,", to: 'cooldown: "4s",' },
+      {
+        file: "examples/15-notes/src/device/policy.ts",
+        from: "cooldown: COOLDOWN_SECONDS,",
+        to: "cooldown: `${BigInt(COOLDOWN_SECONDS)}s`,",
+      },
+    ],
+  },
+  {
+    step: "Pass a number as `until`",
+    edits: [
+      {
+        file: "examples/14-account/life.ts",
+        from: "home.sign(login)",
+        to: "home.sign({ ...login, until: new Date(login.until * 1000) })",
+      },
+    ],
+  },
+  {
+    step: "Pass `path` and `store` to `serve`",
+    edits: [
+      {
+        file: "examples/16-web-escrow/server/main.ts",
+        from: 'path: "/escrow",',
+        to: 'path: "/escrow", name: "/escrow",',
+      },
+    ],
+  },
 ];

@@ -49,7 +49,7 @@ const derived = await account.derive(request, members);
 const signed = await account.sign({
   purpose: "fixture",
   message: Uint8Array.of(1),
-  until: time.epoch() + 600,
+  until: new Date((time.epoch() + 600) * 1000),
 });
 // The devices post to the relay once a second.
 await sleep(3000);

@@ -3,7 +3,6 @@ import { join } from "node:path";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { storeOf } from "../../../cli/sessions/access.ts";
 import { isConnectionString } from "../../../hosts/database/connection-string.ts";
-import { warnOfMissingValue } from "../../../hosts/database/missing-value.ts";
 import { startRelay } from "../../../hosts/relay/index.ts";
 import { serve } from "../../../hosts/server/index.ts";
 import { expense } from "../../contracts/office/generated/expense.protocol.ts";
@@ -72,55 +71,4 @@ it("opens a folder that an earlier release has made of a connection string", asy
   const service = serve(expense, { ...options, store } as never);
   await expect(service.ready).resolves.toBeUndefined();
   await service.close();
-});
-
-const MISSING = { code: "AURA_STORE_MISSING_VALUE" };
-
-function watchWarnings() {
-  const warn = vi.spyOn(process, "emitWarning").mockReturnValue();
-  onTestFinished(() => warn.mockRestore());
-  return warn.mock.calls;
-}
-
-it.each([
-  ["undefined", "undefined"],
-  ["null", "null"],
-  ["undefined/sessions", "undefined"],
-  ["data/null/", "null"],
-  ["sessions-undefined", "undefined"],
-  ["undefined.db", "undefined"],
-  ["[object Object]", "[object Object]"],
-  ["data-[object Promise]/sessions", "[object Promise]"],
-  ["$DATABASE_URL", "$DATABASE_URL"],
-  ["$dir/sessions", "$dir"],
-  ["shop-$STAGE", "$STAGE"],
-  ["${X}", "${X}"],
-  ["${{ secrets.STORE }}", "${{ secrets.STORE }}"],
-  ["$(STORE)", "$(STORE)"],
-  ["%APPDATA%/shop", "%APPDATA%"],
-  ["nullable/annulled", undefined],
-  ["undefined-behaviour/not-null", undefined],
-  ["us$/my$data/50%-60%/caf%C3%A9", undefined],
-])("the folder %s works, with a warning of %s", async (name, text) => {
-  const [warnings, folder] = [watchWarnings(), join(temporaryFolder(), name)];
-  const service = serve(expense, { ...options, store: folder } as never);
-  await service.ready;
-  await service.close();
-  await (await startRelay({ folder, port: 0 })).close();
-  const named = (option: string): unknown[] => [
-    expect.stringContaining(`${option} contains "${text}"`),
-    MISSING,
-  ];
-  expect(warnings).toEqual(text === undefined ? [] : [named("store"), named("folder")]);
-});
-
-it.each([
-  ["postgres://ann:hunter2@db/app?schema=undefined", 1],
-  ["postgres://ann:hunter2@db/app?sslmode=disable&schema=%24%7BTENANT%7D", 1],
-  ["postgres://ann:$HUNTER2@db/app?schema=shop&password=null", 0],
-])("%s gets %d warnings, without its password", (url, count) => {
-  const warnings = watchWarnings();
-  warnOfMissingValue("the option store", url);
-  expect(warnings).toHaveLength(count);
-  expect(JSON.stringify(warnings)).not.toMatch(/hunter2/i);
 });

@@ -94,7 +94,7 @@ export class InMemoryDevice {
         change: () => true,
         reshare: () => accepted,
         derive: () => accepted,
-        recovery: { cooldown: 8, isWanted: (...asked) => this.isWanted(...asked) },
+        recovery: { cooldown: "8s", isWanted: (...asked) => this.isWanted(...asked) },
       },
       onRoster: (next) => {
         this.open(next, [...this.#connected.keys()]);

@@ -27,7 +27,7 @@ async function open(id: string, isWanted: RecoveryPolicy["isWanted"] = () => tru
       change: () => true,
       derive: () => accepted,
       reshare: () => accepted,
-      recovery: { cooldown: 5, isWanted },
+      recovery: { cooldown: "5s", isWanted },
     },
     onError: (error) => {
       throw error;

@@ -81,7 +81,7 @@ it("account calls tell a policy, a held lock, a cancellation and closing apart",
   const world = new World();
   const phone = await world.account(["phone", "laptop"]);
   await world.run(phone.account.makeKey("sig", { members: ["laptop", "phone"], threshold: 2 }));
-  const statement = { purpose: "test", message: Uint8Array.of(1), until: 4e9 };
+  const statement = { purpose: "test", message: Uint8Array.of(1), until: new Date(4e12) };
   const failureOf = (call: Promise<unknown>) => call.then(() => "succeeded", shapeOf);
   world.device("laptop").policy = { sign: () => rejected("No", "not today") };
   expect(await world.run(failureOf(phone.account.sign(statement)))).toBe("Aborted Declined");

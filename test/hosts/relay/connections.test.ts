@@ -137,20 +137,21 @@ it("keeps the default token revoked after a restart, and stores no issued token"
   expect(new URL((await relayWith({ folder })).url).pathname).toBe("/");
 });
 
-it("warns of a retention that is probably meant in days", async () => {
-  const warn = vi.spyOn(process, "emitWarning").mockReturnValue();
-  onTestFinished(() => warn.mockRestore());
-  for (const retention of ["90s", 7200, 90] as const) await relayWith({ retention });
-  expect(warn.mock.calls).toEqual([
-    [expect.stringContaining('Pass "90d"'), { code: "AURA_RETENTION_UNIT" }],
-  ]);
+it("refuses a retention without a unit, and takes the one that it advises", async () => {
+  for (const [given, advised] of [
+    [90, "90d"],
+    [Infinity, "unlimited"],
+  ] as const) {
+    await expect(relayWith({ retention: given as never })).rejects.toThrow(`"${advised}"`);
+    await relayWith({ retention: advised });
+  }
 });
 
 it("names the cause of a failed start, without the password", async () => {
   for (const [options, cause] of [
     [{ database: "mysql://u:hunter2@db" }, "postgres://"],
     [{ database: `postgres://u:hunter2@localhost/db?host=${temporaryFolder()}` }, "ENOENT"],
-    [{ retention: 0 }, "retention"],
+    [{ retention: "0s" }, "retention"],
     [{ retention: "-1d" }, 'retention cannot be "-1d"'],
     [{ port: 0, retentionSeconds: 60 }, '"retentionSeconds" is not an option of startRelay'],
     [{ tls: { cert: "x", key: "hunter2" } }, "TLS"],

@@ -64,7 +64,7 @@ describe("the file shrinks", () => {
     if (isFromEarlierRelease)
       new Sqlite(join(folder, "relay.db")).exec("PRAGMA journal_mode = WAL");
     const time = virtualClock({ start: 100 });
-    const relay = await relayWith({ folder, time, retention: 50 });
+    const relay = await relayWith({ folder, time, retention: "50s" });
     const [admin, kept] = [await manage(folder), clientOf(await relay.issue("kept"))];
     await admin.issue("big");
     await admin.store("big", 200, 50_000, 100);

@@ -107,7 +107,7 @@ describe.each(stores)("logs on %s", (store, it) => {
 
   it("expires and truncates by lifetime, and frees the quota", async () => {
     const time = virtualClock();
-    const { one, alice } = await deploy(store, { time, retention: 15 });
+    const { one, alice } = await deploy(store, { time, retention: "15s" });
     for (const lifetime of ["retention", "permanent", "until-truncated"] as const)
       await alice.append("c", bytesOf(lifetime), lifetime);
     const { cursor } = await readAll(alice, "c");

@@ -49,7 +49,7 @@ export function usePostgres(): void {
   afterAll(() => postgres?.remove());
 }
 
-async function freshStore(name: StoreName): Promise<string | undefined> {
+export async function freshStore(name: StoreName): Promise<string | undefined> {
   if (name !== "PostgreSQL") return name === "SQLite" ? temporaryFolder() : undefined;
   if (postgres === undefined) throw new Error("PostgreSQL is not installed");
   return postgres.fresh();

@@ -88,6 +88,8 @@ export class Machine {
       setting: (name, initial) => call(() => tables.setting(name, initial)),
       counts: () => call(() => tables.counts()),
       endedKinds: () => call(() => tables.endedKinds()),
+      hasSessions: (hash) => call(() => tables.hasSessions(hash)),
+      ofOtherServices: () => call(tables.ofOtherServices),
       countOf: (owner) => call(() => tables.countOf(owner)),
       expire: (now) => call(() => tables.expire(now)),
       withoutEndTime: () => call(tables.withoutEndTime),

@@ -53,11 +53,11 @@ describe.each(STORES)("a changed retention on %s", (name, it) => {
     [1e11, 50, "0.3"],
   ])("from %d to %d days applies to an ended session of %s", async (before, after, origin) => {
     const { office, cluster, isKeptOn, asReleased } = await withEndedSession(name, {
-      retention: before * DAY,
+      retention: `${BigInt(before)}d`,
     });
     if (origin === "0.3") await asReleased(before);
     const keys = origin === "another key" ? otherKey : {};
-    await office.restart({ retention: after * DAY, ...keys }, undefined, 40 * DAY);
+    await office.restart({ retention: `${BigInt(after)}d`, ...keys }, undefined, 40 * DAY);
     expect([await isKeptOn(after - 1), await isKeptOn(after + 1)]).toEqual([true, false]);
     if (origin !== "another key") expect(cluster.errors).toEqual([]);
   });
@@ -85,36 +85,11 @@ describe.each(STORES)("a changed retention on %s", (name, it) => {
     },
   );
 
-  it.each([
-    ["90 days", { retention: "90d" }],
-    ["the default", {}],
-    ["0.3", {}],
-  ] as const)("from %s to a bare 90 warns a day before it deletes", async (origin, before) => {
-    const warn = vi.spyOn(process, "emitWarning").mockReturnValue();
-    onTestFinished(() => warn.mockRestore());
-    const { office, isKeptOn, asReleased } = await withEndedSession(name, before);
-    if (origin === "0.3") await asReleased(30);
-    await office.restart({ retention: 90 }, undefined, DAY);
-    expect(warn).toHaveBeenCalledWith(expect.stringContaining('"90d"'), {
-      code: "AURA_RETENTION_UNIT",
-    });
-    expect(await isKeptOn(1.5)).toBe(true);
-    await office.restart({ retention: 90 });
-    expect([await isKeptOn(2.4), await isKeptOn(2.6)]).toEqual([true, false]);
-  });
-
-  it.each([
-    [90, 90, 1],
-    ["90d", "90s", 0],
-    ["90d", 3600, 0],
-  ] as const)("from %o to %o applies at once, with %i warnings", async (before, after, count) => {
-    const warn = vi.spyOn(process, "emitWarning").mockReturnValue();
-    onTestFinished(() => warn.mockRestore());
-    const { office, isKeptOn } = await withEndedSession(name, { retention: before });
-    warn.mockClear();
-    await office.restart({ retention: after }, undefined, DAY);
+  it("is refused without a unit, and then applies at once", async () => {
+    const { office, isKeptOn } = await withEndedSession(name, { retention: "90d" });
+    await expect(office.restart({ retention: 90 as never })).rejects.toThrow(/"90d".*"90s"/);
+    await office.restart({ retention: "90s" }, undefined, DAY);
     expect(await isKeptOn(1.01)).toBe(false);
-    expect(warn).toHaveBeenCalledTimes(count);
   });
 
   it("counts from the first cleanup for an unreadable session of 0.3", async () => {

@@ -125,7 +125,7 @@ describe.each(STORES)("a role that cannot resume on %s", (name, it) => {
       const { cluster, order, session, hold, service, deploy } = await held(
         name,
         {},
-        { retention: 1 },
+        { retention: "1s" },
       );
       await deploy({ actions: fail });
       if (who === "the client") order.run.cancel();
@@ -148,7 +148,7 @@ describe.each(STORES)("a role that cannot resume on %s", (name, it) => {
     const { cluster, order, session, hold, service, deploy } = await held(
       name,
       {},
-      { retention: 100 },
+      { retention: "100s" },
     );
     hold.undo.mockImplementation(fail);
     order.run.cancel();
@@ -230,7 +230,7 @@ describe.each(STORES)("a role that cannot resume on %s", (name, it) => {
 
 describe.each(STORES)("a session that has ended on %s", (name, it) => {
   async function owing(onOrphan?: Options["onOrphan"]) {
-    const sale = await held(name, {}, { retention: 100, ...(onOrphan && { onOrphan }) });
+    const sale = await held(name, {}, { retention: "100s", ...(onOrphan && { onOrphan }) });
     sale.hold.undo.mockImplementation(fail);
     sale.order.run.cancel();
     await sale.cluster.pass(20);

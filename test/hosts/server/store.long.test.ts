@@ -657,7 +657,7 @@ describe.each(STORES)("what is stored on %s", (name, it) => {
     expect(service.publicKey).not.toBe(cluster.first.service.publicKey);
   });
 
-  it("belongs to one protocol and path", async () => {
+  it("belongs to one protocol and name", async () => {
     const { cluster } = await quoted(name);
     const other = protocolOf({
       shop: scriptOf(
@@ -667,7 +667,7 @@ describe.each(STORES)("what is stored on %s", (name, it) => {
       customer: scriptOf("customer"),
     });
     const services = [
-      await cluster.start({ path: "/b" }),
+      await cluster.start({ name: "b" }),
       await cluster.start({}, { ...other, name: "other" }),
     ];
     for (const { service } of services) expect(await service.list()).toEqual([]);

@@ -51,7 +51,7 @@ class Page {
       change: yes,
       keyChange: yes,
       reshare: yes,
-      recovery: { cooldown: 16, isWanted: yes },
+      recovery: { cooldown: "8s", isWanted: yes },
     };
     const onError = (error: unknown): void => void this.errors.push(this.describe(error));
     this.#home = await Home.open({ folder: id, time, policy, onError, ...adapterIf(hasAdapter) });

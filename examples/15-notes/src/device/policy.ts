@@ -17,7 +17,7 @@ export const policy: Policy = {
   keyChange: (change, { signal }) => ask(aboutKeys(change), signal),
   reshare: ({ members }, { signal }) => ask(aboutSharing(members), signal),
   recovery: {
-    cooldown: COOLDOWN_SECONDS,
+    cooldown: `${BigInt(COOLDOWN_SECONDS)}s`,
     isWanted: (request, { signal }) => {
       recoveryCode.set(request.code);
       return ask(aboutRecovery(request), signal);

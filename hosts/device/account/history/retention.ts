@@ -23,7 +23,7 @@ import { EXPIRY_LIST, MAX_LEAVES } from "../../../../runtime/ledger/archive/expi
 import { noteType } from "../../../../runtime/ledger/notes.ts";
 import { requireAdmitted } from "../../../../runtime/membership/cast-vote.ts";
 import { integer, record } from "../../../../runtime/schema.ts";
-import { epochsOf } from "../../../../runtime/time/durations.ts";
+import { epochsOfDuration } from "../../../../runtime/time/durations.ts";
 import { voterIds } from "../calls.ts";
 import { onClose, onlineMembers, type AccountContext } from "../context.ts";
 import type { DueWork } from "../reconcile.ts";
@@ -44,10 +44,10 @@ const retentionNotes = noteType(
  * @throws ProtocolError `InvalidInput`
  */
 export function retentionOf({
-  retention = Infinity,
+  retention,
   time,
 }: Pick<AccountContext, "retention" | "time">): number {
-  return retention === Infinity ? 0 : epochsOf("retention", retention, time, { min: DAY });
+  return retention === undefined ? 0 : epochsOfDuration("retention", retention, time, { min: DAY });
 }
 
 /** Returns the latest retention that a device has published, or 0 if it has published none. */

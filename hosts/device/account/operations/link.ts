@@ -24,8 +24,7 @@ import { encode, readCbor } from "../../../../runtime/value/cbor.ts";
 import { EVENT_LIMITS } from "../../../../runtime/event/envelope.ts";
 import type { Note } from "../../../../runtime/ledger/notes.ts";
 import { bytes, fits, optional, record, text } from "../../../../runtime/schema.ts";
-import { deadlineOf } from "../../../../runtime/time/durations.ts";
-import { Call, requireCallable, unixClock, voterIds, warnOfUnit } from "../calls.ts";
+import { Call, requireCallable, expiryOf, unixClock, voterIds } from "../calls.ts";
 import type { ApprovalOptions, CallOptions } from "../calls.ts";
 import { readOnly, respondTo } from "../context.ts";
 import { requireCurrent } from "../outdated.ts";
@@ -42,8 +41,8 @@ import { unstored } from "../../../../protocols/shared-key.ts";
 
 /** Options of `Home.offerLink`. @tier everyday */
 export interface LinkOfferOptions extends ApprovalOptions {
-  /** When the offer expires: a duration from now such as `"1h"`, or a Unix time in seconds. Defaults to `"1d"`. */
-  readonly until?: number | Duration;
+  /** When the offer expires: a duration from now such as `"1h"`, or a date. Defaults to `"1d"`. */
+  readonly until?: Duration | Date;
 }
 
 /** The result of `Home.offerLink`. Send it to the other account; it holds no secret. @tier advanced */
@@ -119,15 +118,15 @@ export class Links {
   }
 
   async offer({ until: given = "1d", ...options }: LinkOfferOptions = {}): Promise<OfferedLink> {
-    warnOfUnit("offerLink", given);
-    const until = deadlineOf("until", given, unixClock());
+    const until = expiryOf(given);
     const { device } = this.#context;
     const call = new Call(this.#context, "offering a link", options);
     await this.#requireReaders(options);
     const key = await ownShare(this.#context, call, "link");
     const ephemeral = drawEphemeral(device.random);
     const offer = { ...sideOf(key.publicPackage, ephemeral), until };
-    const { signature, publicKey } = await this.#signing.sign(linkStatement(offer), options);
+    const statement = { ...linkStatement(offer), until: new Date(until * 1000) };
+    const { signature, publicKey } = await this.#signing.sign(statement, options);
     await unguarded(device.erasable).save(secretName(offer), ephemeral);
     return { offer: encodeOffer({ ...offer, signature }), publicKey };
   }

@@ -4,8 +4,7 @@ import { signingProtocol, statementBytes } from "../../../../protocols/index.ts"
 import { signByOne } from "../../../../protocols/signing/sign-threshold.ts";
 import { signingPackage } from "../../../../protocols/signing/signing-package.ts";
 import type { KeyShare, NonceVault, Statement } from "../../../../protocols/index.ts";
-import { deadlineOf } from "../../../../runtime/time/durations.ts";
-import { Call, devicesIn, isDeviceList, unixClock } from "../calls.ts";
+import { Call, devicesIn, isDeviceList, expiryOf } from "../calls.ts";
 import type { ApprovalOptions } from "../calls.ts";
 import type { AccountContext } from "../context.ts";
 import type { DeviceChoice, NewStatement, SignedStatement } from "../options.ts";
@@ -46,13 +45,7 @@ export class Signing {
     const devices = devicesIn(options);
     const { context, allowed } = await termsFor(this.#context, "sig", options);
     const call = new Call(context, "signing", options, allowed);
-    const until = deadlineOf("until", expiry, unixClock());
-    if (typeof until !== "number")
-      throw call.error(
-        "InvalidInput",
-        "takes until as a duration or a number",
-        'Pass a duration from now such as "10m", or a Unix time in seconds',
-      );
+    const until = expiryOf(expiry);
     return call.retryIfStale(async () => {
       const key = await ownShare(this.#context, call, "sig");
       const { account, threshold } = key.publicPackage;

@@ -7,7 +7,7 @@ import { sealingKeyOf } from "../../../../runtime/crypto/hpke.ts";
 import type { Member } from "../../../../runtime/index.ts";
 import { OLDEST_RELEASE } from "../../../../runtime/ledger/format-support.ts";
 import { allKits, kitId } from "../../../../runtime/account/kit.ts";
-import { epochsOf } from "../../../../runtime/time/durations.ts";
+import { epochsOfDuration } from "../../../../runtime/time/durations.ts";
 import { waitUntil } from "../../../../runtime/time/wait-until.ts";
 import { ifDeviceIsLost } from "../../account/advice.ts";
 import { PEER_WAIT, voterIds } from "../../account/calls.ts";
@@ -46,10 +46,10 @@ import type { KitAtRelay } from "../../account/kit-records/notes.ts";
 /** Options of `Home.makeRecoveryKit`. @tier everyday */
 export interface KitOptions extends CallOptions {
   /**
-   * How long the account's devices can veto a recovery with this kit: a duration such as `"2d"`, or a number of epochs.
+   * How long the account's devices can veto a recovery with this kit: a duration such as `"2d"`.
    * There is none by default. It protects the membership, and not the keys or documents.
    */
-  readonly cooldown?: number | Duration;
+  readonly cooldown?: Duration;
 }
 
 /** Options of `Home.checkKit`. @tier everyday */
@@ -114,9 +114,9 @@ export async function makeRecoveryKit(open: OpenDevice, options: KitOptions): Pr
 function cooldownIn(options: KitOptions, open: OpenDevice): number {
   if (typeof options !== "object")
     throw open.error("InvalidInput", "the options are not an object", 'Pass { cooldown: "2d" }');
-  const { cooldown = 0 } = options;
+  const { cooldown = "0s" } = options;
   // A veto triples the cooldown, and the protocol accepts at most 2^32.
-  return cooldown === 0 ? 0 : epochsOf("cooldown", cooldown, open.time, { max: 2 ** 30 });
+  return epochsOfDuration("cooldown", cooldown, open.time, { min: 0, max: 2 ** 30 });
 }
 
 function unsentError(open: OpenDevice, id: string): ProtocolError {

@@ -41,7 +41,10 @@ async function movesAfter({ by, victim, seeker, guardian }: Attack) {
   const world = { ledger: stage.ledger(by), time: stage.clock };
   await keepSecret(stage.device(seeker).erasable, votesOfAlice);
   const moves: AccountRoster[] = [];
-  const recovery = { cooldown: 1000, isWanted: () => new Promise<boolean>(() => undefined) };
+  const recovery = {
+    cooldown: "1000s" as const,
+    isWanted: () => new Promise<boolean>(() => undefined),
+  };
   const account = new AccountDevice({
     ...world,
     device: stage.device(victim),

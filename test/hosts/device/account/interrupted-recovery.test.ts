@@ -46,7 +46,10 @@ async function recovering(isWanted: boolean) {
       ledger: on,
       time,
       marks: memoryMarks(),
-      policy: { ...policy, recovery: { cooldown: 1, isWanted: () => isWanted || device === erin } },
+      policy: {
+        ...policy,
+        recovery: { cooldown: "1s", isWanted: () => isWanted || device === erin },
+      },
       onError: (error) => {
         throw error;
       },

@@ -7,7 +7,7 @@ import { found } from "../../../runtime/stage.ts";
 import { teamOf } from "../team.ts";
 
 const names = ["alice", "bob", "carol"];
-const statement = { purpose: "invoice", message: Uint8Array.of(7), until: 4e9 };
+const statement = { purpose: "invoice", message: Uint8Array.of(7), until: new Date(4e12) };
 /** Of the questions that Carol leaves unanswered, while she is away. */
 let unanswered: AbortSignal[] | undefined;
 const team = await teamOf(names, (name): Policy => {
@@ -36,7 +36,7 @@ beforeAll(async () => {
 
 it("signs what enough holders approve of, for anybody to check", async () => {
   const { statement: signed, signature, publicKey } = await team.until(alice.sign(statement));
-  expect(signed).toEqual({ ...statement, account: alice.agent.ledger.account });
+  expect(signed).toEqual({ ...statement, until: 4e9, account: alice.agent.ledger.account });
   expect(verifyStatement(signed, signature, publicKey, 1999)).toBe(true);
   expect(verifyStatement({ ...signed, purpose: "login" }, signature, publicKey, 1999)).toBe(false);
   await expect(team.until(alice.sign({ ...statement, purpose: "login" }))).rejects.toMatchObject({

@@ -4,7 +4,11 @@ import type { AccountDevice, KeyChange, Policy, Sharing } from "../../../../host
 import { World } from "../world/world.ts";
 
 export const MAIL = { application: "mail", context: "ada" };
-export const LOGIN = { purpose: "login", message: Uint8Array.of(1), until: 2 ** 32 };
+export const LOGIN = {
+  purpose: "login",
+  message: Uint8Array.of(1),
+  until: new Date(2 ** 32 * 1000),
+};
 
 export function of(threshold: number, ...members: readonly string[]): Sharing {
   return { members, threshold };

@@ -7,7 +7,10 @@ it("signs without an offline holder, whose user is not asked afterwards", async 
   const laptop = await world.account(members);
   await world.run(laptop.makeKey("sig", { members, threshold: 2 }));
   await world.close("tablet");
-  await world.run(laptop.sign({ purpose: "login", message: Uint8Array.of(1), until: 4e9 }), 0);
+  await world.run(
+    laptop.sign({ purpose: "login", message: Uint8Array.of(1), until: new Date(4e12) }),
+    0,
+  );
   await world.open("tablet");
   await world.settle();
   expect(world.device("tablet").questions.map(({ kind }) => kind)).not.toContain("sign");

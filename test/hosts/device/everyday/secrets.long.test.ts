@@ -45,10 +45,13 @@ it("derives right after reconnecting, when its peer's one-time key is out of dat
 });
 
 it("hides the statement and the signature from a guardian", async () => {
-  const asked = { purpose: "bank-transfer", message: text, until: 4e9 };
+  const asked = { purpose: "bank-transfer", message: text, until: new Date(4e12) };
   const { statement, signature, publicKey } = await world.run(on("laptop").sign(asked));
   expect(verifyStatement(statement, signature, publicKey, 0)).toBe(true);
-  expect(world.device("phone").questions.at(-1)).toMatchObject({ kind: "sign", about: asked });
+  expect(world.device("phone").questions.at(-1)).toMatchObject({
+    kind: "sign",
+    about: { ...asked, until: 4e9 },
+  });
   const { ledger } = on("bob").agent;
   const events = ledger.state.sessions().flatMap(({ id }) => ledger.events({ session: id }));
   expect(events.map(({ type }) => type)).toContain("FinalizeSignature");

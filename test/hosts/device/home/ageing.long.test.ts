@@ -14,7 +14,7 @@ const stores = (id: string, text: string | Uint8Array): boolean =>
 
 async function restart(
   id: string,
-  options: { retention?: number; passphrase?: string },
+  options: { retention?: "1d" | "5d"; passphrase?: string },
 ): Promise<void> {
   await world.close(id);
   await world.open(id, options);
@@ -43,7 +43,7 @@ it("archives, expires and encrypts history, and the account stays recoverable", 
   await world.close("bob");
   for (let left = 14; left > 0; left -= 1) await nextToken("laptop");
 
-  await restart("laptop", { retention: DAY });
+  await restart("laptop", { retention: "1d" });
   await world.pass(3 * DAY);
   expect((await world.home("laptop").status()).pending).toMatchObject([
     { kind: "retention", waitingFor: ["phone"] },
@@ -53,7 +53,7 @@ it("archives, expires and encrypts history, and the account stays recoverable", 
       .recentSessions?.()
       .map(({ id }) => id),
   ).not.toContain(session);
-  await restart("phone", { retention: 5 * DAY });
+  await restart("phone", { retention: "5d" });
   expect(makeReceipt(ledgerOf("laptop"), session).protocol).toBe("take-lock");
 
   await world.pass(4 * DAY);
@@ -86,5 +86,5 @@ it("archives, expires and encrypts history, and the account stays recoverable", 
 });
 
 it("refuses a retention that looks like a number of days", async () => {
-  await expect(world.open("watch", { retention: 30 })).rejects.toThrow('from "1d"');
+  await expect(world.open("watch", { retention: "30s" })).rejects.toThrow('from "1d"');
 });

@@ -9,7 +9,7 @@ import { World } from "../world/world.ts";
 
 const two = ["laptop", "phone"];
 const secret = Uint8Array.of(1, 2, 3);
-const statement = { purpose: "login", message: secret, until: 4e9 };
+const statement = { purpose: "login", message: secret, until: new Date(4e12) };
 
 it.each([false, true])(
   "a restored device reuses no nonce or vote, and works (disk image: %s)",

@@ -127,9 +127,10 @@ it("names the option of an invalid duration, and writes nothing", async () => {
 it("refuses an invalid retention or cooldown before it opens the folder", async () => {
   const open = (options: object): Promise<Home> =>
     Home.open({ folder: "no-such-folder", onError: () => undefined, ...options });
-  for (const retention of [...INVALID, "23h", 86_399])
+  for (const retention of [...INVALID, "23h"])
     await expect(open({ retention })).rejects.toThrow(/retention cannot be .*"1d"/s);
-  for (const cooldown of [...INVALID, -1, Number.NaN])
+  await expect(open({ retention: 90 })).rejects.toThrow('"90d" for days');
+  for (const cooldown of [...INVALID.filter((each) => each !== "0s"), 0, 48, -1, Number.NaN])
     await expect(open({ policy: { recovery: { cooldown } } })).rejects.toThrow(
       "policy.recovery.cooldown cannot be",
     );

@@ -230,7 +230,7 @@ it("tells kits apart in checkKit and in the questions of other devices", async (
   const approve = (request: unknown) => asked.push(request) > 0;
   await world.close("phone");
   await world.open("phone", {
-    policy: { keyChange: approve, recovery: { cooldown: 10, isWanted: approve } },
+    policy: { keyChange: approve, recovery: { cooldown: "10s", isWanted: approve } },
   });
   await world.run(home.revokeKit(id));
   await lose(world, "laptop");

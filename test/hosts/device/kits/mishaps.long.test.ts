@@ -7,7 +7,7 @@ import { enter, fill, hasSeed, lose, makeKit, recoverWith, statusOf, withKit } f
 it("refuses a cooldown that is no duration", async () => {
   const world = new World();
   const home = await world.account(["phone"]);
-  const wrong = ["2 days", "48", "", true, -1, null].map((cooldown) => ({ cooldown }));
+  const wrong = ["2 days", "48", "", true, 48, -1, null].map((cooldown) => ({ cooldown }));
   for (const options of [...wrong, "2d"])
     await expect(world.run(home.makeRecoveryKit(options as never))).rejects.toMatchObject({
       code: "InvalidInput",

@@ -369,7 +369,10 @@ it("reaches a survivor that was closed between announcing a channel key and seal
 it.each([0, DAY])(
   "recovers an account that is over its quota, with a cooldown of %i",
   async (cooldown) => {
-    const { world, words } = await withKit(["phone"], { threshold: 1, cooldown });
+    const { world, words } = await withKit(["phone"], {
+      threshold: 1,
+      cooldown: `${BigInt(cooldown)}s`,
+    });
     const check = await fill(world, "phone");
     await lose(world, "phone");
     world.relay.quota = world.relay.storedBytes() - 1;
@@ -382,7 +385,7 @@ it.each([0, DAY])(
 );
 
 it("recovers the account as it was before a manual override, if every device is lost", async () => {
-  const { world, home, words } = await withKit(["laptop", "phone"], { cooldown: DAY });
+  const { world, home, words } = await withKit(["laptop", "phone"], { cooldown: "1d" });
   const before = await fill(world, "laptop");
   world.crash("phone");
   await world.run(home.adopt(changedByHand(home.account.agent.ledger, { remove: ["phone"] })));

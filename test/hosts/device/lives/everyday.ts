@@ -11,7 +11,7 @@ import type { Call } from "./calls.ts";
 import type { Life, Operation } from "./life.ts";
 import { allOf, holdersOf, shares, votes } from "./prediction.ts";
 
-const until = 4e9;
+const until = new Date(4e12);
 const LARGEST_RANGE = 2 ** 20;
 
 /** Sometimes a call waits for hours instead of seconds. */
@@ -31,7 +31,7 @@ export function usingKey(life: Life, on: string, key: KeyStatus): Call<void> {
     }
     const { statement, signature, publicKey } = await home.sign(asked, given);
     assert(
-      verifyStatement({ ...statement, ...asked }, signature, publicKey, 0),
+      verifyStatement({ ...statement, ...asked, until: 4e9 }, signature, publicKey, 0),
       "the signature is invalid",
     );
     return life.model.observe("sig", publicKey);

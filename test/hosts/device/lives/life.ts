@@ -296,7 +296,9 @@ export class Life {
 
   async #launch(id: string, machine: Machine, options: Partial<OpenHomeOptions>): Promise<Home> {
     const device = this.world.device(id);
-    const [{ passphrase }, { retention }] = [machine, this];
+    const { passphrase } = machine;
+    const retention =
+      this.retention === undefined ? undefined : (`${BigInt(this.retention)}s` as const);
     const given = { ...device.options(), ...present({ passphrase, retention }), ...options };
     const home = await Home.open(given);
     home.handle(pingPong, () => ({ onRun: () => undefined }));

@@ -106,7 +106,7 @@ it("refuses the bytes of a statement, a link offer and a group-signed event", as
   const event = found(ledger.events({ session: account, type: "OfferSealingKey" })[0]);
   const point = new Uint8Array(32);
   for (const message of [
-    statementBytes({ ...LOGIN, account }),
+    statementBytes({ ...LOGIN, until: 2 ** 32, account }),
     statementBytes(linkStatement({ account, linkKey: point, ephemeral: point, until: 1 })),
     groupEventBytes(event),
   ])

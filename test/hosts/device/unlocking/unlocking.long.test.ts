@@ -126,7 +126,7 @@ it("a take-over that would fail leaves the first tab open", async () => {
     [{ passphrase: "typo" }, "WrongPassphrase"],
     [{}, "WrongPassphrase"],
     [{ passphrase: "" }, "InvalidInput"],
-    [{ passphrase, retention: 1 }, "InvalidInput"],
+    [{ passphrase, retention: "1s" }, "InvalidInput"],
     [{ passphrase, listen: { host: "127.0.0.1", port: 0 } }, "InvalidInput"],
   ];
   for (const [opening, refusal] of refusals) {

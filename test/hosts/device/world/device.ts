@@ -141,7 +141,7 @@ export class SimulatedHome {
       sign: (about, asking) => asked("sign", about).sign?.(about, asking) ?? accepted,
       signBytes: (about, asking) => asked("signBytes", about).signBytes?.(about, asking) ?? true,
       recovery: {
-        cooldown: this.#environment.cooldown,
+        cooldown: `${BigInt(this.#environment.cooldown)}s`,
         isWanted: (about, asking) => asked("recovery", about).recovery?.(about, asking) ?? true,
       },
     };

@@ -261,7 +261,7 @@ describe.each(ALL_STORES)("a reassignment on %s", (store, test) => {
     const { service, cluster } = await officeOf(store, haggle, { actions: { host, desk } });
     await service.start({ id: "s", params: { rounds: 3 }, users: { host: mia } });
     const choose = (user: object) =>
-      service.answer("s", "Accept | Counter", "Counter", { user, key: "k" });
+      service.answer("s", "Accept | Counter", "Counter", { user, key: "k", turn: 0 });
     await choose(mia);
     await service.reassign("s", toMax);
     await service.answer("s", "Counter", { cents: 1 }, { user: max });

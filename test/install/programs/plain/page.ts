@@ -45,7 +45,7 @@ async function resume() {
   const signed = await laptop.sign({
     purpose: "login",
     message: Uint8Array.of(1),
-    until: now + 60,
+    until: "1m",
   });
   await report({
     valid: verifyStatement(signed.statement, signed.signature, signed.publicKey, now),

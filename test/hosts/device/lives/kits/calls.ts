@@ -28,7 +28,7 @@ function making(life: Life, on: string, cooldown: number): Call<void> {
     needs: [votes(life)],
     run: async (home, options) => {
       kits.unfinished += 1;
-      const kit = await home.makeRecoveryKit({ ...options, cooldown });
+      const kit = await home.makeRecoveryKit({ ...options, cooldown: `${BigInt(cooldown)}s` });
       const isShown = life.world.device(on).home === home;
       life.note(`  ${kit.id} is ${isShown ? "printed" : "returned by a process that has ended"}`);
       if (isShown) kits.unfinished -= 1;
