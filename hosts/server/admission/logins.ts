@@ -129,11 +129,13 @@ export class Logins {
     if (login === refusals.UNKNOWN_USER) return refusals.LOGIN_ENDED;
     if ("code" in login) return { ...login, isTemporary: true };
     const earlier = userWithoutId(claim);
-    const nonUser = earlier?.resembles(login.user) ? undefined : this.#refuseNonUser(login);
+    const nonUser =
+      earlier?.resembles(login.user) === true ? undefined : this.#refuseNonUser(login);
     if (nonUser !== undefined) return refusals.denied(nonUser);
     const isOwn = isSeatOf(login, claim, frame) || earlier?.isSame(login.user, frame) === true;
     if (!isOwn) return refusals.OTHER_USER;
-    const refusal = claim.needsMayPlay ? await this.checkRoles(login.user, claim) : undefined;
+    const refusal =
+      claim.needsMayPlay === true ? await this.checkRoles(login.user, claim) : undefined;
     if (refusal === refusals.MAY_PLAY_THREW) return { ...refusal, isTemporary: true };
     return refusal && refusals.denied(refusal);
   }
@@ -173,7 +175,8 @@ export class Logins {
       report(error);
       return refusals.AUTHENTICATE_THREW;
     }
-    if (!user) return refusals.UNKNOWN_USER;
+    const isTruthy = Boolean(user);
+    if (!isTruthy) return refusals.UNKNOWN_USER;
     const login = { id, user, owner: ownershipOf(user).owner };
     this.#lastLogins.set(request, { question, login });
     return login;

@@ -86,7 +86,9 @@ export function requireCheckedActions(
   actions: unknown,
 ): void {
   if (typeof settings.actions !== "function") return;
-  const open = roles.filter((role) => scripts[role] && mayHaveUncheckedPrompt(scripts[role]));
+  const open = roles.filter(
+    (role) => scripts[role] !== undefined && mayHaveUncheckedPrompt(scripts[role]),
+  );
   if (open.length > 0)
     requireCheckedPrompts(
       bindRoles(scripts, open, actionsForVersion({ ...served, scripts }, actions)),

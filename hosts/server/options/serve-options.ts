@@ -220,6 +220,7 @@ interface ClientSettings<Who, User> {
   /**
    * Decides whether a user may play a role. It is asked about each role of a client, also when that client returns,
    * and only `true` admits. Required if clients have several roles to choose from, unless `invitedOnly` is set.
+   * Write it after `authenticate`, from which TypeScript infers the type of `user`.
    */
   readonly mayPlay?: (client: {
     readonly user: NoInfer<User>;

@@ -27,9 +27,13 @@ export const upgradeSteps: readonly UpgradeStep[] = [
       {
         file: "manual/docs-guides-web/market.ts",
         from: 'authenticate: ({ credential = "", room, role }) => {',
-        to: 'mayPlay: ({ user, role }) => user.role === role,\n    authenticate: ({ credential = "", room }) => {',
+        to: 'authenticate: ({ credential = "", room }) => {',
       },
-      { file: "manual/docs-guides-web/market.ts", from: " && guest.role === role", to: "" },
+      {
+        file: "manual/docs-guides-web/market.ts",
+        from: " && guest.role === role && guest;\n    },",
+        to: " && guest;\n    },\n    mayPlay: ({ user, role }) => user.role === role,",
+      },
     ],
   },
   {

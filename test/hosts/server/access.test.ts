@@ -196,7 +196,7 @@ describe("a client's roles", () => {
       "catches",
       (client: object) =>
         Promise.resolve(client)
-          .then((it) => Reflect.get(it, "role"))
+          .then((given) => Reflect.get(given, "role"))
           .catch(() => ""),
     ],
   ])("do not get past an authenticate that %s role", async (_, roleOf) => {
