@@ -87,7 +87,7 @@ export interface EventOptions<
   readonly undo?: Undo<Rest["label"], InputOf<E>, H["own"] & Facts[By] & Beside>;
   /**
    * Makes this message a commit point. Once it is sent, its step and the steps that causally
-   * precede it are final: they are never undone or reported to `onOrphan`.
+   * precede it are final: they are never undone or reported to `onOrphan`. It implies `once`.
    */
   readonly commits?: Commits<By, H["families"], Rest["late"]>;
   /**
@@ -152,7 +152,7 @@ export interface BroadcastOptions<
     : "a pin has no action to undo: leave undo out";
   /**
    * Makes this message a commit point. Once it is sent, its step and the steps that causally
-   * precede it are final: they are never undone or reported to `onOrphan`.
+   * precede it are final: they are never undone or reported to `onOrphan`. It implies `once`.
    */
   readonly commits?: Commits<By, H["families"], Rest["late"]>;
   /**

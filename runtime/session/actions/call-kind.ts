@@ -1,7 +1,7 @@
 /** Classifies the calls of a role's functions by the care that they need. */
 import type { Instruction } from "../../interpreter/instruction.ts";
 import type { RoleEnv } from "../role/role-env.ts";
-import { isEmptyPayload, isForEmptyMessage } from "./empty-message.ts";
+import { hasAction } from "./empty-message.ts";
 
 export type Compute = Extract<Instruction, { readonly kind: "Compute" }>;
 
@@ -20,6 +20,6 @@ export function kindOf({ rules }: RoleEnv, step: Compute): CallKind {
   const isOwn =
     writes === undefined
       ? (purpose === "value" || purpose === "branch") && isAgreed !== true
-      : isForEmptyMessage(action) || !isEmptyPayload(label, writes.event, action);
+      : hasAction(label, writes.event, action);
   return isOwn && rules.guardsActions ? "action" : "repeatable";
 }

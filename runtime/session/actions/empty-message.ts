@@ -23,8 +23,13 @@ export function isEmptyEvent({ schema }: AnyEvent): boolean {
  * Recognises the write of an empty message. Scripts do not mark it: the generator emits an event
  * named after the step, with the payload `() => ({})`.
  */
-export function isEmptyPayload(label: string, event: AnyEvent, payload: Action): boolean {
+function isEmptyPayload(label: string, event: AnyEvent, payload: Action): boolean {
   return event.name === label && payload.length === 0 && isEmptyEvent(event);
+}
+
+/** Checks whether a bound message has an action of the application, and not just the generator's empty payload. */
+export function hasAction(label: string, event: AnyEvent, payload: Action): boolean {
+  return isForEmptyMessage(payload) || !isEmptyPayload(label, event, payload);
 }
 
 function isEmptyWrite(node: ScriptNode): boolean {

@@ -12,11 +12,11 @@ import type { Script, ScriptNode } from "../../../dsl/projection/script.ts";
 import type { Participants } from "../../../dsl/model/role.ts";
 import { rolesPlayedBy } from "../../event/session.ts";
 import { callAuthor } from "../../interpreter/instruction.ts";
-import { hasPassedSteps, nodesWithin } from "../../monitor/local-types.ts";
+import { hasCommitPoint, hasPassedSteps, nodesWithin } from "../../monitor/local-types.ts";
 import type { ScriptsByRole } from "../../monitor/local-types.ts";
 import { andThen } from "../../task.ts";
 import { isAsk } from "../actions/asking.ts";
-import { forEmptyMessage, takesOptionalAction } from "../actions/empty-message.ts";
+import { forEmptyMessage, hasAction, takesOptionalAction } from "../actions/empty-message.ts";
 import { returnedAnswer } from "../journal/orphan.ts";
 import type { Orphan } from "../journal/orphan.ts";
 import type { Versions } from "../../../dsl/application/protocol.ts";
@@ -61,7 +61,7 @@ export function bindRoles(
       const entries = fieldOf(actions, script.role);
       // Bind even without entries, because that rejects a missing action.
       const bound = bind(script, entries, [script.role]);
-      return entries === undefined ? script : bound;
+      return entries === undefined && !hasCommitPoint(script) ? script : bound;
     });
 }
 
@@ -180,24 +180,29 @@ function bind(script: Script, entries: unknown, keys: readonly string[]): Script
     return withUndo(withFields(checked, own), takeFunction(label, "undo"));
   };
   const steps = changedBody(script.steps, (body) =>
-    body.map((node) => requireRetry(script, bindNode(node))),
+    body.map((node) => requireRetry(script, onceIfCommitting(bindNode(node)))),
   );
   refuseUnused(script, entries, path, used);
   return { ...script, steps };
 }
 
-/**
- * Adds a passed `undo` to a node, which makes it a `once` step. `isPrivatelyOnce` marks a step that
- * the contract itself does not declare as `once`.
- */
+/** Adds a passed `undo` to a node, which makes it a `once` step. */
 function withUndo(node: ScriptNode, compensate?: (...given: unknown[]) => unknown): ScriptNode {
   if (compensate === undefined) return node;
   const undo = (_: unknown, orphan: Orphan): unknown => compensate(returnedAnswer(orphan), orphan);
-  return withFields(node, {
-    undo,
-    once: true,
-    ...(!("once" in node) && { isPrivatelyOnce: true }),
-  });
+  return withOnce(withFields(node, { undo }));
+}
+
+/** A commit point's action has an effect, which is reported if its message is never sent. */
+function onceIfCommitting(node: ScriptNode): ScriptNode {
+  if (node.instruction !== "WriteToLedger" || node.commits !== true) return node;
+  const { label, event, payload } = node;
+  return hasAction(label, event, payload) ? withOnce(node) : node;
+}
+
+/** `isPrivatelyOnce` marks a step that the contract itself does not declare as `once`. */
+function withOnce(node: ScriptNode): ScriptNode {
+  return "once" in node ? node : withFields(node, { once: true, isPrivatelyOnce: true });
 }
 
 /**

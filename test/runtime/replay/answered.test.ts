@@ -150,19 +150,38 @@ it("journals a shared computation with retry", async () => {
   expect([rate.mock.calls.length, office.cluster.outcomes]).toEqual([1, ["completed"]]);
 });
 
-it("stores the answer that an action reads before it starts", async () => {
+it("stores the answer that an action follows before it starts", async () => {
   let open: readonly unknown[] | undefined;
-  const office = await officeOf("SQLite", claim, {
-    actions: { shop: { Hold: ask, Paid: () => "paid" } },
+  const actions = (Hold: Action) => ({
+    actions: { customer: { Claim: ask }, shop: { Hold, Paid: () => "paid" } },
   });
+  const office = await officeOf("SQLite", claim, actions(held));
   await office.service.start(card);
-  await office.steps();
+  expect(await office.steps()).toEqual(["Claim"]);
   const { service: other } = office;
-  const Paid = async () => ((open = await other.prompts()), "paid");
-  const second = await office.cluster.start({ actions: { shop: { Hold: ask, Paid } } });
-  await second.service.answer("one", "Hold", "held");
+  const second = await office.cluster.start(
+    actions(async () => ((open = await other.prompts()), "held")),
+  );
+  await second.service.answer("one", "Claim");
   await office.steps();
   expect([open, await other.result("one")]).toEqual([[], "paid"]);
+});
+
+it("takes a commit point's action for a side effect, whose late answer is reported", async () => {
+  const office = await officeOf("SQLite", nightly, {
+    actions: { hotel: { Room: ask }, bank: { Paid: ask } },
+  });
+  await office.service.start({ id: "stay" });
+  await office.service.answer("stay", "Room", 1, { key: "room-1" });
+  expect(await office.steps()).toContain("Paid");
+  await office.service.cancel("stay");
+  await office.steps();
+  const late = office.service.answer("stay", "Paid", 1, { key: "payment-1" });
+  await expect(late).rejects.toMatchObject({ reason: "TooLate" });
+  await office.cluster.pass(5);
+  expect(office.cluster.orphans).toContainEqual(
+    expect.objectContaining({ step: "Paid", idempotencyKey: "payment-1", once: true }),
+  );
 });
 
 it.each(["Hold", "Paid"])("a server that closes waits for the answer of %s", async (step) => {
