@@ -16,18 +16,21 @@ export type Demanding<Option extends StorageOption, Missing, Place> = Inferring<
   Place,
   { readonly [Name in Option]?: Place }
 > &
-  Demands[string extends Missing
+  Demands<Missing>[string extends Missing
     ? string
     : [Missing] extends [never]
       ? string
-      : [Missing] extends ["onOrphan"]
-        ? "onOrphan"
-        : Option];
+      : "missing"];
 
 type StorageOption = "store" | "folder";
 
-interface Demands {
+/** A lookup table, like that of `Complete`. */
+interface Demands<Missing> {
   readonly [complete: string]: unknown;
+  readonly missing: Needs[Missing & keyof Needs];
+}
+
+interface Needs {
   readonly store: NeedsStore<"a crash would forget a side effect: pass store: 'sessions', or store: false for memory">;
   readonly folder: NeedsFolder<"a crash would forget a side effect: pass folder: 'sessions', or folder: false for memory">;
   readonly onOrphan: NeedsHandler<"memory keeps no orphan: pass onOrphan: (orphan) => …, or give each once step an undo">;

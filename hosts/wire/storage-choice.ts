@@ -55,7 +55,7 @@ export function requireAccountable(bound: readonly Script[], choice: StorageChoi
 
 function effectsIn(
   scripts: readonly Script[],
-  isWanted = (_: ScriptNode): boolean => true,
+  isWanted: (node: ScriptNode) => boolean = () => true,
 ): readonly Readonly<Record<"protocol" | "role" | "step", string>>[] {
   return scripts.flatMap((script) =>
     nodesWithin([script])

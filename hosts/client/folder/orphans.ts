@@ -11,6 +11,7 @@ import {
   standaloneForm,
   standaloneOrphanShape,
 } from "../../../runtime/session/journal/kept-orphan.ts";
+import type { StandaloneOrphan } from "../../../runtime/session/journal/kept-orphan.ts";
 import { reportOrphan, tellError } from "../../../runtime/session/journal/orphan.ts";
 import type { Orphan } from "../../../runtime/session/journal/orphan.ts";
 import { encode } from "../../../runtime/value/cbor.ts";
@@ -36,13 +37,8 @@ export class FolderOrphans {
 
   /** Stores an orphan. It replaces an earlier report of the same call. */
   keep = (orphan: Orphan): Promise<void> => {
-    const key = this.#prefix + shortHash(orphan.idempotencyKey);
-    const value = new TextEncoder().encode(JSON.stringify(standaloneForm(orphan)));
-    const writing = this.written.then(async () => {
-      const log = await folderStorage().open(this.#folder, key, this.#options.time);
-      const record = encode({ version: VERSION, name: ORPHAN, value });
-      await log.write([record], true).finally(() => log.close(false));
-    });
+    const kept = standaloneForm(orphan);
+    const writing = this.written.then(() => this.#write(kept));
     this.written = writing.catch(() => undefined);
     return writing;
   };
@@ -61,6 +57,17 @@ export class FolderOrphans {
         const failure = error instanceof ProtocolError ? error : damaged(this.#folder, key);
         tellError(failure, this.#options);
       });
+  }
+
+  async #write(kept: StandaloneOrphan): Promise<void> {
+    const key = this.#prefix + shortHash(kept.idempotencyKey);
+    const value = new TextEncoder().encode(JSON.stringify(kept));
+    const log = await folderStorage().open(this.#folder, key, this.#options.time);
+    try {
+      await log.write([encode({ version: VERSION, name: ORPHAN, value })], true);
+    } finally {
+      await log.close(false);
+    }
   }
 
   async #handOver(key: string): Promise<void> {

@@ -25,6 +25,7 @@ interface Owner {
   readonly options: OrphanHandlers;
   /** True once the folder may belong to another process. */
   readonly isClosed: boolean;
+  readonly requireOpen: () => void;
   readonly notify: () => void;
 }
 
@@ -34,6 +35,8 @@ export interface OrphanStatus extends OrphanSummary {
   /** The session's id. */
   readonly session: string;
 }
+
+type Edit = (kept: readonly StandaloneOrphan[]) => readonly StandaloneOrphan[];
 
 const RECORD = "kept-orphans";
 const recordShape = v.array(standaloneOrphanShape);
@@ -72,22 +75,24 @@ export class KeptOrphans {
         await this.#change((kept) => without(kept, orphan));
   }
 
-  #change(next: (kept: readonly StandaloneOrphan[]) => readonly StandaloneOrphan[]): Promise<void> {
-    const change = this.#changes.then(async () => {
-      if (this.#owner.isClosed) throw new Error("the device is closed");
-      const store = unguarded(this.#owner.device.erasable);
-      const text = new TextDecoder().decode((await store.load(RECORD)) ?? utf8ToBytes("[]"));
-      const before = v.parse(recordShape, JSON.parse(text));
-      const after = next(before);
-      if (after !== before)
-        await (after.length === 0
-          ? store.erase(RECORD)
-          : store.save(RECORD, utf8ToBytes(JSON.stringify(after))));
-      if (after.length + this.#kept.length > 0) this.#owner.notify();
-      this.#kept = after;
-    });
+  #change(edit: Edit): Promise<void> {
+    const change = this.#changes.then(() => this.#rewrite(edit));
     this.#changes = change.catch(() => undefined);
     return change;
+  }
+
+  async #rewrite(edit: Edit): Promise<void> {
+    if (this.#owner.isClosed) this.#owner.requireOpen();
+    const store = unguarded(this.#owner.device.erasable);
+    const text = new TextDecoder().decode((await store.load(RECORD)) ?? utf8ToBytes("[]"));
+    const before = v.parse(recordShape, JSON.parse(text));
+    const after = edit(before);
+    if (after !== before)
+      await (after.length === 0
+        ? store.erase(RECORD)
+        : store.save(RECORD, utf8ToBytes(JSON.stringify(after))));
+    if (after.length + this.#kept.length > 0) this.#owner.notify();
+    this.#kept = after;
   }
 }
 

@@ -16,6 +16,7 @@ import { requirePositive } from "../../wire/limit.ts";
 import { inSeconds } from "../../wire/seconds.ts";
 import { requireAccessRules, requireCheckedPrompts } from "./check-access.ts";
 import { requireAccountable, requireStorage } from "../../wire/storage-choice.ts";
+import type { StorageChoice } from "../../wire/storage-choice.ts";
 import { DEFAULT_RETENTION_SECONDS } from "./context.ts";
 import { Origins } from "./origins.ts";
 import { Reporter } from "./reporter.ts";
@@ -46,9 +47,7 @@ const KEY_DESCRIPTION = 'a Uint8Array of 32 secret bytes, such as Buffer.from(he
  * @throws ProtocolError `InvalidInput` for an invalid option, or a protocol that needs an account
  */
 export function contextOf(served: AnyProtocol, options: GivenSettings): ServiceContext {
-  const { store: place, save, onOrphan } = options;
-  const storage = { option: "store", place, save, onOrphan } as const;
-  const given = { ...options, store: place === false ? undefined : place };
+  const given = { ...options, store: options.store === false ? undefined : options.store };
   const settings = isRoleless(given) ? withoutRole(given) : given;
   const roles = [settings.role].flat();
   const boundScripts = new Map<AnyProtocol, readonly Script[]>();
@@ -65,10 +64,6 @@ export function contextOf(served: AnyProtocol, options: GivenSettings): ServiceC
   requireAccessRules(served, roles, settings);
   // An earlier version cannot be changed, and must finish its sessions.
   requireCheckedPrompts(boundScripts.get(served) ?? []);
-  // The result of an `actions` function may add an `undo`, and is checked for each session.
-  const requireChoice =
-    typeof settings.actions === "function" ? requireStorage : requireAccountable;
-  requireChoice([...boundScripts.values()].flat(), storage);
   requireOnFailure(settings.onFailure, "store", settings.store !== undefined);
   if (settings.onPrompt !== undefined && typeof settings.onPrompt !== "function")
     throw invalid("onPrompt", "a function");
@@ -88,6 +83,8 @@ export function contextOf(served: AnyProtocol, options: GivenSettings): ServiceC
     if (others.length > 0) unsealed.warn(version, others, false);
   }
   const seconds = durationsInSeconds(settings, time);
+  const limits = resolveLimits(settings);
+  const storage = checkedStorage([...boundScripts.values()].flat(), options);
   const effects = new Map<AnyProtocol, boolean>();
   return {
     settings,
@@ -98,7 +95,7 @@ export function contextOf(served: AnyProtocol, options: GivenSettings): ServiceC
     storage,
     origins: new Origins(settings.origins),
     unsealed,
-    limits: resolveLimits(settings),
+    limits,
     seconds,
     hasEffects: (version) =>
       getOrMake(effects, version, () =>
@@ -115,6 +112,16 @@ export function contextOf(served: AnyProtocol, options: GivenSettings): ServiceC
     availability: { since: time.epoch() },
     nextOrder: orderClock(time),
   };
+}
+
+/** Checks the option `store` against the side effects of the server's scripts in all versions. */
+function checkedStorage(scripts: readonly Script[], options: GivenSettings): StorageChoice {
+  const { store: place, save, onOrphan, actions } = options;
+  const choice = { option: "store", place, save, onOrphan } as const;
+  // The result of an `actions` function may add an `undo`, and is checked for each session.
+  if (typeof actions === "function") requireStorage(scripts, choice);
+  else requireAccountable(scripts, choice);
+  return choice;
 }
 
 function requireKeys({ secretKey, previousKeys }: Settings): void {

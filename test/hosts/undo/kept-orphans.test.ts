@@ -3,7 +3,7 @@ import fs from "node:fs";
 import { describe, expect, it, vi } from "vitest";
 import { entryOf } from "../../../cli/sessions/entry.ts";
 import { statusOf } from "../../../cli/sessions/words.ts";
-import { ask } from "../../../hosts/server/index.ts";
+import { ProtocolError, ask } from "../../../hosts/server/index.ts";
 import { readStore } from "../../../hosts/server/store/store-reader.ts";
 import type { Orphan } from "../../../runtime/index.ts";
 import { expense } from "../../contracts/office/generated/expense.protocol.ts";
@@ -42,7 +42,8 @@ async function paidOut(store: StoreName) {
   await cluster.pass(5);
   const kept = { role: "finance", step: "Payout", idempotencyKey: keys[0], status: "answered" };
   const onOrphan = vi.fn<(orphan: Orphan, client: unknown) => void>();
-  const reports = () => cluster.errors.filter((error) => Object(error).reason === "Orphaned");
+  const reports = () =>
+    cluster.errors.filter((error) => error instanceof ProtocolError && error.reason === "Orphaned");
   return { office, cluster, kept, onOrphan, reports };
 }
 
@@ -184,7 +185,7 @@ describe("a kept orphan", () => {
 it.each([
   ["has no onOrphan", undefined],
   ["has an onOrphan that throws", () => Promise.reject(new Error("bank down"))],
-])("a client that %s keeps the orphan in its folder for the next run", async (_, onOrphan) => {
+])("a client that %s keeps the orphan in its folder for the next run", async (_name, onOrphan) => {
   const cluster = await Cluster.of("SQLite", expense, {
     role: ["manager", "provider"],
     actions: { manager: { Approve: () => FINE }, provider: { Settled: ask } },

@@ -14,9 +14,9 @@ import { FINE, expenseActions, taxi } from "../server/workflows/office.ts";
 const nothing = (): void => undefined;
 const undone = { run: () => 30, undo: nothing };
 
-function served(protocol: object, options: object): WorkflowService {
-  const role = Object.keys(Reflect.get(protocol, "roles"));
-  const service = serve(protocol as never, { role, ...options } as never);
+function served(protocol: { readonly roles: object }, options: object): WorkflowService {
+  const role = Object.keys(protocol.roles);
+  const service = serve(protocol as never, { role, ...options });
   onTestFinished(() => service.close());
   return service;
 }
