@@ -27,6 +27,7 @@ import {
   promptIdOf,
   withoutAnswer,
 } from "../state/inbox.ts";
+import { lacksNeededVersion } from "../state/lease.ts";
 import { withOrphanNotice, withoutOrphan } from "../state/orphans.ts";
 import { reportId, withReportDelivered } from "../state/session-reports.ts";
 import type { SessionCopy } from "../roles/run-scope.ts";
@@ -73,10 +74,14 @@ export class InboxNotices {
    */
   update(now: number): void {
     const { manifest } = this.#copy.replica;
+    const { orphans = [] } = manifest;
+    const items = lacksNeededVersion(manifest, this.#copy.context)
+      ? orphans
+      : noticeItems(manifest);
     const before = this.#begun;
     const begun = new Set<string>();
     this.#begun = begun;
-    for (const item of noticeItems(manifest)) {
+    for (const item of items) {
       if (item.notice === undefined || item.notice.at > now) continue;
       const attempt = attemptId(item, item.notice);
       begun.add(attempt);

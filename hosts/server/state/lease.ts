@@ -12,8 +12,9 @@ import { nextWorkTime } from "./due-times.ts";
 import { gatheringTime } from "./gathering.ts";
 import { HOLDER_SECONDS, isGathering, withRolesDue } from "./manifest.ts";
 import type { Manifest } from "./manifest.ts";
+import { orphanTime } from "./orphans.ts";
 import { phaseOf } from "./phase.ts";
-import { needsVersion, withTakeover } from "./stall.ts";
+import { isBlocked, needsVersion, withTakeover } from "./stall.ts";
 import type { Terms } from "./terms.ts";
 
 /**
@@ -54,6 +55,17 @@ export function withLease(
 }
 
 /**
+ * Returns true if the session must be left to a process that has its version. This one then holds
+ * the lease only to pass kept orphans to `onOrphan`.
+ */
+export function lacksNeededVersion(
+  manifest: Manifest,
+  { protocol }: Pick<Terms, "protocol">,
+): boolean {
+  return protocol === undefined && needsVersion(manifest);
+}
+
+/**
  * Takes the lease if the session is due, and this process can run it. If the previous holder
  * stopped while its roles were working, they are assumed to have begun any side effect that they
  * can have.
@@ -61,7 +73,12 @@ export function withLease(
 export function withLeaseIfDue(manifest: Manifest, terms: Terms, now: number): Manifest {
   if (isHolder(manifest, terms) || isGathering(manifest) || dueTime(manifest, terms) > now)
     return manifest;
-  if (terms.protocol === undefined && needsVersion(manifest)) return manifest;
+  if (lacksNeededVersion(manifest, terms)) {
+    // Releasing the lease would erase the signs of a crash, which the roles' next run needs.
+    const isAtRest =
+      !isBlocked(manifest) && manifest.isWorking !== true && manifest.isBusy !== true;
+    return isAtRest && orphanTime(manifest) <= now ? withLease(manifest, terms, now) : manifest;
+  }
   const hasActed = manifest.hasActed === true || (manifest.isBusy === true && terms.mayHaveEffects);
   return withTakeover(
     { ...withLease(manifest, terms, now), hasActed, isBusy: false },

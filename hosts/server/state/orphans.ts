@@ -34,6 +34,11 @@ export function hasUnofferedOrphans({ orphans = [] }: Manifest): boolean {
   return orphans.some(({ notice }) => notice === undefined);
 }
 
+/** Returns when the next call of `onOrphan` for a kept orphan is due. */
+export function orphanTime({ orphans = [] }: Manifest): number {
+  return Math.min(...orphans.map(({ notice }) => notice?.at ?? Infinity));
+}
+
 /** Schedules a call of `onOrphan` for each orphan that has none. */
 export function withOrphansOffered(manifest: Manifest, now: number): Manifest {
   if (!hasUnofferedOrphans(manifest)) return manifest;

@@ -20,7 +20,15 @@ import { advanceRoom } from "./gathering.ts";
 import { isGathering, isOpen, isWorkflow, withRolesDue, withEnding } from "./manifest.ts";
 import type { Ending, Manifest } from "./manifest.ts";
 import { noticeTime, owesUndo, pendingAnswers, takesAnswers, withoutUnseen } from "./inbox.ts";
-import { withLeaseIfDue, dueTime, isHolder, isSettled, withLease } from "./lease.ts";
+import {
+  withLeaseIfDue,
+  dueTime,
+  isHolder,
+  isSettled,
+  withLease,
+  lacksNeededVersion,
+} from "./lease.ts";
+import { orphanTime } from "./orphans.ts";
 import { secondOf } from "./lists.ts";
 import { withOutcome } from "./outcome.ts";
 import { phaseOf } from "./phase.ts";
@@ -267,6 +275,7 @@ function directRoles(manifest: Manifest, report: Report, terms: Terms, now: numb
       : decision(manifest);
   }
   if (!mayRun(report, now)) return decision(withLeaseIfDue(manifest, terms, now));
+  if (roles === undefined && lacksNeededVersion(manifest, terms)) return decision(manifest);
   const isDue = (wakeOf(manifest, roles, now) ?? Infinity) <= now;
   const isConclusionDue = conclusionTime(manifest, terms) <= now;
   switch (phaseOf(manifest)) {
@@ -423,6 +432,8 @@ function workTimes(
   terms: Terms,
   now: number,
 ): number[] {
+  if (roles === undefined && lacksNeededVersion(manifest, terms))
+    return isBlocked(manifest) ? [] : [orphanTime(manifest)];
   const wake = wakeOf(manifest, roles, now) ?? Infinity;
   return isBlocked(manifest)
     ? [wake]

@@ -5,8 +5,8 @@
 import { versionFor } from "../../../runtime/session/open/versions.ts";
 import type { ServiceContext } from "../options/context.ts";
 import type { Manifest } from "../state/manifest.ts";
-import { hasUnofferedOrphans } from "../state/orphans.ts";
-import { isBlocked, needsVersion } from "../state/stall.ts";
+import { hasUnofferedOrphans, orphanTime } from "../state/orphans.ts";
+import { isBlocked } from "../state/stall.ts";
 import type { ManifestRow } from "./session-row.ts";
 
 interface OrphanSearchOptions {
@@ -53,7 +53,6 @@ export class OrphanSearch {
     if (hasUnofferedOrphans(manifest)) return true;
     // The sweeper repeats a failed call only for the versions that this process serves.
     const isUnswept = versionFor(this.#options.context.served, manifest.digest) === undefined;
-    const isDue = manifest.orphans?.some(({ notice }) => (notice?.at ?? 0) <= now) === true;
-    return isUnswept && isDue && !needsVersion(manifest) && !isBlocked(manifest);
+    return isUnswept && orphanTime(manifest) <= now && !isBlocked(manifest);
   }
 }

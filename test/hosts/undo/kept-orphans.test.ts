@@ -140,6 +140,28 @@ describe("a kept orphan", () => {
     expect(await office.service.list()).toEqual([]);
   });
 
+  it("leaves an open session of a missing version, which a later process continues", async () => {
+    const onOrphan = vi.fn<(orphan: Orphan) => void>();
+    const office = await expenses("SQLite", { onOrphan: undefined as never });
+    const { cluster } = office;
+    await office.service.start(taxi);
+    for (const key of ["a", "b"]) {
+      await office.service
+        .answer("taxi", "Approve", FINE, { user: mia, key })
+        .catch(() => undefined);
+      await cluster.pass();
+    }
+    expect(await office.service.list()).toMatchObject([{ orphans: [{ idempotencyKey: "b" }] }]);
+    await office.restart({ onOrphan }, { ...expense, digest: "next" });
+    await cluster.pass(60);
+    expect(onOrphan.mock.calls).toMatchObject([[{ idempotencyKey: "b", answer: FINE }, {}]]);
+    const { lease, orphans } = await manifestIn(cluster.store);
+    expect([lease, orphans]).toEqual([undefined, undefined]);
+    await office.restart();
+    await office.service.answer("taxi", "Settled", "tx");
+    expect(await office.service.result("taxi")).toBe("fine tx");
+  });
+
   it("may be an answer for a session that never began", async () => {
     const onOrphan = vi.fn<(orphan: Orphan, client: unknown) => void>();
     const office = await expenses("SQLite", {
