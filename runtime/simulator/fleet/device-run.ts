@@ -14,7 +14,6 @@ import { lateRejection, serverEnd } from "../../session/finish/server-rule.ts";
 import type { PromptingRun, RunOptions } from "../../session/host/run.ts";
 import { SessionHost } from "../../session/host/session-host.ts";
 import { EFFECT_OF_CANCEL, stalledError } from "../../session/host/stall.ts";
-import type { HostSettings } from "../../session/journal/hosting.ts";
 import { sessionOn } from "../../session/journal/opened-session.ts";
 import { isOverFor } from "../../session/undo/erase.ts";
 import type { Orphan } from "../../session/journal/orphan.ts";

@@ -1,6 +1,6 @@
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { expect, it, onTestFinished, vi } from "vitest";
+import { expect, it } from "vitest";
 import { storeOf } from "../../../cli/sessions/access.ts";
 import { isConnectionString } from "../../../hosts/database/connection-string.ts";
 import { startRelay } from "../../../hosts/relay/index.ts";

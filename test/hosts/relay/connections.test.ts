@@ -1,7 +1,7 @@
 /** Slow, silent and refused connections, on virtual clocks. */
 import { once } from "node:events";
 import { readFileSync } from "node:fs";
-import { expect, it, onTestFinished, vi } from "vitest";
+import { expect, it } from "vitest";
 import { WebSocket } from "ws";
 import { encodeFrame } from "../../../hosts/wire/log-frames.ts";
 import { virtualClock } from "../../../runtime/index.ts";

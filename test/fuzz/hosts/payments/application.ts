@@ -40,7 +40,7 @@ export class Application {
 
   /** The options of `serve` for one process. */
   optionsFor(life: Life): object {
-    const { processes, hasClient, seed } = this.#story;
+    const { hasClient, seed } = this.#story;
     const actions = this.#actions(life);
     return {
       role: ["shop", "provider", ...(hasClient ? [] : ["guest"])],

@@ -125,7 +125,9 @@ describe("a session of service.start", () => {
     await office.service.start({ id: "d" });
     await office.cluster.pass(DAY);
     expect(await office.service.list()).toMatchObject([{ stalled: { step: "Deposit" } }]);
-    expect(warn.mock.calls.join()).toMatch(/is stalled.*service\.retry\("d"\)/);
+    expect(warn.mock.calls.map(([warning]) => String(warning)).join()).toMatch(
+      /is stalled.*service\.retry\("d"\)/,
+    );
   });
 
   test('ends with onFailure: "abort"', async () => {

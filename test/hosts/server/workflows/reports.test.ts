@@ -8,7 +8,6 @@ import { forfeit } from "../../../contracts/payments/generated/forfeit.protocol.
 import { lessons } from "../../../contracts/payments/generated/lessons.protocol.ts";
 import { monthly } from "../../../contracts/payments/generated/monthly.protocol.ts";
 import { offer } from "../../../contracts/payments/generated/offer.protocol.ts";
-import { pool } from "../../../contracts/payments/generated/pool.protocol.ts";
 import { resale } from "../../../contracts/payments/generated/resale.protocol.ts";
 import { term } from "../../../contracts/payments/generated/term.protocol.ts";
 import { year } from "../../../contracts/payments/generated/year.protocol.ts";
