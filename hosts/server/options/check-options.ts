@@ -67,10 +67,7 @@ export function contextOf(served: AnyProtocol, options: GivenSettings): ServiceC
   requireOnFailure(settings.onFailure, "store", settings.store !== undefined);
   if (settings.onPrompt !== undefined && typeof settings.onPrompt !== "function")
     throw invalid("onPrompt", "a function");
-  const path: unknown = settings.path ?? "/";
-  if (typeof path !== "string" || !path.startsWith("/"))
-    throw invalid("path", "a path that starts with /");
-  if (typeof (settings.name ?? "") !== "string") throw invalid("name", "a string");
+  requirePathAndName(settings);
   requireKeys(settings);
   if (settings.families !== undefined && typeof settings.families !== "function")
     sizesOf(served, clientRoles, settings.families);
@@ -122,6 +119,13 @@ function checkedStorage(scripts: readonly Script[], options: GivenSettings): Sto
   if (typeof actions === "function") requireStorage(scripts, choice);
   else requireAccountable(scripts, choice);
   return choice;
+}
+
+function requirePathAndName(settings: Settings): void {
+  const path: unknown = settings.path ?? "/";
+  if (typeof path !== "string" || !path.startsWith("/"))
+    throw invalid("path", "a path that starts with /");
+  if (typeof (settings.name ?? "") !== "string") throw invalid("name", "a string");
 }
 
 function requireKeys({ secretKey, previousKeys }: Settings): void {
