@@ -43,6 +43,8 @@ export class SimulatedStage implements Stage {
     const { runs } = await this.#fleet.start(this.#protocol, {
       participants: castOf(app.story),
       server: SERVER,
+      // This stage has no operator who would end a stall.
+      onFailure: "abort",
       ...paramsOf(app.story),
       inputs: () => ({}),
       actionTimeout: 0,
