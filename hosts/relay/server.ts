@@ -96,11 +96,9 @@ export async function startRelayFor(
     const databaseAnswers = databaseProbe(context, clock);
     const isHealthy = async (): Promise<boolean> =>
       !clients.isStopping && !logs.isFailing && (await databaseAnswers());
-    http.on(
-      "request",
-      (request, response) =>
-        void respond(request, response, context.metrics, isHealthy).catch(onError),
-    );
+    http.on("request", (request, response) => {
+      respond(request, response, context.metrics, isHealthy).catch(onError);
+    });
     http.on("upgrade", (request, _, head) => void clients.upgrade(request, head).catch(onError));
     const origin = await listen(http, options);
     http.on("error", onError);

@@ -164,7 +164,7 @@ function withStorableIds(value: unknown, ids: unknown): unknown {
   return { ...value, ...Object.fromEntries(fields) };
 }
 
-export function isPlainData(user: unknown): boolean {
+function isPlainData(user: unknown): boolean {
   return typeof snapshotOf(user) === "string";
 }
 

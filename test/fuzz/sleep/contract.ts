@@ -224,7 +224,7 @@ class ContractWriter {
 
   #local(place: Place, by = this.#author()): Part {
     this.#aware = [by];
-    return this.#action("local", { by, place, isLocal: true }, `at: "${by}", result: note`);
+    return this.#action("local", { by, place, isLocal: true }, `at: "${by}", result: answer`);
   }
 
   #send(place: Place, by = this.#author(), to = this.#other(by), more = ""): Part {
