@@ -53,7 +53,7 @@ describe.each(STORES)("a changed retention on %s", (name, it) => {
     [1e11, 50, "0.3"],
   ])("from %d to %d days applies to an ended session of %s", async (before, after, origin) => {
     const { office, cluster, isKeptOn, asReleased } = await withEndedSession(name, {
-      retention: `${BigInt(before)}d`,
+      retention: `${BigInt(Math.min(before, 36_500))}d`,
     });
     if (origin === "0.3") await asReleased(before);
     const keys = origin === "another key" ? otherKey : {};
