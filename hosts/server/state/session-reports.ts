@@ -13,7 +13,7 @@ const MAX_REPORTS = 20;
 /** The number of keys that are kept for one step, besides one for each member of a family. */
 const MAX_KEYS = 100;
 
-export const EMPTY_REPORT: Omit<StoredReport, "reason" | "at"> = {
+const EMPTY_REPORT: Omit<StoredReport, "reason" | "at"> = {
   effects: [],
   notRun: [],
   unfinished: [],
