@@ -529,6 +529,7 @@ export class RoleRunner {
       shared,
       settings: { ...PRESETS.store, distrustsCutOff },
       flush: () => this.#flush(),
+      whenConfirmed: () => (this.#scope.lease.claim === "assumed" ? this.#flush() : undefined),
       drive: callerContext.drive,
     };
   }

@@ -110,6 +110,11 @@ export interface Hosting {
    */
   readonly flush?: (() => Promise<void>) | undefined;
   /**
+   * Like `flush`, while the roles run on a copy of the session that a write conflict may still
+   * discard. Otherwise it returns `undefined`.
+   */
+  readonly whenConfirmed?: () => Promise<void> | undefined;
+  /**
    * Resolves when the events that follow from a person's answer to a prompt have been sent, or
    * cannot be. A client sets it, because it cannot send once it is closed.
    */

@@ -18,7 +18,7 @@ import { membersOf } from "../../event/session.ts";
 import { getOrMake } from "../../get-or-make.ts";
 import { iterationOf } from "../../interpreter/counts.ts";
 import type { Alternative, Wanted } from "../../interpreter/instruction.ts";
-import { allOf, andThen, settled } from "../../task.ts";
+import { allOf, andThen, settled, stored } from "../../task.ts";
 import type { Task } from "../../task.ts";
 import { anySignal } from "../../time/signals.ts";
 import { awaited } from "../../value/parse.ts";
@@ -139,8 +139,7 @@ export class Collectors {
       parserOf: (event) => readings.at(event),
       judge: (payload, author, hash) =>
         this.#judge(this.#wanted.get(key) ?? wanted, payload, author, hash),
-      awaitVerdict: (hash, judge) =>
-        judgeOrStall(this.#env, { label: wanted.label, hash, judge, waitAt: this.#waitAt }),
+      awaitVerdict: (hash, judge) => this.#awaitVerdict(wanted, hash, judge),
       flush: () => this.#env.secret.journal.flush(),
       onChange: (changed) => this.#changed(changed),
     };
@@ -401,6 +400,17 @@ export class Collectors {
       ? rerunCheck({ env, replay, label, use }, run, stops)
       : undefined;
     return andThen(rerun, () => (isAccepted ? accepted : uncounted));
+  }
+
+  *#awaitVerdict(
+    { label, accept }: Wanted,
+    hash: string,
+    judge: () => Awaitable<Verdict>,
+  ): Task<Verdict> {
+    // A discarded copy of the session would lose the verdict, and `accept` would be called again.
+    if (accept !== undefined && !pureChecks.has(accept))
+      yield* stored(this.#env.hosting.whenConfirmed?.());
+    return yield* judgeOrStall(this.#env, { label, hash, judge, waitAt: this.#waitAt });
   }
 
   /**
