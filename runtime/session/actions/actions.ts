@@ -314,6 +314,8 @@ export class Actions {
       ? {}
       : yield* parseResult(step.schema, answer.value, placeOf(this.#env, label));
     if (!isJournalled(this.#env, step)) return { value };
+    // The schema may drop a field that `undo` needs after a restart.
+    if (once === true && step.schema !== undefined) this.#env.effects.answered(key, answer.value);
     if (writes === undefined)
       return yield* journalAnswer(this.#env, step, key, value, once === true && isCommon !== true);
     if (once === true) this.#keepPayload(step, call, answer.value);
