@@ -4,11 +4,12 @@ import { ProtocolError, accepted, ask, rejected } from "../../../index.ts";
 import type { Prompt } from "../../../index.ts";
 import { doubtOf } from "../../../runtime/index.ts";
 import type { Notice, Orphan } from "../../../runtime/index.ts";
+import type { Call as LoggedCall } from "./call-log.ts";
 import type { Step } from "./contract.ts";
 import { isRival, lostSteps, pathOf, withRivals } from "./contract.ts";
 import { History, answerOf } from "./history.ts";
 import type { Fact } from "./history.ts";
-import { RETRY_DELAY, hasEffect, isDirected } from "./story.ts";
+import { RETRY_DELAY, clientsOf, hasEffect, isDirected } from "./story.ts";
 import type { Defect, Incident, Story } from "./story.ts";
 
 interface Context {
@@ -44,6 +45,12 @@ export function reportsIn(error: unknown): readonly Orphan[] {
   return orphan === undefined ? (doubtOf(error)?.steps ?? []) : [orphan];
 }
 
+function withoutStamp(value: unknown): unknown {
+  if (typeof value !== "object" || value === null || !("stamp" in value)) return value;
+  const { stamp: _stamp, ...rest } = value;
+  return rest;
+}
+
 export class Application {
   readonly story: Story;
   readonly history = new History();
@@ -51,6 +58,8 @@ export class Application {
   /** Waits on the real clock. */
   readonly fetches = new Set<Promise<unknown>>();
   endedFetches = 0;
+  /** Lets the director kill a device inside an action. */
+  onAction = (_device: string, _step: Step): void => undefined;
 
   constructor(story: Story) {
     this.story = story;
@@ -68,9 +77,10 @@ export class Application {
     const own = (step: Step): object => {
       const act = (context: Context) => processOf(context.self).act(step, context);
       const undo = (value: { from: string }, { idempotencyKey }: Orphan) => {
-        // A late answer is undone under the key that it was sent with, which is its step's label.
-        const [prompt] =
-          idempotencyKey === step.label ? history.all("started", value.from, step) : [];
+        // A late answer is undone under the key that it was sent with, which names its step and its user.
+        const [prompt] = idempotencyKey.startsWith(`${step.label} of `)
+          ? history.all("started", value.from, step)
+          : [];
         const key = prompt?.key ?? idempotencyKey;
         processOf(history.deviceOf(key)).record({ kind: "undone", step, key, value });
       };
@@ -113,8 +123,16 @@ export class Process {
     for (const call of calls) if (call.device === this.#device) calls.delete(call);
   }
 
-  record(fact: Omit<Fact, "device">): void {
-    if (this.#isAlive) this.#app.history.add({ ...fact, device: this.#device });
+  get isDead(): boolean {
+    return !this.#isAlive;
+  }
+
+  record({ value, ...fact }: Omit<Fact, "device">): void {
+    const { history } = this.#app;
+    if (!this.#isAlive) return;
+    if (fact.kind === "saved" || fact.kind === "completed")
+      history.calls.readAll(`the result of ${this.#device}`, value);
+    history.add({ ...fact, value: withoutStamp(value), device: this.#device });
   }
 
   /** As a handler or an `actions` function gives them. */
@@ -166,12 +184,17 @@ export class Process {
 
   act(step: Step, context: Context): unknown {
     const { story, history } = this.#app;
-    const answer = answerOf(this.#device, step);
+    const answer = this.#answerTo(step);
+    const call = this.#callOf(step, step.by);
+    const isOnServer = !clientsOf(story).includes(this.#device);
+    history.calls.begin({ ...call, step: call.name, context, isOnServer });
     if (!hasEffect(story, step) && history.has("answered", this.#device, step))
       return this.#hasSentSince(step, step.by)
         ? this.#replay(answer, { from: "a replay" })
         : answer;
     this.record({ kind: "started", step, key: context.idempotencyKey });
+    this.#app.onAction(this.#device, step);
+    if (!this.#isAlive) return new Promise(() => undefined);
     const finish = (): object => {
       const failures = story.flaky?.step === step ? story.flaky.failures : 0;
       if (history.all("stumbled", this.#device, step).length < failures) {
@@ -183,6 +206,7 @@ export class Process {
         this.#isFault("throws", step) || (upset?.at === step && upset.action === "throws");
       this.record({ kind: throws ? "threw" : "answered", step });
       if (throws) throw new Error("out of stock");
+      history.calls.answer(call);
       return answer;
     };
     if (isRival(story.contract, step) && step.once) return finish();
@@ -195,18 +219,35 @@ export class Process {
   }
 
   accept(step: Step, role: string, author: string): unknown {
-    const { history } = this.#app;
+    const { story, history } = this.#app;
     if (this.#isFault("rejects", step)) {
       this.record({ kind: "rejected", step });
       return rejected("Refused", "not as agreed");
     }
     const receiver = `${role} on ${this.#device}`;
+    const name = `accept of ${step.label} from ${author} by ${receiver}`;
+    history.calls.accept({ ...this.#callOf(step, role), name, mayRerun: story.contract.reruns });
     if (history.all("delivered", author, step).some(({ value }) => value === receiver))
       return this.#hasSentSince(step, role)
         ? this.#replay(accepted, rejected("Refused", "no longer wanted"))
         : accepted;
     if (this.#isAlive) history.add({ kind: "delivered", device: author, step, value: receiver });
     return accepted;
+  }
+
+  #callOf(step: Step, role: string): LoggedCall {
+    const { story } = this.#app;
+    return {
+      name: `${step.label} of ${this.#device}`,
+      process: this,
+      thread: isRival(story.contract, step) ? `${role} in the rival` : role,
+      mayRerun: story.contract.reruns && !hasEffect(story, step),
+    };
+  }
+
+  #answerTo(step: Step): object {
+    const stamp = this.#app.history.calls.stamp(this.#callOf(step, step.by).name);
+    return { ...answerOf(this.#device, step), stamp };
   }
 
   /** Until something that depends on an answer is sent, a crash may lose it, and the next call is no replay. */
@@ -247,7 +288,7 @@ export class Process {
     this.#watch(step, prompt.signal);
     if (this.#app.isLosingRival(step)) return;
     const answer = (): void =>
-      void prompt.answer(answerOf(this.#device, step)).then(
+      void prompt.answer(this.#answerTo(step)).then(
         () => this.record({ kind: "answered", step }),
         () => undefined,
       );

@@ -10,8 +10,7 @@ export type Deal = Protocol<object, Participants, unknown, unknown, unknown, obj
 
 const PREAMBLE = `import { choreography, many, one, type } from "../../dsl/index.ts";
 import { z } from "zod";
-export const note = z.object({ from: z.string() });
-export const answer = z.looseObject({ from: z.string() });
+export const note = z.object({ from: z.string(), stamp: z.string().optional() });
 `;
 
 /**

@@ -250,7 +250,7 @@ function notationOf({ label, verb, isOptional }: Step): string {
 function optionsOf(step: Step, steps: readonly Step[]): readonly string[] {
   const { verb, by, to, once, isOptional } = step;
   const options =
-    verb === "local" ? [`at: "${by}"`, "result: answer"] : [`by: "${by}"`, "schema: note"];
+    verb === "local" ? [`at: "${by}"`, "result: note"] : [`by: "${by}"`, "schema: note"];
   if (verb === "send") options.push(`to: "${to.join()}"`);
   if (step.commits === true) options.push("commits: true");
   if (once) options.push("once: true");

@@ -41,11 +41,23 @@ class Director {
   readonly #incidents: Set<Incident>;
   /** Its device acts only when the others have ended, or all their deadlines have passed. */
   #delay: Incident | undefined;
+  /** A device has died inside an action, and has yet to come back. */
+  #death: { readonly device: string; readonly stopping: Promise<void> } | undefined;
 
   constructor(app: Application, stage: Stage) {
     this.#app = app;
     this.#stage = stage;
     this.#incidents = new Set(incidentsOf(app.story));
+    app.onAction = (device, step) => this.#mayKill(device, step);
+  }
+
+  #mayKill(device: string, step: Step): void {
+    const { story, history } = this.#app;
+    const [restart] = story.restarts;
+    if (story.diesInActions !== true || restart?.device !== device || restart.at !== step) return;
+    if (!this.#stage.canStop(device) || !this.#incidents.delete(restart)) return;
+    history.add({ kind: "stopped", device });
+    this.#death = { device, stopping: this.#stage.stop(device) };
   }
 
   async run(): Promise<void> {
@@ -77,8 +89,13 @@ class Director {
       const due = this.#lingersUntil();
       await this.#pass(
         due === undefined ? seconds : due - this.#stage.now(),
-        () => this.#nextCall() !== undefined || this.#lingersUntil() !== due || until(),
+        () =>
+          this.#death !== undefined ||
+          this.#nextCall() !== undefined ||
+          this.#lingersUntil() !== due ||
+          until(),
       );
+      if (await this.#revive()) continue;
       const call = this.#nextCall();
       if (call === undefined && this.#lingersUntil() !== due) continue;
       if (call === undefined) return;
@@ -97,6 +114,17 @@ class Director {
       if (stumbles) await this.#passPause(RETRY_DELAY * 2 ** failures, incident);
       if (isWinning) await this.#causeAfter(call.step);
     }
+  }
+
+  /** Returns whether a device had died inside an action. */
+  async #revive(): Promise<boolean> {
+    const death = this.#death;
+    if (death === undefined) return false;
+    this.#death = undefined;
+    await death.stopping;
+    await this.#pass(0);
+    await this.#restart(death.device);
+    return true;
   }
 
   async #causeAfter(step: Step): Promise<void> {
@@ -156,11 +184,14 @@ class Director {
     if (kind === "cancels") await this.#cancel(device);
     if (kind === "leaves" || kind === "returns late" || kind === "restarts")
       await this.#stop(device);
-    if (kind === "returns late" || kind === "restarts") await this.#misdeploy(device);
-    if (kind === "restarts") {
-      await this.#resume(device);
-      await this.#pass(RECONNECT);
-    }
+    if (kind === "returns late") await this.#misdeploy(device);
+    if (kind === "restarts") await this.#restart(device);
+  }
+
+  async #restart(device: string): Promise<void> {
+    await this.#misdeploy(device);
+    await this.#resume(device);
+    await this.#pass(RECONNECT);
   }
 
   async #cancel(device: string): Promise<void> {
@@ -199,6 +230,7 @@ class Director {
       const { endedFetches } = this.#app;
       const hasFetched = (): boolean => fetches.size > 0 || this.#app.endedFetches > endedFetches;
       await this.#stage.pass(Math.max(0, end - this.#stage.now()), () => hasFetched() || until());
+      this.#app.history.calls.settle();
       if (!hasFetched()) return;
       await Promise.allSettled(fetches);
     }

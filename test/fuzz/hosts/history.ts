@@ -1,4 +1,5 @@
 /** What the applications saw while a story was played on one host. The model judges nothing else. */
+import { CallLog } from "./call-log.ts";
 import type { Step } from "./contract.ts";
 
 export interface Fact {
@@ -43,6 +44,7 @@ export interface Entry extends Fact {
 
 export class History {
   readonly entries: Entry[] = [];
+  readonly calls = new CallLog(() => this.now());
   now = (): number => 0;
 
   add(fact: Fact): void {
@@ -104,7 +106,7 @@ export class History {
   }
 }
 
-/** What an action returns. The schema strips `id`, which a refund needs. */
+/** What an action returns. The schema strips `id`, which a refund needs. The history omits its stamp. */
 export function answerOf(device: string, { label }: Step): object {
   return { from: device, id: `${label} of ${device}` };
 }

@@ -56,6 +56,7 @@ const laws = [
   nobodyWaitsForAnIdleClient,
   noActionAfterItsStep,
   retriesKeepTheirTerms,
+  callsFollowStoredAnswers,
 ];
 
 export function violations(story: Story, history: History, rule: Rule): readonly string[] {
@@ -69,6 +70,10 @@ export function violations(story: Story, history: History, rule: Rule): readonly
     losses: lossesOf(story, history),
   };
   return laws.flatMap((law) => [...law(play)].map((violation) => `${law.name}: ${violation}`));
+}
+
+function callsFollowStoredAnswers({ history }: Play): Iterable<string> {
+  return history.calls.violations;
 }
 
 function* eachEffectHasOneState({ history, charges, losses }: Play): Iterable<string> {
@@ -170,12 +175,14 @@ function* theServerDecides({ story, history, rule, charges }: Play): Iterable<st
   }
 }
 
-function* reportsHaveTheAnswer({ history, charges, losses }: Play): Iterable<string> {
+function* reportsHaveTheAnswer({ story, history, charges, losses }: Play): Iterable<string> {
   for (const { name, device, step } of [...charges, ...losses])
     for (const kind of SETTLEMENTS) {
       const report = history.all(kind, device, step).at(-1);
       if (report === undefined || !history.has("answered", device, step)) continue;
-      if (!isDeepStrictEqual(report.value, answerOf(device, step)))
+      // Only the schema's output is stored of a person's answer to a `local` step.
+      const isParsed = step.verb === "local" && story.asked.includes(step);
+      if (!isDeepStrictEqual(report.value, isParsed ? { from: device } : answerOf(device, step)))
         yield `${name} was ${kind} with ${JSON.stringify(report.value)}`;
     }
 }

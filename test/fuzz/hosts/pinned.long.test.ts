@@ -1,6 +1,7 @@
 /** Stories that have found a fault. */
 import { expect, it } from "vitest";
 import { playAll } from "./run.ts";
+import { storyOf } from "./upset.ts";
 
 it.each([
   [187, "an answer that a full quorum leaves over is reported, in a contract with a race"],
@@ -28,5 +29,9 @@ it.each([
   [1_707_917_874, "a server that plays only members waits for its clients' last message"],
   [1_707_918_137, "a server saves while its room is open for a client's last local step"],
 ])("story %i: %s", async (seed) => {
-  expect((await playAll([seed])).failed).toEqual([]);
+  expect((await playAll([seed], storyOf)).failed).toEqual([]);
+});
+
+it("story 53 with defaults: after a restart, undo gets the fields that a local step's schema drops", async () => {
+  expect((await playAll([53])).failed).toEqual([]);
 });

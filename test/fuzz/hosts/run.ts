@@ -15,7 +15,7 @@ import type { Host } from "./stages/stage.ts";
 import { started } from "./stages/started.ts";
 import { incidentsOf, storyText } from "./story.ts";
 import type { Story } from "./story.ts";
-import { storyOf } from "./upset.ts";
+import { defaultStoryOf } from "./upset.ts";
 
 /** The others are compared with the first of their rule and their version of the story. */
 export const HOSTS: readonly Host[] = [
@@ -49,7 +49,11 @@ export interface Verdict {
   readonly states: readonly string[];
 }
 
-export async function* verdicts(seeds: readonly number[], hosts = HOSTS): AsyncIterable<Verdict> {
+export async function* verdicts(
+  seeds: readonly number[],
+  hosts = HOSTS,
+  storyOf = defaultStoryOf,
+): AsyncIterable<Verdict> {
   for (let first = 0; first < seeds.length; first += BATCH) {
     const stories = seeds.slice(first, first + BATCH).map(storyOf);
     const protocols = await compile(stories.map(({ contract }) => sourceOf(contract)));
@@ -113,10 +117,10 @@ function statesOf(story: Story, history: History): readonly string[] {
 }
 
 /** Prints each failure at once. `states` counts the effects by their end. */
-export async function playAll(seeds: readonly number[]) {
+export async function playAll(seeds: readonly number[], storyOf = defaultStoryOf) {
   const failed: number[] = [];
   const states: Record<string, number> = {};
-  for await (const verdict of verdicts(seeds)) {
+  for await (const verdict of verdicts(seeds, HOSTS, storyOf)) {
     for (const state of verdict.states) states[state] = (states[state] ?? 0) + 1;
     if (verdict.failure === undefined) continue;
     console.error(verdict.failure);

@@ -61,12 +61,46 @@ export interface Story {
   readonly isImpatient: boolean;
   /** Actions without an incident answer at once, so they race with messages, and hosts may differ. */
   readonly hasRaces: boolean;
+  /** Servers get no `onFailure`, and an operator cancels a session as soon as a failed step stalls it. */
+  readonly hasDefaults?: boolean;
+  /** A device that restarts at its own action dies as that action starts, before its host has come to rest. */
+  readonly diesInActions?: boolean;
 }
 
 type Setting = Pick<Story, "contract" | "cast">;
 
 export function randomStory(seed: number): Story {
   return withRival(withBadResumes(plainStory(seed), new Chance(seed, "resumes")));
+}
+
+/** The story with default settings, apart from a few contracts that keep `rerun: true`. Its draws leave the rest as it is. */
+export function withDefaults(story: Story): Story {
+  const { seed, contract, fault, flaky, hasRaces } = story;
+  const reruns = contract.reruns && new Chance(contract.seed, "defaults").happens(0.25);
+  const chance = new Chance(seed, "defaults");
+  const unmarked = contract.steps.filter(
+    (step) =>
+      !hasEffect(story, step) &&
+      !story.asked.includes(step) &&
+      step !== flaky?.step &&
+      step.by !== FAMILY &&
+      (fault === undefined || step.label <= fault.at.label),
+  );
+  // Only the director keeps a device's other actions from answering in the instant of its death.
+  const diesInActions =
+    !hasRaces && contract.race === undefined && unmarked.length > 0 && chance.happens(0.5);
+  const restarts = [...story.restarts];
+  if (diesInActions) {
+    const at = pick(chance, unmarked.slice(-2));
+    restarts.splice(0, 1, { kind: "restarts", device: playersOf(story, at.by).join(), at });
+  }
+  return {
+    ...story,
+    contract: { ...contract, reruns },
+    restarts,
+    diesInActions,
+    hasDefaults: true,
+  };
 }
 
 function withRival(story: Story): Story {
@@ -238,6 +272,7 @@ export function storyText(story: Story): string {
   if (story.defect !== undefined) plot.push(`an absent device ${story.defect}`);
   if (story.failsToResume === true) plot.push("each first resume fails");
   for (const member of story.membersOnServer ?? []) plot.push(`${member} is on the server`);
+  if (story.diesInActions === true) plot.push("the first restart is sudden");
   if (story.hasRaces) plot.push("actions answer at once");
   return [
     contractText(story.contract),

@@ -1,5 +1,6 @@
 /** The stories find each rule that all hosts share missing, so their silence means something. */
-import { afterAll, afterEach, expect, it, vi } from "vitest";
+import { afterAll, afterEach, expect, it, onTestFinished, vi } from "vitest";
+import type { Verdict } from "./run.ts";
 
 const off = new Set<string>();
 
@@ -49,6 +50,8 @@ vi.doMock(import("../../../hosts/server/state/stall.ts"), async (original) => {
 // Test files share their modules, so these are loaded afresh, and dropped again afterwards.
 vi.resetModules();
 const { HOSTS, seedsFrom, verdicts } = await import("./run.ts");
+const { CALL_RULES } = await import("./call-rules.ts");
+const { defaultStoryOf, storyOf } = await import("./upset.ts");
 
 afterAll(() => {
   for (const name of ["finish/siblings", "journal/replay", "finish/served", "actions/step-over"])
@@ -73,14 +76,16 @@ it.each([
   // The fastest host searches. The story must then fail on a real server too.
   const fleet = HOSTS.filter(({ name }) => name === "fleet with a server");
   const seeds: number[] = [];
-  for await (const { seed, failure } of verdicts(seedsFrom(1, 500), fleet)) {
+  for await (const { seed, failure } of verdicts(seedsFrom(1, 500), fleet, storyOf)) {
     if (failure?.includes(law) !== true) continue;
     seeds.push(seed);
     break;
   }
-  expect((await firstFailure(seeds))?.failure).toContain(`serve with a store: ${law}`);
+  expect((await firstFailure(seeds, HOSTS, storyOf))?.failure).toContain(
+    `serve with a store: ${law}`,
+  );
   off.clear();
-  expect(await firstFailure(seeds)).toBeUndefined();
+  expect(await firstFailure(seeds, HOSTS, storyOf)).toBeUndefined();
 });
 
 it("a story fails if a server aborts what it cannot resume", { timeout: 300_000 }, async () => {
@@ -91,3 +96,26 @@ it("a story fails if a server aborts what it cannot resume", { timeout: 300_000 
   off.clear();
   expect(await firstFailure([found?.seed ?? 0], store)).toBeUndefined();
 });
+
+it.each(CALL_RULES)(
+  "a story fails without the rule that $rule",
+  async ({ switchOff, violation }) => {
+    const spy = switchOff();
+    onTestFinished(() => spy.mockRestore());
+    const store = HOSTS.filter(({ name }) => name.endsWith("with a store"));
+    // The server dies as its action starts, just after its own answer to the step before.
+    const seeds = seedsFrom(1, 500).filter((seed) => {
+      const {
+        diesInActions,
+        restarts: [restart],
+        contract: { steps },
+      } = defaultStoryOf(seed);
+      if (diesInActions !== true || restart?.device !== "app") return false;
+      return steps[steps.indexOf(restart.at) - 1]?.by === restart.at.by;
+    });
+    let found: Verdict | undefined;
+    for await (found of verdicts(seeds.slice(0, 4), store))
+      if (found.failure?.includes(violation) === true) break;
+    expect(found?.failure).toContain(violation);
+  },
+);

@@ -2,8 +2,12 @@
 import { Chance } from "../../../runtime/simulator/world/chance.ts";
 import { pathOf, pick } from "./contract.ts";
 import type { Step, Upset } from "./contract.ts";
-import { SERVER, clientsOf, devicesOf, randomFault, randomStory } from "./story.ts";
+import { SERVER, clientsOf, devicesOf, randomFault, randomStory, withDefaults } from "./story.ts";
 import type { Incident, Story } from "./story.ts";
+
+export function defaultStoryOf(seed: number): Story {
+  return withDefaults(storyOf(seed));
+}
 
 /** The rival wins in every second story with a race. */
 export function storyOf(seed: number): Story {

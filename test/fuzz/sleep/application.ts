@@ -1,9 +1,12 @@
 /** The actions and callbacks of a story, and the outside services that they call. It outlasts every process. */
-import { ProtocolError, ask } from "../../../index.ts";
+import { ProtocolError, accepted, ask } from "../../../index.ts";
 import type { Prompt } from "../../../index.ts";
 import type { Orphan, TimeSource } from "../../../runtime/index.ts";
+import { CallLog } from "../hosts/call-log.ts";
+import type { Call as LoggedCall } from "../hosts/call-log.ts";
 import { FAMILY } from "../hosts/contract.ts";
 import { SERVER } from "../hosts/story.ts";
+import { clientOf } from "./story.ts";
 import type { Action, Story } from "./story.ts";
 
 interface Context {
@@ -19,8 +22,8 @@ export interface Life {
   readonly isDead: boolean;
   /** The round in which it was killed in the middle of its work. */
   readonly crashedIn?: number | undefined;
-  /** Whether its roles run on an outdated copy of the session, whose work is never stored. */
-  readonly isDoomed?: boolean;
+  /** Called at the start of each action, inside which the process may stop. */
+  readonly onAction?: () => void;
 }
 
 /** An open prompt or a running job. */
@@ -68,8 +71,11 @@ interface Call {
   readonly round: number;
 }
 
+const SOLD_OUT = "out of stock";
+
 export class Application {
   readonly story: Story;
+  readonly calls = new CallLog(() => this.now());
   readonly jobs = new Map<string, Job>();
   /** The names of the finished jobs whose answer no process has got yet. */
   readonly uncollected = new Set<string>();
@@ -84,6 +90,8 @@ export class Application {
   round = 0;
   /** It grows with each new prompt, and each fact but an orphan. */
   activity = 0;
+  /** The reason with which the session would have failed by itself, if the operator has cancelled its stall. */
+  #givenUp: string | undefined;
   readonly #firstCalls = new Map<string, { action: Action; round: number; at: number }>();
   readonly #latestCalls = new Map<string, Call>();
   /** The process that got each job's answer, by idempotency key. */
@@ -116,10 +124,19 @@ export class Application {
     const all: Record<string, Record<string, object>> = Object.fromEntries(
       roles.map((role) => [role, {}]),
     );
+    const give = (role: string, { label, place }: Action, entry: object): void => {
+      const own = all[role];
+      if (own === undefined) return;
+      if (place.call === undefined) own[label] = entry;
+      else own[place.call] = { ...own[place.call], [label.slice(place.call.length + 1)]: entry };
+    };
     for (const action of this.story.actions) {
-      const { by, label, kind, hasUndo, pause, place } = action;
-      const own = all[by];
-      if (own === undefined) continue;
+      const { by, to = [], label, kind, hasUndo, pause } = action;
+      for (const role of this.story.hasDefaults === true ? to : [])
+        give(role, action, {
+          accept: (payload: object, { self }: Context) =>
+            this.#accept(action, role, payload, lifeOf(self)),
+        });
       const act = (context: Context): unknown =>
         this.#act(action, context, time, lifeOf(context.self));
       const undo = (value: unknown, { idempotencyKey }: Orphan): void =>
@@ -135,13 +152,13 @@ export class Application {
           retry: { attempts: 3, delay: `${pause}s`, maxDelay: `${pause}s` },
         }),
       };
-      if (place.call === undefined) own[label] = entry;
-      else own[place.call] = { ...own[place.call], [label.slice(place.call.length + 1)]: entry };
+      give(by, action, entry);
     }
     return all;
   }
 
   save(life: Life, result: unknown): void {
+    if (!life.isDead) this.calls.readAll("the result", result);
     this.#effect(life, "", { kind: "saves", text: textOf(result) });
   }
 
@@ -156,9 +173,15 @@ export class Application {
       this.#effect(life, idempotencyKey, { kind: "orphans", text: step });
   }
 
+  /** Notes that the operator cancels a session that has stalled for this cause. */
+  giveUp(cause: string): void {
+    this.#givenUp ??= cause.includes(SOLD_OUT) ? "ActionFailed" : "Timeout";
+  }
+
   follow(who: string, life: Life, result: Promise<unknown>): void {
-    const end = (outcome: string, step?: string): void => {
+    const end = (given: string, step?: string): void => {
       if (life.isDead || this.ended.has(who)) return;
+      const outcome = given === "Cancelled" ? (this.#givenUp ?? given) : given;
       (outcome === "Disconnected" && who !== SERVER ? this.disconnected : this.ended).add(who);
       this.record({ kind: "ends", text: `${who} ${outcome}`, step });
     };
@@ -200,9 +223,10 @@ export class Application {
   }
 
   /** A loop runs twice. Other choices depend on the seed. */
-  answerTo({ action, turn, name }: Omit<Task, "key">): unknown {
+  answerTo(task: Task): unknown {
+    const { action, turn, name } = task;
     const { branches, place } = action;
-    if (branches === undefined) return { from: name };
+    if (branches === undefined) return { from: name, stamp: this.calls.stamp(callNameOf(task)) };
     return branches[place.isInLoop === true ? turn : Number(this.story.seed % 3 === 0)];
   }
 
@@ -224,11 +248,33 @@ export class Application {
     if (previous === undefined || isStored(previous)) this.record({ ...fact, key });
   }
 
+  #callOf(task: Task, process: Life): LoggedCall {
+    const { action } = task;
+    return {
+      name: callNameOf(task),
+      process,
+      thread: threadOf(action.by === FAMILY ? task.name : action.by, action),
+      mayRerun: this.story.contract.reruns && !isOnce(action) && action.branches === undefined,
+    };
+  }
+
+  #accept(action: Action, role: string, payload: object, process: Life): unknown {
+    this.calls.accept({
+      name: `accept of ${JSON.stringify(payload)} by ${role}`,
+      process,
+      thread: threadOf(role, action),
+      mayRerun: this.story.contract.reruns,
+    });
+    return accepted;
+  }
+
   #act(action: Action, context: Context, time: TimeSource, life: Life): unknown {
-    if (life.isDead) return new Promise(() => undefined);
     const task = taskOf(action, context);
-    // Only a `once` action waits until the answers before it are stored.
-    if (life.isDoomed === true && !isOnce(action)) return this.answerTo(task);
+    const call = this.#callOf(task, life);
+    const isOnServer = clientOf(this.story, action.by) === undefined;
+    this.calls.begin({ ...call, step: action.label, context, isOnServer });
+    life.onAction?.();
+    if (life.isDead) return new Promise(() => undefined);
     const first = this.#firstCalls.get(task.key);
     if (first === undefined)
       this.#firstCalls.set(task.key, { action, round: this.round, at: time.epoch() });
@@ -246,6 +292,7 @@ export class Application {
     const answer = (): unknown => {
       if (action.kind !== "instant")
         Object.assign(context.device ?? {}, { [action.by]: task.name });
+      this.calls.answer(call);
       return this.answerTo(task);
     };
     if (action.kind !== "slow state") return answer();
@@ -276,8 +323,9 @@ export class Application {
     if (!isReplay) this.#answered.set(key, { life, round: this.round });
     // The answer of a `local` step need not be stored until a message depends on it.
     const behaviour = isReplay && action.isLocal !== true ? this.story.onReplay : "repeats";
-    if (action.throws === true || behaviour === "throws") throw new Error("out of stock");
+    if (action.throws === true || behaviour === "throws") throw new Error(SOLD_OUT);
     if (behaviour === "hangs") return new Promise(() => undefined);
+    this.calls.answer(this.#callOf(task, life));
     return behaviour === "differs" ? { from: "a replay" } : this.answerTo(task);
   }
 }
@@ -297,6 +345,16 @@ function isStored({ life, round }: Call): boolean {
 
 function isOnce({ once, hasUndo }: Action): boolean {
   return once || hasUndo;
+}
+
+/** A callee does not count its caller's iterations, so only the key tells their calls apart. */
+function callNameOf({ name, key, action: { place } }: Task): string {
+  return place.call !== undefined && place.isInLoop === true ? `${name} ${key}` : name;
+}
+
+/** Two blocks of one race can both be `main`, so each step in a race is a thread of its own. */
+function threadOf(party: string, { label, place }: Action): string {
+  return place.block === undefined ? party : `${party} at ${label}`;
 }
 
 function taskOf(action: Action, { self, turn = 0, idempotencyKey }: Context): Task {

@@ -32,6 +32,8 @@ export interface Step {
   readonly label: string;
   readonly by: string;
   readonly once: boolean;
+  /** The single roles that receive its message. */
+  readonly to?: readonly string[];
   readonly isOptional?: boolean;
   readonly isLocal?: boolean;
   /** The branches of a choice. */
@@ -99,6 +101,12 @@ export function randomContract(seed: number, hasDates = false): Contract {
   return new ContractWriter(new Chance(seed, "sleep", "contract"), calendar).contract();
 }
 
+/** The contract with a header that has neither `device` nor `rerun`. */
+export function withoutDevice(contract: Contract): Contract {
+  const source = contract.source.replaceAll(/, device: type<object>\(\), rerun: \w+/g, "");
+  return { ...contract, source, reruns: false };
+}
+
 class ContractWriter {
   readonly #chance: Chance;
   readonly #calendar: Chance | undefined;
@@ -147,7 +155,7 @@ class ContractWriter {
   #choreography(name: string, roles: readonly string[], body: Part, result: string): string {
     const kinds = roles.map((role) => `${role}: ${role === FAMILY ? "many" : "one"}`).join(", ");
     const params = this.#calendar ? ", params: z.object({ first: z.date() })" : "";
-    const head = `roles: { ${kinds} }${params}, session: "${body.notation}", device: type<object>(), within: ${SECONDS.within}, rerun: ${this.#reruns}`;
+    const head = `roles: { ${kinds} }${params}, session: "${body.notation}", within: ${SECONDS.within}, device: type<object>(), rerun: ${this.#reruns}`;
     return `export const ${name} = choreography("${name}", { ${head} })${body.code}.returns("${result}");`;
   }
 
@@ -224,12 +232,12 @@ class ContractWriter {
 
   #local(place: Place, by = this.#author()): Part {
     this.#aware = [by];
-    return this.#action("local", { by, place, isLocal: true }, `at: "${by}", result: answer`);
+    return this.#action("local", { by, place, isLocal: true }, `at: "${by}", result: note`);
   }
 
   #send(place: Place, by = this.#author(), to = this.#other(by), more = ""): Part {
     this.#aware = [by, to];
-    const step = { by, place, ...(more === INTERRUPTS && { interrupts: true }) };
+    const step = { by, to: [to], place, ...(more === INTERRUPTS && { interrupts: true }) };
     return this.#action("send", step, `by: "${by}", to: "${to}", schema: note${more}`);
   }
 
@@ -241,20 +249,30 @@ class ContractWriter {
     const to = this.#other(by);
     this.#aware = [by, to];
     const options = `by: "${by}", to: "${to}", schema: note`;
-    return sequence([local, ...until.lead, this.#action("send", { by, place }, options, until)]);
+    return sequence([
+      local,
+      ...until.lead,
+      this.#action("send", { by, to: [to], place }, options, until),
+    ]);
   }
 
   #broadcast(place: Place, by = this.#author(), until?: Until): Part {
     const commits = place.block === undefined && this.#chance.happens(0.1) ? ", commits: true" : "";
     this.#aware = this.#singles;
-    return this.#action("broadcast", { by, place }, `by: "${by}", schema: note${commits}`, until);
+    const to = this.#singles.filter((role) => role !== by);
+    return this.#action(
+      "broadcast",
+      { by, to, place },
+      `by: "${by}", schema: note${commits}`,
+      until,
+    );
   }
 
   #optional(place: Place, by = this.#author()): Part {
     const to = this.#other(by);
     const options = `by: "${by}", to: "${to}", schema: note, onTimeout: "absent"`;
     const until = this.#until(place, 0.7, 0.1);
-    const message = this.#action("send", { by, place, isOptional: true }, options, until);
+    const message = this.#action("send", { by, to: [to], place, isOptional: true }, options, until);
     this.#aware = [to];
     return sequence([...(until?.lead ?? []), { ...message, notation: `${message.label}?` }]);
   }

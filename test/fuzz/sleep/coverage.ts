@@ -33,6 +33,8 @@ const DISTURBANCES = [
   "closed: closed",
   "killed: killed",
   "crashed: crashed",
+  "interrupted: killed",
+  "interrupted: closed",
   "moved: switched",
   "moved: handed",
   "stalled: stalled",

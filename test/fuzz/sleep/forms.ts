@@ -29,6 +29,7 @@ export const SERVED_FORMS = {
   closed,
   killed,
   crashed,
+  interrupted,
   moved,
   stalled,
   late,
@@ -83,6 +84,15 @@ async function crashed({ play, move, chance }: Turn<ServiceStage>): Promise<void
   play.stage.crashAt(write, isStored, () =>
     play.note(`crashed ${isStored ? "after" : "before"} write ${write}`),
   );
+  await play.make(move);
+}
+
+/** The process is killed or closed inside an action, before it has come to rest. One that closes waits for a job's answer. */
+async function interrupted({ play, move, chance }: Turn<ServiceStage>): Promise<void> {
+  const { stage } = play;
+  const how = pick(chance, ["killed", "killed", "closed"] as const);
+  stage.stopInAction(pick(chance, [1, 1, 2, 3]), how, () => play.note(`${how} in an action`));
+  if (move.kind === "finish" && how === "closed") stage.beginClosing();
   await play.make(move);
 }
 

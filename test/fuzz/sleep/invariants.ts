@@ -99,6 +99,7 @@ export function violation(
   invariants = { ...INVARIANTS, ...PROMPT_INVARIANTS },
 ): string | undefined {
   const facts = play.rounds.flatMap((round) => round.facts);
+  if (play.app.calls.violations.size > 0) return [...play.app.calls.violations].join("; ");
   const [rule] = Object.entries(invariants).find(([, holds]) => !holds(facts, play)) ?? [];
   return rule === undefined ? undefined : `it is not true that ${rule}`;
 }

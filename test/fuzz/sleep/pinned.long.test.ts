@@ -5,7 +5,7 @@ import { storyText } from "../hosts/story.ts";
 import { storyOf } from "../hosts/upset.ts";
 import { fromHosts } from "./from-hosts.ts";
 import { playAll } from "./run.ts";
-import { datedStory, randomStory, withDeputies } from "./story.ts";
+import { datedStory, randomStory, withDefaults, withDeputies } from "./story.ts";
 
 it.each([
   [5009, "A . B . C?", "bob restarts at C; app restarts at B; ann throws at C"],
@@ -17,7 +17,7 @@ it.each([
     expect(storyText(story)).toContain(`"${session}"`);
     expect(storyText(story)).toContain(plot);
     expect((await playAll([fromHosts(story)])).failed).toEqual([]);
-    expect((await playOnAllHosts([seed])).failed).toEqual([]);
+    expect((await playOnAllHosts([seed], storyOf)).failed).toEqual([]);
   },
 );
 
@@ -64,4 +64,9 @@ it.each([
   ],
 ])("story %i with dates, %s: %s", async (seed, form) => {
   expect((await playAll([withDeputies(datedStory(seed))], [form])).failed).toEqual([]);
+});
+
+it("story 1 with defaults, overtaken: an outdated copy of a session calls no accept", async () => {
+  const story = withDefaults(withDeputies(randomStory(1)));
+  expect((await playAll([story], ["overtaken"])).failed).toEqual([]);
 });

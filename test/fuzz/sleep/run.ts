@@ -134,7 +134,7 @@ async function repeat<On extends Stage>(
     if (move.kind === "begin") await play.make(move);
     else await form({ play, move, chance });
     await play.rest(move);
-    const found = difference(play);
+    const found = violation(play, {}) ?? difference(play);
     if (found !== undefined)
       return `${found}\n${historyOf(play)}\n  resident: ${roundText(expected)}`;
   }

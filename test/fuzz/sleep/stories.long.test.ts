@@ -7,7 +7,7 @@ import { seedOfRun, sized } from "../../seed.ts";
 import { seedsFrom } from "../hosts/run.ts";
 import { COVERAGE, DATED_COVERAGE } from "./coverage.ts";
 import { FORMS, playAll } from "./run.ts";
-import { datedStory, randomStory, withDeputies } from "./story.ts";
+import { datedStory, randomStory, withDefaults, withDeputies } from "./story.ts";
 
 /** A test holds on to its servers until it ends. */
 const PER_TEST = 100;
@@ -43,7 +43,8 @@ describe.each(KINDS)("$name", ({ storyOf, sample, coverage }) => {
       const stories = seeds
         .slice(offset, offset + PER_TEST)
         .map(storyOf)
-        .map(withDeputies);
+        .map(withDeputies)
+        .map(withDefaults);
       const { failed, covered } = await playAll(stories, forms);
       expect(failed).toEqual([]);
       if (isSample && forms === FORMS)

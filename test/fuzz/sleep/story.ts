@@ -2,7 +2,7 @@
 import { Chance } from "../../../runtime/simulator/world/chance.ts";
 import { FAMILY, pick } from "../hosts/contract.ts";
 import { SERVER } from "../hosts/story.ts";
-import { PARAMS, SECONDS, randomContract } from "./contract.ts";
+import { PARAMS, SECONDS, randomContract, withoutDevice } from "./contract.ts";
 import type { Contract, Step } from "./contract.ts";
 
 const MEMBERS = ["guest1", "guest2"];
@@ -43,7 +43,9 @@ export interface Story {
   readonly incidents: readonly Incident[];
   /** A person on the server answers a choice together with its branch's first message. */
   readonly answersBranches?: boolean;
-  /** The behaviour of a finished job without `once` when a replay calls it again. */
+  /** Servers get no `onFailure` or `closeTimeout`, and an operator cancels a session as soon as a failed step stalls it. */
+  readonly hasDefaults?: boolean;
+  /** The behaviour of a finished job without `once` when a replay calls it again, under `rerun: true`. */
   readonly onReplay: "repeats" | "differs" | "throws" | "hangs";
 }
 
@@ -104,6 +106,24 @@ export function withDeputies(story: Story): Story {
   });
   const incidents = [...story.incidents, ...reassignments];
   return { ...story, actions, incidents, answersBranches };
+}
+
+/** The story with default settings. Only some of those with state on `device` keep their header. */
+export function withDefaults(story: Story): Story {
+  const hasState = ({ kind }: Action): boolean => kind.endsWith("state");
+  if (story.actions.some(hasState) && new Chance(story.seed, "sleep", "defaults").happens(0.5))
+    return { ...story, hasDefaults: true };
+  return {
+    ...story,
+    contract: withoutDevice(story.contract),
+    actions: story.actions.map((each) => (hasState(each) ? { ...each, kind: "instant" } : each)),
+    hasDefaults: true,
+  };
+}
+
+/** The option `inputs`, which only a header with `device` demands. */
+export function inputsOf({ contract }: Story, inputs: object): object {
+  return contract.source.includes("device:") ? { inputs } : {};
 }
 
 function asPrompt({ pause: _pause, throws: _throws, ...action }: Action): Action {

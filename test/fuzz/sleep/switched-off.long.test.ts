@@ -1,10 +1,11 @@
 /** The stories fail without any one of the rules that make sleep harmless. */
-import { expect, it, vi } from "vitest";
+import { expect, it, onTestFinished, vi } from "vitest";
 import * as rules from "../../../runtime/session/journal/resume-rules.ts";
 import * as interrupts from "../../../runtime/session/run/race-interrupts.ts";
 import { Lateness } from "../../../runtime/wait/lateness.ts";
+import { CALL_RULES } from "../hosts/call-rules.ts";
 import { verdicts } from "./run.ts";
-import { datedStory, randomStory, withDeputies } from "./story.ts";
+import { datedStory, randomStory, withDefaults, withDeputies } from "./story.ts";
 import type { Story } from "./story.ts";
 
 async function failingForms(story: Story, forms: readonly string[]): Promise<readonly string[]> {
@@ -18,7 +19,7 @@ it.each([
   {
     rule: "a replay comes before any abort, timer or answer",
     switchOff: () => vi.spyOn(rules, "replaysFirst").mockReturnValue(false),
-    seed: 69,
+    seed: 594,
     forms: ["evicted", "closed"],
   },
   {
@@ -69,5 +70,18 @@ it.each([
     expect(await failingForms(story, forms)).toEqual([]);
     const spy = switchOff();
     expect(await failingForms(story, forms).finally(() => spy.mockRestore())).toEqual(failing);
+  },
+);
+
+it.each(CALL_RULES)(
+  "a story fails without the rule that $rule",
+  async ({ switchOff, violation }) => {
+    const spy = switchOff();
+    onTestFinished(() => spy.mockRestore());
+    const stories = [8, 5, 1].map(randomStory).map(withDefaults);
+    let found: string | undefined;
+    for await (const { failure } of verdicts(stories, ["interrupted"]))
+      if ((found = failure)?.includes(violation) === true) break;
+    expect(found).toContain(violation);
   },
 );

@@ -6,7 +6,7 @@ import { verdicts } from "../../fuzz/hosts/payments/play.ts";
 import { storyOf } from "../../fuzz/hosts/payments/story.ts";
 import { seedsFrom } from "../../fuzz/hosts/run.ts";
 import { FORMS, playAll } from "../../fuzz/sleep/run.ts";
-import { randomStory, withDeputies } from "../../fuzz/sleep/story.ts";
+import { randomStory, withDefaults, withDeputies } from "../../fuzz/sleep/story.ts";
 import { seedOfRun, sized } from "../../seed.ts";
 
 const seeds = seedsFrom(seedOfRun(), sized(150, 5000));
@@ -32,15 +32,19 @@ it("a workflow goes as it does in memory without checkpoints", { timeout: 1e9 },
   const all = seeds
     .map((seed) => randomStory(STORIES_PER_CONTRACT * seed))
     .map(withDeputies)
-    .filter(({ contract }) => !contract.reruns);
+    .filter(({ contract }) => !contract.reruns)
+    .map(withDefaults);
   const stories = await withCheckpoints(all, ({ contract }) => contract.source, sized(3, 200));
   expect((await playAll(stories, FORMS, true)).failed).toEqual([]);
 });
 
 it("each payment is kept, refunded or reported exactly once", { timeout: 1e9 }, async () => {
-  const source = (seed: number): string => sourceOf(storyOf(seed).booking);
+  const all = seeds
+    .map(storyOf)
+
+    .filter(({ booking }) => booking.reruns !== true);
   for await (const { failure } of verdicts(
-    await withCheckpoints(seeds, source, sized(6, 300)),
+    await withCheckpoints(all, ({ booking }) => sourceOf(booking), sized(6, 300)),
     true,
   ))
     expect(failure).toBeUndefined();

@@ -1,8 +1,10 @@
 /** The shop's code. Every side effect goes into the books. */
 import { ProtocolError } from "../../../../dsl/errors/errors.ts";
 import { ask } from "../../../../hosts/server/index.ts";
+import { accepted } from "../../../../index.ts";
 import { getOrMake } from "../../../../runtime/get-or-make.ts";
 import type { Orphan } from "../../../../runtime/index.ts";
+import { CallLog } from "../call-log.ts";
 import { Books, PAYOUT, idOf } from "./books.ts";
 import type { Life } from "./books.ts";
 import { TURNS, choiceOf } from "./contract.ts";
@@ -22,7 +24,10 @@ interface Context extends Readonly<Record<string, unknown>> {
 export class Application {
   readonly books: Books;
   readonly reports: Reports;
+  readonly calls = new CallLog(() => this.now());
   readonly errors: string[] = [];
+  /** The stage's clock. */
+  now = (): number => 0;
   /** Until the operator mends it. */
   failure: Story["failure"];
   hasFailed = false;
@@ -72,19 +77,25 @@ export class Application {
       if (this.areRefundsDown) throw new Error(BROKEN);
       this.books.settle(this.#idOf(key, call), "refunded", call.idempotencyKey, life);
     });
-    const run = alive(life, ({ idempotencyKey }: Context) => {
+    const run = this.#logged(life, "Payout", ({ idempotencyKey }) => {
       this.books.payoutKeys.add(idempotencyKey);
       this.#failAt("action", "retries");
       this.books.isPaidOut = true;
       return PAYOUT;
     });
     const retry = failure === "retries" ? { attempts: 20, delay: "25m" } : undefined;
-    const [shop, provider] = [{ Payout: { run, undo, retry } }, {}];
+    const shop = {
+      Payout: { run, undo, retry },
+      Close: this.#logged(life, "Close", () => undefined),
+    };
+    const provider = {};
     for (const instalment of booking.instalments) {
       const { name, shape, hasUndo } = instalment;
       const paid = { [`Paid${name}`]: hasUndo ? { run: ask, undo } : ask };
       Object.assign(provider, shape === "call" ? { [`Call${name}`]: paid } : paid);
       if (shape === "choice") Object.assign(provider, { [choiceOf(instalment)]: ask });
+      if (instalment.invoice !== undefined)
+        Object.assign(provider, { [`Invoice${name}`]: { accept: this.#accept(life) } });
       Object.assign(shop, this.#stepsAround(instalment, life));
     }
     return { shop, provider };
@@ -94,17 +105,22 @@ export class Application {
     const { name, shape, repeat } = instalment;
     const { billed, seen } = this.books;
     const isWaived = (turn = 0): boolean => shape === "branch" && turn === this.#story.waived;
-    return {
-      [`Open${name}`]: alive(
-        life,
-        ({ turn = 0 }: Context) =>
-          void (isWaived(turn) || shape === "choice" || billed.set(instalment, turn)),
-      ),
-      [`Seen${name}`]: alive(life, (context: Context) => {
+    const stamped = (step: string) => (context: Context) => ({
+      from: step,
+      stamp: this.calls.stamp(nameOf(step, context)),
+    });
+    const steps: Record<string, (context: Context) => unknown> = {
+      ...(instalment.invoice !== undefined && {
+        [`Quote${name}`]: stamped(`Quote${name}`),
+        [`Invoice${name}`]: stamped(`Invoice${name}`),
+      }),
+      [`Open${name}`]: ({ turn = 0 }: Context) =>
+        void (isWaived(turn) || shape === "choice" || billed.set(instalment, turn)),
+      [`Seen${name}`]: (context: Context) => {
         const [turn, key] = [context.turn ?? 0, context[`Paid${name}`] ?? context[`Call${name}`]];
         seen.set(`${name} ${turn}`, key);
         if (key !== undefined) billed.set(instalment, turn);
-      }),
+      },
       ...(shape === "branch" && {
         [`Bill${name} | Waive${name}`]: ({ turn }: Context) =>
           (isWaived(turn) ? "Waive" : "Bill") + name,
@@ -112,6 +128,31 @@ export class Application {
       ...(repeat !== "none" && {
         "More | Stop": ({ turn }: Context) => (turn === TURNS - 1 ? "Stop" : "More"),
       }),
+    };
+    return Object.fromEntries(
+      Object.entries(steps).map(([step, run]) => [step, this.#logged(life, step, run)]),
+    );
+  }
+
+  #logged(life: Life, step: string, run: (context: Context) => unknown) {
+    const mayRerun =
+      this.#story.booking.reruns === true && step !== "Payout" && !step.includes("|");
+    return alive(life, (context: Context) => {
+      const call = { name: nameOf(step, context), process: life, thread: "shop", mayRerun };
+      this.calls.begin({ ...call, step, context, isOnServer: true });
+      life.onAction();
+      if (life.isDead) return new Promise(() => undefined);
+      const answer = run(context);
+      this.calls.answer(call);
+      return answer;
+    });
+  }
+
+  #accept(life: Life) {
+    const mayRerun = this.#story.booking.reruns === true;
+    return ({ stamp }: { stamp: string }) => {
+      this.calls.accept({ name: `accept ${stamp}`, process: life, thread: "provider", mayRerun });
+      return accepted;
     };
   }
 
@@ -146,10 +187,14 @@ export class Application {
   }
 }
 
+function nameOf(step: string, { turn = 0 }: Context): string {
+  return `${step} ${turn}`;
+}
+
 /** The code of a killed process runs on in the test, but must reach nothing outside. */
 function alive<Given extends unknown[]>(
   life: Life,
   code: (...given: Given) => unknown,
 ): (...given: Given) => unknown {
-  return (...given) => (life.isDead() ? new Promise(() => undefined) : code(...given));
+  return (...given) => (life.isDead ? new Promise(() => undefined) : code(...given));
 }

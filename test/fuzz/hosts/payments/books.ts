@@ -9,7 +9,9 @@ type Fate = "refunded" | "reported";
 
 /** A server process. */
 export interface Life {
-  isDead: () => boolean;
+  readonly isDead: boolean;
+  /** Called at the start of each action, inside which the process may stop. */
+  readonly onAction: () => void;
   /** The move in which it started. */
   readonly startedIn: number;
   /** The move in which it was killed at a write. */

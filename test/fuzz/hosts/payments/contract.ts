@@ -14,12 +14,15 @@ export interface Instalment {
   readonly hasUndo: boolean;
   /** A commit point follows each iteration's payment. */
   readonly commits?: boolean;
+  /** Before each payment, the shop computes a quote and sends an invoice, in steps without `once`. */
+  readonly invoice?: "plain" | "sealed";
 }
 
 export interface Booking {
   readonly instalments: readonly Instalment[];
   /** The payout is a commit point. */
   readonly commits: boolean;
+  readonly reruns?: boolean;
 }
 
 type Fragment = readonly [session: string, code: string];
@@ -57,14 +60,14 @@ export function stepOf({ name, shape }: Instalment): string {
   return `${shape === "call" ? `Call${name}.` : ""}Paid${name}`;
 }
 
-export function sourceOf({ instalments, commits }: Booking): string {
+export function sourceOf({ instalments, commits, reruns }: Booking): string {
   const parts = instalments.map(instalmentOf);
   return `${instalments.map(calleeOf).join("")}
 export const deal = choreography("deal", {
   roles: { guest: one, shop: one, provider: one },
   session: "Order . ${parts.map(([session]) => session).join(" . ")} . Ready . Confirm . Payout . Grace . Close",
   params: z.object({ due: z.date() }),
-  within: "30d",
+  within: "30d",${reruns === true ? " rerun: true," : ""}
 })
   .broadcast("Order", { by: "guest" })
   ${parts.map(([, code]) => code).join("\n  ")}
@@ -80,9 +83,10 @@ export const deal = choreography("deal", {
 function instalmentOf(instalment: Instalment): Fragment {
   const { name, repeat, commits = false } = instalment;
   const [inner, steps] = paymentOf(instalment);
-  const session = `Rest${name} . Open${name} . ${inner} . Seen${name}${commits ? ` . Keep${name}` : ""}`;
+  const [billing, bill] = invoiceOf(instalment);
+  const session = `Rest${name} . ${billing}Open${name} . ${inner} . Seen${name}${commits ? ` . Keep${name}` : ""}`;
   const keep = `.send("Keep${name}", { by: "shop", to: "provider", commits: true })`;
-  const code = `.wait("Rest${name}", { at: "shop", epochs: "1h" })${told(`Open${name}`)}${steps}
+  const code = `.wait("Rest${name}", { at: "shop", epochs: "1h" })${bill}${told(`Open${name}`)}${steps}
   .local("Seen${name}", { at: "shop", result: type<void>() })${commits ? keep : ""}`;
   if (repeat === "none") return [session, code];
   const bound =
@@ -91,6 +95,15 @@ function instalmentOf(instalment: Instalment): Fragment {
     `rec Next { ${session} . { More . Next | Stop } }`,
     `.rec("Next", ${bound}, (b) => b${code}
   .choice("More | Stop", { by: "shop", branches: { More: (b) => b${told("More")}.again("Next"), Stop: (b) => b.broadcast("Stop", { by: "shop" }) } }))`,
+  ];
+}
+
+function invoiceOf({ name, invoice }: Instalment): Fragment {
+  if (invoice === undefined) return ["", ""];
+  return [
+    `Quote${name} . Invoice${name} . `,
+    `.local("Quote${name}", { at: "shop", result: note })
+  .send("Invoice${name}", { by: "shop", to: "provider", schema: note${invoice === "sealed" ? ", sealed: true" : ""} })`,
   ];
 }
 

@@ -1,11 +1,12 @@
 /** Payment stories that have found a fault. */
 import { expect, it } from "vitest";
 import { verdicts } from "./play.ts";
+import { plainStory } from "./story.ts";
 
 it.for([70084, 70374])(
   "story %i: a session that is joined for one role's undo reports another's orphans once",
   async (seed) => {
-    for await (const { failure } of verdicts([seed])) expect(failure).toBeUndefined();
+    for await (const { failure } of verdicts([plainStory(seed)])) expect(failure).toBeUndefined();
   },
 );
 
@@ -16,5 +17,5 @@ it.for([
   [118, "an ending after a commit point is reported"],
   [109, "an outage over a prompt is reported"],
 ] as const)("story %i: %s", async ([seed]) => {
-  for await (const { failure } of verdicts([seed])) expect(failure).toBeUndefined();
+  for await (const { failure } of verdicts([plainStory(seed)])) expect(failure).toBeUndefined();
 });

@@ -12,7 +12,6 @@ import { choiceOf, sourceOf, stepOf } from "./contract.ts";
 import type { Instalment } from "./contract.ts";
 import { Route, turnOf } from "./route.ts";
 import { Stage } from "./stage.ts";
-import { storyOf } from "./story.ts";
 import type { Move, Payment, Story } from "./story.ts";
 
 /** Seconds that count as "at once". They cover a lease and the start of a process. */
@@ -22,11 +21,10 @@ const compiledPlain = new Map<string, Deal>();
 const compiledWithCheckpoints = new Map<string, Deal>();
 
 export async function* verdicts(
-  seeds: readonly number[],
+  stories: readonly Story[],
   withCheckpoints = WITH_CHECKPOINTS,
 ): AsyncIterable<Verdict> {
   const compiled = withCheckpoints ? compiledWithCheckpoints : compiledPlain;
-  const stories = seeds.map(storyOf);
   const sources = stories
     .map(({ booking }) => sourceOf(booking))
     .filter((source) => !compiled.has(source));
@@ -63,7 +61,7 @@ class Play {
         [title, ...this.#log, ...new Set(this.#app.errors), `! ${String(error)}`].join("\n"),
     );
     await this.#stage.close();
-    return { seed, failure, states: [...this.#states] };
+    return { seed, failure, states: [...this.#states, ...this.#stage.mishaps] };
   }
 
   async #play(): Promise<void> {
@@ -160,6 +158,11 @@ class Play {
   }
 
   async #make(move: Move): Promise<void> {
+    const mishap = this.#story.nextMishap?.();
+    if (mishap !== undefined) {
+      this.#log.push(`${this.#stage.now} ${JSON.stringify(mishap)}`);
+      await this.#perform(mishap);
+    }
     const text = JSON.stringify(move, (name, value: Payment["instalment"]) =>
       name === "instalment" ? value.name : value,
     );
@@ -197,6 +200,14 @@ class Play {
       case "crash":
         for (const { machine } of stage.servers.slice(0, 1))
           machine.killAt = { write: machine.writes.length + move.write, isStored: move.isStored };
+        return;
+      case "crash in action":
+      case "close in action":
+        for (const { life } of stage.servers)
+          life.mishap = {
+            calls: move.call,
+            how: move.kind === "crash in action" ? "kill" : "close",
+          };
         return;
       case "switch process":
         stage.servers.reverse();
@@ -308,7 +319,9 @@ class Play {
     await stage.pass(AT_ONCE);
     const [ended] = await stage.request((service) => service.list({ ended: true }));
     if (ended !== undefined) app.books.outcome = ended.error === undefined ? "completed" : "failed";
-    if (ended !== undefined) await this.#readCommits();
+    if (ended !== undefined) await this.#readLedger();
+    if (ended?.error !== undefined) app.calls.checkRan(ended.ran);
+    assert.ok(app.calls.violations.size === 0, [...app.calls.violations].join("; "));
     const mayFail = this.#isCancelled || (this.#story.processes === "memory" && app.hasFailed);
     assert.ok(
       mayFail || ended?.error === undefined,
@@ -321,8 +334,9 @@ class Play {
   }
 
   /** A cancellation can overtake a commit point, so only the ledger shows which were sent. */
-  async #readCommits(): Promise<void> {
+  async #readLedger(): Promise<void> {
     const entries = await this.#stage.request((service) => service.history(ROOM));
+    this.#app.calls.readAll("the ledger", entries);
     for (const instalment of this.#story.booking.instalments) {
       const last = entries.findLast(({ step }) => step === `Keep${instalment.name}`);
       if (last !== undefined) this.#app.books.committed.set(instalment, last.turn + 1);

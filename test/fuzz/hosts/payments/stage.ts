@@ -13,7 +13,34 @@ import type { Application } from "./application.ts";
 import type { Life } from "./books.ts";
 import type { Story } from "./story.ts";
 
-type Server = Cluster["processes"][number] & { readonly life: Life };
+type Process = Cluster["processes"][number];
+type Server = Process & { readonly life: ServerLife };
+
+class ServerLife implements Life {
+  readonly startedIn: number;
+  crashedIn?: number;
+  process: Process | undefined;
+  /** The process stops inside the action that brings `calls` to zero. */
+  mishap: { calls: number; readonly how: "kill" | "close" } | undefined;
+  isClosing = false;
+
+  constructor(startedIn: number) {
+    this.startedIn = startedIn;
+  }
+
+  get isDead(): boolean {
+    return this.process?.machine.isDead === true;
+  }
+
+  onAction(): void {
+    const { mishap, process } = this;
+    if (mishap === undefined || process === undefined || (mishap.calls -= 1) !== 0) return;
+    if (mishap.how === "kill") return process.machine.kill();
+    process.machine.killAt = undefined;
+    this.isClosing = true;
+    void process.service.close();
+  }
+}
 
 /** Seconds in which the successor of a crashed process takes over. */
 const TAKEOVER = 20;
@@ -26,6 +53,8 @@ function keysOf(process: number) {
 export class Stage {
   /** The first one gets the requests. */
   readonly servers: Server[] = [];
+  /** The ways in which processes have stopped inside actions. */
+  readonly mishaps = new Set<string>();
   readonly #story: Story;
   readonly #protocol: Deal;
   readonly #app: Application;
@@ -40,6 +69,7 @@ export class Stage {
     [this.#story, this.#protocol, this.#app] = [story, protocol, app];
     const store = story.processes === "memory" ? undefined : join(this.#folder, "store");
     this.#cluster = new Cluster(store, protocol, { onReceipt: undefined });
+    app.now = () => this.now;
   }
 
   /** The clock starts at 0. */
@@ -55,7 +85,7 @@ export class Stage {
   async start(): Promise<void> {
     const { processes, hasClient } = this.#story;
     while (this.servers.length < (processes === 2 ? 2 : 1)) {
-      const life: Life = { isDead: () => false, startedIn: this.#app.books.move };
+      const life = new ServerLife(this.#app.books.move);
       const reception: object = hasClient
         ? { invitedOnly: true }
         : { server: undefined, authenticate: undefined };
@@ -64,35 +94,42 @@ export class Stage {
         ...keysOf(this.#started++),
         ...this.#app.optionsFor(life),
       });
-      life.isDead = () => process.machine.isDead;
+      life.process = process;
       this.servers.push({ ...process, life });
     }
   }
 
   async pass(seconds: number): Promise<void> {
-    const { books } = this.#app;
+    const { books, calls } = this.#app;
     const end = this.now + seconds;
-    const crashed = (): number => this.servers.findIndex(({ machine }) => machine.isDead);
-    await this.#cluster.pass(seconds, () => crashed() >= 0);
-    if (crashed() < 0) return;
-    for (const { life, machine } of this.servers.splice(crashed(), 1)) {
-      [life.crashedIn, books.hasCrashed] = [books.move, true];
+    const stopped = (): number =>
+      this.servers.findIndex(({ life }) => life.isDead || life.isClosing);
+    await this.#cluster.pass(seconds, () => stopped() >= 0);
+    calls.settle();
+    if (stopped() < 0) return;
+    for (const { life, machine, close } of this.servers.splice(stopped(), 1)) {
+      if (life.mishap?.calls === 0 || life.isClosing)
+        this.mishaps.add(life.isClosing ? "close in action" : "crash in action");
+      if (life.isClosing) await close();
+      else [life.crashedIn, books.hasCrashed] = [books.move, true];
+      calls.settle();
       await machine.closeTables();
     }
     await this.start();
     await this.pass(Math.max(end - this.now, TAKEOVER));
   }
 
-  /** Sends a request, and again if its process dies. */
+  /** Sends a request, and again if its process stops. */
   async request<Reply>(send: (service: WorkflowService) => Promise<Reply>): Promise<Reply> {
     const [server] = this.servers;
     if (server === undefined) throw new Error("no server is running");
     const reply = send(server.service);
-    let isOver = false;
-    void Promise.allSettled([reply]).then(() => (isOver = true));
+    let status: "fulfilled" | "rejected" | undefined;
+    void Promise.allSettled([reply]).then(([settled]) => (status = settled.status));
     for (let second = 0; second < 60; second += 1) {
       await this.pass(Math.min(second, 1));
-      if (isOver) return reply;
+      if (status === "rejected" && server.life.isClosing) return this.request(send);
+      if (status !== undefined) return reply;
       if (server.machine.isDead) return this.request(send);
     }
     throw new Error("a request got no response in a minute");
@@ -100,9 +137,11 @@ export class Stage {
 
   /** Stops every process for so long. */
   async outage(seconds: number, how: "kill" | "close"): Promise<void> {
-    for (const { machine } of this.servers) machine.killAt = undefined;
+    for (const { machine, life } of this.servers)
+      [machine.killAt, life.mishap] = [undefined, undefined];
     for (const server of this.servers.splice(0)) {
       await server[how]();
+      this.#app.calls.settle();
       if (how === "kill") await server.machine.closeTables();
     }
     await this.#cluster.pass(seconds);

@@ -2,6 +2,7 @@
 import { expect, it } from "vitest";
 import { seedOfRun, sized } from "../../../seed.ts";
 import { verdicts } from "./play.ts";
+import { storyOf } from "./story.ts";
 
 const PER_TEST = 100;
 const first = seedOfRun();
@@ -16,7 +17,7 @@ it.for(offsets)(
     const failed: number[] = [];
     const counts: Record<string, number> = {};
     for await (const { seed, failure, states } of verdicts(
-      Array.from({ length }, (_, at) => first + offset + at),
+      Array.from({ length }, (_, at) => storyOf(first + offset + at)),
     )) {
       for (const state of states) counts[state] = (counts[state] ?? 0) + 1;
       if (failure === undefined) continue;
@@ -25,7 +26,16 @@ it.for(offsets)(
     }
     console.info(`${length} stories, of which so many have: ${JSON.stringify(counts)}`);
     expect(failed).toEqual([]);
-    const expected = ["taken", "early", "repeated", "late", "further", "late after the end"];
+    const expected = [
+      "taken",
+      "early",
+      "repeated",
+      "late",
+      "further",
+      "late after the end",
+      "crash in action",
+      "close in action",
+    ];
     const rarer = ["expired branch", "KeyReused", "Outage", "AfterCommit"];
     if (length >= 30) expect(Object.keys(counts)).toEqual(expect.arrayContaining(expected));
     if (length >= PER_TEST) expect(Object.keys(counts)).toEqual(expect.arrayContaining(rarer));

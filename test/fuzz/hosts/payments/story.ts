@@ -28,6 +28,8 @@ export type Move =
   | { readonly kind: "wait"; readonly seconds: number }
   /** The process is killed at one of its next writes. */
   | { readonly kind: "crash"; readonly write: number; readonly isStored: boolean }
+  /** The process is killed, or begins to close, inside one of its next actions. */
+  | { readonly kind: "crash in action" | "close in action"; readonly call: number }
   | { readonly kind: "restart" | "switch process" | "visit" | "close page" | "cancel" };
 
 export interface Story {
@@ -45,15 +47,31 @@ export interface Story {
   readonly due: number;
   /** An endless supply. */
   readonly nextMove: () => Move;
+  /** What happens to the server just before the next move, if anything. */
+  readonly nextMishap?: () => Move | undefined;
 }
 
+/** A story with invoices, and with processes that stop inside actions. */
 export function storyOf(seed: number): Story {
+  const story = plainStory(seed, (booking, contract) =>
+    withInvoices(booking, new Chance(contract, "invoices")),
+  );
+  const chance = new Chance(seed, "mishaps");
+  return story.processes === "memory"
+    ? story
+    : { ...story, nextMishap: () => randomMishap(chance) };
+}
+
+export function plainStory(
+  seed: number,
+  extend = (booking: Booking, _contract: number) => booking,
+): Story {
   const contract = Math.floor(seed / STORIES_PER_CONTRACT);
   // These have their own draws, so that the pinned stories without them stay the same.
   const [dates, routes] = [new Chance(contract, "calendars"), new Chance(seed, "routes")];
   const hasCalendar = dates.happens(0.7);
   const plain = randomBooking(new Chance(contract, "booking"));
-  const booking = hasCalendar ? withCalendar(plain, dates) : plain;
+  const booking = extend(hasCalendar ? withCalendar(plain, dates) : plain, contract);
   const chance = new Chance(seed, "payments");
   const processes = pick(chance, ["memory", 1, 1, 2] as const);
   const hasStore = processes !== "memory";
@@ -86,6 +104,22 @@ export function storyOf(seed: number): Story {
       hasCalendar && routes.happens(0.3)
         ? randomRoute(routes, hasStore, nextPayment)
         : randomMove(chance, hasStore, nextPayment),
+  };
+}
+
+function withInvoices(booking: Booking, chance: Chance): Booking {
+  const instalments = booking.instalments.map((each) => ({
+    ...each,
+    invoice: pick(chance, ["plain", "sealed"] as const),
+  }));
+  return { ...booking, instalments, reruns: chance.happens(0.15) };
+}
+
+function randomMishap(chance: Chance): Move | undefined {
+  if (chance.happens(0.75)) return undefined;
+  return {
+    kind: chance.happens(0.65) ? "crash in action" : "close in action",
+    call: chance.between(1, 3),
   };
 }
 

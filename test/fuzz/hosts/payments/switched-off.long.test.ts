@@ -9,8 +9,9 @@ import * as inbox from "../../../../hosts/server/state/inbox.ts";
 import * as routing from "../../../../hosts/server/state/routing.ts";
 import * as reach from "../../../../runtime/interpreter/reach.ts";
 import * as unused from "../../../../runtime/session/undo/unused-answer.ts";
+import { CALL_RULES } from "../call-rules.ts";
 import { verdicts } from "./play.ts";
-import { storyOf } from "./story.ts";
+import { plainStory, storyOf } from "./story.ts";
 import type { Story } from "./story.ts";
 
 const { applyAnswer } = answers;
@@ -18,7 +19,7 @@ const { routeReply } = routing;
 const { contextOf } = options;
 const { mayBeAsked } = reach;
 const { withoutAnswer } = inbox;
-const STORIES = Array.from({ length: 2000 }, (_, at) => storyOf(at + 1));
+const STORIES = Array.from({ length: 2000 }, (_, at) => plainStory(at + 1));
 
 /** Searches the first stories of this kind that have one instalment and no client, which are the quickest. */
 async function firstFailure(fits: (story: Story) => boolean): Promise<string | undefined> {
@@ -26,7 +27,8 @@ async function firstFailure(fits: (story: Story) => boolean): Promise<string | u
     (story) => story.booking.instalments.length === 1 && !story.hasClient && fits(story),
   );
   for (const { seed } of stories.slice(0, 40))
-    for await (const { failure } of verdicts([seed])) if (failure !== undefined) return failure;
+    for await (const { failure } of verdicts([plainStory(seed)]))
+      if (failure !== undefined) return failure;
   return undefined;
 }
 
@@ -91,7 +93,7 @@ it.each<[string, () => { mockRestore(): void }, RegExp]>([
   [
     "a failing undo is hidden",
     () => vi.spyOn(inbox, "failedReport").mockReturnValue(undefined),
-    /no stall shows it/,
+    /not listed as blocked/,
   ],
 ])("a story fails if %s", { timeout: 300_000 }, async (_, switchOff, expected) => {
   const spy = switchOff();
@@ -146,7 +148,7 @@ it.each<[number, string, () => { mockRestore(): void }, RegExp]>([
 ])("story %i fails if %s", async (seed, _, switchOff, expected) => {
   const spy = switchOff();
   onTestFinished(() => spy.mockRestore());
-  for await (const { failure } of verdicts([seed])) expect(failure).toMatch(expected);
+  for await (const { failure } of verdicts([plainStory(seed)])) expect(failure).toMatch(expected);
 });
 
 it.each(["action", "retries", "save"])(
@@ -160,5 +162,18 @@ it.each(["action", "retries", "save"])(
     expect(await firstFailure((story) => skipsTurn(story) && story.failure === failure)).toContain(
       "the server gave up by itself",
     );
+  },
+);
+
+it.each(CALL_RULES)(
+  "a story fails without the rule that $rule",
+  async ({ switchOff, violation }) => {
+    const spy = switchOff();
+    onTestFinished(() => spy.mockRestore());
+    const stories = Array.from({ length: 15 }, (_, at) => storyOf(at + 1));
+    let found: string | undefined;
+    for await (const { failure } of verdicts(stories))
+      if ((found = failure)?.includes(violation) === true) break;
+    expect(found).toContain(violation);
   },
 );

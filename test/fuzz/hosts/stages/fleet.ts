@@ -48,7 +48,7 @@ class FleetStage implements Stage {
       actions: this.#app.actions(story.contract.roles, (self) => this.#process(self)),
       save: (result, device) => this.#process(device).save(result),
       ...(this.#rule === "server"
-        ? { server: SERVER, onFailure: "abort" as const }
+        ? { server: SERVER, ...(story.hasDefaults !== true && { onFailure: "abort" as const }) }
         : { confirmWithin: CONFIRM_WITHIN }),
     });
     this.#runs = new Map(Object.entries(runs));
@@ -97,6 +97,11 @@ class FleetStage implements Stage {
     await this.#fleet.skip(seconds);
     // Outside a call of the fleet, its time would move by itself.
     while (this.#app.fetches.size > 0) await this.#fleet.skip(0);
+    // The operator cancels a session that a failed step has stalled.
+    if (this.#runs.get(SERVER)?.stalled !== undefined) {
+      this.cancel(SERVER);
+      await this.#fleet.skip(0);
+    }
     for (const [device, { orphans, errors }] of this.#runs) {
       const { onOrphan, onError } = this.#process(device);
       for (const orphan of orphans) if (!this.#told.has(orphan)) onOrphan(orphan);

@@ -46,7 +46,11 @@ export class ServedStage implements Stage {
     this.app = app;
     this.#clients = clientsOf(app.story);
     this.room = this.#clients.length > 1 ? ROOM : undefined;
-    this.cluster = new Cluster(store, protocol, {});
+    this.cluster = new Cluster(
+      store,
+      protocol,
+      app.story.hasDefaults === true ? { onFailure: undefined } : {},
+    );
   }
 
   async start(): Promise<this> {
@@ -140,10 +144,22 @@ export class ServedStage implements Stage {
         }),
         onOrphan: process.onOrphan,
         onError: (error) =>
-          void (isStall(error) || process.onError(error) || process.onFailure(error)),
+          void (
+            this.givesUp(error) ||
+            isBlocked(error) ||
+            process.onError(error) ||
+            process.onFailure(error)
+          ),
       },
       this.version(defect),
     );
+  }
+
+  /** The operator cancels a session that a failed step has stalled. Returns whether the error reports that. */
+  protected givesUp(error: unknown): boolean {
+    if (!(error instanceof ProtocolError) || error.reason !== "Stalled") return false;
+    this.cancel(SERVER);
+    return true;
   }
 
   protected version(defect?: Defect): AnyProtocol {
@@ -169,7 +185,7 @@ export class ServedStage implements Stage {
   }
 }
 
-function isStall(error: unknown): boolean {
+function isBlocked(error: unknown): boolean {
   return (
     error instanceof ProtocolError && (error.reason === "Blocked" || error.code === "Outdated")
   );

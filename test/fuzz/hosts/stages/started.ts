@@ -1,5 +1,6 @@
 /** Stories that `service.start` begins. People on the server read its inbox, and any others connect to the room. */
 import type { ServedPrompt, WorkflowService } from "../../../../hosts/server/index.ts";
+import type { ProtocolError } from "../../../../index.ts";
 import type { Notice } from "../../../../runtime/index.ts";
 import { Process, reportsIn } from "../application.ts";
 import { FAMILY } from "../contract.ts";
@@ -104,7 +105,8 @@ class StartedStage extends ServedStage {
       ...(rolesOf(story, SERVER).length > 0 && { save: lead.save }),
       onPrompt: () => (this.#hasMail = true),
       onOrphan,
-      onError: (error: unknown) => byKey(reportsIn(error)[0]?.idempotencyKey).onError(error),
+      onError: (error: unknown) =>
+        this.givesUp(error) || byKey(reportsIn(error)[0]?.idempotencyKey).onError(error),
       observe: (notice: Notice) => {
         const party = byId(notice.device);
         if (notice.kind === "returned")
@@ -123,7 +125,10 @@ class StartedStage extends ServedStage {
       );
     service.result(ROOM).then(
       (value) => waiting().forEach((party) => party.record({ kind: "completed", value })),
-      (error: unknown) => waiting().forEach((party) => party.onFailure(error)),
+      (error: ProtocolError) => {
+        for (const party of waiting()) party.onFailure(error);
+        if (!partyIn(parties, SERVER).isDead) history.calls.checkRan(error.ran);
+      },
     );
   }
 
@@ -143,7 +148,7 @@ class StartedStage extends ServedStage {
   #show(service: WorkflowService, prompt: ServedPrompt, user: string): void {
     const { id, step, promptId } = prompt;
     const closing = new AbortController();
-    const naming = [{}, { promptId }, { key: step }][this.app.story.seed % 3];
+    const naming = [{}, { promptId }, { key: `${step} of ${user}` }][this.app.story.seed % 3];
     this.#shown.set(promptId, closing);
     partyIn(this.#parties, user).show({
       ...prompt,

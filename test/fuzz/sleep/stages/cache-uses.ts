@@ -10,19 +10,15 @@ type Use = "resumed" | "outdated";
 const { contextOf } = options;
 
 export class CacheUses {
-  /** The cached roles that run on an outdated copy, until its write fails. */
-  readonly doomed = new Set<RoleRunner>();
   readonly #uses = new Set<Use>();
   readonly #spies: readonly { mockRestore(): void }[];
 
   constructor(losesNotices: boolean) {
-    const [uses, doomed] = [this.#uses, this.doomed];
-    let isOutdated = false;
+    const uses = this.#uses;
     const overtaken = new WeakSet<ServerSession>();
     const hear = Reflect.get(ServerSession.prototype, "hear");
     const revive = Reflect.get(ServerSession.prototype, "revive");
     const unsuspend = Reflect.get(RoleRunner.prototype, "unsuspend");
-    const stop = Reflect.get(RoleRunner.prototype, "stop");
     this.#spies = [
       // A copy must outlast the other process's turn, which takes a whole round.
       vi.spyOn(options, "contextOf").mockImplementation((...given) => {
@@ -31,18 +27,12 @@ export class CacheUses {
       }),
       vi.spyOn(RoleRunner.prototype, "unsuspend").mockImplementation(function (this: RoleRunner) {
         uses.add("resumed");
-        if (isOutdated) doomed.add(this);
         unsuspend.call(this);
-      }),
-      vi.spyOn(RoleRunner.prototype, "stop").mockImplementation(function (this: RoleRunner) {
-        doomed.delete(this);
-        stop.call(this);
       }),
       vi.spyOn(ServerSession.prototype, "revive").mockImplementation(function (
         this: ServerSession,
       ) {
-        isOutdated = overtaken.delete(this);
-        if (isOutdated) uses.add("outdated");
+        if (overtaken.delete(this)) uses.add("outdated");
         revive.call(this);
       }),
       vi.spyOn(ServerSession.prototype, "hear").mockImplementation(function (

@@ -7,7 +7,7 @@ import type { FleetRun } from "../../../../runtime/simulator/testing.ts";
 import type { Deal } from "../../hosts/compile.ts";
 import { SERVER } from "../../hosts/story.ts";
 import type { Application, Life, OpenPrompt } from "../application.ts";
-import { castOf, paramsOf } from "../story.ts";
+import { castOf, inputsOf, paramsOf } from "../story.ts";
 import { Screens } from "./stage.ts";
 import type { Stage } from "./stage.ts";
 
@@ -43,10 +43,9 @@ export class SimulatedStage implements Stage {
     const { runs } = await this.#fleet.start(this.#protocol, {
       participants: castOf(app.story),
       server: SERVER,
-      // This stage has no operator who would end a stall.
-      onFailure: "abort",
+      ...(app.story.hasDefaults !== true && { onFailure: "abort" as const }),
       ...paramsOf(app.story),
-      inputs: () => ({}),
+      ...inputsOf(app.story, () => ({})),
       actionTimeout: 0,
       actions: app.actions(app.story.contract.roles, this.#time, (self) =>
         self === undefined ? RUN : this.#life(self),
@@ -107,6 +106,13 @@ export class SimulatedStage implements Stage {
     const hasTimer = this.#time.next() !== undefined;
     this.#time.advanceTo(epoch);
     if (hasTimer) await this.#fleet.skip(0);
+    this.#app.calls.settle();
+    const stall = this.#runs[SERVER]?.stalled;
+    if (stall !== undefined && !this.#life(SERVER).isDead) {
+      this.#app.giveUp(stall.cause);
+      await this.cancel(SERVER);
+      await this.#fleet.skip(0);
+    }
     for (const orphan of Object.values(this.#runs).flatMap(({ orphans }) => orphans)) {
       if (!this.#reported.has(orphan)) this.#app.orphan(RUN, orphan);
       this.#reported.add(orphan);

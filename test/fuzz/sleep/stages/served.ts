@@ -5,14 +5,16 @@ import { vi } from "vitest";
 import { connect } from "../../../../hosts/client/index.ts";
 import type { ConnectedRun } from "../../../../hosts/client/index.ts";
 import type { ServedPrompt, WorkflowService } from "../../../../hosts/server/index.ts";
+import type { ProtocolError } from "../../../../index.ts";
 import type { Orphan } from "../../../../runtime/index.ts";
 import * as locks from "../../../../runtime/platform/node/folder-lock.ts";
 import { Cluster } from "../../../hosts/server/cluster.ts";
 import type { Deal } from "../../hosts/compile.ts";
 import { FOLDERS, ROOM } from "../../hosts/stages/served.ts";
 import { SERVER } from "../../hosts/story.ts";
+import { reasonOf } from "../application.ts";
 import type { Application, Life, OpenPrompt } from "../application.ts";
-import { castOf, clientOf, paramsOf } from "../story.ts";
+import { castOf, clientOf, inputsOf, paramsOf } from "../story.ts";
 import { CacheUses } from "./cache-uses.ts";
 import { Screens } from "./stage.ts";
 import type { KeyedAnswer, Stage } from "./stage.ts";
@@ -26,21 +28,13 @@ const LEASE = 30;
  */
 export type Deployment = "memory" | "alone" | "uncached" | "shared" | "unaware";
 
-/** The life of a server process, which its machine can end at any write. */
+/** The life of a server process, which its machine can end at any write, or inside an action. */
 class ServerLife implements Life {
   process: Cluster["processes"][number] | undefined;
   crashedIn: number | undefined;
   /** The wait of `service.result`, which ends as soon as the process begins to close. */
   readonly request = { isDead: false };
-  readonly #cacheUses: CacheUses;
-
-  constructor(cacheUses: CacheUses) {
-    this.#cacheUses = cacheUses;
-  }
-
-  get isDoomed(): boolean {
-    return this.#cacheUses.doomed.size > 0;
-  }
+  onAction = (): void => undefined;
 
   get isDead(): boolean {
     return this.process?.machine.isDead === true;
@@ -66,7 +60,7 @@ export class ServiceStage implements Stage {
   readonly #pages = new Map<string, { life: { isDead: boolean }; run: ConnectedRun<unknown> }>();
   /** The first one gets the application's requests. */
   readonly #servers: ServerLife[] = [];
-  /** The requests without a reply, which their callers repeat after a crash. */
+  /** The requests without a reply, which their callers repeat when their process has stopped. */
   readonly #requests = new Set<() => void>();
   #hasBegun = false;
   #onCrash: (() => void) | undefined;
@@ -83,7 +77,7 @@ export class ServiceStage implements Stage {
     this.#cluster = new Cluster(
       deployment === "memory" ? undefined : join(this.#folder, SERVER),
       protocol,
-      {},
+      story.hasDefaults === true ? { onFailure: undefined } : {},
     );
   }
 
@@ -116,15 +110,20 @@ export class ServiceStage implements Stage {
   async pass(seconds: number, until = () => false): Promise<void> {
     const end = this.now() + seconds;
     const [life] = this.#servers;
-    await this.#cluster.pass(seconds, () => life?.isDead === true || until());
-    if (life?.isDead !== true) return;
-    life.crashedIn = this.#app.round;
+    const hasStopped = (): boolean => life?.isDead === true || life?.request.isDead === true;
+    await this.#cluster.pass(seconds, () => hasStopped() || until());
+    this.#app.calls.settle();
+    if (life === undefined || !hasStopped()) return;
+    if (life.isDead) life.crashedIn = this.#app.round;
     this.#onCrash?.();
-    await this.stop(SERVER);
+    await (life.isDead ? this.stop(SERVER) : this.shutDown());
     await this.#serve();
     for (const repeat of this.#requests) repeat();
     // The process may have died between storing a stall and reporting it.
-    for (const { blocked } of await this.service.list()) this.#alertOperator(blocked?.cause ?? "");
+    for (const { blocked, stalled } of await this.service.list()) {
+      this.#alertOperator(blocked?.cause ?? "");
+      if (stalled !== undefined) this.#giveUp(stalled.cause);
+    }
     await this.pass(end - this.now(), until);
   }
 
@@ -169,6 +168,7 @@ export class ServiceStage implements Stage {
     if (life === undefined) return;
     life.request.isDead = true;
     await life.process?.close();
+    this.#app.calls.settle();
     await this.stop(SERVER);
   }
 
@@ -184,6 +184,27 @@ export class ServiceStage implements Stage {
     if (machine !== undefined) machine.killAt = { write: machine.writes.length + write, isStored };
   }
 
+  /** Kills the process, or begins to close it, inside one of its next actions, counted from 1. */
+  stopInAction(call: number, how: "killed" | "closed", onStop: () => void): void {
+    const [life] = this.#servers;
+    let calls = 0;
+    if (life === undefined) return;
+    this.#onCrash = onStop;
+    life.onAction = () => {
+      if ((calls += 1) !== call) return;
+      if (how === "killed") life.process?.machine.kill();
+      else this.beginClosing();
+    };
+  }
+
+  /** The next `pass` waits until the first process has closed, and replaces it. */
+  beginClosing(): void {
+    const [life] = this.#servers;
+    if (life === undefined) return;
+    life.request.isDead = true;
+    void life.process?.service.close();
+  }
+
   async close(): Promise<void> {
     while (this.#servers.length > 0) await this.stop(SERVER);
     for (const client of this.clients) await this.stop(client);
@@ -194,11 +215,16 @@ export class ServiceStage implements Stage {
   }
 
   #request<Reply>(send: () => Promise<Reply>): Promise<Reply> {
-    return new Promise((resolve, reject) => {
-      const attempt = (): void =>
-        void send()
-          .then(resolve, reject)
-          .finally(() => this.#requests.delete(attempt));
+    return new Promise((resolve) => {
+      const attempt = (): void => {
+        const [life] = this.#servers;
+        const reply = send();
+        void Promise.allSettled([reply]).then(([{ status }]) => {
+          if (status === "rejected" && life?.request.isDead === true) return undefined;
+          this.#requests.delete(attempt);
+          return resolve(reply);
+        });
+      };
       this.#requests.add(attempt);
       attempt();
     });
@@ -221,7 +247,7 @@ export class ServiceStage implements Stage {
 
   async #serve(): Promise<void> {
     const app = this.#app;
-    const life = new ServerLife(this.cacheUses);
+    const life = new ServerLife();
     const actions = (): object => {
       if (this.isBroken) throw new Error("the customer table is down");
       return app.actions(this.#roles, this.#cluster.time, () => life);
@@ -230,24 +256,32 @@ export class ServiceStage implements Stage {
       role: this.#roles,
       ...(this.#deployment !== "memory" && { lease: LEASE }),
       ...(this.#deployment === "uncached" && { limits: { cachedSessions: 0 } }),
-      closeTimeout: 2,
+      ...(app.story.hasDefaults !== true && { closeTimeout: 2 }),
       ...(this.clients.length === 0
         ? { server: undefined, authenticate: undefined }
         : { invitedOnly: true }),
       ...(this.#roles.length > 0 && {
         actions,
-        inputs: () => ({}),
+        ...inputsOf(app.story, () => ({})),
         save: (result: unknown) => app.save(life, result),
       }),
       onPrompt: (prompt: ServedPrompt) => app.notify(prompt),
       onOrphan: (orphan: Orphan) => app.orphan(life, orphan),
       onReceipt: undefined,
-      onError: (error: unknown) => this.#alertOperator(String(error)),
+      onError: (error: unknown) => {
+        if (reasonOf(error) === "Stalled" && !life.isDead) this.#giveUp(String(error));
+        this.#alertOperator(String(error));
+      },
     };
     life.process = await this.#cluster.start(options);
     this.#servers.push(life);
     this.#cluster.network.isReachable = true;
     if (this.#hasBegun) this.#awaitResult(life);
+  }
+
+  #giveUp(cause: string): void {
+    this.#app.giveUp(cause);
+    void this.cancel(SERVER);
   }
 
   #alertOperator(cause: string): void {
@@ -256,8 +290,10 @@ export class ServiceStage implements Stage {
   }
 
   #awaitResult({ process, request }: ServerLife): void {
-    if (process !== undefined && this.#roles.length > 0)
-      this.#app.follow(SERVER, request, process.service.result(ROOM));
+    if (process === undefined || this.#roles.length === 0) return;
+    const result = process.service.result(ROOM);
+    this.#app.follow(SERVER, request, result);
+    result.catch(({ ran }: ProtocolError) => request.isDead || this.#app.calls.checkRan(ran));
   }
 
   #visit(client: string): void {
@@ -272,7 +308,7 @@ export class ServiceStage implements Stage {
       credential: client,
       room: ROOM,
       folder: join(this.#folder, client),
-      inputs: {},
+      ...inputsOf(app.story, {}),
       actions: app.actions(role, time, () => life),
       onOrphan: (orphan) => app.orphan(life, orphan),
       onError: (error) => void this.#cluster.errors.push(error),
