@@ -55,6 +55,8 @@ export class Application {
   readonly story: Story;
   readonly history = new History();
   readonly calls = new Set<Call>();
+  /** The answers to prompts that have had no reply yet. */
+  readonly submitted = new Set<Omit<Call, "finish">>();
   /** Waits on the real clock. */
   readonly fetches = new Set<Promise<unknown>>();
   endedFetches = 0;
@@ -287,11 +289,14 @@ export class Process {
     this.record({ kind: "started", step, key: (prompt.context as Context).idempotencyKey });
     this.#watch(step, prompt.signal);
     if (this.#app.isLosingRival(step)) return;
-    const answer = (): void =>
+    const answer = (): void => {
+      const [{ submitted }, form] = [this.#app, { device: this.#device, step }];
+      submitted.add(form);
       void prompt.answer(this.#answerTo(step)).then(
-        () => this.record({ kind: "answered", step }),
-        () => undefined,
+        () => submitted.delete(form) && this.record({ kind: "answered", step }),
+        () => submitted.delete(form),
       );
+    };
     if (!isDirected(this.#app.story, step)) return answer();
     const call = this.#await(step, answer);
     prompt.signal.addEventListener("abort", () => this.#app.calls.delete(call));

@@ -52,10 +52,13 @@ class Director {
   }
 
   #mayKill(device: string, step: Step): void {
-    const { story, history } = this.#app;
+    const { story, history, submitted } = this.#app;
     const [restart] = story.restarts;
     if (story.diesInActions !== true || restart?.device !== device || restart.at !== step) return;
     if (!this.#stage.canStop(device) || !this.#incidents.delete(restart)) return;
+    // The reply to the answer that led to this action may die with the process.
+    for (const form of submitted) history.add({ kind: "answered", ...form });
+    submitted.clear();
     history.add({ kind: "stopped", device });
     this.#death = { device, stopping: this.#stage.stop(device) };
   }
