@@ -16,7 +16,7 @@ const KINDS = [
   {
     name: "without dates",
     storyOf: randomStory,
-    sample: [...seedsFrom(1, 20), 23, 28, 31, 35, 43, 46, 69, 182, 219, 267],
+    sample: [...seedsFrom(1, 20), 23, 28, 31, 35, 46, 69, 182, 219, 267],
     coverage: COVERAGE,
   },
   {

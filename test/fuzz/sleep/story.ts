@@ -110,8 +110,10 @@ export function withDeputies(story: Story): Story {
 
 /** The story with default settings. Only some of those with state on `device` keep their header. */
 export function withDefaults(story: Story): Story {
-  const hasState = ({ kind }: Action): boolean => kind.endsWith("state");
-  if (story.actions.some(hasState) && new Chance(story.seed, "sleep", "defaults").happens(0.5))
+  const hasState = (action: Action): boolean => action.kind.endsWith("state");
+  const { kind } = story.actions.find(hasState) ?? {};
+  const isDrawn = new Chance(story.seed, "sleep", "defaults").happens(0.5);
+  if (kind === "slow state" || (kind === "state" && isDrawn))
     return { ...story, hasDefaults: true };
   return {
     ...story,

@@ -295,8 +295,9 @@ class Play {
     await stage.pass(AT_ONCE);
     if (app.books.violations().some((text) => text.endsWith("refunded"))) {
       const [entry] = await stage.request((service) => service.list());
+      // A session that a failed step has stalled too is listed only as stalled.
       assert.ok(
-        entry?.blocked?.cause.includes(BROKEN) === true,
+        (entry?.blocked ?? entry?.stalled)?.cause.includes(BROKEN) === true,
         "a refund is due, and the session is not listed as blocked",
       );
       this.#states.add("refund fails");
