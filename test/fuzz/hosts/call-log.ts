@@ -57,9 +57,11 @@ export class CallLog {
     const { name, context, process, thread } = call;
     if (process.isDead) return;
     this.#checkRepeat(call);
-    const values = Object.entries(context).filter(
-      ([label, value]) => /^[A-Z]/.test(label) && value !== undefined,
-    );
+    // Reading `device` or `signal` would change how the host treats the call.
+    const values = Object.keys(context)
+      .filter((label) => /^[A-Z]/.test(label))
+      .map((label): unknown[] => [label, Reflect.get(context, label)])
+      .filter(([, value]) => value !== undefined);
     const inputs = values
       .map((entry) => JSON.stringify(entry))
       .toSorted()

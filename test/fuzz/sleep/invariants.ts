@@ -7,6 +7,7 @@ import { DATED_RETRY_INVARIANTS } from "./dated-retries.ts";
 import { DATE_INVARIANTS, hasMissedDate } from "./dates.ts";
 import type { Play } from "./play.ts";
 import { endOf } from "./round.ts";
+import { castOf } from "./story.ts";
 
 type Invariant = (facts: readonly Fact[], play: Play) => boolean;
 
@@ -23,7 +24,8 @@ const INVARIANTS: Readonly<Record<string, Invariant>> = {
   "only a completed session is saved, and once": (facts) =>
     ofKind(facts, "saves").length === Number(hasCompleted(facts, SERVER)),
 
-  "a client completes only if the server does": (facts, { app }) =>
+  "a client completes only if the server does, if that has a role": (facts, { app }) =>
+    !Object.values(castOf(app.story)).includes(SERVER) ||
     hasCompleted(facts, SERVER) ||
     !Object.keys(app.story.clients).some((client) => hasCompleted(facts, client)),
 
