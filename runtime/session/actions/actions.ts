@@ -59,7 +59,7 @@ import type { CallKind } from "./call-kind.ts";
 import { parseResult } from "./check-answer.ts";
 import { recordAttempt, wasCutOff } from "./cut-off.ts";
 import { DeviceUse } from "./device-use.ts";
-import { isForEmptyMessage } from "./empty-message.ts";
+import { hasAction, isForEmptyMessage } from "./empty-message.ts";
 import { memberOf } from "./entropy.ts";
 import { nextDate } from "./next-writes.ts";
 import { rethrowUserError } from "./own-error.ts";
@@ -477,12 +477,16 @@ export class Actions {
    * Starts one attempt, unless its step is over or its date has passed.
    */
   *#startAttempt(pending: PendingCall, attempts?: Attempts): Task<Answer | undefined> {
-    const { secret } = this.#env;
+    const { secret, effects } = this.#env;
     const { step, state } = pending;
-    const { label, isCommon } = step;
+    const { label, isCommon, writes, action } = step;
     if (this.#isPastDate(pending)) return undefined;
     const attempt = attempts?.current ?? { step: label, attempt: 1 };
     if (kindOf(this.#env, step) === "repeatable") {
+      // A crash in the author's function must not lose the answer of an earlier side effect.
+      const isAuthors = writes === undefined || hasAction(label, writes.event, action);
+      if (isAuthors && effects.host.hasBegun)
+        yield* attempting(attempt, stored(effects.host.whenDurable()));
       yield* secret.journal.awaitFence();
       // A shared computation needs no check, because it cannot reach the device.
       if (isCommon !== true && !(yield* this.#mayStart(step, state))) return undefined;

@@ -202,7 +202,7 @@ function onceIfCommitting(node: ScriptNode): ScriptNode {
 
 /** `isPrivatelyOnce` marks a step that the contract itself does not declare as `once`. */
 function withOnce(node: ScriptNode): ScriptNode {
-  return "once" in node ? node : withFields(node, { once: true, isPrivatelyOnce: true });
+  return withFields(node, { once: true, ...(!("once" in node) && { isPrivatelyOnce: true }) });
 }
 
 /**

@@ -188,9 +188,7 @@ export class SessionHost {
         : { signal: AbortSignal.abort(new Cancellation("Declined", refusal)) };
     const siblings = new Siblings();
     this.#siblings.set(session, siblings);
-    const { shared = sharedRun(this.options.time) } = this.hosting;
-    this.#shared.set(session, shared);
-    shared.timeline.whenResumed(() => settings.progress?.endReplay());
+    const shared = this.#beginSharedRun(session, settings);
     const common = {
       ...this.options,
       ...settings,
@@ -237,6 +235,13 @@ export class SessionHost {
     if (failure !== undefined) throw withSiblingsCause(failure.reason, failures);
     const byRole = open.map(({ role }, index) => [role, outcomes[index]] as const);
     return Object.fromEntries<unknown>(byRole) as OutcomesByRole<Scripts>;
+  }
+
+  #beginSharedRun(session: Session, { progress }: RoleSettings): SharedRun {
+    const { shared = sharedRun(this.options.time) } = this.hosting;
+    this.#shared.set(session, shared);
+    shared.timeline.whenResumed(() => progress?.endReplay());
+    return shared;
   }
 
   #open(session: Session, { beforeOpening }: RoleSettings): void {

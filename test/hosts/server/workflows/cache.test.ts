@@ -9,6 +9,7 @@ import { expense } from "../../../contracts/office/generated/expense.protocol.ts
 import { hiring } from "../../../contracts/office/generated/hiring.protocol.ts";
 import { STORES, usePostgres } from "../cluster.ts";
 import type { StoreName } from "../cluster.ts";
+import { withRerun } from "../../../runtime/scripts.ts";
 import {
   DAY,
   FINE,
@@ -356,11 +357,18 @@ it.for([0, 500])(
 
 describe("a cached session that wakes calls the actions function again", () => {
   /** Starts a claim at the rate 1. The function reads the rate, which is 2 from then on. */
-  async function rated(actionsAt: (rate: number) => unknown, more = (_rate: () => number) => ({})) {
+  async function rated(
+    actionsAt: (rate: number) => unknown,
+    more = (_rate: () => number) => ({}),
+    protocol = expense,
+  ) {
     let rate = 1;
     const started = watchStarts();
     const actions = () => actionsAt(rate);
-    const { service, cluster } = await expenses("SQLite", { actions, ...more(() => rate) });
+    const { service, cluster } = await officeOf("SQLite", protocol, {
+      actions,
+      ...more(() => rate),
+    });
     await service.start(taxi);
     await cluster.pass();
     const answer = async (step: "Approve" | "Settled") => {
@@ -428,30 +436,38 @@ describe("a cached session that wakes calls the actions function again", () => {
     expect([await service.result("taxi"), replays()]).toEqual(["at 3", 0]);
   });
 
-  it("and replays if an earlier action may have set a variable of the new functions", async () => {
-    const { service, answer, replays } = await rated(() => {
-      let note = "forgotten";
-      const Approve = () => ((note = "remembered"), FINE);
-      return {
-        ...expenseActions(),
-        manager: { Approve },
-        finance: { Payout: () => 30, Done: () => note },
-      };
-    });
+  it("and under rerun replays if an earlier action may have set a variable of the new functions", async () => {
+    const { service, answer, replays } = await rated(
+      () => {
+        let note = "forgotten";
+        const Approve = () => ((note = "remembered"), FINE);
+        return {
+          ...expenseActions(),
+          manager: { Approve },
+          finance: { Payout: () => 30, Done: () => note },
+        };
+      },
+      undefined,
+      withRerun(expense, true),
+    );
     await answer("Settled");
     expect([await service.result("taxi"), replays()]).toEqual(["remembered", 1]);
   });
 
-  it("and replays if a shared function may have set a field of its new object", async () => {
+  it("and under rerun replays if a shared function may have set a field of its new object", async () => {
     function Approve(this: { note?: string }) {
       this.note = "remembered";
       return FINE;
     }
-    const { service, answer, replays } = await rated(() => {
-      const manager = { Approve, note: "forgotten" };
-      const finance = { Payout: () => 30, Done: () => manager.note };
-      return { ...expenseActions(), manager, finance };
-    });
+    const { service, answer, replays } = await rated(
+      () => {
+        const manager = { Approve, note: "forgotten" };
+        const finance = { Payout: () => 30, Done: () => manager.note };
+        return { ...expenseActions(), manager, finance };
+      },
+      undefined,
+      withRerun(expense, true),
+    );
     await answer("Settled");
     expect([await service.result("taxi"), replays()]).toEqual(["remembered", 1]);
   });
@@ -459,10 +475,14 @@ describe("a cached session that wakes calls the actions function again", () => {
   it("but does not replay for a shared function that ignores its object", async () => {
     const Approve = vi.fn<() => void>();
     const approve = () => (Approve(), FINE);
-    const { answer, replays } = await rated(() => ({
-      ...expenseActions(),
-      manager: { Approve: approve },
-    }));
+    const { answer, replays } = await rated(
+      () => ({
+        ...expenseActions(),
+        manager: { Approve: approve },
+      }),
+      undefined,
+      withRerun(expense, true),
+    );
     await answer("Settled");
     expect([Approve.mock.calls.length, replays()]).toEqual([1, 0]);
   });
