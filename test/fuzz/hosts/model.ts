@@ -239,10 +239,18 @@ function* nobodyWaitsForAnIdleClient(play: Play): Iterable<string> {
       .filter(({ device, step }) => device !== fault.device || !own.some((each) => each === step))
       .map(({ time }) => time),
   );
+  // Only a later message shows the server that a client's `local` step is done.
+  const sent = history.all("delivered", fault.device);
+  const hasUnseenLocal = pathOf(contract).some(
+    ({ verb, by, label }) =>
+      verb === "local" &&
+      rolesOf(story, fault.device).includes(by) &&
+      !sent.some(({ step }) => step?.by === by && step.label > label),
+  );
   for (const device of devicesOf(story).filter((each) => each !== fault.device)) {
     if (awaitsTheDecision(play, device, fault.device)) continue;
     // `service.result` also waits for the room to close, which a client's `local` step keeps open.
-    const isOnServer = own.length > 0 && !clientsOf(story).includes(device);
+    const isOnServer = (own.length > 0 || hasUnseenLocal) && !clientsOf(story).includes(device);
     const done = device === SERVER ? "saved" : "role completed";
     const [end] = history.all(isOnServer ? done : "completed", device);
     if (end === undefined || end.time > over + slack)

@@ -35,3 +35,7 @@ it.each([
 it("story 53 with defaults: after a restart, undo gets the fields that a local step's schema drops", async () => {
   expect((await playAll([53])).failed).toEqual([]);
 });
+
+it("story 550076 with defaults: a room stays open for a local step that no message has followed", async () => {
+  expect((await playAll([550_076])).failed).toEqual([]);
+});
