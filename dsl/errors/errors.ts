@@ -73,7 +73,7 @@ export interface AnswerIssue {
   readonly message: string;
 }
 
-/** One call of an action. */
+/** One call of an action. @tier advanced */
 export interface ActionRun {
   readonly role: string;
   /** The step's label, after those of the calls around it, as in `Sale.Charge`. */
