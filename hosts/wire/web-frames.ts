@@ -63,6 +63,8 @@ const welcome = v.object({
   isRoom: flag,
   /** An opaque id of the user that the server has authenticated for this client. */
   user: v.string(),
+  /** Like `user`, but the same in all of that user's sessions. Version 0.5 sends none. */
+  owner: v.optional(v.string()),
   /**
    * True if the server authenticates the client again on resuming, so that an unchanged
    * credential does not imply the same user.

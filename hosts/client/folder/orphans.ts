@@ -1,6 +1,6 @@
 /**
  * Keeps the orphans that no `onOrphan` has taken in a client's folder, and passes them to the
- * handler of a later run of the same protocol. Each has a log of its own, whose lock keeps two runs
+ * handler of a later run of the same protocol and user. Each has a log of its own, whose lock keeps two runs
  * from passing it on at once.
  */
 import * as v from "valibot";
@@ -24,33 +24,39 @@ import { folderStorage } from "./open.ts";
 export class FolderOrphans {
   readonly #folder: string;
   readonly #options: ClientOptions;
-  /** The start of the keys of this protocol's orphans. */
-  readonly #prefix: string;
+  readonly #protocol: string;
   /** Settles when the orphans so far are stored, or cannot be. */
   written: Promise<unknown> = Promise.resolve();
 
   constructor(folder: string, protocol: string, options: ClientOptions) {
     this.#folder = folder;
     this.#options = options;
-    this.#prefix = `orphan-${shortHash(protocol)}-`;
+    this.#protocol = protocol;
   }
 
-  /** Stores an orphan. It replaces an earlier report of the same call. */
-  keep = (orphan: Orphan): Promise<void> => {
+  /**
+   * Stores an orphan. It replaces an earlier report of the same call.
+   * @param owner the server's tag of the session's user, if it gave one
+   */
+  keep(orphan: Orphan, owner: string | undefined): Promise<void> {
     const kept = standaloneForm(orphan);
-    const writing = this.written.then(() => this.#write(kept));
+    const writing = this.written.then(() => this.#write(kept, owner));
     this.written = writing.catch(() => undefined);
     return writing;
-  };
+  }
 
-  /** Passes the stored orphans to `onOrphan`, if there is one, and deletes those that it takes. */
-  async handOver(): Promise<void> {
+  /**
+   * Passes an admitted user's orphans, and those of no known user, to `onOrphan` if there is one. It
+   * deletes those that the handler takes.
+   */
+  async handOver(owner: string | undefined): Promise<void> {
     if (this.#options.onOrphan === undefined) return;
     // The run's result reports a folder that cannot be read.
     const keys = await folderStorage()
       .keys(this.#folder)
       .catch(() => []);
-    for (const key of keys.filter((each) => each.startsWith(this.#prefix)))
+    const starts = [this.#startOf(owner), this.#startOf(undefined)];
+    for (const key of keys.filter((each) => starts.some((start) => each.startsWith(start))))
       await this.#handOver(key).catch((error: unknown) => {
         const isTakenElsewhere = error instanceof ProtocolError && error.reason === "AlreadyOpen";
         if (isTakenElsewhere) return;
@@ -59,8 +65,13 @@ export class FolderOrphans {
       });
   }
 
-  async #write(kept: StandaloneOrphan): Promise<void> {
-    const key = this.#prefix + shortHash(kept.idempotencyKey);
+  /** Returns the start of the keys of one user's orphans. */
+  #startOf(owner: string | undefined): string {
+    return `orphan-${shortHash(JSON.stringify([this.#protocol, owner]))}-`;
+  }
+
+  async #write(kept: StandaloneOrphan, owner: string | undefined): Promise<void> {
+    const key = this.#startOf(owner) + shortHash(kept.idempotencyKey);
     const value = new TextEncoder().encode(JSON.stringify(kept));
     const log = await folderStorage().open(this.#folder, key, this.#options.time);
     try {

@@ -97,9 +97,9 @@ function onWelcome(
 ): void {
   const { version, hello } = applicant;
   const { room, params } = seat.options;
-  const { user, reauthenticates = false } = frame;
+  const { user, owner, reauthenticates = false } = frame;
   // Keep the session's first welcome, and update only its fields about the login.
-  const welcome = { ...(seat.welcome ?? frame), user, reauthenticates };
+  const welcome = { ...(seat.welcome ?? frame), user, owner, reauthenticates };
   if (seat.socket?.greeting) seat.stored?.keepCredential(seat.socket.greeting);
   seat.stored?.keepFrame(welcome);
   seat.welcome = welcome;

@@ -53,9 +53,12 @@ export class ClientSession {
 
   constructor(protocol: AnyProtocol, options: ClientOptions) {
     const { folder } = options;
-    this.#orphans =
-      folder === undefined ? undefined : new FolderOrphans(folder, protocol.name, options);
-    this.#seat = new ClientSeat(protocol, { ...options, keepOrphan: this.#orphans?.keep });
+    const orphans = (this.#orphans =
+      folder === undefined ? undefined : new FolderOrphans(folder, protocol.name, options));
+    this.#seat = new ClientSeat(protocol, {
+      ...options,
+      keepOrphan: orphans && ((orphan) => orphans.keep(orphan, this.#seat.welcome?.owner)),
+    });
     const update = (): void => options.progress.connect(connectionFlags(this.#seat));
     this.#changes.watch(update);
     options.progress.watch(update);
@@ -66,7 +69,6 @@ export class ClientSession {
    * discards its outcome, and starts again from the folder as a reloaded page would.
    */
   async run(): Promise<unknown> {
-    void this.#orphans?.handOver();
     for (;;) {
       const seat = this.#seat;
       const { protocol, options } = seat;
@@ -95,6 +97,7 @@ export class ClientSession {
   async #runSeat(seat: ClientSeat): Promise<unknown> {
     try {
       await handshake(seat);
+      if (seat.wasAdmitted) void this.#orphans?.handOver(seat.welcome?.owner);
       return await play(seat);
     } catch (thrown) {
       const error = runError(seat, thrown);

@@ -268,6 +268,7 @@ export class SessionClients {
       key: key.signing.publicKey,
       hasEffects: mayHaveEffects,
       ...present({
+        owner: owner && ownerTag("", owner),
         sealingKey: sealingKey === undefined ? undefined : fromHex(sealingKey),
         isDurable: store.isDurable || undefined,
         reauthenticates: settings.reauthenticate !== false || undefined,

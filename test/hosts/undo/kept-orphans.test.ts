@@ -207,33 +207,38 @@ describe("a kept orphan", () => {
 it.each([
   ["has no onOrphan", undefined],
   ["has an onOrphan that throws", () => Promise.reject(new Error("bank down"))],
-])("a client that %s keeps the orphan in its folder for the next run", async (_name, onOrphan) => {
-  const cluster = await Cluster.of("SQLite", expense, {
-    role: ["manager", "provider"],
-    actions: { manager: { Approve: () => FINE }, provider: { Settled: ask } },
-  });
-  const [folder, errors, orphans] = [temporaryFolder(), Array<unknown>(), Array<Orphan>()];
-  const run = async (options: object, Payout: unknown) => {
-    const client = cluster.connect({
-      role: "finance",
-      folder,
-      params: taxi.params,
-      actions: { finance: expenseActions(Payout).finance },
-      onError: (error: unknown) => void errors.push(error),
-      ...options,
-    } as never);
-    await cluster.pass(2);
-    client.run.cancel();
-    await cluster.pass(20);
-  };
-  await run({ onOrphan }, () => 30);
-  expect(errors).toMatchObject([{ reason: "Orphaned", orphan: { step: "Payout" } }]);
-  expect(fs.readdirSync(folder)).toEqual([expect.stringMatching(/^orphan-/)]);
-  const refusing = () => Promise.reject(new Error("no money"));
-  for (const _ of [1, 2])
-    await run({ onOrphan: (orphan: Orphan) => void orphans.push(orphan) }, refusing);
-  expect(orphans).toMatchObject([
-    { step: "Payout", answer: 30, resumes: false, session: { params: taxi.params } },
-  ]);
-  expect(fs.readdirSync(folder)).toEqual([]);
-});
+])(
+  "a client that %s keeps the orphan in its folder for its user's next run",
+  async (_name, onOrphan) => {
+    const cluster = await Cluster.of("SQLite", expense, {
+      role: ["manager", "provider"],
+      actions: { manager: { Approve: () => FINE }, provider: { Settled: ask } },
+    });
+    const [folder, errors, orphans] = [temporaryFolder(), Array<unknown>(), Array<Orphan>()];
+    const run = async (options: object, Payout: unknown) => {
+      const client = cluster.connect({
+        role: "finance",
+        folder,
+        params: taxi.params,
+        actions: { finance: expenseActions(Payout).finance },
+        onError: (error: unknown) => void errors.push(error),
+        ...options,
+      } as never);
+      await cluster.pass(2);
+      client.run.cancel();
+      await cluster.pass(20);
+    };
+    await run({ onOrphan }, () => 30);
+    expect(errors).toMatchObject([{ reason: "Orphaned", orphan: { step: "Payout" } }]);
+    expect(fs.readdirSync(folder)).toEqual([expect.stringMatching(/^orphan-/)]);
+    const refusing = () => Promise.reject(new Error("no money"));
+    const take = (orphan: Orphan) => void orphans.push(orphan);
+    await run({ onOrphan: take, credential: "bob" }, refusing);
+    expect(orphans).toEqual([]);
+    for (const _ of [1, 2]) await run({ onOrphan: take }, refusing);
+    expect(orphans).toMatchObject([
+      { step: "Payout", answer: 30, resumes: false, session: { params: taxi.params } },
+    ]);
+    expect(fs.readdirSync(folder)).toEqual([]);
+  },
+);
