@@ -13,8 +13,11 @@ import { migrateInbox } from "./migrations/inbox.ts";
 import { withCurrentOwner } from "./migrations/seats.ts";
 import { REFUSAL_CODES } from "../../wire/web-frames.ts";
 
-/** The manifest format that this release writes. The schema also reads versions 1 and 2. */
-const VERSION = 3;
+/**
+ * The manifest format that this release writes. The schema also reads versions 1 to 3. Version 0.5
+ * must refuse it, because it would drop the fields that it does not know, such as `orphans`.
+ */
+const VERSION = 4;
 
 const text = v.optional(v.string());
 const time = v.optional(v.number());

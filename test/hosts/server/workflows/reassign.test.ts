@@ -402,7 +402,7 @@ describe("a stored head", () => {
 
   it("has the same version with a reassignment, and keeps that", () => {
     const moved = move(started, "ann", "ben") as Manifest;
-    expect([started, moved].map(jsonOf)).toMatchObject([{ version: 3 }, { version: 3 }]);
+    expect([started, moved].map(jsonOf)).toMatchObject([{ version: 4 }, { version: 4 }]);
     expect(decodeManifest(encodeManifest(moved))).toEqual(moved);
   });
 
