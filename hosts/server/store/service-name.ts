@@ -68,16 +68,31 @@ export class ServiceName {
         "the store has sessions under the option path, which no longer selects them",
         `Add name: ${JSON.stringify(path)} to the options of serve`,
       );
+    const isNew = !(await tables.hasSessions(tables.service));
+    if (name !== undefined && name !== "" && isNew && (await this.#hasUnclaimedSessions(tables)))
+      throw this.#error(
+        "the store has sessions of this protocol that began without a name, which this service would hide",
+        'Remove name. If another service runs them, first start that one with name: ""',
+      );
     if (name !== undefined) await tables.setting(`name ${tables.service}`, name);
     const others = await this.#otherSessions(tables);
     if (others.length === 0) return;
-    const isNew = !(await tables.hasSessions(tables.service));
     const overdue = this.#context.time.epoch() - UNSERVED_SECONDS;
     const stranded = others.find(({ due }) => isNew || !tables.isShared || due < overdue);
     if (stranded === undefined) return;
     const error = await this.#strandedError(tables, stranded);
     if (name === undefined && isNew) throw error;
     onWarning?.(error);
+  }
+
+  /**
+   * Checks for sessions without a name that no service is known to run. Ended ones count too, for
+   * their orphans and late webhooks.
+   */
+  async #hasUnclaimedSessions(tables: SessionTables): Promise<boolean> {
+    const unnamed = serviceHash(this.#keyOf(""));
+    if (this.#isServedHere(unnamed) || !(await tables.hasSessions(unnamed))) return false;
+    return (await tables.setting(`name ${unnamed}`)) === undefined;
   }
 
   /** Returns the open sessions of this protocol that no service of this process runs. */

@@ -54,8 +54,15 @@ describe.each(STORES)("a service's name on %s", (store, test) => {
     expect(await restart({ ...options, name: "/ws" })).toEqual(["taxi"]);
   });
 
+  test("is refused while it would hide the sessions without one", async () => {
+    const { restart } = await withSession({});
+    expect(await restart({ name: "new" })).toContain('name: ""');
+    expect(await restart({ name: "" })).toEqual(["taxi"]);
+    expect(await restart({ name: "new" })).toEqual([]);
+  });
+
   test.each([
-    [undefined, "new", 'name: ""'],
+    ["", "new", 'name: ""'],
     ["old", "new", 'name: "old"'],
     ["old", "", 'name: "old"'],
   ])("from %s to %j tells onError of the other sessions", async (name, next, line) => {
