@@ -12,9 +12,11 @@ import type { Script, ScriptNode } from "../../../dsl/projection/script.ts";
 import type { Participants } from "../../../dsl/model/role.ts";
 import { rolesPlayedBy } from "../../event/session.ts";
 import { callAuthor } from "../../interpreter/instruction.ts";
+import { scriptFacts } from "../../interpreter/script-facts.ts";
 import { hasCommitPoint, hasPassedSteps, nodesWithin } from "../../monitor/local-types.ts";
 import type { ScriptsByRole } from "../../monitor/local-types.ts";
 import { andThen } from "../../task.ts";
+import { isPlainObject } from "../../value/plain.ts";
 import { isAsk } from "../actions/asking.ts";
 import { forEmptyMessage, hasAction, takesOptionalAction } from "../actions/empty-message.ts";
 import { returnedAnswer } from "../journal/orphan.ts";
@@ -232,10 +234,20 @@ function refuseUnused(
 ): void {
   const { role } = script;
   // Only labels, which begin with a capital letter, are checked. Other fields belong to the
-  // application, such as a database handle.
+  // application, such as a database handle, unless they are an entry under a label in another case.
+  const labels = new Set(scriptFacts(script).nodes.map(({ label }) => label?.toLowerCase()));
+  const isMiscased = (name: string, entry: unknown): boolean =>
+    labels.has(name.toLowerCase()) &&
+    isPlainObject(entry) &&
+    Object.keys(entry).every((part) => ["run", "accept", "undo", "retry"].includes(part));
   for (const label of Object.keys(entries ?? {})) {
     const entry = fieldOf(entries, label);
-    if (!/^[A-Z]/.test(label) || used.has(label) || entry === undefined) continue;
+    if (used.has(label) || entry === undefined) continue;
+    if (!/^[A-Z]/.test(label)) {
+      if (isMiscased(label, entry))
+        refuse(script, `${path}.${label} is no step's label`, "Write it as the session type does");
+      continue;
+    }
     const given = Object.keys(entry ?? {}).filter((part) => fieldOf(entry, part) !== undefined);
     const parts = typeof entry === "object" ? given : ["run"];
     const extra = parts.find((part) => !used.has(`${label}.${part}`));
