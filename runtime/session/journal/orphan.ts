@@ -62,6 +62,8 @@ export const KEPT_ADVICE =
   "Pass onOrphan to undo or record its side effect. The orphan is stored until a handler takes it";
 const ADVICE = {
   noHandler: "Pass onOrphan to undo or record its side effect",
+  resumes:
+    "Undo nothing: the session resumes, and calls the action again with the same idempotencyKey",
   threw: "See this error's cause. A host with a store or folder reports the orphan again later",
   notStored: "The orphan could not be stored: see this error's cause, and settle its side effect",
 };
@@ -145,8 +147,8 @@ export function reportOrphan(
       () => tell(todo, true, cause),
       (failure) => tell(ADVICE.notStored, false, failure),
     );
-  if (onOrphan === undefined)
-    return !orphan.once || keep(keepOrphan ? KEPT_ADVICE : ADVICE.noHandler);
+  const unkept = orphan.resumes ? ADVICE.resumes : ADVICE.noHandler;
+  if (onOrphan === undefined) return !orphan.once || keep(keepOrphan ? KEPT_ADVICE : unkept);
   return attempt(
     () => onOrphan(loggableOrphan(orphan)),
     () => true,
