@@ -233,7 +233,7 @@ interface ChoreographyOptions<
   readonly keys?: [KeysFault<Keys>] extends [never] ? Keys : KeysFault<Keys>;
   /**
    * With `true`, a role that resumes calls its answered actions and `accept` checks again, so that they rebuild the
-   * state that they keep on `device`. Steps with `once` or `retry` are exempt. A header with `device` must say `true` or
+   * state that they keep on `device`. Steps marked `once` are exempt. A header with `device` must say `true` or
    * `false`. It is not part of the digest.
    */
   readonly rerun?: Rerun;

@@ -7,8 +7,8 @@ export const replayRules = /* @__PURE__ */ Object.freeze({
     explanation:
       "An action that has answered is not called again, so whatever it has changed on device is " +
       "lost in a restart. Only you know whether later steps need that. With rerun: false, actions " +
-      "only read device or call services through it. With rerun: true, a replay repeats every " +
-      "action without once or retry, so mark those that have a side effect.",
+      "only read device or call services through it. With rerun: true, a replay can repeat any " +
+      "action without once, so mark those that have a side effect.",
   },
 } as const);
 

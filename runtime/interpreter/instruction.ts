@@ -228,6 +228,8 @@ export type Instruction =
       readonly retry?: Retry;
       /** The `result` schema of a `local` step. */
       readonly schema?: PayloadSchema<unknown>;
+      /** Set for a commit point that has neither `undo` nor `once` in the contract. */
+      readonly commits?: true;
       /** Every device of the session must compute the same value. */
       readonly isAgreed?: true;
       /** The event whose payload the value becomes, and whether that payload will be encrypted. */

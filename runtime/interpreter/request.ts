@@ -319,17 +319,12 @@ export function pinnableAt(
  * its own.
  */
 function payloadFor(
-  {
-    label,
-    payload,
-    toEach,
-    event,
-    sealedTo,
-    once,
-    retry,
-  }: Extract<ScriptNode, { readonly instruction: "WriteToLedger" }>,
+  node: Extract<ScriptNode, { readonly instruction: "WriteToLedger" }>,
   state: InterpreterState,
 ): Instruction {
+  const { label, payload, toEach, event, sealedTo, once, retry } = node;
+  const isMarked = "undo" in node || (once === true && !("isPrivatelyOnce" in node));
+  const commits = isMarked ? undefined : node.commits;
   const iteration = iterationOf(state.performed, "write", label);
   const writes = { event, iteration, isSealed: sealedTo !== undefined };
   const to = toEach === undefined ? undefined : addresseesAt(toEach, state)[state.sent];
@@ -345,6 +340,7 @@ function payloadFor(
       writes,
       ...(once && { once }),
       ...(retry && { retry }),
+      ...(commits && { commits }),
       ...(to !== undefined && { to }),
       ...(open && { open }),
     };

@@ -54,7 +54,7 @@ import { withActionDeadline } from "./action-deadline.ts";
 import { isAsk } from "./asking.ts";
 import type { PromptHost, PromptRequest } from "./asking.ts";
 import { Attempts, OVERDUE } from "./attempts.ts";
-import { kindOf } from "./call-kind.ts";
+import { isMarkedOnce, kindOf, reruns } from "./call-kind.ts";
 import type { CallKind } from "./call-kind.ts";
 import { parseResult } from "./check-answer.ts";
 import { recordAttempt, wasCutOff } from "./cut-off.ts";
@@ -63,7 +63,7 @@ import { hasAction, isForEmptyMessage } from "./empty-message.ts";
 import { memberOf } from "./entropy.ts";
 import { nextDate } from "./next-writes.ts";
 import { rethrowUserError } from "./own-error.ts";
-import { needsRerun, noteAnswered, rerunAction, reruns } from "./rerun.ts";
+import { needsRerun, noteAnswered, rerunAction } from "./rerun.ts";
 import type { Needs } from "./rerun.ts";
 import { callOverError, isCallOver, isStepOver, needsTallies } from "./step-over.ts";
 import { awaitEarlierStall } from "./step-stall.ts";
@@ -243,7 +243,7 @@ export class Actions {
     const wait = this.#hooks.waitAt(label);
     const answer = yield* rerunAction({ env, replay, label, use }, run, wait, needs);
     if (answer === undefined) env.computed.derived.add(label);
-    else noteAnswered(env, key, use, step.retry);
+    else noteAnswered(env, key, use, step);
     return answer;
   }
 
@@ -327,14 +327,14 @@ export class Actions {
 
   /**
    * Passes a call that answered before a restart. Under `rerun: true` the action may run again, to
-   * rebuild its state on `device`, but never for a side effect or a choice.
+   * rebuild its state on `device`, but never for a step marked `once` or for a choice.
    */
   *#passAnswered(pending: PendingCall): Task<void> {
     const { step, call, isWritten } = pending;
     const env = this.#env;
     noteEarlierRun(this.#env, step, call);
     // The action is not called to show which values it reads, so assume that its step is derived.
-    if (step.once === true) return void env.computed.derived.add(step.label);
+    if (isMarkedOnce(step)) return void env.computed.derived.add(step.label);
     if (step.purpose === "branch") return;
     const replay = replayOf(env.secret);
     if (replay !== undefined)
@@ -414,8 +414,9 @@ export class Actions {
       if (writes !== undefined) yield* encodePayload({ ...writes, label }, value, this.#env);
       else requirePlain(this.#env, step, snapshotOf(result));
     } catch (error) {
+      attempts.dropOverdue();
+      effects.endAttempt(journalKey(this.#env, call), attempts.number);
       attempts.stall(error);
-      effects.endCall(journalKey(this.#env, call));
       const row = effects.all.get(journalKey(this.#env, call));
       // The side effect has happened, so its `undo` may need even an invalid answer.
       if (row !== undefined) effects.setAside(row, value);
@@ -673,12 +674,13 @@ export class Actions {
     const overdue = attempts?.overdueAnswer;
     let isOverdue = false;
     const end = yield* awaitUserFunction(
-      overdue === undefined ? followed(this.#env, step, key, run) : () => overdue.value,
+      overdue === undefined ? followed(this.#env, step, key, number, run) : () => overdue.value,
       attempts?.limited(watch) ?? watch,
       (late) => {
         if (isOverdue) {
-          if (late.status === "answered") attempts?.keepOverdue(number, late.answer);
-          if (attempts?.number === number + 1) effects.endCall(key);
+          if (late.status === "answered")
+            attempts?.keepOverdue(late.answer, (step.writes ?? step.schema) !== undefined);
+          effects.endAttempt(key, number);
           return row && effects.overdue(row, late, attempts?.isOpen === true);
         }
         if (late.status === "answered") this.#noteAnswered(step, call, use);
@@ -693,7 +695,7 @@ export class Actions {
     // If the role has already aborted, the action's error must not replace the role's first error.
     const threwAfterAbort = end.status === "threw" && watch.signals.some(({ aborted }) => aborted);
     if (end.status === "threw" && !threwAfterAbort && attempts?.retries(end.error) === true) {
-      if (effect === undefined) effects.endCall(key);
+      if (effect === undefined) effects.endAttempt(key, number);
       else effects.failed(effect, end.error);
       return undefined;
     }
@@ -714,7 +716,7 @@ export class Actions {
     return undefined;
   }
 
-  #noteAnswered({ once, retry }: Compute, call: string, use: DeviceUse): void {
-    if (once !== true) noteAnswered(this.#env, journalKey(this.#env, call), use, retry);
+  #noteAnswered(step: Compute, call: string, use: DeviceUse): void {
+    if (!isMarkedOnce(step)) noteAnswered(this.#env, journalKey(this.#env, call), use, step);
   }
 }

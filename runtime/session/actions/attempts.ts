@@ -16,7 +16,7 @@ import { nowOf } from "../../time/time-source.ts";
 import { restore, snapshotOf } from "../../value/snapshot.ts";
 import { endOf, waitFor } from "../../wait/watch.ts";
 import type { Watch } from "../../wait/watch.ts";
-import { keepError, keptError } from "../journal/answers.ts";
+import { keepError, keptError, plainFields } from "../journal/answers.ts";
 import { causeOf } from "../journal/cause.ts";
 import { tellError } from "../journal/orphan.ts";
 import type { Notices } from "../observe/notices.ts";
@@ -64,8 +64,8 @@ export class Attempts {
   #state: RetryState = { failures: 0, retryAt: 0 };
   #error: unknown;
   readonly #since: number;
-  /** The journal entries under `OVERDUE_ANSWER` that this run has made, by attempt. */
-  readonly #overdueAnswers = new Map<number, string>();
+  /** An attempt's answer that came after it had stalled the session. It spares the action another call. */
+  overdueAnswer: { readonly value: unknown } | undefined;
   /** Set if a failure may stall the session instead of aborting it. */
   readonly #stall: StepStall | undefined;
 
@@ -91,6 +91,8 @@ export class Attempts {
     if (entry !== undefined) this.#state = v.parse(stateShape, JSON.parse(entry));
     if (this.number > 1) this.#error = keptError(env.secret.journal, call.key);
     this.#since = this.#state.since ?? env.time.epoch();
+    const overdue = env.secret.journal.recovered(OVERDUE_ANSWER + call.key) ?? "";
+    if (overdue !== "") this.overdueAnswer = { value: restore(overdue) };
     this.#stall = stall;
     stall?.watchDeadlines();
   }
@@ -144,27 +146,25 @@ export class Attempts {
     this.#beginStall();
   }
 
-  /** Journals the answer of an attempt that had used up its step's time, if it is plain data. */
-  keepOverdue(attempt: number, answer: unknown): void {
-    const snapshot = snapshotOf(answer);
-    if (!this.isOpen || typeof snapshot !== "string") return;
-    this.#overdueAnswers.set(attempt, snapshot);
-    this.#env.secret.journal.record(this.#overdueKey(attempt), snapshot);
+  /**
+   * Keeps the answer of an attempt that had used up its step's time.
+   * @param isParsed true if a schema reads the answer, which may well strip what is not plain data
+   */
+  keepOverdue(value: unknown, isParsed: boolean): void {
+    if (!this.isOpen || this.overdueAnswer !== undefined) return;
+    this.overdueAnswer = { value };
+    const whole = snapshotOf(value);
+    const snapshot = typeof whole !== "string" && isParsed ? plainFields(value) : whole;
+    if (typeof snapshot !== "string") return;
+    this.#env.secret.journal.record(OVERDUE_ANSWER + this.#call.key, snapshot);
     this.#env.effects.flushSoon();
   }
 
-  /** The answer that the previous attempt gave during the stall, which spares the action another call. */
-  get overdueAnswer(): { readonly value: unknown } | undefined {
-    const { failures } = this.#state;
-    if (failures === 0) return undefined;
-    const snapshot =
-      this.#overdueAnswers.get(failures) ??
-      this.#env.secret.journal.recovered(this.#overdueKey(failures));
-    return snapshot === undefined ? undefined : { value: restore(snapshot) };
-  }
-
-  #overdueKey(attempt: number): string {
-    return `${OVERDUE_ANSWER}${this.#call.key} ${attempt}`;
+  /** Forgets an overdue answer that has proved invalid, so that a retry calls the action. */
+  dropOverdue(): void {
+    if (this.overdueAnswer === undefined) return;
+    this.overdueAnswer = undefined;
+    this.#env.secret.journal.record(OVERDUE_ANSWER + this.#call.key, "");
   }
 
   /**

@@ -41,15 +41,15 @@ export function bindContext(
 }
 
 /** Lets a host that closes wait for the action. */
-export function followed(env: RoleEnv, step: Compute, key: string, run: Run): Run {
+export function followed(env: RoleEnv, step: Compute, key: string, attempt: number, run: Run): Run {
   const { effects, hosting } = env;
   const kind = kindOf(env, step);
   if (kind === "repeatable") return run;
   return (signal) => {
-    if (kind === "action") effects.beginCall(key);
+    if (kind === "action") effects.beginAttempt(key, attempt);
     const read = (): AbortSignal => {
       // On a device, an action that can be interrupted usually waits for a person.
-      if (hosting.rule.decider === "peers") effects.endCall(key);
+      if (hosting.rule.decider === "peers") effects.endAttempt(key, attempt);
       return signal();
     };
     return effects.follow(run(read));

@@ -23,3 +23,16 @@ export function kindOf({ rules }: RoleEnv, step: Compute): CallKind {
       : hasAction(label, writes.event, action);
   return isOwn && rules.guardsActions ? "action" : "repeatable";
 }
+
+/** Checks whether the author has marked the step, which exempts it from `rerun`. `commits` alone does not. */
+export function isMarkedOnce({ once, commits }: Compute): boolean {
+  return once === true && commits !== true;
+}
+
+/**
+ * Whether a replay of this script may call a function that has answered. A script has no `rerun` if
+ * its header has no `device`, or if 0.5 generated it, whose default was `true`.
+ */
+export function reruns({ script, inputs }: Pick<RoleEnv, "script" | "inputs">): boolean {
+  return script.rerun ?? inputs !== undefined;
+}

@@ -4,6 +4,7 @@
  * because any of its methods can hide a write.
  */
 import type { RoleEnv } from "../role/role-env.ts";
+import { reruns } from "./call-kind.ts";
 
 /**
  * Tracks the use of `device` by one call of a user's function: a step's action, or the `accept`
@@ -44,12 +45,12 @@ export class DeviceUse {
   }
 
   #noteRead(): void {
-    const { inputs, secret, script, rules } = this.#env;
-    // Ignore the read if the script has `rerun: false`, or `device` is a primitive. Also ignore
+    const { inputs, secret, rules } = this.#env;
+    // Ignore the read if a replay repeats nothing, or `device` is a primitive. Also ignore
     // format 1 scripts, such as the built-in protocols: they ask people through `device`, and a
     // person must not be asked twice.
     const replayRebuildsState =
-      rules.comparesResults && script.rerun !== false && Object(inputs) === inputs;
+      rules.comparesResults && reruns(this.#env) && Object(inputs) === inputs;
     if (this.#hasRead || !replayRebuildsState) return;
     this.#hasRead = true;
     // Journal a read that happens after the function's first `await`. A replay must know in advance

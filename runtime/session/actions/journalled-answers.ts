@@ -10,8 +10,7 @@ import { placeOf } from "../role/role-env.ts";
 import type { RoleEnv } from "../role/role-env.ts";
 import { EncodedPayload } from "../send/payload.ts";
 import { readBack } from "../send/send.ts";
-import { kindOf } from "./call-kind.ts";
-import { reruns } from "./rerun.ts";
+import { kindOf, reruns } from "./call-kind.ts";
 import type { Compute } from "./call-kind.ts";
 
 export interface Answer {

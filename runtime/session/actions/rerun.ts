@@ -6,7 +6,6 @@
  */
 import type { Awaitable } from "../../../dsl/model/action.ts";
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
-import type { Retry } from "../../../dsl/model/retry.ts";
 import { flushMicrotasks, isPromise } from "../../task.ts";
 import type { Task } from "../../task.ts";
 import { epochsIn } from "../../time/durations.ts";
@@ -19,6 +18,8 @@ import type { Replay } from "../journal/replay.ts";
 import type { Hold } from "../journal/timeline.ts";
 import { placeOf } from "../role/role-env.ts";
 import type { RoleEnv } from "../role/role-env.ts";
+import { reruns } from "./call-kind.ts";
+import type { Compute } from "./call-kind.ts";
 import type { DeviceUse } from "./device-use.ts";
 import { nextDeadline } from "./peers-deadline.ts";
 
@@ -49,22 +50,19 @@ const STALL_SECONDS = 60;
 const STATELESS = "stateless ";
 
 /**
- * Whether a replay of this script may call a function that has answered. A script has no `rerun` if
- * its header has no `device`, or if 0.5 generated it, whose default was `true`.
- */
-export function reruns({ script, inputs }: Pick<RoleEnv, "script" | "inputs">): boolean {
-  return script.rerun ?? inputs !== undefined;
-}
-
-/**
  * Spares a call that has answered without reading `device` from being repeated, unless the header
- * asks for that. A step with `retry` is spared even then, since it usually reaches another system.
- * The entry is durable after the journal's next flush.
+ * asks for that. A step with `retry` or `commits` is spared even then, since it usually reaches
+ * another system. The entry is durable after the journal's next flush.
  * @param key identifies the call in the journal
  */
-export function noteAnswered(env: RoleEnv, key: string, use: DeviceUse, retry?: Retry): void {
+export function noteAnswered(
+  env: RoleEnv,
+  key: string,
+  use: DeviceUse,
+  { retry, commits }: Pick<Compute, "retry" | "commits"> = {},
+): void {
   const isUnasked = env.script.rerun === undefined && env.rules.guardsActions;
-  if (reruns(env) && (isUnasked || retry !== undefined) && !use.mayLeaveState)
+  if (reruns(env) && (isUnasked || (retry ?? commits) !== undefined) && !use.mayLeaveState)
     env.secret.journal.record(STATELESS + key, "");
 }
 

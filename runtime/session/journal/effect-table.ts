@@ -10,6 +10,7 @@
  */
 import type { Awaitable } from "../../../dsl/model/action.ts";
 import type { Session } from "../../event/session.ts";
+import { getOrMake } from "../../get-or-make.ts";
 import { andThen, drive, isPromise } from "../../task.ts";
 import type { Task } from "../../task.ts";
 import { keepAnswer, keepError } from "./answers.ts";
@@ -68,8 +69,8 @@ export class EffectTable {
   readonly #running = new Set<Effect>();
   /** The actions that are journalled as begun, but have not started yet. */
   readonly #intended = new Map<string, ActionCall>();
-  /** The keys of the calls without `once` that are running, or whose answer is not stored yet. */
-  readonly #underway = new Set<string>();
+  /** The attempts without `once` that are running or whose answer is not stored yet, by their call's key. */
+  readonly #underway = new Map<string, Set<number>>();
   readonly #dependencies = new Map<string, string>();
   readonly #listeners: Listener[] = [];
   /** Set once the role has stopped. `isRecorded` is true if its end is on the ledger. */
@@ -176,8 +177,14 @@ export class EffectTable {
    * Counts the role as busy during an action without `once`, so that a host that closes waits for
    * the answer. It would otherwise call the action again.
    */
-  beginCall(key: string): void {
-    this.#underway.add(key);
+  beginAttempt(key: string, attempt: number): void {
+    getOrMake(this.#underway, key, () => new Set<number>()).add(attempt);
+  }
+
+  /** Ends one attempt of a call. An earlier one that is overdue may still answer. */
+  endAttempt(key: string, attempt: number): void {
+    const attempts = this.#underway.get(key);
+    if (attempts?.delete(attempt) === true && attempts.size === 0) this.endCall(key);
   }
 
   endCall(key: string): void {

@@ -1,12 +1,14 @@
 /** An action is called until it has answered, starts only on what is stored, and is named if its session fails. */
+import * as v from "valibot";
 import { describe, expect, it, vi } from "vitest";
 import { accepted } from "../../../dsl/model/action.ts";
+import { event } from "../../../dsl/model/event.ts";
 import type { ScriptNode } from "../../../dsl/projection/script.ts";
 import { ask } from "../../../index.ts";
 import { claim } from "../../contracts/claim/generated/claim.protocol.ts";
 import { nightly } from "../../fixtures/protocols/commits/generated/nightly.protocol.ts";
 import { officeOf } from "../../hosts/server/workflows/office.ts";
-import { currentScripts } from "../agreement/play.ts";
+import { currentScripts, having } from "../agreement/play.ts";
 import { deferred } from "../endings/shop.ts";
 import {
   again,
@@ -224,6 +226,63 @@ it.each([
   await office.service.retry("one");
   await office.steps();
   expect([await office.service.result("one"), run.mock.calls.length]).toEqual(["paid late", 1]);
+});
+
+it("retry continues with an earlier attempt's overdue answer, without what its schema strips", async () => {
+  const answer = deferred();
+  const run = vi.fn<Action>(() => Promise.reject(new Error("busy")));
+  run.mockReturnValueOnce(answer.promise);
+  const lenient = event("Paid", v.object({ text: v.string() }), "device");
+  const paying = pair([waits("Paid", "b", { event: lenient })], [say("Paid", run, lenient)]);
+  const office = await officeOf("SQLite", paying, { onFailure: "stall" });
+  await office.service.start({ id: "one" });
+  await office.cluster.pass(700);
+  await office.service.retry("one");
+  await office.steps();
+  answer.resolve({ text: "paid late", response: new URL("bank:1") });
+  await office.cluster.pass(1);
+  await office.restart();
+  await office.service.retry("one");
+  await office.steps();
+  expect(await office.service.list()).toEqual([]);
+  expect([await office.service.result("one"), run.mock.calls.length]).toEqual([
+    { text: "paid late" },
+    2,
+  ]);
+});
+
+it.each([
+  ["keeps state on device", (device: { sum: number }) => (device.sum += 40), "40", 2],
+  ["leaves device alone", undefined, "0", 1],
+])("under rerun, a commit point that %s", async (_, change, text, calls) => {
+  type Context = { device: { sum: number } };
+  const pay = vi.fn<(context: Context) => object>(
+    (context) => (change?.(context.device), { text: "" }),
+  );
+  const total = say("Total", ({ device }: Context) => ({ text: `${device.sum}` }));
+  const protocol = pair(
+    [having(say("Pay", pay), { commits: true }), sleep("Rest", 100), total],
+    [waits("Pay", "a"), waits("Total", "a")],
+  );
+  const office = await officeOf("SQLite", withRerun(protocol, true), {
+    inputs: () => ({ sum: 0 }),
+  });
+  await office.service.start({ id: "one" });
+  await office.steps();
+  await office.restart();
+  await office.cluster.pass(200);
+  expect([await office.service.result("one"), pay.mock.calls.length]).toEqual([{ text }, calls]);
+});
+
+it("refuses a check under a label in lower case, which would never run", async () => {
+  const actions = (name: string) => ({
+    actions: { customer: { [name]: { accept: () => accepted } }, shop: { Hold: held, Paid: held } },
+  });
+  await expect(officeOf("SQLite", claim, actions("paid"))).rejects.toThrow(
+    "actions.customer.paid is no step's label",
+  );
+  const { service } = await officeOf("SQLite", claim, actions("Paid"));
+  expect(await service.list()).toEqual([]);
 });
 
 it("lists the actions of a cancelled session for its operator, and not for its users", async () => {
