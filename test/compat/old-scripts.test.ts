@@ -45,7 +45,8 @@ it("has the scripts of format 1 regenerated, which keeps the digest of their ses
   const bench = workbench();
   onTestFinished(() => bench.close());
   bench.write("tsconfig.json", "{}");
-  for (const [path, text] of Object.entries(poll)) bench.write(path, text);
+  for (const [path, text] of Object.entries(poll))
+    bench.write(path, text.replace("device: type<", "rerun: true, device: type<"));
   const [, digest] = /digest: "(\w{64})"/.exec(poll["poll/generated/poll.host.ts"]) ?? [];
   expect(() => expectCurrent("poll", bench.folder)).toThrow(/out of date.*Run aura generate/s);
   expect((await bench.aura("generate", "poll/poll.ts")).errors).toEqual([]);

@@ -248,7 +248,10 @@ export const advice: Readonly<Record<DiagnosticCode, Advice>> = {
     "write rerun: false in the header",
     ["remove checkpointEvery", [", checkpointEvery: 8", ""]],
   ],
-  AURA1416: ["Write rerun: false", ["write rerun: true", ["rerun: false", "rerun: true"]]],
+  AURA1416: [
+    "Write rerun: false",
+    ["write rerun: true", ["device: type<", "rerun: true, device: type<"]],
+  ],
   AURA1430: ["Put that wait into a choreography of its own, and call that"],
   AURA1431: ["Give the message that completes an iteration commits: true"],
   AURA1432: [

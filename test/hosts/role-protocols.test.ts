@@ -26,14 +26,14 @@ describe("outlines", () => {
   const modules = readdirSync(fixtures, { recursive: true, encoding: "utf8" }).filter((name) =>
     /generated.[^.]+\.[^.]+\.protocol\.ts$/.test(name),
   );
-  /** The protocol in `module`, with a word for each function, and without `retry` and its mark as an outline. */
+  /** The protocol in `module`, with a word for each function, and without `retry`, `rerun` and its mark as an outline. */
   const shapeOf = async (module: string): Promise<unknown> => {
     const exported: Record<string, AnyProtocol> = await import(join(fixtures, module));
     const protocol = Object.values(exported).find((each) => "scripts" in each);
     const text = JSON.stringify(
       protocol,
       function (this: Record<string, unknown>, key, value: unknown) {
-        if (key === "outline" || key === "retry") return undefined;
+        if (["outline", "retry", "rerun"].includes(key)) return undefined;
         // A Zod schema gains a property for each method that was read, also by another test file.
         if (value instanceof $ZodType) return value["_zod"].def;
         // Zod hides the function of a random default behind a getter.

@@ -144,7 +144,7 @@ it("fails at the first checkpoint if last has a class instance, also without a r
   const steps = changedBody(bar.steps, (body) => body.map(changed) as ScriptNode[]);
   const scripts = {
     ...tab.scripts,
-    bar: { ...bar, steps, recursions: bar.recursions.map(carrying) },
+    bar: { ...bar, rerun: true, steps, recursions: bar.recursions.map(carrying) },
   };
   const charges: number[] = [];
   const Charge = ({ turn }: { turn: number }) => (charges.push(turn), new URL("a:"));

@@ -2,14 +2,15 @@
 import { expect, it } from "vitest";
 import { ask } from "../../../hosts/server/index.ts";
 import { survey } from "../../bench/workflow/generated/survey.protocol.ts";
+import { withRerun } from "../../runtime/scripts.ts";
 import { Cluster } from "../server/cluster.ts";
 import { withoutCheckpoints } from "./tab.ts";
 
-/** Returns the actions that one answer calls again, and the events that it reads, if `filled` iterations precede it. */
+/** Returns the actions that one answer calls again under `rerun`, and the events that it reads, if `filled` iterations precede it. */
 async function workOfAnswer(protocol: typeof survey, filled: number) {
   let calls = 0;
   const decide = ({ turn }: { turn: number }) => (turn < filled ? "Fill" : "Ask");
-  const cluster = await Cluster.of("SQLite", protocol, {
+  const cluster = await Cluster.of("SQLite", withRerun(protocol, true), {
     role: ["clerk", "person"],
     actions: {
       clerk: { "Fill | Ask | End": decide },

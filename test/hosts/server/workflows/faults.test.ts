@@ -15,7 +15,7 @@ import { DAY, FINE, expenseActions, expenses, mia, officeOf, refused, taxi } fro
 usePostgres();
 
 describe.each(STORES)("a session on %s", (store, test) => {
-  test("takes one encrypted write for each wake-up and side effect, and leaves memory", async () => {
+  test("takes one encrypted write for each wake-up and action, and leaves memory", async () => {
     let wakes = 0;
     const actions = () => ((wakes += 1), expenseActions());
     const { service, cluster } = await expenses(store, {
@@ -35,7 +35,7 @@ describe.each(STORES)("a session on %s", (store, test) => {
       await cluster.pass(30);
       costs.push(`${wakes} ${writes.length}`);
     }
-    expect(costs).toEqual(["1 1", "1 1", "2 3", "3 4"]);
+    expect(costs).toEqual(["1 1", "1 1", "2 3", "3 5"]);
     const stored = JSON.stringify(writes, (_, value: unknown) =>
       value instanceof Uint8Array ? Buffer.from(value).toString() : value,
     );

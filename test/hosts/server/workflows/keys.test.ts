@@ -52,8 +52,8 @@ describe.each(STORES)("after a key change on %s", (store, test) => {
       actions: { member: { News: ask } },
     });
     const start = (id: string) => office.service.start({ id, users: { member: [mia, max] } });
-    const tell = (id: string, user: object) =>
-      office.service.answer(id, "News", "hi", { user, key: "k" });
+    const tell = (id: string, user: { id: string }) =>
+      office.service.answer(id, "News", "hi", { user, key: `k-${user.id}` });
     const oldKey = office.service.publicKey;
     await start("old");
     await tell("old", mia);

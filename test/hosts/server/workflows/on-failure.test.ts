@@ -226,8 +226,8 @@ describe("serve", () => {
         "Book",
         hiring,
         "reviewer",
-        (Book) => ({
-          reviewer: { Book, Score: () => 1 },
+        (run) => ({
+          reviewer: { Book: async () => String(await run({ idempotencyKey: "" })), Score: () => 1 },
           lead: { Veto: () => "", Offer: () => "" },
         }),
       ],
@@ -315,7 +315,8 @@ describe("serve", () => {
 
   test("a family on the server waits for a stalled save", async () => {
     const bank = bankWith("save");
-    const reviewer = { Book: bank.platform.Charge, Score: () => 1 };
+    const { run, undo } = bank.platform.Charge;
+    const reviewer = { Book: { run: () => String(run()), undo }, Score: () => 1 };
     const office = await served(hiring, bank, {
       actions: { reviewer, lead: { Veto: () => "", Offer: () => "" } },
     });

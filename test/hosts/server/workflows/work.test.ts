@@ -74,8 +74,8 @@ describe.each(STORES)("on %s", (store, test) => {
       interpreterSteps: 13,
       openingsDecoded: 1,
       reads: 2,
-      writes: 4,
-      indexRows: 12,
+      writes: 5,
+      indexRows: 14,
     });
   });
 
@@ -86,8 +86,8 @@ describe.each(STORES)("on %s", (store, test) => {
       interpreterSteps: 19,
       openingsDecoded: 3,
       reads: 4,
-      writes: 4,
-      indexRows: 11,
+      writes: 5,
+      indexRows: 13,
     });
   });
 
@@ -98,7 +98,7 @@ describe.each(STORES)("on %s", (store, test) => {
     const works = [];
     for (let turn = 0; turn < 30; turn += 1)
       works.push(await workOf(office, () => office.service.answer("s", "Scan", 1, { turn })));
-    expect(works[1]).toMatchObject({ rolesStarted: 0, reads: 0, writes: 3 });
+    expect(works[1]).toMatchObject({ rolesStarted: 0, reads: 0, writes: 2 });
     expect(works.at(-1)).toEqual(works[1]);
   });
 
