@@ -120,7 +120,7 @@ export function choreography<
   const Keys = never,
   Rerun extends boolean = false,
 >(
-  name: (Name & null) | IfRerunStated<NoInfer<Given>, Name>,
+  name: IfRerunStated<NoInfer<Given>, Name>,
   options: ChoreographyOptions<R, S, Params, Device, Abort, Input, Keys, Rerun> &
     OptionsOf<"choreography", HeaderOption, Given>,
 ): EmptyChain<Name, R, S, Params, Device, Abort, Input, Given, Keys, Rerun> {
@@ -180,12 +180,17 @@ type DefaultDeadline<Params, Who, Keys> = [Keys] extends [never]
   ? AmountFunction<Params, Who>
   : AmountFunctionWithKeys<Params, Who, NoInfer<KeyNames<Keys>>>;
 
-/** `Name`, or an error message if the header's options, `Given`, have `device` but not `rerun`. */
-type IfRerunStated<Given, Name> = "rerun" extends Given
-  ? Name
-  : "device" extends Given
-    ? "the header has device, so write rerun: false. If an action or accept keeps state on device, write rerun: true, and mark each side effect once: true"
-    : Name;
+/**
+ * `Name`, or an error message if the header's options, `Given`, have `device` but not `rerun`.
+ * `Name & null` matches no string, and only infers the written name.
+ */
+type IfRerunStated<Given, Name> =
+  | (Name & null)
+  | ("rerun" extends Given
+      ? Name
+      : "device" extends Given
+        ? "the header has device, so write rerun: false. If an action or accept keeps state on device, write rerun: true, and mark each side effect once: true"
+        : Name);
 
 type HeaderOption =
   | "roles"

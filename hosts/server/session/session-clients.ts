@@ -268,7 +268,7 @@ export class SessionClients {
       key: key.signing.publicKey,
       hasEffects: mayHaveEffects,
       ...present({
-        owner: owner && ownerTag("", owner),
+        owner: owner === undefined ? undefined : ownerTag("", owner),
         sealingKey: sealingKey === undefined ? undefined : fromHex(sealingKey),
         isDurable: store.isDurable || undefined,
         reauthenticates: settings.reauthenticate !== false || undefined,

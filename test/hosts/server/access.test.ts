@@ -132,7 +132,7 @@ const BOTH = ["employee", "manager"];
 
 /** Connects one client to the claim's server, and lets it finish if it can. */
 async function enter(cluster: Cluster, credential: string, role: string | string[], room?: string) {
-  const client = cluster.connect({ credential, role, ...(room && { room }) });
+  const client = cluster.connect({ credential, role, ...(room !== undefined && { room }) });
   await cluster.pass(1);
   return client;
 }
@@ -190,13 +190,13 @@ describe("a client's roles", () => {
   });
 
   it.each([
-    ["reads", (client: object) => Reflect.get(client, "role")],
-    ["copies", (client: object) => Reflect.get({ ...client }, "role")],
+    ["reads", (client: object): unknown => Reflect.get(client, "role")],
+    ["copies", (client: object): unknown => Reflect.get({ ...client }, "role")],
     [
       "catches",
       (client: object) =>
         Promise.resolve(client)
-          .then((given) => Reflect.get(given, "role"))
+          .then((given): unknown => Reflect.get(given, "role"))
           .catch(() => ""),
     ],
   ])("do not get past an authenticate that %s role", async (_, roleOf) => {
@@ -320,7 +320,9 @@ describe("a local step's result", () => {
     const { buy, pass } = openShop(protocol);
     const client = buy({ actions: { customer: { Decide: ask } } });
     await pass();
-    const { value: prompt } = await client.run.prompts()[Symbol.asyncIterator]().next();
+    const first = await client.run.prompts()[Symbol.asyncIterator]().next();
+    if (first.done === true) throw new Error("the run has no prompt");
+    const prompt = first.value;
     await refused(prompt.answer({ approved: "false" }), "InvalidInput");
     const answering = prompt.answer({ approved: true });
     await pass(1);

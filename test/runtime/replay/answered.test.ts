@@ -45,7 +45,7 @@ describe.each(Object.entries(hosts))("on %s", (_, open) => {
     const played = await open(
       pair(
         [...steps("A", "B", "b"), waits("Done", "b")],
-        [waits("A", "a"), ...steps("B", "A", "a").filter((_, at) => at !== 2), say("Done", "done")],
+        [waits("A", "a"), ...steps("B", "A", "a").toSpliced(2, 1), say("Done", "done")],
       ),
     );
     await played.pass(20);
