@@ -99,7 +99,7 @@ function onWelcome(
   const { room, params } = seat.options;
   const { user, owner, reauthenticates = false } = frame;
   // Keep the session's first welcome, and update only its fields about the login.
-  const welcome = { ...(seat.welcome ?? frame), user, owner, reauthenticates };
+  const welcome = { ...(seat.welcome ?? frame), user, reauthenticates, ...present({ owner }) };
   if (seat.socket?.greeting) seat.stored?.keepCredential(seat.socket.greeting);
   seat.stored?.keepFrame(welcome);
   seat.welcome = welcome;

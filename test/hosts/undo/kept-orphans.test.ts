@@ -242,3 +242,19 @@ it.each([
     expect(fs.readdirSync(folder)).toEqual([]);
   },
 );
+
+it("a client keeps a session in its folder although the server knows no user", async () => {
+  const cluster = await Cluster.of("SQLite", expense, {
+    role: ["manager", "provider"],
+    authenticate: () => true,
+    actions: { manager: { Approve: () => FINE }, provider: { Settled: () => "tx" } },
+  });
+  const client = cluster.connect({
+    role: "finance",
+    folder: temporaryFolder(),
+    params: taxi.params,
+    actions: { finance: expenseActions().finance },
+  } as never);
+  await cluster.pass(5);
+  expect(await client.run.result).toBe("fine tx");
+});
