@@ -69,7 +69,7 @@ export class ServiceName {
         `Add name: ${JSON.stringify(path)} to the options of serve`,
       );
     const isNew = !(await tables.hasSessions(tables.service));
-    if (name !== undefined && name !== "" && isNew && (await this.#hasUnclaimedSessions(tables)))
+    if (name !== undefined && name !== "" && isNew && (await this.#wouldHideUnnamed(tables)))
       throw this.#error(
         "the store has sessions of this protocol that began without a name, which this service would hide",
         'Remove name. If another service runs them, first start that one with name: ""',
@@ -86,10 +86,11 @@ export class ServiceName {
   }
 
   /**
-   * Checks for sessions without a name that no service is known to run. Ended ones count too, for
-   * their orphans and late webhooks.
+   * At a name's first start, checks for sessions without a name that no service is known to run.
+   * Ended ones count too, for their orphans and late webhooks.
    */
-  async #hasUnclaimedSessions(tables: SessionTables): Promise<boolean> {
+  async #wouldHideUnnamed(tables: SessionTables): Promise<boolean> {
+    if ((await tables.setting(`name ${tables.service}`)) !== undefined) return false;
     const unnamed = serviceHash(this.#keyOf(""));
     if (this.#isServedHere(unnamed) || !(await tables.hasSessions(unnamed))) return false;
     return (await tables.setting(`name ${unnamed}`)) === undefined;

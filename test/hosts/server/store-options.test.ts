@@ -54,6 +54,14 @@ describe.each(STORES)("a service's name on %s", (store, test) => {
     expect(await restart({ ...options, name: "/ws" })).toEqual(["taxi"]);
   });
 
+  test("is not refused once it has started on the store", async () => {
+    const office = await expenses(store, { name: "eu" });
+    await office.restart({ name: undefined });
+    await office.service.start(taxi);
+    await office.restart();
+    expect(await office.service.list()).toEqual([]);
+  });
+
   test("is refused while it would hide the sessions without one", async () => {
     const { restart } = await withSession({});
     expect(await restart({ name: "new" })).toContain('name: ""');
