@@ -110,7 +110,7 @@ expectError(serve(pair, { ...paired, authenticate: async () => [{ id: 7 }] }));
 expectError(serve(pair, { ...paired, authenticate: () => ({ id: undefined }) }));
 expectError(serve(pair, { ...paired, authenticate: () => new Response() }));
 expectError(serve(pair, { ...paired, authenticate: ({ credential }) => ({ name: credential }) }));
-expectError(serve(pair, { ...paired, authenticate: (login) => login.role === "b" }));
+expectError(serve(pair, { ...paired, authenticate: (asking) => asking.role === "b" }));
 
 // Clients that can choose among roles need a rule.
 declare const trio: Protocol<object, Pair & { readonly c: string }, unknown, string>;

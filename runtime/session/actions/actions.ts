@@ -30,7 +30,7 @@ import type {
   OpenStep,
 } from "../../interpreter/instruction.ts";
 import { hasPassedSteps } from "../../monitor/local-types.ts";
-import { attempting, stored } from "../../task.ts";
+import { attempting, drive, stored } from "../../task.ts";
 import type { Attempt, Task } from "../../task.ts";
 import { nowOf } from "../../time/time-source.ts";
 import { snapshotOf } from "../../value/snapshot.ts";
@@ -74,6 +74,7 @@ import {
   isDecidedAlone,
   isJournalled,
   journalAnswer,
+  overdueSnapshot,
   recoveredAnswer,
   requirePlain,
 } from "./journalled-answers.ts";
@@ -414,7 +415,7 @@ export class Actions {
       if (writes !== undefined) yield* encodePayload({ ...writes, label }, value, this.#env);
       else requirePlain(this.#env, step, snapshotOf(result));
     } catch (error) {
-      attempts.dropOverdue();
+      attempts.dropIfOverdue(value);
       effects.endAttempt(journalKey(this.#env, call), attempts.number);
       attempts.stall(error);
       const row = effects.all.get(journalKey(this.#env, call));
@@ -678,8 +679,7 @@ export class Actions {
       attempts?.limited(watch) ?? watch,
       (late) => {
         if (isOverdue) {
-          if (late.status === "answered")
-            attempts?.keepOverdue(late.answer, (step.writes ?? step.schema) !== undefined);
+          if (late.status === "answered") this.#keepOverdue(step, late.answer, attempts);
           effects.endAttempt(key, number);
           return row && effects.overdue(row, late, attempts?.isOpen === true);
         }
@@ -714,6 +714,11 @@ export class Actions {
     if (end.status === "threw") return rethrowUserError(end.error);
     if (end.over instanceof ProtocolError) throw end.over;
     return undefined;
+  }
+
+  #keepOverdue(step: Compute, answer: unknown, attempts: Attempts | undefined): void {
+    const keeping = attempts?.keepOverdue(answer, overdueSnapshot(this.#env, step, answer));
+    if (keeping !== undefined) this.#env.effects.track(() => drive(keeping));
   }
 
   #noteAnswered(step: Compute, call: string, use: DeviceUse): void {

@@ -13,10 +13,10 @@ import type { Task, Attempt } from "../../task.ts";
 import { backoff } from "../../time/backoff.ts";
 import { MAX_SECONDS, epochsIn } from "../../time/durations.ts";
 import { nowOf } from "../../time/time-source.ts";
-import { restore, snapshotOf } from "../../value/snapshot.ts";
+import { restore } from "../../value/snapshot.ts";
 import { endOf, waitFor } from "../../wait/watch.ts";
 import type { Watch } from "../../wait/watch.ts";
-import { keepError, keptError, plainFields } from "../journal/answers.ts";
+import { keepError, keptError } from "../journal/answers.ts";
 import { causeOf } from "../journal/cause.ts";
 import { tellError } from "../journal/orphan.ts";
 import type { Notices } from "../observe/notices.ts";
@@ -148,21 +148,21 @@ export class Attempts {
 
   /**
    * Keeps the answer of an attempt that had used up its step's time.
-   * @param isParsed true if a schema reads the answer, which may well strip what is not plain data
+   * @param plainForm gives the answer as the journal can hold it
    */
-  keepOverdue(value: unknown, isParsed: boolean): void {
+  *keepOverdue(value: unknown, plainForm: Task<string | undefined>): Task<void> {
     if (!this.isOpen || this.overdueAnswer !== undefined) return;
-    this.overdueAnswer = { value };
-    const whole = snapshotOf(value);
-    const snapshot = typeof whole !== "string" && isParsed ? plainFields(value) : whole;
-    if (typeof snapshot !== "string") return;
-    this.#env.secret.journal.record(OVERDUE_ANSWER + this.#call.key, snapshot);
+    const { journal } = this.#env.secret;
+    const kept = (this.overdueAnswer = { value });
+    const snapshot = yield* plainForm;
+    if (snapshot === undefined || this.overdueAnswer !== kept) return;
+    journal.record(OVERDUE_ANSWER + this.#call.key, snapshot);
     this.#env.effects.flushSoon();
   }
 
-  /** Forgets an overdue answer that has proved invalid, so that a retry calls the action. */
-  dropOverdue(): void {
-    if (this.overdueAnswer === undefined) return;
+  /** Forgets an invalid answer if it is the overdue one, so that a retry calls the action. */
+  dropIfOverdue(value: unknown): void {
+    if (this.overdueAnswer === undefined || !Object.is(this.overdueAnswer.value, value)) return;
     this.overdueAnswer = undefined;
     this.#env.secret.journal.record(OVERDUE_ANSWER + this.#call.key, "");
   }

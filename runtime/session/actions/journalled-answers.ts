@@ -8,8 +8,12 @@ import { restore, snapshotOf } from "../../value/snapshot.ts";
 import { mayVary } from "../../value/varying.ts";
 import { placeOf } from "../role/role-env.ts";
 import type { RoleEnv } from "../role/role-env.ts";
-import { EncodedPayload } from "../send/payload.ts";
+import { EncodedPayload, encodePayload } from "../send/payload.ts";
 import { readBack } from "../send/send.ts";
+import { fromWire } from "../../value/wire.ts";
+import { plainFields } from "../journal/answers.ts";
+import { parseResult } from "./check-answer.ts";
+import { isForEmptyMessage } from "./empty-message.ts";
 import { kindOf, reruns } from "./call-kind.ts";
 import type { Compute } from "./call-kind.ts";
 
@@ -74,6 +78,30 @@ export function* journalAnswer(
   yield* journal.flush(mayDefer);
   if (before === undefined || before === entry) return { value };
   return { value, diverged: isPlain ? "it was not plain data" : snapshot.message };
+}
+
+/**
+ * Serialises an answer that the role has yet to take. One that is not plain data goes through its
+ * step's schema first, which may strip the rest. Returns `undefined` if it cannot be journalled.
+ */
+export function* overdueSnapshot(
+  env: RoleEnv,
+  { label, writes, schema, action }: Compute,
+  answer: unknown,
+): Task<string | undefined> {
+  let snapshot = snapshotOf(answer);
+  if (typeof snapshot === "string") return snapshot;
+  if (isForEmptyMessage(action)) return plainFields(answer);
+  try {
+    snapshot = snapshotOf(
+      writes === undefined
+        ? yield* parseResult(schema, answer, placeOf(env, label))
+        : fromWire(yield* encodePayload({ ...writes, label }, answer, env)),
+    );
+  } catch {
+    // The answer is invalid, which the retry that takes it reports.
+  }
+  return typeof snapshot === "string" ? snapshot : undefined;
 }
 
 /** Refuses an answer that a replay could get only by calling its action again, unless it may. */

@@ -239,6 +239,7 @@ function refuseUnused(
   const isMiscased = (name: string, entry: unknown): boolean =>
     labels.has(name.toLowerCase()) &&
     isPlainObject(entry) &&
+    ["run", "accept", "undo"].some((part) => isFunction(entry[part])) &&
     Object.keys(entry).every((part) => ["run", "accept", "undo", "retry"].includes(part));
   for (const label of Object.keys(entries ?? {})) {
     const entry = fieldOf(entries, label);

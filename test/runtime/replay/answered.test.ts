@@ -228,28 +228,32 @@ it.each([
   expect([await office.service.result("one"), run.mock.calls.length]).toEqual(["paid late", 1]);
 });
 
-it("retry continues with an earlier attempt's overdue answer, without what its schema strips", async () => {
-  const answer = deferred();
-  const run = vi.fn<Action>(() => Promise.reject(new Error("busy")));
-  run.mockReturnValueOnce(answer.promise);
-  const lenient = event("Paid", v.object({ text: v.string() }), "device");
-  const paying = pair([waits("Paid", "b", { event: lenient })], [say("Paid", run, lenient)]);
-  const office = await officeOf("SQLite", paying, { onFailure: "stall" });
-  await office.service.start({ id: "one" });
-  await office.cluster.pass(700);
-  await office.service.retry("one");
-  await office.steps();
-  answer.resolve({ text: "paid late", response: new URL("bank:1") });
-  await office.cluster.pass(1);
-  await office.restart();
-  await office.service.retry("one");
-  await office.steps();
-  expect(await office.service.list()).toEqual([]);
-  expect([await office.service.result("one"), run.mock.calls.length]).toEqual([
-    { text: "paid late" },
-    2,
-  ]);
-});
+it.each(["throws", "is invalid"])(
+  "retry continues with an overdue answer, as its schema reads it, if the next attempt %s",
+  async (fault) => {
+    const [first, second] = [deferred(), deferred()];
+    const run = vi.fn<Action>(() => second.promise).mockReturnValueOnce(first.promise);
+    const refunds = v.optional(v.array(v.object({ cents: v.number() })), []);
+    const lenient = event("Paid", v.object({ text: v.string(), refunds }), "device");
+    const paying = pair([waits("Paid", "b", { event: lenient })], [say("Paid", run, lenient)]);
+    const office = await officeOf("SQLite", paying, { onFailure: "stall", lease: "1h" });
+    await office.service.start({ id: "one" });
+    await office.cluster.pass(700);
+    await office.service.retry("one");
+    await office.steps();
+    if (fault === "throws") second.reject(new Error("busy"));
+    await office.steps();
+    first.resolve({ text: "late", refunds: [{ cents: 40, response: new URL("bank:1") }] });
+    await office.steps();
+    second.resolve({ error: "in flight" });
+    await office.cluster.pass(1);
+    await office.restart();
+    await office.service.retry("one");
+    await office.steps();
+    expect([await office.service.list(), run.mock.calls.length]).toEqual([[], 2]);
+    expect(await office.service.result("one")).toEqual({ text: "late", refunds: [{ cents: 40 }] });
+  },
+);
 
 it.each([
   ["keeps state on device", (device: { sum: number }) => (device.sum += 40), "40", 2],
@@ -281,7 +285,10 @@ it("refuses a check under a label in lower case, which would never run", async (
   await expect(officeOf("SQLite", claim, actions("paid"))).rejects.toThrow(
     "actions.customer.paid is no step's label",
   );
-  const { service } = await officeOf("SQLite", claim, actions("Paid"));
+  const { actions: right } = actions("Paid");
+  const { service } = await officeOf("SQLite", claim, {
+    actions: { ...right, shop: { ...right.shop, hold: {}, paid: { retry: 3 } } },
+  });
   expect(await service.list()).toEqual([]);
 });
 
