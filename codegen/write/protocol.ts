@@ -89,7 +89,7 @@ export function printUncheckedParams({ hasUncheckedParams }: SourceChoreography)
   readonly lines: readonly string[];
 } {
   return hasUncheckedParams
-    ? { type: " & { readonly uncheckedParams: true }", lines: ["  uncheckedParams: true,"] }
+    ? { type: " & {\n  readonly uncheckedParams: true;\n}", lines: ["  uncheckedParams: true,"] }
     : { type: "", lines: [] };
 }
 

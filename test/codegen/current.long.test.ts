@@ -112,7 +112,10 @@ describe("an edit of the choreography", () => {
   });
 
   it("of comments, layout and names that no script has makes nothing outdated", async () => {
-    const text = edited(["Ask . Answer* . Count", "Ask .   Answer* . Count"], ["object", "Params"]);
+    const text = edited(
+      ["Ask . Answer* . Count", "Ask .   Answer* . Count"],
+      ["object", "unknown"],
+    );
     bench.write("choreography.ts", `// A poll.\n${text.replaceAll(" })\n", ",\n})\n")}`);
     expect(await bench.aura("generate", "--check")).toEqual({ code: 0, out: [], errors: [] });
   });
