@@ -90,6 +90,7 @@ it("a booking goes from offers to a ruling by a deputy and the payout, through a
   expect(await page.getByRole("main").getByRole("button").count()).toBe(0);
   for (const _ of [1, 2, 3]) await press(page, "Next day");
   await until("Checked out");
+  await until("What was wrong");
   await press(page, "Complain", { "What was wrong": MARKUP });
   await as("Ada", "Refund in euros");
   await press(page, "Olga");
