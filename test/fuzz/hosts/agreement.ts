@@ -2,7 +2,7 @@
 import { chargesOf, lossesOf } from "./bank.ts";
 import type { History } from "./history.ts";
 import type { Rule } from "./stages/stage.ts";
-import { clientsOf, devicesOf, isServerLate, rolesOf } from "./story.ts";
+import { SERVER, clientsOf, devicesOf, isServerLate, rolesOf } from "./story.ts";
 import type { Story } from "./story.ts";
 
 export function differences(
@@ -15,7 +15,7 @@ export function differences(
   if (isServerLate(story) && rule === "server") return [];
   // A simulated server without a role has no run to cancel.
   if (story.fault?.kind === "cancels" && rolesOf(story, story.fault.device).length === 0) return [];
-  if (leavesStartedRoom(story)) return [];
+  if (leavesStartedRoom(story) || memberStalls(story) || cancelsWhileBlocked(story)) return [];
   if (story.hasRaces || racesOnOneDevice(story)) return [];
   const first = outcomeOf(story, one);
   const second = outcomeOf(story, other);
@@ -33,6 +33,18 @@ function leavesStartedRoom(story: Story): boolean {
     fault?.kind === "cancels" &&
     clientsOf(story).join() === fault.device
   );
+}
+
+/** A member that would fail alone stalls a started session, which its operator then cancels. `fleet` takes a session with a client to be the client's. */
+function memberStalls({ fault, membersOnServer, hasDefaults }: Story): boolean {
+  const isMember = fault?.kind === "throws" && membersOnServer?.includes(fault.device) === true;
+  return hasDefaults === true && isMember;
+}
+
+/** A stored session first resumes when a message wakes it. If that fails, a cancellation finds it blocked, with the message unread. */
+function cancelsWhileBlocked({ fault, restarts, failsToResume }: Story): boolean {
+  const isCancelled = fault?.kind === "cancels" && fault.device === SERVER;
+  return isCancelled && failsToResume === true && restarts.some(({ device }) => device === SERVER);
 }
 
 /** The director cannot order what two roles of one device do in the same moment. The model still judges these stories. */

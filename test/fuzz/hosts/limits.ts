@@ -25,9 +25,15 @@ export function mayHaveCountedUnseen({ story, present }: Play, step: Step): bool
 }
 
 /** Inherent. A client that has lost its connection cannot learn whether a commit point reached the server in time. */
-export function mayMissCommitPoint({ history, rule }: Play, device: string): boolean {
+export function mayMissCommitPoint({ history, rule }: Play, device: string, point: Step): boolean {
   const wasCutOff = history.has("stopped", device) || history.has("stopped", SERVER);
-  return rule === "server" && device !== SERVER && wasCutOff;
+  // A client that has failed waits ten seconds for the outcome, and the session can go on without it.
+  const [[reported], [sent]] = [
+    history.all("orphaned", device),
+    history.all("answered", undefined, point),
+  ];
+  const hadLeft = reported !== undefined && sent !== undefined && reported.time < sent.time;
+  return rule === "server" && device !== SERVER && (wasCutOff || hadLeft);
 }
 
 /**

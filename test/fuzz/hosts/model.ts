@@ -155,7 +155,7 @@ function* commitPointsHold(play: Play): Iterable<string> {
       );
     if (!hasArrived && !before.some(isOnlyCause)) continue;
     for (const { name, device, state } of before) {
-      const mayNotKnow = mayMissCommitPoint(play, device);
+      const mayNotKnow = mayMissCommitPoint(play, device, point);
       if (state === "undone" || state === "kept elsewhere" || (state === "orphaned" && !mayNotKnow))
         yield `${name} was ${state}, although ${point.label} had made it final`;
     }
