@@ -7,7 +7,7 @@ import { promisify } from "node:util";
 import { build } from "esbuild";
 import { expect, it, onTestFinished } from "vitest";
 import { checkPartyReceipt } from "../../hosts/device/contacts/receipt.ts";
-import { freePort, localServer } from "../hosts/server/http.ts";
+import { freePort } from "../hosts/server/http.ts";
 import { relayWith, temporaryFolder } from "../hosts/relay/harness.ts";
 import { browserTest as test, openBrowser } from "../browser.ts";
 import { generate, install, tsx } from "./project.ts";
@@ -94,7 +94,14 @@ function checkoutProject(port: string): string {
   expect(generate(project, "checkout.ts").status).toBe(0);
   writeFileSync(
     join(project, "shop.ts"),
-    `import { server } from "./server.js";
+    `import { existsSync, readFileSync } from "node:fs";
+    import { server } from "./server.js";
+    // The server admits only the pages of its own origin.
+    server.on("request", ({ url }, response) =>
+      url.endsWith(".js") && existsSync("public" + url)
+        ? response.setHeader("content-type", "text/javascript").end(readFileSync("public" + url))
+        : response.end(${JSON.stringify(clientPage)}),
+    );
     server.listen(${port}, "127.0.0.1", () => console.log("ready"));`,
   );
   writeFileSync(
@@ -119,30 +126,23 @@ test("the manual's client runs in Chromium", PATIENT, async () => {
   expect(String(await Promise.race([once(shop.stdout, "data"), once(shop, "exit")]))).toBe(
     "ready\n",
   );
-  const { outputFiles } = await build({
+  await build({
     absWorkingDir: project,
     entryPoints: ["page.ts"],
-    outdir: "/",
+    outdir: "public",
     bundle: true,
     splitting: true,
     minify: true,
-    write: false,
     format: "esm",
     external: ["crypto"],
   });
-  const { server, port } = await localServer();
-  server.on("request", ({ url }, response) => {
-    const script = outputFiles.find(({ path }) => path === url)?.text;
-    if (script === undefined) return void response.end(clientPage);
-    response.setHeader("content-type", "text/javascript").end(script);
-  });
   const browser = await openBrowser();
-  onTestFinished(() => browser.close().then(() => void server.close()));
+  onTestFinished(() => browser.close());
   const page = await browser.newPage();
   page.on("pageerror", console.error);
   const [printed] = await Promise.all([
     page.waitForEvent("console", PATIENT),
-    page.goto(`http://127.0.0.1:${port}`, PATIENT),
+    page.goto(`http://127.0.0.1:${shopPort}`, PATIENT),
   ]);
   expect(printed.text()).toBe("tea for ann, 12 Elm Street");
 });
