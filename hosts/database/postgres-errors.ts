@@ -75,6 +75,9 @@ function adviceFor(owner: DatabaseOwner): readonly Advice[] {
   ];
 }
 
+/** The SQLSTATEs of bad data, a violated constraint, a deadlock, a limit, a busy lock and a full disk. */
+const ROLLED_BACK = /^(?:22|23|40|54|55P03|53100)/;
+
 export class PostgresErrors {
   /**
    * The database and server name for errors. Undefined if the URL may have an unencoded password,
@@ -83,6 +86,7 @@ export class PostgresErrors {
   readonly #name: string | undefined;
   readonly #owner: DatabaseOwner;
   readonly #faults = new WeakMap<ProtocolError, Fault>();
+  readonly #rolledBack = new WeakSet<ProtocolError>();
 
   constructor(url: string, name: string, owner: DatabaseOwner) {
     this.#owner = owner;
@@ -99,10 +103,17 @@ export class PostgresErrors {
     // pg reports a failed handshake or a lost connection as a plain Error without a code.
     const isFromDriver = code === "" && isError(first) && first.name === "Error";
     const advice = adviceFor(this.#owner).find(([codes]) => codes.test(code));
-    return this.with({
+    const error = this.with({
       what: this.#name !== undefined && isError(first) ? first.message : code || "it failed",
       todo: advice?.[1] ?? (isFromDriver ? connectionAdvice(this.#owner) : UNKNOWN_REMEDY),
     });
+    if (ROLLED_BACK.test(code)) this.#rolledBack.add(error);
+    return error;
+  }
+
+  /** Checks whether an error of `of` shows that its statement took no effect. */
+  isRolledBack(error: unknown): boolean {
+    return error instanceof ProtocolError && this.#rolledBack.has(error);
   }
 
   /** Returns the error for a database call that missed its deadline. */

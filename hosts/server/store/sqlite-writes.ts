@@ -1,12 +1,9 @@
-/**
- * Writes sessions to SQLite with group commit. The writes of one event loop iteration share a
- * transaction, and so one fsync.
- */
+/** Writes sessions to SQLite. The writes that are due together share a transaction. */
 import type { TimeSource } from "../../../runtime/time/time-source.ts";
-import { soon } from "../../../runtime/time/wall-clock.ts";
-import { DEADLINE_MS, ROW_BYTES } from "../../database/connection.ts";
 import type { Statement } from "../../database/sqlite-connection.ts";
 import type { SqliteFile } from "../../database/sqlite-file.ts";
+import { GroupCommit, sizeOf } from "./group-commit.ts";
+import type { ServiceWrite } from "./group-commit.ts";
 import { STAMP } from "./session-database.ts";
 import type { SessionWrite } from "./session-tables.ts";
 
@@ -48,50 +45,25 @@ const INSERT_SEAT = `
 const CLEAR_SEAT_OWNERS =
   "UPDATE aura_session_seats SET owner = NULL WHERE service = $1 AND id = $2";
 
-interface Pending {
-  readonly service: string;
-  readonly write: SessionWrite;
-  readonly resolve: (isWritten: boolean) => void;
-  readonly reject: (error: unknown) => void;
-}
-
 export class SqliteWrites {
   readonly #file: SqliteFile;
-  readonly #clock: TimeSource;
-  readonly #pending: Pending[] = [];
+  readonly #group: GroupCommit;
 
   constructor(file: SqliteFile, clock: TimeSource) {
     this.#file = file;
-    this.#clock = clock;
-  }
-
-  /**
-   * Queues a write for the next commit. Resolves with false if its version or its room is taken.
-   */
-  add(service: string, write: SessionWrite): Promise<boolean> {
-    if (this.#pending.length === 0) soon(() => void this.#commit(this.#pending.splice(0)));
-    return new Promise((resolve, reject) =>
-      this.#pending.push({ service, write, resolve, reject }),
-    );
-  }
-
-  async #commit(batch: readonly Pending[]): Promise<void> {
-    const deadline = this.#clock.epoch() + DEADLINE_MS;
-    try {
-      const results = await this.#file.grow(
+    const commit = (batch: readonly ServiceWrite[]): Promise<readonly boolean[]> =>
+      file.grow(
         batch.reduce((bytes, { write }) => bytes + sizeOf(write), 0),
         () => batch.map(({ service, write }) => this.#apply(service, write)),
       );
-      batch.forEach(({ resolve }, at) => resolve(results[at] === true));
-    } catch (error) {
-      // Retry a failed batch one write at a time, since the cause may be a single write, such as
-      // one too large for the disk. A batch that has used up its deadline is not retried.
-      const retriesSingly = batch.length > 1 && this.#clock.epoch() < deadline;
-      for (const pending of batch) {
-        if (retriesSingly) void this.#commit([pending]);
-        else pending.reject(error);
-      }
-    }
+    this.#group = new GroupCommit(
+      { batchesOf: (due) => [due], commit, mayRetry: () => true },
+      clock,
+    );
+  }
+
+  add(service: string, write: SessionWrite): Promise<boolean> {
+    return this.#group.add(service, write);
   }
 
   /**
@@ -125,10 +97,6 @@ export class SqliteWrites {
     if (details.length > 0) this.#file.batch(details);
     return true;
   }
-}
-
-function sizeOf({ head, events, secrets }: SessionWrite): number {
-  return ROW_BYTES + head.length + (events?.length ?? 0) + (secrets?.length ?? 0);
 }
 
 function bufferOf(bytes: Uint8Array | undefined): Buffer | undefined {

@@ -8,6 +8,7 @@ import { openSessionTables } from "../../../hosts/server/store/open-tables.ts";
 import { endMark } from "../../../hosts/server/store/retention-queries.ts";
 import type { SessionWrite } from "../../../hosts/server/store/session-tables.ts";
 import { openDatabase } from "../../../hosts/relay/store/open.ts";
+import { PostgresPool } from "../../../hosts/database/postgres-pool.ts";
 import { SqliteFile } from "../../../hosts/database/sqlite-file.ts";
 import { DiskSpace } from "../../../hosts/database/sqlite-space.ts";
 import { virtualClock, wallClock } from "../../../runtime/index.ts";
@@ -441,4 +442,29 @@ describe("PostgreSQL", () => {
     expect(error).toMatch(/session store/);
     expect(error).not.toMatch(/hunter2|(?<!aura-)relay/);
   });
+});
+
+testWith("PostgreSQL")("writes that are due together share a commit, and fail alone", async () => {
+  const store = await fresh("PostgreSQL");
+  const { put, read } = await open(store);
+  const ids = Array.from({ length: 12 }, (_, at) => `s${at}`);
+  const query = vi.spyOn(PostgresPool.prototype, "query");
+  onTestFinished(() => query.mockRestore());
+  const writes = () => query.mock.calls.filter(([text]) => text.startsWith("WITH")).length;
+  const created = await Promise.all([...ids, "s0"].map((id) => put(id, 1, { room: id })));
+  expect([created.filter(Boolean).length, writes() <= 3]).toEqual([12, true]);
+  const updates = [
+    put("s0", 2, { events: bytes("e0"), seats: [{ token: "t0", owner: "ann" }] }),
+    put("s1", 3),
+    put("s2", 2, { events: bytes("e2") }),
+  ];
+  expect(await Promise.all(updates)).toEqual([true, false, true]);
+  const logged = async (id: string) => (await read(id, 0))?.entries.map(({ events }) => events);
+  expect([await logged("s0"), await logged("s2")]).toMatchObject([[bytes("e0")], [bytes("e2")]]);
+  const ends = await Promise.allSettled([put("s3", 2, { kind: "\0" }), put("s4", 2)]);
+  expect(ends).toMatchObject([{ status: "rejected" }, { value: true }]);
+  const rivals = await Promise.all(
+    ["s5", "s6"].map((id) => put(id, 2, { room: "new" }).catch(() => false)),
+  );
+  expect(rivals.filter(Boolean)).toHaveLength(1);
 });
