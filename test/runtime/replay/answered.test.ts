@@ -1,10 +1,11 @@
 /** An action is called until it has answered, starts only on what is stored, and is named if its session fails. */
 import * as v from "valibot";
-import { describe, expect, it, vi } from "vitest";
+import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { accepted } from "../../../dsl/model/action.ts";
 import { event } from "../../../dsl/model/event.ts";
 import type { ScriptNode } from "../../../dsl/projection/script.ts";
 import { ask } from "../../../index.ts";
+import { Journal } from "../../../runtime/session/journal/journal.ts";
 import { claim } from "../../contracts/claim/generated/claim.protocol.ts";
 import { nightly } from "../../fixtures/protocols/commits/generated/nightly.protocol.ts";
 import { officeOf } from "../../hosts/server/workflows/office.ts";
@@ -138,6 +139,26 @@ it("refuses an answer that is not plain data, and goes on once the action is cor
   await office.service.retry("one");
   await office.steps();
   expect(await office.service.result("one")).toBe("paid");
+});
+
+it("takes such an answer in a role that 0.5 began, whose journal has no mark", async () => {
+  const record = Reflect.get(Journal.prototype, "record");
+  const unmarked = vi.spyOn(Journal.prototype, "record");
+  unmarked.mockImplementation(function (this: Journal, key, entry) {
+    if (key !== "plain answers") record.call(this, key, entry);
+  });
+  onTestFinished(() => unmarked.mockRestore());
+  const Paid = ({ Hold }: { Hold: URL }) => Hold.href;
+  const office = await officeOf("SQLite", claim, {
+    actions: { customer: { Claim: ask }, shop: { Hold: () => new URL("card:1"), Paid } },
+  });
+  await office.service.start(card);
+  await office.steps();
+  await office.restart();
+  unmarked.mockRestore();
+  await office.service.answer("one", "Claim");
+  await office.steps();
+  expect(await office.service.result("one")).toBe("card:1");
 });
 
 it("journals a shared computation with retry", async () => {
