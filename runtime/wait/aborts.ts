@@ -26,6 +26,8 @@ export interface Aborts {
   readonly by: readonly string[];
   /** The devices that have aborted in the role from which this wait expects events. */
   readonly left: readonly string[];
+  /** Set if the last of `left` aborted because a deadline of its own had passed. */
+  readonly hasLastTimedOut?: boolean;
   /** The author and the text of the first abort record. */
   readonly first?: { readonly author: string; readonly reason: string };
   /**

@@ -183,7 +183,7 @@ export function isDue(watch: Timing): boolean {
  * Checks whether a wait's deadline, extended by stalls and server outages, has passed. The
  * extension is computed only after the original deadline, since it never shortens a wait.
  */
-function isPast(watch: Timing): boolean {
+export function isPast(watch: Timing): boolean {
   if (watch.deadline === Infinity) return false;
   const now = nowOf(watch.time);
   return now >= watch.deadline && now >= endOf(watch);

@@ -97,10 +97,11 @@ function* askPerson(request: PromptRequest): Task<{ readonly value: unknown } | 
       },
     });
     if ("over" in end) {
-      if (end.over instanceof ProtocolError) throw end.over;
+      const error = end.over instanceof ProtocolError ? end.over : undefined;
       // Unlike a withdrawn prompt, an expired one can still limit how far outages extend the waits
       // for it.
-      unregisterPrompt?.("expired");
+      if (error === undefined || error.code === "Timeout") unregisterPrompt?.("expired");
+      if (error !== undefined) throw error;
       return undefined;
     }
     // Let overdue timers fire first. An answer that a server stored in time still wins: the server

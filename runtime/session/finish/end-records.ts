@@ -92,7 +92,9 @@ export class EndRecords {
           detail === endingCause.detail,
       ) ?? endingCause;
     const decided = outer.decided || deciding !== undefined;
-    const aborts = { by, left: authorsOf(ofRole), decided, cause };
+    const last = ofRole.at(-1);
+    const hasLastTimedOut = last !== undefined && abortCauseOf(last)?.code === "Timeout";
+    const aborts = { by, left: authorsOf(ofRole), hasLastTimedOut, decided, cause };
     const [first] = causes;
     return first === undefined
       ? aborts

@@ -16,7 +16,7 @@ import {
 } from "../../wait/aborts.ts";
 import type { SessionWait } from "../../wait/aborts.ts";
 import type { AwaitedMessages } from "../../wait/lateness.ts";
-import { endOf, isDue } from "../../wait/watch.ts";
+import { endOf, isDue, isPast } from "../../wait/watch.ts";
 import type { Watch } from "../../wait/watch.ts";
 import type { StepCollector } from "./step-collector.ts";
 
@@ -112,6 +112,10 @@ function endBelowQuorum(wait: QuorumWait): QuorumEnd | undefined {
   const withLeft = { ...tally, absent: faulty.size + left.length };
   if (waitStatus(wait, withLeft) === "open") return undefined;
   if (isOptional) return collector.accepted();
+  // A host may still hold this timeout back after a member's has fired. The deadline has ended the
+  // wait, and not the member who left first.
+  if (aborts.hasLastTimedOut === true && isPast({ time, deadline, awaited, backlog }))
+    return timeoutError(wait);
   return onlyLosesBlock(wait, withLeft)
     ? tooFewError(wait, withLeft)
     : abortedError(aborts, place, collector.blamed());

@@ -66,6 +66,14 @@ it.each([
   expect((await playAll([withDeputies(datedStory(seed))], [form])).failed).toEqual([]);
 });
 
+it.each([
+  [620_057, "evicted", "a quorum times out although its last member did so first"],
+  [620_057, "stalled", "a stall during a member's expired prompt does not extend its quorum"],
+])("story %i with dates and defaults, %s: %s", async (seed, form) => {
+  const story = withDefaults(withDeputies(datedStory(seed)));
+  expect((await playAll([story], [form])).failed).toEqual([]);
+});
+
 it("story 1 with defaults, overtaken: an outdated copy of a session calls no accept", async () => {
   const story = withDefaults(withDeputies(randomStory(1)));
   expect((await playAll([story], ["overtaken"])).failed).toEqual([]);
