@@ -66,6 +66,11 @@ export interface TimedFact extends Fact {
   readonly at: number;
 }
 
+export interface Stall {
+  readonly cause: string;
+  readonly step: string | undefined;
+}
+
 interface Call {
   readonly life: Life;
   readonly round: number;
@@ -90,8 +95,8 @@ export class Application {
   round = 0;
   /** It grows with each new prompt, and each fact but an orphan. */
   activity = 0;
-  /** The reason with which the session would have failed by itself, if the operator has cancelled its stall. */
-  #givenUp: string | undefined;
+  /** How the session would have failed by itself, if the operator has cancelled its stall. */
+  #givenUp: { readonly reason: string; readonly step: string | undefined } | undefined;
   readonly #firstCalls = new Map<string, { action: Action; round: number; at: number }>();
   readonly #latestCalls = new Map<string, Call>();
   /** The process that got each job's answer, by idempotency key. */
@@ -173,22 +178,22 @@ export class Application {
       this.#effect(life, idempotencyKey, { kind: "orphans", text: step });
   }
 
-  /** Notes that the operator cancels a session that has stalled for this cause. */
-  giveUp(cause: string): void {
-    this.#givenUp ??= cause.includes(SOLD_OUT) ? "ActionFailed" : "Timeout";
+  /** Notes that the operator cancels a session that has stalled at this step. A cancellation's own error names none. */
+  giveUp({ cause, step }: Stall): void {
+    this.#givenUp ??= { reason: cause.includes(SOLD_OUT) ? "ActionFailed" : "Timeout", step };
   }
 
   follow(who: string, life: Life, result: Promise<unknown>): void {
     const end = (given: string, step?: string): void => {
       if (life.isDead || this.ended.has(who)) return;
-      const outcome = given === "Cancelled" ? (this.#givenUp ?? given) : given;
+      const givenUp = given === "Cancelled" ? this.#givenUp : undefined;
+      const outcome = givenUp?.reason ?? given;
       (outcome === "Disconnected" && who !== SERVER ? this.disconnected : this.ended).add(who);
-      this.record({ kind: "ends", text: `${who} ${outcome}`, step });
+      this.record({ kind: "ends", text: `${who} ${outcome}`, step: givenUp?.step ?? step });
     };
     result.then(
       (value) => end(`with ${textOf(value)}`),
-      (error: unknown) =>
-        end(reasonOf(error), error instanceof ProtocolError ? error.where.step : undefined),
+      (error: unknown) => end(reasonOf(error), stepOf(error)),
     );
   }
 
@@ -332,6 +337,10 @@ export class Application {
 
 export function reasonOf(error: unknown): string {
   return error instanceof ProtocolError ? (error.reason ?? error.code) : String(error);
+}
+
+export function stepOf(error: unknown): string | undefined {
+  return error instanceof ProtocolError ? error.where.step : undefined;
 }
 
 /** A replay repeats a slow action for each iteration. All of them fit into the ten seconds that a failing client waits. */

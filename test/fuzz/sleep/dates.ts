@@ -60,9 +60,11 @@ export const DATE_INVARIANTS: Readonly<Record<string, Invariant>> = {
         // A client acts while the server is down, so at any time in the round.
         if (play.isOnClient(action)) return round.start < date;
         if (round.at < date) return true;
-        const { from = date, to = -Infinity } = delayOver(play, date) ?? {};
-        const allowed = kind === "calls" ? CATCH_UP : date - from;
-        return kind !== "asks" && at <= to + TAKEOVER + allowed;
+        const delay = delayOver(play, date);
+        if (delay === undefined || kind === "asks") return false;
+        return (
+          at <= (kind === "calls" ? delay.to + TAKEOVER + CATCH_UP : ownEnd(play, delay, date))
+        );
       }),
     ),
 
@@ -133,20 +135,35 @@ function hasEarlyAnswer({ rounds }: Play, { label, until }: Action, date: number
   );
 }
 
+/** The latest end of the time that the server's own action gets for a delay over its date. No later delay counts against it either. */
+function ownEnd(play: Play, first: Delay, date: number): number {
+  return delaysOf(play)
+    .filter(({ to }) => to >= first.to)
+    .reduce((end, { from, to }) => (from < end ? end + to - from + TAKEOVER : end), date);
+}
+
 /** The outage in which the server's roles were due before this date, and ran only after it. */
-function delayOver({ rounds, dates }: Play, date: number): Delay | undefined {
-  const index = rounds.findIndex((round) => round.start < date && date <= backAt(rounds, round));
-  const [before, round] = [rounds[index - 1], rounds[index]];
-  if (before === undefined || round === undefined) return undefined;
-  const { move, start } = round;
-  const hasInput = before.jobs.length > 0 || "task" in move || "answer" in move || "who" in move;
-  const from = Math.min(
-    hasInput ? start : Infinity,
-    ...(timersOf(rounds)[index - 1] ?? []).map(({ end }) => end),
-    ...before.prompts.map(({ deadline }) => deadline),
-    ...dates.filter((each) => each > start),
-  );
-  return from < date ? { from, to: backAt(rounds, round) } : undefined;
+function delayOver(play: Play, date: number): Delay | undefined {
+  return delaysOf(play).find(({ from, to }) => from < date && date <= to);
+}
+
+/** The part of each outage in which the server's roles were due. */
+function delaysOf({ rounds, dates }: Play): readonly Delay[] {
+  const timers = timersOf(rounds);
+  return rounds.flatMap((round, index) => {
+    const before = rounds[index - 1];
+    if (before === undefined) return [];
+    const { move, start } = round;
+    const hasInput = before.jobs.length > 0 || "task" in move || "answer" in move || "who" in move;
+    const due = Math.min(
+      hasInput ? start : Infinity,
+      ...(timers[index - 1] ?? []).map(({ end }) => end),
+      ...before.prompts.map(({ deadline }) => deadline),
+      ...dates.filter((each) => each > start),
+    );
+    const delay = { from: Math.max(start, due), to: backAt(rounds, round) };
+    return delay.from < delay.to ? [delay] : [];
+  });
 }
 
 /** The end of the round's outage, or its start if it has none. */

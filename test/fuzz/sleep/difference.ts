@@ -5,6 +5,7 @@ import { PRECISION, TOLERANCE } from "./play.ts";
 import type { Play } from "./play.ts";
 import { untimedOf, outcomeOf } from "./round.ts";
 import type { Round } from "./round.ts";
+import { overrunBefore } from "./third-role.ts";
 
 export function difference(play: Play): string | undefined {
   const resident = play.script;
@@ -41,7 +42,8 @@ function undecidedAnswers({ rounds, app }: Play): readonly Fact[] {
 function wrongDeadline(play: Play, round: Round, expected: Round): string | undefined {
   const { within } = SECONDS;
   const lost = play.clientsLead;
-  for (const [index, { name, key, deadline }] of round.prompts.entries()) {
+  for (const [index, prompt] of round.prompts.entries()) {
+    const { name, key, deadline } = prompt;
     const before = play.rounds.at(-2)?.prompts.find((each) => each.key === key);
     if (before !== undefined && Math.abs(deadline - before.deadline) > TOLERANCE)
       return `the deadline of ${name} moves from ${before.deadline}s to ${deadline}s`;
@@ -51,7 +53,8 @@ function wrongDeadline(play: Play, round: Round, expected: Round): string | unde
       return `${name} has ${deadline}s for its date ${date}s`;
     if (date !== undefined) continue;
     const full = Math.min(within, (expected.prompts[index]?.deadline ?? 0) - expected.at);
-    const least = Math.min(round.at + full - lost, sharedDeadline(play, expected.prompts[index]));
+    const assured = round.at + full - lost - overrunBefore(play, prompt);
+    const least = Math.min(assured, sharedDeadline(play, expected.prompts[index]));
     if (before === undefined && deadline < least - TOLERANCE)
       return `${name} gets ${deadline - round.at}s instead of ${full}s`;
   }

@@ -6,6 +6,7 @@ import { SECONDS } from "./contract.ts";
 import type { Play } from "./play.ts";
 import { begunIn, endOf } from "./round.ts";
 import type { Round } from "./round.ts";
+import { latestAnswer } from "./third-role.ts";
 import { timersOf } from "./timers.ts";
 import type { Timer } from "./timers.ts";
 
@@ -37,10 +38,17 @@ function briefOutage({ app, stage }: Play): number {
 }
 
 /** All that the resident play does before a date must still fit before it. The wait for the date itself can be overrun. */
-function ofDates({ dates, ahead, stage }: Play, round: Round): number[] {
+function ofDates(play: Play, round: Round): number[] {
+  const { dates, ahead, stage } = play;
+  // An outage does not count against the server's own job, so the wait for that job's deadline follows it in full.
+  const hasOwnJob = play.rounds.at(-1)?.jobs.some(({ action }) => !play.isOnClient(action));
+  const from = hasOwnJob === true ? round.start : round.at;
   return dates.flatMap((date) => {
     const last = ahead.findLast(({ at }) => at < date);
-    return last === undefined ? [] : date - stage.now() - (last.end - round.at) - MARGIN;
+    if (last === undefined) return [];
+    // No round shows that a prompt expires in a race that goes on.
+    const expiries = last.prompts.map(({ deadline }) => deadline).filter((each) => each < date);
+    return date - stage.now() - (Math.max(last.end, ...expiries) - from) - MARGIN;
   });
 }
 
@@ -113,11 +121,13 @@ function hasClientStep(play: Play, round: Round): boolean {
 function ofPeople(play: Play, round: Round, arrival: Arrival): number[] {
   const { prompts, ahead, stage } = play;
   const { move, at } = round;
-  return prompts.map(({ name, action, deadline }) => {
+  return prompts.map((prompt) => {
+    const { name, action } = prompt;
     const closing = ahead.find((later) => !later.prompts.some((each) => each.name === name));
     // The server keeps waiting for a client that has closed its page.
     const isLeftOpen = move.kind === "wait" || (move.kind === "close" && play.isOnClient(action));
     if (closing === round && !isLeftOpen && arrival === "during") return Infinity;
+    const deadline = latestAnswer(play, prompt, closing);
     return deadline - stage.now() - ((closing?.at ?? Infinity) - at) - MARGIN;
   });
 }

@@ -109,7 +109,7 @@ export class SimulatedStage implements Stage {
     this.#app.calls.settle();
     const stall = this.#runs[SERVER]?.stalled;
     if (stall !== undefined && !this.#life(SERVER).isDead) {
-      this.#app.giveUp(stall.cause);
+      this.#app.giveUp(stall);
       await this.cancel(SERVER);
       await this.#fleet.skip(0);
     }

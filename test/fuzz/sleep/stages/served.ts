@@ -12,8 +12,8 @@ import { Cluster } from "../../../hosts/server/cluster.ts";
 import type { Deal } from "../../hosts/compile.ts";
 import { FOLDERS, ROOM } from "../../hosts/stages/served.ts";
 import { SERVER } from "../../hosts/story.ts";
-import { reasonOf } from "../application.ts";
-import type { Application, Life, OpenPrompt } from "../application.ts";
+import { reasonOf, stepOf } from "../application.ts";
+import type { Application, Life, OpenPrompt, Stall } from "../application.ts";
 import { castOf, clientOf, inputsOf, paramsOf } from "../story.ts";
 import { CacheUses } from "./cache-uses.ts";
 import { Screens } from "./stage.ts";
@@ -122,7 +122,7 @@ export class ServiceStage implements Stage {
     // The process may have died between storing a stall and reporting it.
     for (const { blocked, stalled } of await this.service.list()) {
       this.#alertOperator(blocked?.cause ?? "");
-      if (stalled !== undefined) this.#giveUp(stalled.cause);
+      if (stalled !== undefined) this.#giveUp(stalled);
     }
     await this.pass(end - this.now(), until);
   }
@@ -269,7 +269,8 @@ export class ServiceStage implements Stage {
       onOrphan: (orphan: Orphan) => app.orphan(life, orphan),
       onReceipt: undefined,
       onError: (error: unknown) => {
-        if (reasonOf(error) === "Stalled" && !life.isDead) this.#giveUp(String(error));
+        if (reasonOf(error) === "Stalled" && !life.isDead)
+          this.#giveUp({ cause: String(error), step: stepOf(error) });
         this.#alertOperator(String(error));
       },
     };
@@ -279,8 +280,8 @@ export class ServiceStage implements Stage {
     if (this.#hasBegun) this.#awaitResult(life);
   }
 
-  #giveUp(cause: string): void {
-    this.#app.giveUp(cause);
+  #giveUp(stall: Stall): void {
+    this.#app.giveUp(stall);
     void this.cancel(SERVER);
   }
 
