@@ -117,11 +117,20 @@ export function hasMissedDate(play: Play): boolean {
   if (end.at + PRECISION < date) return false;
   if (action.kind === "prompt") return !hasEarlyAnswer(play, action, date);
   const delay = delayOver(play, date);
-  if (delay === undefined) return true;
+  if (delay === undefined || followsUnaskedPrompt(play, action)) return true;
   const hasBegun = rounds
     .flatMap(begunIn)
     .some((each) => each.action === action && each.at >= delay.to);
   return end.at > delay.to + (hasBegun ? date - delay.from - TAKEOVER : CATCH_UP);
+}
+
+/** A person's `local` step gets no catch-up, so past the date its prompt never opens, and the action after it cannot begin. */
+function followsUnaskedPrompt({ rounds, app }: Play, action: Action): boolean {
+  const before = app.story.actions.slice(0, app.story.actions.indexOf(action));
+  const begun = new Set(rounds.flatMap(begunIn).map((each) => each.action));
+  return before
+    .slice(before.findLastIndex(({ isLocal }) => isLocal !== true) + 1)
+    .some((each) => each.kind === "prompt" && !begun.has(each));
 }
 
 /** Only a loop's first iteration takes an early answer. */
