@@ -67,11 +67,13 @@ export const webKit: Launch = async (url, profile) => {
 /**
  * Runs `page.js` of the folder `site`, and returns what it posts to `/report` before `"end"`.
  * @param suffix the query or fragment of the page's URL
+ * @param prepare runs once the page's origin is known, before the page opens
  */
 export async function reportsIn(
   launch: Launch,
   site: string,
   suffix: string,
+  prepare?: (origin: string) => Promise<void>,
 ): Promise<readonly unknown[]> {
   const reports: unknown[] = [];
   const port = await freePort();
@@ -92,7 +94,9 @@ export async function reportsIn(
     rmSync(profile, { recursive: true, maxRetries: 5 });
   });
   await once(server, "listening");
-  await launch(new URL(`http://127.0.0.1:${port}/${suffix}`), profile);
+  const url = new URL(`http://127.0.0.1:${port}/${suffix}`);
+  await prepare?.(url.origin);
+  await launch(url, profile);
   await expect.poll(() => reports, { timeout: 150_000 }).toContain("end");
   return reports.slice(0, -1);
 }

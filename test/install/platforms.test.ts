@@ -172,6 +172,14 @@ it("Jest", async () => {
   expect(JSON.parse(report)).toMatchObject({ numPassedTests: 3 });
 });
 
+/** The README's server, with the line that it advises for a page of another origin. */
+function startServerFor(page: string): Promise<void> {
+  const source = readFileSync(join(plain, "server.ts"), "utf8");
+  const listed = source.replace("authenticate:", `origins: ["${page}"], authenticate:`);
+  writeFileSync(join(plain, "page-server.ts"), listed);
+  return start(plain, ...tsx, "page-server.ts").prints("listening");
+}
+
 async function expectPageToRun(browser: typeof firefox): Promise<void> {
   const relay = await startRelay({
     host: "127.0.0.1",
@@ -179,7 +187,6 @@ async function expectPageToRun(browser: typeof firefox): Promise<void> {
     folder: mkdtempSync(join(scratch, "relay-")),
   });
   onTestFinished(() => relay.close());
-  await startServer();
   await run(
     plain,
     bin("esbuild"),
@@ -189,7 +196,7 @@ async function expectPageToRun(browser: typeof firefox): Promise<void> {
     "--format=esm",
     "--outdir=site",
   );
-  expect(await reportsIn(browser, join(plain, "site"), `#${relay.url}`)).toEqual([
+  expect(await reportsIn(browser, join(plain, "site"), `#${relay.url}`, startServerFor)).toEqual([
     { order: 1 },
     { isResumed: true },
     { order: 2 },
