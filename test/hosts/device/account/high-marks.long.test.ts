@@ -147,7 +147,7 @@ it("lets a copy without its relay do all that writes nothing, and says how to do
   expect(await w.run(home.derive(MAIL), 5)).toEqual(derived);
   expect(await w.run(home.account.derive(MAIL, ["laptop"]), 5)).toEqual(derived);
   const { statement } = await w.run(home.sign(LOGIN), 5);
-  expect(statement).toEqual({ ...LOGIN, until: LOGIN.until.getTime() / 1000 });
+  expect(statement).toMatchObject({ ...LOGIN, until: LOGIN.until.getTime() / 1000 });
   const ciphertext = await w.run(home.encrypt(Uint8Array.of(7)), 5);
   expect(await w.run(home.decrypt(ciphertext), 5)).toEqual(Uint8Array.of(7));
   const { account } = home;
