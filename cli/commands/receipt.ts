@@ -2,16 +2,20 @@
  * `aura receipt`: exports a session's signed transcript from a ledger, or verifies such a receipt.
  */
 import { resolve } from "node:path";
+import { InvalidArgumentError, Option } from "commander";
 import type { AddCommand, CommandHost } from "../../codegen/command.ts";
 import { requireText } from "../../codegen/files/text-file.ts";
 import { ProtocolError } from "../../dsl/index.ts";
 import { openedStep } from "../../runtime/event/record.ts";
 import { counted, printable } from "../../runtime/event/show.ts";
-import { makeReceipt, upgradeReceipt } from "../../runtime/index.ts";
+import { makeReceipt } from "../../runtime/index.ts";
 import type { Ledger, Receipt } from "../../runtime/index.ts";
 import { openedBy } from "../../runtime/receipt/sessions.ts";
+import { unknownSigners } from "../../runtime/receipt/signers.ts";
+import type { KnownKeys } from "../../runtime/receipt/signers.ts";
 import { readWith } from "../../runtime/inspect.ts";
 import { nodeFiles } from "../../runtime/platform/node-files.ts";
+import { displayedReceipt, verdictOf } from "../output/displayed-receipt.ts";
 import { callInWords } from "../output/receipt-calls.ts";
 import { forceFlag, writeOutput } from "../output/write-file.ts";
 import { pageOf } from "../output/html-page.ts";
@@ -20,8 +24,9 @@ import { accessToLedger } from "../loading/ledger-keys.ts";
 import { serverSignatures } from "../output/served-parties.ts";
 
 interface ReceiptFlags {
-  /** The path of a receipt file to verify. */
-  readonly check?: string;
+  /** The paths of the receipt files to verify. */
+  readonly check?: readonly string[];
+  readonly signer?: KnownKeys;
   readonly out?: string;
   readonly force?: boolean;
   readonly passphrase?: boolean;
@@ -29,21 +34,34 @@ interface ReceiptFlags {
 }
 
 /**
- * Adds `aura receipt`. With `--check`, it exits with 1 if the receipt is invalid or a signer's key
- * is unverified.
+ * Adds `aura receipt`. With `--check`, it exits with 1 if a receipt is invalid or too new, or if
+ * a signer's key is unverified.
  */
 export const addReceipt: AddCommand = (program, host, exit) => {
   addPassphraseFlag(program.command("receipt"), host)
     .argument("[folder]", "the ledger folder: .aura/<name>/ledger")
     .argument("[session]", "a session id from `aura ledger inspect`, or a prefix of one")
     .option("--out <file>", "output file (default: receipt-<session>.json)")
-    .option("--check <file>", "verify a receipt; needs no ledger")
+    .addOption(
+      new Option("--check <files...>", "verify receipts; needs no ledger").conflicts([
+        "page",
+        "out",
+      ]),
+    )
+    .option(
+      "--signer <id=key>",
+      "with --check: a device's public key that you know; repeatable",
+      withSigner,
+    )
     .option("--page <file>", "write an HTML page that verifies receipts offline")
     .option(...forceFlag)
     .action((folder: string | undefined, session: string | undefined, flags: ReceiptFlags) => {
       if (flags.page !== undefined) save(flags.page, pageOf("pages/receipt"), flags, host);
       else if (flags.check !== undefined) {
-        if (!check(flags.check, host)) exit(1);
+        if (folder !== undefined)
+          throw refused(`--check would not check ${folder}`, "Name every receipt after --check");
+        const verdicts = flags.check.map((file) => check(file, flags.signer ?? {}, host));
+        if (verdicts.includes(false)) exit(1);
       } else if (folder === undefined || session === undefined) {
         throw refused(
           "missing ledger folder or session id",
@@ -52,6 +70,13 @@ export const addReceipt: AddCommand = (program, host, exit) => {
       } else exportReceipt(resolve(host.cwd, folder), session.trim().toLowerCase(), flags, host);
     });
 };
+
+function withSigner(text: string, known: KnownKeys = {}): KnownKeys {
+  const [, id, key] = /^(.+)=([\da-f]{64})$/i.exec(text) ?? [];
+  if (id === undefined || key === undefined)
+    throw new InvalidArgumentError("Write a device's id, then =, then its key in 64 hex digits.");
+  return { ...known, [id]: key };
+}
 
 /** Exports the receipt of the one session whose id has the given prefix. */
 function exportReceipt(
@@ -69,12 +94,12 @@ function exportReceipt(
       throw takesNoValue("the session id is not hexadecimal");
     throw refused(`${what} here begins with ${idPrefix}`, "`aura ledger inspect` lists them");
   }
-  const receipt = makeReceipt(ledger, id);
+  const text = `${JSON.stringify(makeReceipt(ledger, id), undefined, 2)}\n`;
   const file = flags.out ?? `receipt-${id.slice(0, 12)}.json`;
-  for (const line of summaryLines(receipt)) host.out(line);
+  for (const line of summaryLines(displayedReceipt(text))) host.out(line);
   for (const segment of segmentsOf(ledger, id))
     host.out(`its stream continues in session ${segment}, which has a receipt of its own`);
-  save(file, `${JSON.stringify(receipt, undefined, 2)}\n`, flags, host);
+  save(file, text, flags, host);
 }
 
 /**
@@ -101,34 +126,38 @@ function save(file: string, text: string, { force }: ReceiptFlags, host: Command
  * Verifies a receipt file and prints its summary. Returns true if it is valid and every signer's
  * key is verified.
  */
-function check(file: string, host: CommandHost): boolean {
+function check(file: string, keys: KnownKeys, host: CommandHost): boolean {
   const text = requireText(file, host.cwd);
+  const about = (verdict: string): string => printable(`${file}: ${verdict}`);
   try {
-    // `upgradeReceipt` also verifies, and throws if the receipt is invalid.
-    const receipt = upgradeReceipt(text);
+    const receipt = displayedReceipt(text);
+    const unknown = unknownSigners(receipt, keys);
     for (const line of summaryLines(receipt)) host.out(line);
-    const unproved = receipt.members.filter(({ id }) => receipt.unproved.includes(id));
-    for (const { id, key } of unproved)
-      host.error(`Unverified signer: confirm that ${id} has the key ${key}.`);
-    if (unproved.length > 0) return false;
-    host.out("Valid receipt. Check that the account id is the one you expect.");
-    return true;
+    for (const { id, key } of receipt.members.filter((member) => unknown.includes(member.id)))
+      host.error(
+        about(
+          `Unverified signer: confirm that ${id} has the key ${key}. Then pass --signer ${id}=KEY.`,
+        ),
+      );
+    if (unknown.length === 0)
+      host.out(about(`${verdictOf(receipt)}. Check that the account id is the one you expect.`));
+    return unknown.length === 0;
   } catch (error) {
     if (!(error instanceof ProtocolError)) throw error;
-    host.error(`${file}: ${error.message}`);
+    host.error(about(error.message));
     return false;
   }
 }
 
 function summaryLines(receipt: Receipt): readonly string[] {
-  const { protocol, session, calledBy, account, participants } = receipt;
+  const { protocol, digest, session, account, participants } = receipt;
   const { events, outcome, faults, calls = [] } = receipt;
   const roles = Object.entries(participants).map(
     ([role, who]) => `${role} ${[who].flat().join(", ")}`,
   );
   const lines = [
     `${protocol}, session ${session}`,
-    ...(calledBy === undefined ? [] : [`called by session ${calledBy}`]),
+    `with the digest ${digest}`,
     `of account ${account}`,
     `with ${roles.join("; ")}`,
     ...serverSignatures(participants),

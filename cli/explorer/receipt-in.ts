@@ -5,12 +5,13 @@
 import { join } from "node:path";
 import { lookUp, requireText } from "../../codegen/files/text-file.ts";
 import { ProtocolError } from "../../dsl/index.ts";
-import { makeReceipt, upgradeReceipt } from "../../runtime/index.ts";
+import { makeReceipt } from "../../runtime/index.ts";
 import type { Receipt } from "../../runtime/index.ts";
 import { readWith } from "../../runtime/inspect.ts";
 import { nodeFiles } from "../../runtime/platform/node-files.ts";
 import type { Explored, ShownRun } from "./model.ts";
 import { runOfReceipt } from "./signed-run.ts";
+import { displayedReceipt } from "../output/displayed-receipt.ts";
 import { accessToLedger } from "../loading/ledger-keys.ts";
 
 /**
@@ -58,7 +59,7 @@ export function protocolOfRun(path: string): string | undefined {
 function readReceiptFile(path: string): Receipt {
   const text = requireText(path, ".");
   try {
-    return upgradeReceipt(text);
+    return displayedReceipt(text);
   } catch (error) {
     if (!(error instanceof ProtocolError)) throw error;
     const { code, reason, what, todo } = error;
@@ -79,5 +80,7 @@ function latestReceiptInLedger(folder: string, protocol: string): Receipt | unde
       session.protocol === protocol && ledger.closed(session.id) === undefined ? [session.id] : [],
     );
   const last = ids.toSorted((one, other) => startEpoch(other) - startEpoch(one))[0];
-  return last === undefined ? undefined : makeReceipt(ledger, last);
+  return last === undefined
+    ? undefined
+    : displayedReceipt(JSON.stringify(makeReceipt(ledger, last)));
 }

@@ -3,6 +3,7 @@
  * pages. A *call* is a nested session, in which one choreography runs another.
  */
 import type { Receipt, ReceiptEvent } from "../../runtime/receipt/receipt.ts";
+import { inIteration } from "./displayed-receipt.ts";
 
 export type ReceiptCall = NonNullable<Receipt["calls"]>[number];
 
@@ -26,6 +27,5 @@ export function callInWords({ step, turn, protocol, participants, outcome }: Rec
   const roles = Object.entries(participants).map(
     ([role, who]) => `${role} ${[who].flat().join(", ")}`,
   );
-  const iteration = turn === 0 ? "" : `, iteration ${turn}`;
-  return `${step}${iteration} (${protocol}, with ${roles.join("; ")}), ${outcome.status}`;
+  return `${inIteration(step, turn)} (${protocol}, with ${roles.join("; ")}), ${outcome.status}`;
 }

@@ -4,34 +4,27 @@
  */
 import type { Receipt, ReceiptEvent, ReceiptFault } from "aura-choreography/runtime";
 import { valueInWords } from "../../runtime/receipt/words.ts";
+import { counted } from "../../runtime/event/show.ts";
+import { dateOf, inIteration, isUnqualified, verdictOf } from "../output/displayed-receipt.ts";
+import type { DisplayedReceipt } from "../output/displayed-receipt.ts";
 import { callInWords, callOf, ownStep } from "../output/receipt-calls.ts";
 import { serverSignatures } from "../output/served-parties.ts";
 import { element } from "./element.ts";
 
-export function renderReceipt(receipt: Receipt): readonly Node[] {
-  const { protocol, params, participants, events, faults, members } = receipt;
+/** @param isExpanded whether the events are shown at first, or only the verdict and its subject */
+export function renderReceipt(receipt: DisplayedReceipt, isExpanded: boolean): readonly Node[] {
+  const { protocol, session, digest, params, participants, events, faults, members } = receipt;
   const colours = new Map(members.map(({ id }, at) => [id, `device-${at % 6}`]));
   const name = (id: string): Node => element("b", `device ${colours.get(id) ?? ""}`, id);
   const roles = Object.entries(participants).map(([role, players]) =>
     element("li", "", `${role}: `, ...spaced([players].flat().map(name))),
   );
   const signers = serverSignatures(participants).map((text) => element("li", "", text));
-  const { calledBy } = receipt;
-  const caller =
-    calledBy === undefined ? [] : [element("li", "quiet", `called by session ${calledBy}`)];
-  return [
-    verdict(receipt),
-    element(
-      "p",
-      "",
-      `It has ${events.length} events, each signed with the key of the device that it names.`,
-    ),
-    ...receipt.doubts.map((doubt) => element("p", "warning", `But ${doubt}.`)),
-    element("h3", "", `${protocol}, ${outcomeText(receipt)}`),
-    element("ul", "roles", ...roles, ...signers, element("li", "quiet", params), ...caller),
+  const details = element(
+    "details",
+    "",
+    element("summary", "", `${counted(events.length, "signed event")}, and the assumptions`),
     ...renderCalls(receipt),
-    ...(faults.length > 0 ? [element("h3", "", "Who is at fault")] : []),
-    ...faults.map((fault) => renderFault(fault, name)),
     element("h3", "", "Events in causal order"),
     element(
       "ol",
@@ -39,18 +32,39 @@ export function renderReceipt(receipt: Receipt): readonly Node[] {
       ...events.map((event, at) => renderEvent(event, at + 1, name, receipt)),
     ),
     ...assumptions(receipt),
+  );
+  details.open = isExpanded;
+  return [
+    verdict(receipt),
+    ...receipt.doubts.map((doubt) => element("p", "warning", `But ${doubt}.`)),
+    element("h3", "", `${protocol}, ${outcomeText(receipt)}`),
+    element("ul", "roles", ...roles, ...signers, element("li", "quiet", `parameters: ${params}`)),
+    element(
+      "ul",
+      "keys quiet",
+      element("li", "", `session ${session}`),
+      element("li", "", `digest ${digest}`),
+      element("li", "", `account ${receipt.account}`),
+    ),
+    element(
+      "p",
+      "quiet",
+      "Anybody can make an account with these names: check that its id is the one you expect.",
+    ),
+    ...(faults.length > 0 ? [element("h3", "", "Who is at fault")] : []),
+    ...faults.map((fault) => renderFault(fault, name)),
+    details,
   ];
 }
 
-/**
- * Renders the page's headline. `unproved` lists the signers whose keys the account's membership
- * history does not prove, and `doubts` warns of anything else that the receipt cannot prove, such
- * as missing events.
- */
-function verdict({ unproved, doubts }: Receipt): Node {
-  if (unproved.length > 0) return element("h2", "verdict bad", "Unverified signers");
-  if (doubts.length > 0) return element("h2", "verdict warning", "Valid, with warnings");
-  return element("h2", "verdict good", "Valid receipt");
+/** `unproved` lists the signers whose keys the account's membership history does not prove. */
+function verdict(receipt: Receipt): Node {
+  if (receipt.unproved.length > 0) return element("h2", "verdict bad", "Unverified signers");
+  return element(
+    "h2",
+    `verdict ${isUnqualified(receipt) ? "good" : "warning"}`,
+    verdictOf(receipt),
+  );
 }
 
 function outcomeText({ outcome }: Receipt): string {
@@ -90,7 +104,7 @@ function renderEvent(
   event: ReceiptEvent,
   number: number,
   name: RenderDevice,
-  receipt: Receipt,
+  receipt: DisplayedReceipt,
 ): Node {
   const { author, step, turn, says, after, epoch } = event;
   const call = callOf(receipt, event);
@@ -98,7 +112,7 @@ function renderEvent(
   // Protocol steps start with a capital letter. Lower-case steps are runtime records, whose
   // description needs no label.
   const isRecord = /^[a-z]/.test(ownStep(event, call));
-  const label = isRecord ? (call?.step ?? "") : turn === 0 ? step : `${step}, iteration ${turn}`;
+  const label = isRecord ? (call?.step ?? "") : inIteration(step, turn);
   const seen = after.length === 0 ? "had seen nothing" : `had seen ${after.join(", ")}`;
   const place = call === undefined ? "" : `in call ${event.call}, `;
   return element(
@@ -106,7 +120,7 @@ function renderEvent(
     [isEvidence ? "evidence" : [], call === undefined ? [] : "called"].flat().join(" "),
     element("div", "", name(author), " ", element("span", "step", label)),
     element("div", "says", says),
-    element("div", "quiet", `${place}${seen}; epoch ${epoch}`),
+    element("div", "quiet", `${place}${seen}; ${dateOf(epoch, receipt.epochMs)}`),
   );
 }
 
@@ -130,8 +144,9 @@ function assumptions({ account, history, members }: Receipt): readonly Node[] {
     element("ul", "keys", ...members.map(({ id, key }) => element("li", "", `${id} ${key}`))),
     element("h3", "", "What a receipt does not prove"),
     paragraph("Completeness: an event that no other event refers to can be omitted."),
+    paragraph("Validity: a signed message may break the protocol's rules."),
     paragraph(
-      "Time and identity: each device reports its own epoch, and anyone may have been using it.",
+      "Time and identity: each device reports its own time, and anyone may have been using it.",
     ),
   ];
 }

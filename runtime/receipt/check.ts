@@ -11,30 +11,46 @@ import { EVENT_LIMITS, readEvent } from "../event/envelope.ts";
 import type { SignedEvent } from "../event/envelope.ts";
 import { isPlainObject } from "../value/plain.ts";
 import { withAbsences } from "./absences.ts";
+import { withExtent } from "./extent.ts";
+import { withFalseRoles } from "./false-roles.ts";
 import { withMissingCalls } from "./missing-calls.ts";
 import { invalidReceipt, receiptOf } from "./receipt.ts";
 import type { Proof, Receipt } from "./receipt.ts";
+import { requireKnownSigners } from "./signers.ts";
 import { currentWording, version1Wording } from "./wording.ts";
-import { refuseNewer } from "../format.ts";
+import { versionOf } from "../format.ts";
+import { newerMessage } from "../value/newer-message.ts";
 import { inFormat1Wording } from "./format1-wording.ts";
 
 const hex = v.string();
+const withDoubts = v.object({ doubts: v.array(v.string()) });
 const shape = v.object({
   version: v.picklist([1, 2]),
   proof: v.object({ roster: hex, votes: v.array(hex), events: v.array(hex) }),
 });
 
+interface CheckOptions {
+  /**
+   * Public signing keys that you know, in hex, by device id. The receipt must agree with them. They
+   * are needed for the devices whose membership it cannot prove, as after a manual override.
+   */
+  readonly keys?: Readonly<Record<string, string>>;
+}
+
 /**
  * Verifies a receipt: rebuilds it from the signed events in its proof, and compares the result with
  * the given text.
  * @param text the receipt as JSON
- * @returns the receipt. If the session completed, `doubts` also names each family whose members all
- * signed nothing or aborted, and each completed call that the receipt leaves out
- * @throws ProtocolError `NotAdmitted` for the first check that fails; `Outdated` for a newer format
+ * @returns the receipt. Its `doubts` also name the calls and the segments of a loop that it leaves
+ * out, and each family that had no part in a completed session
+ * @throws ProtocolError `NotAdmitted` for the first check that fails, or for a device in `unproved`
+ * whose key is not in `keys`; `Outdated` for a receipt that is too new
  * @tier advanced
  */
-export function checkReceipt(text: string): Receipt {
-  return verifyReceipt(text).receipt;
+export function checkReceipt(text: string, { keys = {} }: CheckOptions = {}): Receipt {
+  const { receipt } = verifyReceipt(text);
+  requireKnownSigners(receipt, keys);
+  return receipt;
 }
 
 /**
@@ -43,20 +59,22 @@ export function checkReceipt(text: string): Receipt {
  *
  * @tier advanced
  */
-export function upgradeReceipt(text: string): Receipt {
+export function upgradeReceipt(text: string, { keys = {} }: CheckOptions = {}): Receipt {
   const { receipt, proof } = verifyReceipt(text);
+  requireKnownSigners(receipt, keys);
   if (receipt.version === currentWording.version) return receipt;
   return withCheckWarnings(receiptOf(proof), proof.events);
 }
 
 /**
  * Returns the receipt as rebuilt from its proof, with the check's warnings added, and the decoded
- * proof. Throws unless the text matches the rebuilt receipt.
+ * proof. Throws unless the text matches the rebuilt receipt. The caller must check `unproved`.
  */
-function verifyReceipt(text: string): { readonly receipt: Receipt; readonly proof: Proof } {
+export function verifyReceipt(text: string): { readonly receipt: Receipt; readonly proof: Proof } {
   const given = parsed(text);
   if (given === undefined && isPlainObject(text)) throw notTextError();
-  refuseNewer("the receipt", given, currentWording.version);
+  if (versionOf(given) > currentWording.version)
+    throw tooNewError(`format version ${versionOf(given)}`);
   const reading = v.safeParse(shape, given);
   if (!reading.success) throw invalidReceipt("the file is not a receipt of a supported version");
   const { roster, votes, events } = reading.output.proof;
@@ -67,27 +85,39 @@ function verifyReceipt(text: string): { readonly receipt: Receipt; readonly proo
   };
   const isVersion1 = reading.output.version === 1;
   const rebuilt = receiptOf(proof, isVersion1 ? version1Wording : currentWording);
-  const place = firstDifference(rebuilt, given);
   const receipt = withCheckWarnings(rebuilt, proof.events);
-  if (place === undefined) return { receipt, proof };
-  // Also accept a receipt that was saved after a check had added its warnings to `doubts`: either
-  // this file's, or the stricter ones of a device host, which name every device that did not
-  // complete.
-  const acceptedForms = [receipt, withAbsences(receipt, "devices")];
+  // A receipt may have been saved after a check had added its warnings: those of this release, the
+  // fewer of an earlier one, or the stricter ones of a device host.
+  const { doubts } = withAbsences(receipt, "devices");
+  const added = doubts.filter((doubt) => !rebuilt.doubts.includes(doubt));
+  const asMade = withoutDoubts(given, added);
+  const place = firstDifference(rebuilt, asMade);
   // Version 1 receipts exist with two sets of texts, because release 0.1 (format 1) worded some
   // differently.
-  if (isVersion1) acceptedForms.push(inFormat1Wording(rebuilt, proof.events));
-  if (acceptedForms.some((form) => firstDifference(form, given) === undefined))
-    return { receipt, proof };
+  const isOfFormat1 = (): boolean =>
+    isVersion1 && firstDifference(inFormat1Wording(rebuilt, proof.events), given) === undefined;
+  if (place === undefined || isOfFormat1()) return { receipt, proof };
   throw invalidReceipt(`the field ${place.join(" ")} does not match the signed events`);
 }
 
-/**
- * Adds to `doubts` the warnings that a receipt's maker does not write: completed calls that the
- * receipt leaves out, and roles in which no device took part.
- */
-function withCheckWarnings(receipt: Receipt, events: readonly SignedEvent[]): Receipt {
-  return withAbsences(withMissingCalls(receipt, events), "roles");
+/** Adds to `doubts` the warnings that a receipt's maker does not write. */
+export function withCheckWarnings(receipt: Receipt, events: readonly SignedEvent[]): Receipt {
+  const withGaps = withExtent(withMissingCalls(receipt, events), events);
+  return withAbsences(withFalseRoles(withGaps, events), "roles");
+}
+
+function withoutDoubts(given: unknown, doubts: readonly string[]): unknown {
+  return v.is(withDoubts, given)
+    ? { ...given, doubts: given.doubts.filter((doubt) => !doubts.includes(doubt)) }
+    : given;
+}
+
+function tooNewError(part: string): ProtocolError {
+  return new ProtocolError({
+    code: "Outdated",
+    what: `the receipt is too new to check: a newer version of aura-choreography wrote it (${part})`,
+    todo: "Upgrade aura-choreography, and check it again",
+  });
 }
 
 function notTextError(): ProtocolError {
@@ -110,16 +140,20 @@ function decodeRosterHex(digits: string) {
   try {
     return readRoster(fromHex(digits));
   } catch (error) {
-    if (error instanceof ProtocolError) throw invalidReceipt("its account roster is malformed");
-    throw error;
+    if (!(error instanceof ProtocolError)) throw error;
+    throw error.code === "Outdated"
+      ? tooNewError("its account roster")
+      : invalidReceipt("its account roster is malformed");
   }
 }
 
 function decodeEventHex(digits: string, name: string): SignedEvent {
   if (!/^(?:[0-9a-f]{2})+$/.test(digits)) throw invalidReceipt(`${name} is malformed`);
-  const reading = readEvent(fromHex(digits), EVENT_LIMITS);
-  if (!reading.ok) throw invalidReceipt(`${name} is malformed (${reading.detail})`);
-  return reading.event;
+  const bytes = fromHex(digits);
+  const reading = readEvent(bytes, EVENT_LIMITS);
+  if (reading.ok) return reading.event;
+  if (newerMessage(name, bytes) !== undefined) throw tooNewError(name);
+  throw invalidReceipt(`${name} is malformed (${reading.detail})`);
 }
 
 /**

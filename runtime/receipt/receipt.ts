@@ -107,13 +107,13 @@ export interface Receipt {
   readonly outcome: ReceiptOutcome;
   readonly faults: readonly ReceiptFault[];
   /**
-   * Warnings about anything that the receipt cannot prove, such as missing events. Empty if there
-   * are none.
+   * Warnings about anything that the receipt cannot prove, such as missing events. Read them from
+   * the result of `checkReceipt`, which adds those about omitted calls and long loops.
    */
   readonly doubts: readonly string[];
   /**
-   * Ids of the members whose keys no chain of votes proves. Do not trust their events unless you
-   * know these keys yourself.
+   * Ids of the members whose keys no chain of votes proves. `checkReceipt` throws unless you
+   * pass these keys.
    */
   readonly unproved: readonly string[];
   /**

@@ -6,14 +6,18 @@ import { afterAll, beforeAll, expect, it } from "vitest";
 import { addReceipt } from "../../cli/commands/receipt.ts";
 import { runCommand } from "../../codegen/command.ts";
 import { openLedger } from "../../runtime/node.ts";
+import { historyOf } from "../../runtime/receipt/history.ts";
 import { receiptOf } from "../../runtime/receipt/receipt.ts";
 import { payment } from "../runtime/receipt/scene.ts";
+import type { Payment } from "../runtime/receipt/scene.ts";
+import { keysIn } from "../runtime/receipt/keys.ts";
 
 const cwd = mkdtempSync(join(tmpdir(), "aura-receipt-"));
 let session = "";
+let scene: Payment;
 
 beforeAll(async () => {
-  const scene = await payment();
+  scene = await payment();
   const { account, state } = scene.ledger;
   session = scene.session.id;
   const { ledger, close } = openLedger(join(cwd, "own"), { roster: state.roster, device: "phone" });
@@ -62,12 +66,48 @@ it("exits with 1 for a receipt with a device that anybody could have made up", a
   );
   expect(said).not.toContain("whoever");
   expect(said).toContain("Unverified signer: confirm that watch has the key");
-  expect(said).not.toContain("Valid receipt");
+  expect(said).not.toContain("Valid");
+});
+
+it("accepts that receipt with the device's key, and with no other", async () => {
+  const own = JSON.parse(readFileSync(join(cwd, "paid.json"), "utf8"));
+  const checked = await aura(
+    "--check",
+    "unvoted.json",
+    "--signer",
+    `watch=${keysIn(own)["watch"]}`,
+  );
+  expect(checked.code).toBe(0);
+  expect(checked.said).toContain("unvoted.json: Valid, with warnings.");
+  const other = await aura("--check", "unvoted.json", "--signer", `watch=${"0".repeat(64)}`);
+  expect(other).toEqual({ code: 1, said: expect.stringContaining("its key for watch differs") });
+});
+
+it("gives a verdict for each file, and exits with 1 if any fails", async () => {
+  writeFileSync(join(cwd, "new\u001B.json"), JSON.stringify({ version: 3 }));
+  const { code, said } = await aura("--check", "forged.json", "new\u001B.json", "paid.json");
+  expect(code).toBe(1);
+  expect(said.split("\n").filter((line) => line.includes(".json: "))).toEqual([
+    expect.stringMatching(/^forged\.json: .*invalid receipt/),
+    expect.stringMatching(/^new\uFFFD\.json: (?!.*invalid).*too new/),
+    expect.stringMatching(/^paid\.json: Valid receipt\./),
+  ]);
+});
+
+it("says in its verdict that a session has not ended", async () => {
+  const { roster } = scene.ledger.state;
+  const { votes } = historyOf(scene.ledger, ["watch"]);
+  const events = scene.ledger.events({ session }).slice(0, 1);
+  writeFileSync(join(cwd, "open.json"), JSON.stringify(receiptOf({ roster, votes, events })));
+  expect((await aura("--check", "open.json")).said).toContain("receipt of an unfinished session.");
 });
 
 it.each([
   ["no session", ["own"], /Run aura receipt FOLDER SESSION, or pass --check or --page/],
   ["a session that is not there", ["own", "none"], /no session here begins with none/],
+  ["a file that --check would skip", ["a.json", "--check", "paid.json"], /would not check a\.json/],
+  ["--check beside --page", ["--check", "paid.json", "--page", "p.html"], /cannot be used with/],
+  ["a signer without a key", ["--check", "paid.json", "--signer", "watch"], /64 hex digits/],
   ["a file that is not there", ["--check", "none.json"], /none\.json: there is no such file/],
 ])("exits with 2 for %s", async (_, args, says) => {
   const { code, said } = await aura(...args);

@@ -6,9 +6,10 @@ import type { Participants } from "../../../dsl/model/role.ts";
 import { toHex } from "../../../runtime/crypto/hash.ts";
 import { membersOf } from "../../../runtime/event/session.ts";
 import { hasCompleted, withAbsences } from "../../../runtime/receipt/absences.ts";
-import { checkReceipt } from "../../../runtime/receipt/check.ts";
+import { verifyReceipt } from "../../../runtime/receipt/check.ts";
 import { invalidReceipt } from "../../../runtime/receipt/receipt.ts";
 import type { Receipt } from "../../../runtime/receipt/receipt.ts";
+import { requireKnownSigners } from "../../../runtime/receipt/signers.ts";
 import { findCard } from "./card.ts";
 
 /**
@@ -21,7 +22,7 @@ import { findCard } from "./card.ts";
  * @tier everyday
  */
 export function checkPartyReceipt(text: string, cards: Participants): Receipt {
-  const receipt = checkReceipt(text);
+  const { receipt } = verifyReceipt(text);
   const keys = new Map(receipt.members.map(({ id, key }) => [id, key]));
   for (const role of Object.keys({ ...receipt.participants, ...cards })) {
     const actual = membersOf(receipt.participants, role).map((id) => `${id} ${keys.get(id)}`);
@@ -31,6 +32,8 @@ export function checkPartyReceipt(text: string, cards: Participants): Receipt {
     if (actual.toSorted().join() !== expected.toSorted().join())
       throw invalidReceipt(`its role '${role}' does not match the cards given for it`);
   }
+  const known = Object.values(cards).flat().map(findCard);
+  requireKnownSigners(receipt, Object.fromEntries(known.map(({ id, key }) => [id, toHex(key)])));
   // Add a doubt for each device that did not complete its role.
   const checked = withAbsences(receipt, "devices");
   // Require each role given as a single card to have completed, even if the session's opener

@@ -1,9 +1,15 @@
 /** Receipts whose signatures are all good, made to mislead whoever reads them. */
-import { expect, it } from "vitest";
+import { describe, expect, it } from "vitest";
 import { constitutionOf, plainConstitution } from "../../../runtime/account/constitution.ts";
 import { SessionOpened, openedStep } from "../../../runtime/event/record.ts";
 import { openSession } from "../../../runtime/origin/new-session.ts";
-import { accountRoster, checkReceipt, publicSide } from "../../../runtime/index.ts";
+import {
+  accountRoster,
+  checkReceipt,
+  publicSide,
+  toHex,
+  upgradeReceipt,
+} from "../../../runtime/index.ts";
 import type { AccountRoster, SignedEvent } from "../../../runtime/index.ts";
 import { receiptOf } from "../../../runtime/receipt/receipt.ts";
 import { valueInWords } from "../../../runtime/receipt/words.ts";
@@ -24,7 +30,7 @@ function sessionOf(clerk: string) {
   const opened = forge(makeDevice(clerk), session, openedStep, SessionOpened, session.origin);
   const approval = (id: string) =>
     forge(makeDevice(id), session, "Approve", { name: "Answer" }, { yes: true }, { nonce: 1 });
-  return { opened, approval };
+  return { session, opened, approval };
 }
 
 const checked = (events: readonly SignedEvent[], under: AccountRoster = roster) =>
@@ -36,19 +42,56 @@ it("an event that is there twice is no proof that its author has cheated", () =>
   expect(() => checked(twice).faults).toThrow(/it contains a duplicate event/);
 });
 
-it("a device that a stranger has made up is named, and the receipt is not proved", () => {
+describe("a device that no vote has admitted", () => {
+  const carol = publicSide(makeDevice("carol"));
   const constitution = constitutionOf({
     ...plainConstitution(roster.constitution),
     height: 2,
     previous: "00".repeat(32),
-    former: [{ ...publicSide(makeDevice("carol")), last: [] }],
+    former: [{ ...carol, last: [] }],
   });
   const { opened, approval } = sessionOf("carol");
   const forged = { ...roster, constitution, earlier: [roster.constitution] };
-  const { doubts, unproved } = checked([opened, approval("carol")], forged);
-  expect(doubts.join()).toMatch(/anybody could have signed as carol/);
-  expect(unproved).toEqual(["carol"]);
-  expect(checked([sessionOf("alice").opened], forged).unproved).toEqual([]);
+  const text = JSON.stringify(
+    receiptOf({ roster: forged, votes: [], events: [opened, approval("carol")] }),
+  );
+  const key = toHex(carol.signingKey);
+
+  it.each([checkReceipt, upgradeReceipt])("fails %o, until its key is passed", (check) => {
+    const advice = expect.stringContaining('pass { keys: { "carol": KEY } }');
+    for (const keys of [{}, { dave: key }])
+      expect(() => check(text, { keys })).toThrow(
+        expect.objectContaining({ code: "NotAdmitted", message: advice }),
+      );
+    expect(() => check(text)).toThrow(/does not prove the key of carol/);
+    const { doubts, unproved } = check(text, { keys: { carol: key } });
+    expect(doubts.join()).toMatch(/anybody could have signed as carol/);
+    expect(unproved).toEqual(["carol"]);
+  });
+
+  it("fails with another key than the one that the reader knows", () => {
+    const keys = { carol: "00".repeat(32) };
+    expect(() => checkReceipt(text, { keys })).toThrow(/its key for carol differs/);
+  });
+
+  it("does not matter to a session without it", () => {
+    expect(checked([sessionOf("alice").opened], forged).unproved).toEqual([]);
+  });
+});
+
+it("a proved device with another key than the reader knows makes the receipt invalid", () => {
+  const text = JSON.stringify(checked([sessionOf("alice").opened]));
+  const keys = { alice: "00".repeat(32) };
+  expect(() => checkReceipt(text, { keys })).toThrow(/its key for alice differs/);
+});
+
+it("a participant cannot complete in the name of another role", () => {
+  const { opened, session } = sessionOf("alice");
+  const type = { name: "SessionCompleted" };
+  const end = forge(makeDevice("alice"), session, "completed.bank", type, {}, { nonce: 1 });
+  expect(checked([opened, end]).doubts).toEqual([
+    "alice does not play 'bank', so its records for that role do not count",
+  ]);
 });
 
 it("a roster cannot claim the id of another account", () => {

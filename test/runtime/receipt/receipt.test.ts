@@ -4,6 +4,7 @@ import { beforeAll, describe, expect, it } from "vitest";
 import { AnswerRequest } from "../../fixtures/protocols/approvals/events.ts";
 import { constitutionOf, plainConstitution } from "../../../runtime/account/constitution.ts";
 import { receiptOf } from "../../../runtime/receipt/receipt.ts";
+import { keysIn } from "./keys.ts";
 import { MemoryLedger, checkReceipt, makeReceipt } from "../../../runtime/index.ts";
 import type { Constitution, Receipt } from "../../../runtime/index.ts";
 import { teamOf } from "../../hosts/device/team.ts";
@@ -97,7 +98,10 @@ it("each session of an account has one, without a secret; one that was called na
   expect(Object.keys(secrets).length).toBeGreaterThan(10);
   expect(leaksOf(receipts, secrets)).toEqual([]);
   expect(asText(receipts)).not.toContain("ada@example.org");
-  for (const receipt of receipts) expect(checkReceipt(asText(receipt))).toEqual(receipt);
+  for (const receipt of receipts) {
+    const doubts = receipt.calledBy === undefined ? [] : [expect.stringContaining("only a call")];
+    expect(checkReceipt(asText(receipt))).toEqual({ ...receipt, doubts });
+  }
   const caller = found(receipts.find(({ protocol }) => protocol === "protected-resharing"));
   const called = receipts.filter(({ calledBy }) => calledBy === caller.session);
   expect(called.map(({ protocol }) => protocol).toSorted()).toEqual([
@@ -187,7 +191,7 @@ describe("a receipt that was changed", () => {
     expect(byHand.doubts).toEqual([
       expect.stringMatching(/^the receipt has no votes for the change "watch joins"/),
     ]);
-    expect(checkReceipt(asText(byHand))).toEqual(byHand);
+    expect(checkReceipt(asText(byHand), { keys: keysIn(byHand) })).toEqual(byHand);
   });
 });
 

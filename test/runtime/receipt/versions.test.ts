@@ -1,20 +1,23 @@
 /** The fixture was made by release 0.3, and has most of the phrases that version 2 has reworded. */
 import { readFileSync } from "node:fs";
 import { expect, it } from "vitest";
-import { checkReceipt, upgradeReceipt } from "../../../runtime/index.ts";
+import { checkReceipt, toHex, upgradeReceipt } from "../../../runtime/index.ts";
 import { version1Wording } from "../../../runtime/receipt/wording.ts";
 import { eventInWords, valueInWords } from "../../../runtime/receipt/words.ts";
 import { eventOf } from "../ledger/fixtures.ts";
+import { keysIn } from "./keys.ts";
+import { encode } from "../../../runtime/value/cbor.ts";
 
 const path = new URL("../../compat/fixtures/receipt-version-1-wording.json", import.meta.url);
 const text = readFileSync(path, "utf8");
+const known = { keys: keysIn(JSON.parse(text)) };
 
 it("verifies a receipt of version 1, and returns it unchanged", () => {
-  expect(checkReceipt(text)).toEqual(JSON.parse(text));
+  expect(checkReceipt(text, known)).toEqual(JSON.parse(text));
 });
 
 it("displays it in the current wording, which verifies too", () => {
-  const shown = upgradeReceipt(text);
+  const shown = upgradeReceipt(text, known);
   expect(shown.events.map(({ says }) => says)).toEqual([
     "no data",
     "opens the session",
@@ -34,16 +37,34 @@ it("displays it in the current wording, which verifies too", () => {
     "bob has no role in the session, so its events do not count",
     "the receipt lacks 1 event that others refer to",
   ]);
-  expect(checkReceipt(JSON.stringify(shown))).toEqual(shown);
+  expect(checkReceipt(JSON.stringify(shown), known)).toEqual(shown);
 });
 
 it.each([
   ["the wording of version 1 under version 2", { ...JSON.parse(text), version: 2 }],
-  ["the wording of version 2 under version 1", { ...upgradeReceipt(text), version: 1 }],
+  ["the wording of version 2 under version 1", { ...upgradeReceipt(text, known), version: 1 }],
   ["a version 1 without its doubts", { ...JSON.parse(text), doubts: [] }],
 ])("refuses %s", (_, receipt) => {
   for (const check of [checkReceipt, upgradeReceipt])
     expect(() => check(JSON.stringify(receipt))).toThrow(/does not match the signed events/);
+});
+
+const later = toHex(encode({ version: 9 }));
+const withProof = (proof: object): object => {
+  const receipt = JSON.parse(text);
+  return { ...receipt, proof: { ...receipt.proof, ...proof } };
+};
+
+it.each([
+  ["version", { ...JSON.parse(text), version: 3 }],
+  ["roster", withProof({ roster: later })],
+  ["vote", withProof({ votes: [later] })],
+  ["event", withProof({ events: [later] })],
+])("calls a receipt with a later %s too new, and not invalid", (_, receipt) => {
+  for (const check of [checkReceipt, upgradeReceipt])
+    expect(() => check(JSON.stringify(receipt))).toThrow(
+      expect.objectContaining({ code: "Outdated", message: expect.stringContaining("too new") }),
+    );
 });
 
 it("says to pass the text of a receipt that was parsed", () => {

@@ -49,7 +49,9 @@ it.each([
   [completedStep("buyer"), "did not complete", false],
 ])("a seller that signed %s has not completed", (signed, fault, isAbsent) => {
   const text = receipt([seller.id], signed);
-  const doubts = [`${seller.id}, in the role 'seller', ${fault}`];
+  const falseRole = `${seller.id} does not play 'buyer', so its records for that role do not count`;
+  const falseRoles = signed === completedStep("buyer") ? [falseRole] : [];
+  const doubts = [...falseRoles, `${seller.id}, in the role 'seller', ${fault}`];
   expect(checkPartyReceipt(text, { buyer: buyer.card, seller: seller.card })).toMatchObject({
     outcome: { status: "open" },
     doubts,
@@ -58,7 +60,7 @@ it.each([
     doubts,
   );
   const checked = checkReceipt(text);
-  expect(checked.doubts).toEqual(isAbsent ? doubts : []);
+  expect(checked.doubts).toEqual(isAbsent ? doubts : falseRoles);
   expect(checkReceipt(JSON.stringify(checked))).toEqual(checked);
 });
 

@@ -2,6 +2,7 @@
 import { expect, it } from "vitest";
 import { eventHash } from "../../../../runtime/event/envelope.ts";
 import { changedByHand, checkReceipt, makeReceipt } from "../../../../runtime/index.ts";
+import { keysIn } from "../../../runtime/receipt/keys.ts";
 import type { Ledger } from "../../../../runtime/index.ts";
 import { inspectLedger, readLedger } from "../../../../runtime/node.ts";
 import type { Files } from "../../../../runtime/platform/files.ts";
@@ -112,7 +113,8 @@ function expectReceipts(ledger: Ledger, unproved: readonly string[] = []): void 
   const sessions = ledger.state.sessions();
   expect(sessions).not.toEqual([]);
   for (const { id } of sessions) {
-    const receipt = checkReceipt(JSON.stringify(makeReceipt(ledger, id)));
+    const made = makeReceipt(ledger, id);
+    const receipt = checkReceipt(JSON.stringify(made), { keys: keysIn(made) });
     expect(unproved).toEqual(expect.arrayContaining([...receipt.unproved]));
   }
 }

@@ -4,6 +4,7 @@ import { partsOf } from "../../../../hosts/device/account/device.ts";
 import type { HomeStatus, KeyStatus } from "../../../../hosts/device/index.ts";
 import { ProtocolError } from "../../../../dsl/index.ts";
 import { checkReceipt, makeReceipt } from "../../../../runtime/index.ts";
+import { keysIn } from "../../../runtime/receipt/keys.ts";
 import { DAY, HOUR } from "../world/world.ts";
 import { inTurns, leave, summon } from "./absences.ts";
 import { attempt, insist, requireCause } from "./calls.ts";
@@ -210,7 +211,8 @@ export async function checkRecovered(life: Life, id: string, prospect: Prospect)
   const session = ledger.state
     .sessions()
     .findLast(({ participants }) => participants["counter"] === id);
-  const { unproved } = checkReceipt(JSON.stringify(makeReceipt(ledger, session?.id ?? "")));
+  const made = makeReceipt(ledger, session?.id ?? "");
+  const { unproved } = checkReceipt(JSON.stringify(made), { keys: keysIn(made) });
   assert(
     life.model.overrides > 0 || unproved.length <= 2 * life.model.recoveriesByReplacedKey,
     `a receipt does not prove the recovery: ${JSON.stringify(unproved)}`,
