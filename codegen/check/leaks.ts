@@ -119,7 +119,7 @@ function leaksOf(role: Role, roles: readonly Role[], imports: ImportGraph): read
 }
 
 /** Returns the syntax nodes of all user code in the scripts of `roles`. */
-function codeOf(roles: readonly Role[]): readonly ts.Node[] {
+export function codeOf(roles: readonly Role[]): readonly ts.Node[] {
   return roles
     .flatMap(rolesWithin)
     .flatMap(({ choreography: { params, global }, body }) => [
@@ -134,7 +134,7 @@ function codeOf(roles: readonly Role[]): readonly ts.Node[] {
  * Returns `roots`, the declarations that they use transitively, and the names of the packages that
  * those use.
  */
-function reachableFrom(
+export function reachableFrom(
   roots: readonly ts.Node[],
   graph: ModuleGraph,
 ): ReadonlySet<ts.Node | string> {

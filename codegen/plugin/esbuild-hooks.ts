@@ -7,6 +7,7 @@ import { tmpdir } from "node:os";
 import { dirname, isAbsolute, join, relative } from "node:path";
 import { threadId } from "node:worker_threads";
 import type { PartialMessage, PluginBuild } from "esbuild";
+import { refuseServedCode } from "./esbuild-served.ts";
 import { LiveScripts } from "./live-scripts.ts";
 import type { BundlerResolve, Failure } from "./live-scripts.ts";
 import type { PluginOptions } from "./options.ts";
@@ -14,7 +15,7 @@ import { lineAt } from "./sources.ts";
 import { poll } from "./watch.ts";
 
 export function esbuildHooks(build: PluginBuild, options: PluginOptions | undefined): void {
-  const { absWorkingDir = process.cwd(), outdir, outfile, platform } = build.initialOptions;
+  const { absWorkingDir = process.cwd(), outdir, outfile } = build.initialOptions;
   const outputs = [outdir, outfile].flatMap((path) => path ?? []);
   const scripts = new LiveScripts(absWorkingDir, options, outputs);
   let hasListedWatchFiles = false;
@@ -51,27 +52,11 @@ export function esbuildHooks(build: PluginBuild, options: PluginOptions | undefi
       watchDirs: scripts.folders.filter(existsSync),
     };
   });
-  const isBrowser = platform === undefined || platform === "browser";
-  // The metafile lists the bundle's inputs, which are needed to warn if a server-side role's code
-  // leaks into a browser bundle.
-  if (isBrowser) build.initialOptions.metafile = true;
-  build.onEnd(async ({ metafile, warnings }) => {
-    const leakWarnings = isBrowser ? scripts.leaks(Object.keys(metafile?.inputs ?? {})) : [];
+  refuseServedCode(build, scripts);
+  build.onEnd(() => {
     // esbuild misses a source that was saved before it began to watch it.
     const { changes, hasNews } = scripts.refresh();
     reminder.build = hasNews || changes.length > 0 ? "outdated" : "current";
-    // esbuild does not reliably print the warnings that `onEnd` returns, so add them to the build's
-    // result and print them here.
-    const messages = leakWarnings.map((text) => ({
-      id: "",
-      pluginName: "aura",
-      text,
-      location: null,
-      notes: [],
-      detail: undefined,
-    }));
-    warnings.push(...messages);
-    await print(messages, build);
   });
 }
 
@@ -111,13 +96,6 @@ class RebuildReminder {
     }
     this.build = "running";
   }
-}
-
-async function print(warnings: PartialMessage[], build: PluginBuild): Promise<void> {
-  const { logLevel, color = process.stderr.isTTY } = build.initialOptions;
-  if (warnings.length === 0 || logLevel === "silent" || logLevel === "error") return;
-  const texts = await build.esbuild.formatMessages(warnings, { kind: "warning", color });
-  process.stderr.write(texts.join(""));
 }
 
 function messageOf({ message: text, place }: Failure, root: string): PartialMessage {

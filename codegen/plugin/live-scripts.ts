@@ -15,8 +15,7 @@ import { explainedFileError } from "../files/text-file.ts";
 import { ProtocolError } from "../../dsl/errors/errors.ts";
 import type { SourceLocation } from "../../dsl/errors/errors.ts";
 import type { PluginOptions } from "./options.ts";
-import { servedRoleWarnings, servedCode } from "./served-code.ts";
-import type { ServedCode } from "./served-code.ts";
+import { ServedCode } from "./served-code.ts";
 import { SourceIndex } from "./sources.ts";
 import type { SourceFacts } from "./sources.ts";
 
@@ -58,9 +57,9 @@ export class LiveScripts {
   #project: ProjectFiles = { folders: [], sources: [] };
   #generation = emptyGeneration;
   /**
-   * The files with server-side actions. Computed by `leaks` on demand, and reset by each refresh.
+   * The files with server-side actions. Computed on demand, and reset by each refresh.
    */
-  #served: readonly ServedCode[] | undefined;
+  #served: ServedCode | undefined;
   /** The paths that the last generation read, wrote or looked for. */
   #inputs = new Inputs();
   /** What the last search for choreographies consulted: sources, and folders outside the root. */
@@ -150,18 +149,15 @@ export class LiveScripts {
     return [...new Set(found.flat())].filter((warning) => !reported.has(withoutPlace(warning)));
   }
 
-  /**
-   * Returns a warning for each server-side role whose actions would leak to the browser, because
-   * they are in `modules`, the files of a browser bundle.
-   */
-  leaks(modules: Iterable<string>): readonly string[] {
-    this.#served ??= servedCode(
+  /** The code that must stay out of browser bundles. */
+  get served(): ServedCode {
+    this.#served ??= new ServedCode(
       this.#generation.locals,
-      this.sources.filter((path) => this.#index.factsOf(path).mayServe),
-      this.#options.served ?? [],
+      this.sources.filter((path) => this.#index.factsOf(path).mayHost),
+      this.root,
+      this.#options,
     );
-    const paths = new Set([...modules].map((id) => resolve(this.root, id.replace(/\?.*/, ""))));
-    return servedRoleWarnings(this.#served, paths, (path) => relative(this.root, path));
+    return this.#served;
   }
 
   /**
@@ -236,7 +232,7 @@ function withoutPlace(warning: string): string {
 }
 
 function validateOptions(options: PluginOptions): PluginOptions {
-  for (const name of ["files", "served"] as const) {
+  for (const name of ["files", "served", "exposed"] as const) {
     const value: unknown = options[name] ?? [];
     if (Array.isArray(value) && value.every((each) => typeof each === "string")) continue;
     throw new ProtocolError({

@@ -10,4 +10,9 @@ export interface PluginOptions {
    * roles that the package's sources pass to `serve`. Only their inline actions are found this way.
    */
   readonly served?: readonly string[];
+  /**
+   * Code of served roles that anybody may read, so that a browser bundle with it still builds. Each entry is
+   * `"ROLE"`, `"PROTOCOL.ROLE"`, or a file relative to the bundler's root.
+   */
+  readonly exposed?: readonly string[];
 }

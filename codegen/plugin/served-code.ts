@@ -1,175 +1,217 @@
-/**
- * Finds the files that hold the actions of server-side roles, by analysing a project's calls of
- * `serve`, so that the plugin can warn if a browser bundle includes them.
- */
-import { basename, dirname, join, resolve } from "node:path";
+/** Finds the files that hold the actions of server-side roles, which no browser bundle may include. */
+import { existsSync } from "node:fs";
+import { basename, dirname, join, relative, resolve, sep } from "node:path";
 import { ts } from "ts-morph";
-import type { SourceFile } from "ts-morph";
+import type { Project } from "ts-morph";
+import { codeOf, reachableFrom } from "../check/leaks.ts";
 import { openProject } from "../compile.ts";
+import { roleProtocolFile, scriptFile } from "../files/script-names.ts";
+import { sourceOfBuilt } from "../project/built-files.ts";
+import { entriesOf } from "../project/generated-files.ts";
 import { graphOf } from "../reach/graph.ts";
-import { nodesIn } from "../reach/syntax.ts";
-import type { SourceChoreography } from "../read/choreography.ts";
 import { generatedFolder, placeOfNode } from "../read/source.ts";
 import { actionsOnlyOf, sourceFileOf } from "../write/role-code.ts";
 import type { Role } from "../write/role-code.ts";
-import { roleProtocolFile, scriptFile } from "../files/script-names.ts";
-import { Values, isNode } from "./values.ts";
-import type { Value } from "./values.ts";
+import { hostCallsIn } from "./host-calls.ts";
+import type { HostCall } from "./host-calls.ts";
+import type { PluginOptions } from "./options.ts";
+import { Values } from "./values.ts";
 
-/**
- * The files that hold the actions of one role that runs on a server, with the advice to give if a
- * browser bundle includes one.
- */
-export interface ServedCode {
+/** A file with actions of a role that runs on a server. */
+interface ServedFile {
   readonly role: string;
   readonly protocol: string;
-  readonly files: readonly string[];
-  readonly todo: string;
+  readonly path: string;
+  /** For a generated file, the module that a page should import instead. */
+  readonly instead?: string;
 }
 
-/**
- * The roles that one call of `serve` runs on the server, and the files with the actions that it
- * passes for them.
- */
-interface ServeCall {
-  readonly roles: readonly Role[];
-  readonly passed: readonly ServedCode[];
-}
+export class ServedCode {
+  readonly #root: string;
+  readonly #project: Project = openProject();
+  /** The calls of `serve` and `connect`, by file. */
+  readonly #calls: ReadonlyMap<string, readonly HostCall[]>;
+  readonly #files: readonly ServedFile[];
 
-/**
- * Returns the files that hold each server-side role's actions, whether the choreography defines
- * them inline or `serve` is passed them.
- * @param servers the sources that may call `serve`
- * @param named further server-side roles, as `ROLE` or `PROTOCOL.ROLE`
- */
-export function servedCode(
-  allRoles: readonly Role[],
-  servers: readonly string[],
-  named: readonly string[],
-): readonly ServedCode[] {
-  const project = openProject();
-  const calls = servers
-    .flatMap((path) => project.addSourceFileAtPathIfExists(path) ?? [])
-    .flatMap((file) => serveCallsIn(file, allRoles));
-  const served = allRoles.filter(
-    (each) =>
-      calls.some(({ roles }) => roles.includes(each)) ||
-      named.includes(each.role) ||
-      named.includes(`${each.choreography.global.name}.${each.role}`),
-  );
-  const inline = served.map((role) => {
-    const others = allRoles.filter((each) => each.choreography === role.choreography);
-    return inlineCode(
-      role,
-      others.filter((each) => !served.includes(each)),
+  /** @param sources the files that may call `serve` or `connect` */
+  constructor(
+    allRoles: readonly Role[],
+    sources: readonly string[],
+    root: string,
+    { served: named = [], exposed = [] }: PluginOptions,
+  ) {
+    this.#root = root;
+    const files = sources.flatMap((path) => this.#project.addSourceFileAtPathIfExists(path) ?? []);
+    this.#calls = new Map(files.map((file) => [file.getFilePath(), hostCallsIn(file, allRoles)]));
+    const calls = [...this.#calls.values()].flat();
+    const runsOn = (host: HostCall["host"], role: Role): boolean =>
+      calls.some((call) => call.host === host && call.roles.includes(role));
+    // A role that a client plays needs its code there, even if some server plays it too.
+    const served = allRoles.filter(
+      (each) =>
+        isNamed(named, each.choreography.global.name, each.role) ||
+        (runsOn("serve", each) && !runsOn("connect", each)),
     );
-  });
-  return [...inline, ...calls.flatMap(({ passed }) => passed)];
-}
-
-/**
- * Analyses the calls of `serve` in `file`. A call serves the roles in its option `role` or, if that
- * cannot be read, those for which it passes `actions`. If its protocol cannot be traced to a
- * generated file, matching roles of every protocol count.
- */
-function serveCallsIn(file: SourceFile, allRoles: readonly Role[]): readonly ServeCall[] {
-  const values = new Values(graphOf(file));
-  const calls = nodesIn(file.compilerNode).filter(ts.isCallExpression);
-  return calls.flatMap(({ expression, arguments: [protocol, settings] }) => {
-    if (protocol === undefined || settings === undefined) return [];
-    if (!values.of(expression).some(isServe)) return [];
-    const option = (name: string) =>
-      values.of(settings).flatMap((each) => values.members(each, name));
-    const actions = option("actions").flatMap((each) => [each, ...values.results(each)]);
-    const actionsOf = (role: string) =>
-      values.functionsIn(actions.flatMap((each) => values.members(each, role)));
-    const names = option("role")
-      .flatMap((each) => [each, ...values.members(each)])
-      .flatMap((each) => (isNode(each) && ts.isStringLiteralLike(each) ? each.text : []));
-    const modules = values.of(protocol).flatMap(generatedModule);
-    const roles = allRoles.filter(
-      ({ choreography, role }) =>
-        (names.length > 0 ? names.includes(role) : actionsOf(role).length > 0) &&
-        (modules.length === 0 || modules.some((path) => isModuleOf(choreography, path))),
+    const clientsBeside = ({ choreography }: Role): readonly Role[] =>
+      allRoles.filter((each) => each.choreography === choreography && !served.includes(each));
+    this.#files = [
+      ...served.flatMap((role) => inlineFiles(role, clientsBeside(role))),
+      ...passedFiles(calls, clientsBeside),
+    ].filter(
+      ({ protocol, role, path }) =>
+        !isNamed(exposed, protocol, role) && !exposed.some((file) => resolve(root, file) === path),
     );
-    // Also include roles that are only named in `role`. Their protocol may come from another
-    // package, and so be missing from `allRoles`, while their actions are in this one.
-    const passed = [...new Set([...names, ...roles.map(({ role }) => role)])].map((role) => ({
-      role,
-      protocol: roles[0]?.choreography.global.name ?? protocol.getText(),
-      files: actionsOf(role).map(fileOf),
-      todo: "Move what the browser needs from that module into another one",
-    }));
-    return { roles, passed };
-  });
+  }
+
+  /**
+   * Returns an error message for each served role that has actions in a browser bundle.
+   * @param modules the paths of the bundle's modules
+   */
+  leaksIn(modules: Iterable<string>): readonly string[] {
+    if (this.#files.length === 0) return [];
+    const paths = new Set([...modules].flatMap((id) => sourcesOf(resolve(this.#root, id))));
+    const leaked = this.#files.filter(({ path }) => paths.has(path));
+    return leaked
+      .filter((file) => file === leaked.find((each) => isSameRole(each, file)))
+      .map((file) => this.#messageFor(file));
+  }
+
+  /** Returns whether the program that starts at `entry` calls `serve`, and never `connect`. */
+  isServer(entry: string): boolean {
+    const file = this.#project.addSourceFileAtPathIfExists(resolve(this.#root, entry));
+    const modules = file === undefined ? [] : graphOf(file).modules();
+    const calls = modules.flatMap(({ fileName }) => this.#calls.get(fileName) ?? []);
+    return calls.length > 0 && calls.every(({ host }) => host === "serve");
+  }
+
+  #messageFor({ role, protocol, path, instead }: ServedFile): string {
+    const named = (file: string): string => relative(this.#root, file).replaceAll(sep, "/");
+    const [todo, exposed] =
+      instead === undefined
+        ? ["Move what the browser needs from that file into another one", named(path)]
+        : [`In the browser, import the protocol from ${named(instead)}`, `${protocol}.${role}`];
+    return (
+      `The browser bundle gets ${named(path)}, which holds actions of '${role}', a role of ${protocol} that is served. ` +
+      `${todo}. If anybody may read that code, pass the plugin { exposed: ["${exposed}"] }.`
+    );
+  }
 }
 
-function isServe(value: Value): boolean {
-  return value.kind === "library" && value.module === "aura-choreography" && value.name === "serve";
+function isNamed(names: readonly string[], protocol: string, role: string): boolean {
+  return names.includes(role) || names.includes(`${protocol}.${role}`);
 }
 
-/**
- * Returns the path of the generated file from which `value` is imported, or `[]` for any other
- * value.
- */
-function generatedModule(value: Value): string | readonly string[] {
-  return value.kind === "library" ? (value.generated ?? []) : [];
+function isSameRole(one: ServedFile, other: ServedFile): boolean {
+  return one.protocol === other.protocol && one.role === other.role;
 }
 
-function isModuleOf({ file, global }: SourceChoreography, path: string): boolean {
-  const isBeside = resolve(path, "../..") === resolve(file, "..");
-  return isBeside && basename(path).startsWith(`${global.name}.`);
+/** Returns the path of a bundler's module, and of the source that it was compiled from. */
+function sourcesOf(id: string): readonly string[] {
+  const path = id.replace(/\?.*/, "");
+  const source = path.includes("node_modules")
+    ? undefined
+    : sourceOfBuilt(path.replaceAll(sep, "/"));
+  // For a bundle's chunk, the source is only a guess, and has another name.
+  const stemOf = (file: string): string => basename(file).replace(/\.\w+$/, "");
+  return source !== undefined && stemOf(source) === stemOf(path) ? [path, resolve(source)] : [path];
+}
+
+/** Returns the files that define the actions which `serve` is passed, and which no client needs. */
+function passedFiles(
+  calls: readonly HostCall[],
+  clientsBeside: (role: Role) => readonly Role[],
+): readonly ServedFile[] {
+  const ofClients = calls.filter(({ host }) => host === "connect");
+  const passedByClients = ofClients.flatMap(({ passed }) => [...passed.values()].flat());
+  return calls
+    .filter(({ host }) => host === "serve")
+    .flatMap(({ protocol, roles, passed }) => {
+      const clients = roles.flatMap(clientsBeside);
+      const isShared = isNeededBy(clients);
+      return [...passed]
+        .filter(([role]) => !clients.some((client) => client.role === role))
+        .flatMap(([role, functions]) =>
+          functions
+            .filter((each) => !passedByClients.includes(each) && !isShared(each))
+            .map((each) => ({ role, protocol, path: fileOf(each) })),
+        );
+    });
 }
 
 /**
  * Returns the files with the actions that the choreography itself defines for `served`, except
  * those that `clients` use too.
  */
-function inlineCode(served: Role, clients: readonly Role[]): ServedCode {
+function inlineFiles(served: Role, clients: readonly Role[]): readonly ServedFile[] {
   const { choreography, role } = served;
+  const { name: protocol, roles } = choreography.global;
   const values = new Values(graphOf(sourceFileOf(choreography)));
-  const functionsOf = ({ node }: { readonly node: ts.Node }) => values.functionsIn(values.of(node));
-  const shared = new Set(actionsOnlyOf(clients, []).flatMap(functionsOf));
-  const files = actionsOnlyOf([served], clients).flatMap((action) => {
-    const functions = functionsOf(action);
-    const own = functions.filter((each) => !shared.has(each));
-    if (functions.length > 0 && own.length === 0) return [];
-    return [...generatedFilesOf(action.owner), ...[action.node, ...own].map(fileOf)];
+  const isShared = isNeededBy(clients);
+  const actions = actionsOnlyOf([served], clients).flatMap((action) => {
+    const functions = values.functionsIn(values.of(action.node));
+    const own = functions.filter((each) => !isShared(each));
+    // Without a function, a `retry` is only a setting, but any other action comes from a library.
+    const hasCode = functions.length > 0 ? own.length > 0 : action.field !== "retry";
+    return action.isPrivate && hasCode ? { owner: action.owner, code: [action.node, ...own] } : [];
   });
-  const { name, roles } = choreography.global;
-  const client = roleProtocolFile(name, clients[0]?.role ?? role, Object.keys(roles));
-  const todo = `In the browser, import the protocol from ${generatedFolder}/${client}.ts, and nothing from a file with that role's code`;
-  return { role, protocol: name, files, todo };
+  const client = `${roleProtocolFile(protocol, clients[0]?.role ?? role, Object.keys(roles))}.ts`;
+  const folder = dirname(choreography.file);
+  // If every role is served, a page has no protocol to import.
+  const instead = clients.length > 0 && { instead: resolve(folder, generatedFolder, client) };
+  const files = [
+    ...actions
+      .flatMap(({ owner }) => generatedFilesOf(owner))
+      .map((path) => ({ path, ...instead })),
+    ...actions.flatMap(({ code }) => code.map((node) => ({ path: fileOf(node) }))),
+    ...(actions.length > 0 && clients.length > 0 ? frozenEntriesOf(served, client) : []),
+  ];
+  return files.map((file) => ({ role, protocol, ...file }));
+}
+
+/** Returns a test of whether the scripts of `clients` use a function, directly or not. */
+function isNeededBy(clients: readonly Role[]): (code: ts.Node) => boolean {
+  // Nodes are compared by position, since the server's sources are parsed apart from the scripts'.
+  const keyOf = (node: ts.Node): string => `${fileOf(node)} ${node.pos} ${node.end}`;
+  const needed = new Set(
+    clients
+      .flatMap((role) => [
+        ...reachableFrom(codeOf([role]), graphOf(sourceFileOf(role.choreography))),
+      ])
+      .flatMap((part) => (typeof part === "string" ? [] : keyOf(part))),
+  );
+  return (code) => ts.findAncestor(code, (node) => needed.has(keyOf(node))) !== undefined;
 }
 
 /** The generated files that can hold a copy of the role's inline actions. */
 function generatedFilesOf({ choreography: { file, global }, role }: Role): readonly string[] {
   return [scriptFile, roleProtocolFile].map((nameOf) =>
-    join(
-      dirname(file),
+    resolve(
+      file,
+      "..",
       generatedFolder,
       `${nameOf(global.name, role, Object.keys(global.roles))}.ts`,
     ),
   );
 }
 
-function fileOf(node: ts.Node): string {
-  return resolve(placeOfNode(node).file);
+/**
+ * Returns the entry of each frozen version that loads every role's code, although that version has
+ * a module for the client alone.
+ * @param client the file name of that module
+ */
+function frozenEntriesOf(
+  { choreography: { file } }: Role,
+  client: string,
+): readonly Pick<ServedFile, "path" | "instead">[] {
+  const frozen = resolve(file, "../frozen");
+  return entriesOf(frozen)
+    .map(({ name }) => ({
+      path: join(frozen, name, "index.ts"),
+      instead: join(frozen, name, client),
+    }))
+    .filter(({ instead }) => existsSync(instead));
 }
 
-/**
- * Returns a warning for each served role that has actions in a browser bundle.
- * @param modules the absolute paths of a browser bundle's modules
- */
-export function servedRoleWarnings(
-  served: readonly ServedCode[],
-  modules: ReadonlySet<string>,
-  named: (path: string) => string,
-): readonly string[] {
-  const warnings = served.flatMap(({ role, protocol, files, todo }) => {
-    const file = files.find((path) => modules.has(path));
-    if (file === undefined) return [];
-    return `The browser bundle gets ${named(file)}, which holds actions of '${role}', a role of ${protocol} that is served. ${todo}.`;
-  });
-  return [...new Set(warnings)];
+function fileOf(node: ts.Node): string {
+  return resolve(placeOfNode(node).file);
 }

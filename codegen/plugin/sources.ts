@@ -15,8 +15,8 @@ export interface SourceFacts {
   /** The other files that decide whether a call in this one is a choreography. */
   readonly inputs: Inputs;
   readonly declaresChoreography: boolean;
-  /** True if the file contains the word `serve`, and so may run a role on a server. */
-  readonly mayServe: boolean;
+  /** True if the file contains the word `serve` or `connect`, and so may run a role. */
+  readonly mayHost: boolean;
   /**
    * The folders of the choreographies whose generated modules this file imports by a relative path.
    */
@@ -40,7 +40,7 @@ export class SourceIndex {
       stamp,
       inputs,
       declaresChoreography: inputs.record(() => declaresChoreography(path, text)),
-      mayServe: isJsOrTs && /\bserve\b/.test(text),
+      mayHost: isJsOrTs && /\b(?:serve|connect)\b/.test(text),
       importsFrom: [...imports].map(([, folder = ""]) => resolve(dirname(path), folder)),
     };
     this.#known.set(path, facts);

@@ -61,11 +61,13 @@ export class DevServer {
   }
 
   /**
-   * Warns if the module `id`, which the browser has requested, holds the actions of a role that
-   * runs on the server.
+   * Returns a failure if the module `id`, which the browser has requested, holds the actions of a
+   * role that runs on the server.
    */
-  loaded(id: string): void {
-    if (this.#isBrowser) this.#warn(this.#scripts.leaks([id]));
+  leaksIn(id: string): readonly Failure[] {
+    return this.#isBrowser
+      ? this.#scripts.served.leaksIn([id]).map((message) => ({ message }))
+      : [];
   }
 
   /** Warns if Vite takes an import of the generated module `id` from other code than its digest. */

@@ -16,7 +16,15 @@ export function viteHooks(options: PluginOptions | undefined): Partial<VitePlugi
   let isSsrBuild = false;
   let dev: DevServer | undefined;
   let trigger: RebuildTrigger | undefined;
+  // Vite bundles each worker by itself, without the page's plugins.
+  const inWorker: VitePlugin = {
+    name: "aura",
+    buildEnd() {
+      refuseServedCode(this, scripts);
+    },
+  };
   return {
+    config: () => ({ worker: { plugins: () => [inWorker] } }),
     configResolved({ root, build, logger, cacheDir }) {
       cacheFolder = cacheDir;
       scripts = new LiveScripts(root, options, [build.outDir]);
@@ -44,25 +52,34 @@ export function viteHooks(options: PluginOptions | undefined): Partial<VitePlugi
       if (failures.length > 0) this.error(errorOf(failures));
     },
     async transform(_code, id, hookOptions) {
-      if (hookOptions?.ssr !== true) dev?.loaded(id);
+      const leaks = hookOptions?.ssr === true ? [] : (dev?.leaksIn(id) ?? []);
+      if (leaks.length > 0) this.error(errorOf(leaks));
       await dev?.transforming(id, resolverOf(this, cacheFolder));
     },
     async handleHotUpdate({ file, read }) {
       return dev?.changed(file, read);
     },
     buildEnd() {
-      // Warn if a browser bundle includes a server-side role's actions. Vite 5 has no environments,
-      // so there any build but an SSR build counts as one for browsers.
+      // Vite 5 has no environments, so there any build but an SSR build counts as one for browsers.
       const isClient =
         "environment" in this ? this.environment.config.consumer === "client" : !isSsrBuild;
-      if (dev === undefined && isClient)
-        for (const warning of scripts.leaks(this.getModuleIds())) this.warn(warning);
+      if (dev === undefined && isClient) refuseServedCode(this, scripts);
     },
     closeWatcher() {
       trigger?.close();
       trigger = undefined;
     },
   };
+}
+
+interface Bundling {
+  getModuleIds(): Iterable<string>;
+  error(message: string): never;
+}
+
+function refuseServedCode(bundle: Bundling, scripts: LiveScripts): void {
+  const leaks = scripts.served.leaksIn(bundle.getModuleIds());
+  if (leaks.length > 0) bundle.error(leaks.join("\n"));
 }
 
 interface Resolving {

@@ -5,7 +5,7 @@ import type { PluginOptions } from "./options.ts";
 
 export type { PluginOptions } from "./options.ts";
 
-/** Generates scripts on each build and change, and warns if a browser bundle gets a served role's actions. @tier everyday */
+/** Generates scripts on each build and change, and fails the build if a browser bundle gets a served role's actions. @tier everyday */
 export default function aura(options?: PluginOptions): { name: string }[] {
   return [createVitePlugin<PluginOptions | undefined>(factory)(options)].flat();
 }

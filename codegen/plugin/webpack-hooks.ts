@@ -34,6 +34,9 @@ export function webpackHooks(compiler: WebpackCompiler, options: PluginOptions |
     stop?.();
     stop = undefined;
   });
+  let hasLeak = false;
+  // In development, webpack writes a bundle in spite of its errors.
+  hooks.shouldEmit.tap("aura", () => (hasLeak ? false : undefined));
   hooks.thisCompilation.tap("aura", (compilation, { normalModuleFactory }) => {
     const resolver = normalModuleFactory.getResolver("normal", { dependencyType: "esm" });
     const bundler: BundlerResolve = (specifier, from) =>
@@ -47,10 +50,11 @@ export function webpackHooks(compiler: WebpackCompiler, options: PluginOptions |
     compilation.hooks.finishModules.tapPromise("aura", async (modules) => {
       const { web, node } = compiler.options.externalsPresets;
       const files = [...modules].flatMap((module) => module.nameForCondition() ?? []);
-      // Warn if a browser bundle includes a server-side role's actions.
-      const leaks = web === true && node !== true ? scripts.leaks(files) : [];
+      const leaks = web === true && node !== true ? scripts.served.leaksIn(files) : [];
+      hasLeak = leaks.length > 0;
+      compilation.errors.push(...leaks.map(errorOf));
       const misresolved = await scripts.misresolved(bundler);
-      compilation.warnings.push(...[...scripts.warnings, ...misresolved, ...leaks].map(errorOf));
+      compilation.warnings.push(...[...scripts.warnings, ...misresolved].map(errorOf));
     });
   });
 }

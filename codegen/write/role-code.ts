@@ -75,16 +75,21 @@ export interface InlineAction {
   readonly node: ts.Node;
   /** The role whose script holds the action. */
   readonly owner: Role;
+  /** The instruction's field that holds it. */
+  readonly field: string;
+  /** False for a function that every device computes. */
+  readonly isPrivate: boolean;
 }
 
 function inlineActionsRunBy(role: Role): readonly InlineAction[] {
   return rolesWithin(role).flatMap((owner) =>
-    allNodes(owner.body)
-      .flatMap((node) => Object.entries<unknown>({ ...node }))
-      .flatMap(([field, value]) =>
-        actionFields.has(field) && isCode(value) ? (expressionOf(value) ?? []) : [],
-      )
-      .map(({ compilerNode }) => ({ node: compilerNode, owner })),
+    allNodes(owner.body).flatMap((instruction) =>
+      Object.entries<unknown>({ ...instruction }).flatMap(([field, value]) => {
+        const code = actionFields.has(field) && isCode(value) ? expressionOf(value) : undefined;
+        const isPrivate = field === "accept" || field === "inputs" || !("given" in instruction);
+        return code === undefined ? [] : { node: code.compilerNode, owner, field, isPrivate };
+      }),
+    ),
   );
 }
 
@@ -104,16 +109,5 @@ export function actionsOnlyOf(
  * that has `given`.
  */
 export function hasPrivateCode(roles: readonly Role[]): boolean {
-  return roles
-    .flatMap(rolesWithin)
-    .flatMap(({ body }) => allNodes(body))
-    .some((node) =>
-      Object.entries<unknown>({ ...node }).some(
-        ([field, value]) =>
-          actionFields.has(field) &&
-          (field === "accept" || field === "inputs" || !("given" in node)) &&
-          isCode(value) &&
-          expressionOf(value) !== undefined,
-      ),
-    );
+  return roles.flatMap(inlineActionsRunBy).some(({ isPrivate }) => isPrivate);
 }

@@ -1,3 +1,5 @@
+import { existsSync } from "node:fs";
+import { join } from "node:path";
 import { describe, expect, it } from "vitest";
 import { bundlers } from "./bundlers.ts";
 import { deal, schemas, server, shop, stepLine } from "./shop.ts";
@@ -36,13 +38,55 @@ describe.each(bundlers)("a build with $name", (bundler) => {
     expect((await bundler.build(project)).warnings).toEqual([expect.stringContaining("AURA1809")]);
   });
 
-  it("warns if a browser gets a served role's actions, and not if Node does", async () => {
+  it("fails and writes nothing if a browser gets a served role's actions, but not if Node does", async () => {
     const project = shop({ "src/server.ts": server });
-    expect((await bundler.build(project)).warnings).toEqual([
-      expect.stringMatching(/gets src\/generated\/deal\.shop\.ts, which holds actions of 'shop'/),
-    ]);
-    expect((await bundler.build(project, { forNode: true })).warnings).toEqual([]);
+    expect((await bundler.build(project)).errors).toMatch(
+      /gets src\/generated\/deal\.shop\.ts, which holds actions of 'shop'/,
+    );
+    expect(existsSync(join(project.folder, "out/page.js"))).toBe(false);
+    const forNode = await bundler.build(project, { forNode: true });
+    expect(forNode).toMatchObject({ errors: "", warnings: [] });
   });
+
+  it("succeeds after either advice for a served role's actions", async () => {
+    const project = shop({ "src/server.ts": server });
+    const { errors } = await bundler.build(project);
+    const [, module = ""] = /import the protocol from src(\S+\.ts)\./.exec(errors) ?? [];
+    const [, name = ""] = /exposed: \["(.+?)"\]/.exec(errors) ?? [];
+    expect((await bundler.build(project, { exposed: [name] })).code).toContain("731");
+    const page = project.read("src/page.ts");
+    project.write("src/page.ts", page.replace("/generated/deal.protocol.ts", module));
+    const { code } = await bundler.build(project);
+    expect(code).toContain('"20s"');
+    expect(code).not.toContain("731");
+  });
+
+  it("fails if a page imports a file with passed actions, until what it needs has moved", async () => {
+    const label = 'export const label = "Price";\n';
+    const project = shop({
+      "src/server.ts": `import { Quote } from "./till.ts";\n${server.replace('"shop"', '"shop", actions: { shop: { Quote } }')}`,
+      "src/till.ts": `export const Quote = () => 731;\n${label}`,
+      "src/labels.ts": label,
+      "src/page.ts": 'import { label } from "./till.ts";\ndocument.title = label;',
+    });
+    expect((await bundler.build(project)).errors).toMatch(
+      /gets src\/till\.ts.*Move what the browser needs/,
+    );
+    expect((await bundler.build(project, { exposed: ["src/till.ts"] })).errors).toBe("");
+    project.write("src/page.ts", project.read("src/page.ts").replace("till", "labels"));
+    expect((await bundler.build(project)).code).toContain("Price");
+  });
+});
+
+it("Vite fails if a page's worker gets a served role's actions", async () => {
+  const project = shop({ "src/server.ts": server });
+  project.write("src/worker.ts", project.read("src/page.ts"));
+  project.write(
+    "src/page.ts",
+    'new Worker(new URL("./worker.ts", import.meta.url), { type: "module" });',
+  );
+  const built = await bundlers.find(({ name }) => name === "Vite")?.build(project);
+  expect(built?.errors).toContain("holds actions of 'shop'");
 });
 
 describe.each(bundlers)("$name in watch mode", (bundler) => {

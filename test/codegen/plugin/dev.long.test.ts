@@ -67,13 +67,13 @@ describe("vite dev", () => {
     await expect.poll(() => project.list("src/generated")).toContain("offer.protocol.ts");
   });
 
-  it("warns once when the browser loads a served role's script, and not when the server does", async () => {
-    const { dev, warnings } = await viteDev(shop({ "src/server.ts": server }));
+  it("refuses a served role's script to the browser, and not to the server", async () => {
+    const { dev } = await viteDev(shop({ "src/server.ts": server }));
     await dev.environments.ssr.transformRequest("/src/generated/deal.shop.ts");
     await dev.transformRequest("/src/generated/deal.customer.ts");
-    expect(warnings).toEqual([]);
-    await dev.transformRequest("/src/generated/deal.shop.ts");
-    await dev.transformRequest("/src/generated/deal.shop.ts?again");
-    expect(warnings).toEqual([expect.stringContaining("holds actions of 'shop'")]);
+    for (const query of ["", "?again", "?raw"])
+      await expect(dev.transformRequest(`/src/generated/deal.shop.ts${query}`)).rejects.toThrow(
+        "holds actions of 'shop'",
+      );
   });
 });

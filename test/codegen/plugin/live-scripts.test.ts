@@ -1,5 +1,6 @@
 import { join } from "node:path";
 import { describe, expect, it } from "vitest";
+import { freeze } from "../../../codegen/freeze/freeze.ts";
 import { LiveScripts } from "../../../codegen/plugin/live-scripts.ts";
 import type { PluginOptions } from "../../../codegen/plugin/options.ts";
 import { fromSource, limit, workspace } from "../workspace.ts";
@@ -54,7 +55,7 @@ describe("the scripts of a project", () => {
     const scripts = new LiveScripts(join(project.folder, "web"));
     scripts.refresh();
     expect(project.list("src/generated")).toContain("deal.protocol.ts");
-    expect(scripts.leaks(["../src/generated/deal.shop.ts"])).toHaveLength(1);
+    expect(scripts.served.leaksIn(["../src/generated/deal.shop.ts"])).toHaveLength(1);
   });
 });
 
@@ -94,11 +95,12 @@ describe("a bundler that takes a package from", () => {
   });
 });
 
-/** Those of `modules` that cause a warning in a browser bundle. */
+/** Those of `modules` that a browser bundle must not include. */
 function leaking(files: Record<string, string>, modules: string[], options?: PluginOptions) {
   const scripts = new LiveScripts(shop(files).folder, options);
   scripts.refresh();
-  return modules.filter((module) => scripts.leaks([`src/${module}.ts`]).length > 0);
+  expect(scripts.failures).toEqual([]);
+  return modules.filter((module) => scripts.served.leaksIn([`src/${module}.ts`]).length > 0);
 }
 
 const serving = (code: string) => ({
@@ -109,6 +111,7 @@ import * as handlers from "./handlers.ts";
 import { make, quote, shop, all, Till } from "./index.ts";
 ${code}`,
   "src/index.ts": 'export * from "./handlers.ts";',
+  "node_modules/sales/index.js": "export const sale = {};",
   "src/format.ts": "export const format = () => 1;",
   "src/ui.ts": "export const customer = { Order: () => 1 };",
   "src/handlers.ts": `import { format } from "./format.ts";
@@ -119,6 +122,16 @@ export const all = { shop, customer };
 export function make(db) { return { Quote: () => db }; }
 export class Till { Quote() {} }`,
 });
+
+/** A contract whose only message ends with the options `rest`. */
+function contract(rest: string): string {
+  return `import { choreography, everyone, one } from "aura-choreography/dsl";
+import { integer } from "aura-choreography/runtime/schema";
+import { add, total } from "./math.ts";
+export const deal = choreography("deal", { roles: { customer: one, shop: one }, session: "Quote${rest.includes("Sum") ? " . Sum" : ""}", within: "1m" })
+  .send("Quote", { by: "shop", to: "customer", schema: integer(), ${rest}
+  .returns("Quote");`;
+}
 
 describe("the actions of a served role", () => {
   const inline = ["generated/deal.shop", "generated/deal.customer", "terms", "schemas"];
@@ -150,10 +163,86 @@ describe("the actions of a served role", () => {
   });
 
   it.each([
+    ["shop", []],
+    ["deal.shop", []],
+    ["other.shop", ["generated/deal.shop", "terms"]],
+    ["src/terms.ts", ["generated/deal.shop"]],
+  ])("can be exposed as %s", (name, left) => {
+    expect(leaking({ "src/server.ts": server }, inline, { exposed: [name] })).toEqual(left);
+  });
+
+  it("are found in compiled JavaScript", () => {
+    const scripts = new LiveScripts(shop({ "src/server.ts": server }).folder);
+    scripts.refresh();
+    expect(scripts.served.leaksIn(["dist/generated/deal.shop.js"])).toHaveLength(1);
+    expect(scripts.served.leaksIn(["dist/generated/deal.customer.js"])).toEqual([]);
+  });
+
+  it("are found in a frozen version, which has a module for the client", () => {
+    const { folder } = shop({ "src/server.ts": server });
+    const scripts = new LiveScripts(folder);
+    scripts.refresh();
+    freeze({ file: "src/terms.ts", version: "v1", share: [], cwd: folder });
+    const client = "src/frozen/deal.v1/deal.customer.protocol.ts";
+    expect(scripts.served.leaksIn(["src/frozen/deal.v1/index.ts"])).toEqual([
+      expect.stringContaining(`import the protocol from ${client}`),
+    ]);
+    expect(scripts.served.leaksIn([client])).toEqual([]);
+  });
+
+  it.each([
+    ["a helper of the action", "payload: () => add(1, 2) })", '"shop"', ""],
+    [
+      "an action that the client's check uses too",
+      "payload: total, accept: () => total() > 0 })",
+      '"shop"',
+      "",
+    ],
+    [
+      "a passed action that the client's check uses too",
+      "accept: () => total() > 0 })",
+      '"shop"',
+      "Quote: total",
+    ],
+    [
+      "a step at everyone",
+      '}).local("Sum", { at: everyone, action: total })',
+      '["shop", "customer"]',
+      "",
+    ],
+  ])("do not include a module of arithmetic with %s", (_, rest, role, actions) => {
+    const files = {
+      "src/math.ts": "export const add = (a, b) => a + b;\nexport const total = () => add(1, 2);",
+      "src/terms.ts": contract(rest),
+      "src/server.ts":
+        server.replace('role: "shop"', `role: ${role}, actions: { shop: { ${actions} } }`) +
+        'import { total } from "./math.ts";',
+    };
+    expect(leaking(files, ["math"])).toEqual([]);
+  });
+
+  it("do not include a retry policy", () => {
+    const files = {
+      "src/terms.ts": contract("retry: { attempts: 3 } })"),
+      "src/math.ts": "",
+      "src/server.ts": server,
+    };
+    expect(leaking(files, inline)).toEqual([]);
+  });
+
+  it.each([
     ["nothing is served", ""],
     ["the served role has none", 'aura.serve(deal, { role: "customer" });'],
+    [
+      "a client plays the role too",
+      'aura.serve(deal, { role: "shop" }); aura.connect(deal, { role: "shop" });',
+    ],
+    [
+      "another package's protocol is served",
+      'import { sale } from "sales"; aura.serve(sale, { role: "shop" });',
+    ],
     ["serve is another function", 'const serve = () => 1; serve(deal, { role: "shop" });'],
-  ])("cause no warning if %s", (_, code) => {
+  ])("are allowed if %s", (_, code) => {
     expect(leaking(serving(code), inline)).toEqual([]);
   });
 });
